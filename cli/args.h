@@ -21,11 +21,7 @@ typedef struct Args {
         char *format; /* --output-format, or NULL */
 } Args;
 
-#define ARGS_INIT \
-        (Args)    \
-        {         \
-                0 \
-        }
+#define ARGS_INIT (Args){ 0 }
 
 void args_deinit(Args *a);
 

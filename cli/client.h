@@ -32,11 +32,7 @@ typedef struct Answer {
         size_t text_len;
 } Answer;
 
-#define ANSWER_INIT \
-        (Answer)    \
-        {           \
-                0   \
-        }
+#define ANSWER_INIT (Answer){ 0 }
 
 void answer_deinit(Answer *a);
 /* Fills data, message and errors from `body`. */

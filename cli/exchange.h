@@ -15,11 +15,7 @@ typedef struct ExchangeBody {
         uint64_t size;    /* of the file */
 } ExchangeBody;
 
-#define EXCHANGE_BODY_INIT    \
-        (ExchangeBody)        \
-        {                     \
-                .file_fd = -1 \
-        }
+#define EXCHANGE_BODY_INIT (ExchangeBody){ .file_fd = -1 }
 
 void exchange_body_deinit(ExchangeBody *b);
 

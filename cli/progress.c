@@ -13,7 +13,7 @@
 
 void progress_init(Progress *p, FILE *file)
 {
-        *p = (Progress){ .file = isatty(fileno(file)) ? file : NULL };
+        *p = (Progress) { .file = isatty(fileno(file)) ? file : NULL };
 }
 
 static void format_bytes(char *buf, size_t size, uint64_t bytes)

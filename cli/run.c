@@ -92,7 +92,7 @@ int run_list(Cli *c)
                 r = cli_call_text(c, path.data, &params, &a);
         if (r != 0)
                 return r;
-        rows = span_member((Span){ a.text, a.text_len }, "data");
+        rows = span_member((Span) { a.text, a.text_len }, "data");
         if (c->format != OUTPUT_TEXT && rows.p)
                 rows = span_value(rows.p, rows.len);
         if (rows.p && c->format == OUTPUT_TEXT) {

@@ -69,7 +69,7 @@ Span span_value(const char *text, size_t len)
 {
         const char *end = text + len, *p = skip_blanks(text, end), *q = skip_value(p, end);
 
-        return q ? (Span){ p, (size_t) (q - p) } : SPAN_NONE;
+        return q ? (Span) { p, (size_t) (q - p) } : SPAN_NONE;
 }
 
 /* Finds the next item of an object or array. 1 with its start; 0 at the closing bracket, with *at after it; -EINVAL. */
@@ -102,7 +102,7 @@ int span_next_element(Span array, size_t *at, Span *ret)
         int r = enter_next(array, '[', ']', at, &p);
 
         if (r > 0)
-                *ret = (Span){ p, (size_t) (array.p + array.len - p) };
+                *ret = (Span) { p, (size_t) (array.p + array.len - p) };
         return r;
 }
 
@@ -113,7 +113,7 @@ static const char *read_key(const char *p, const char *end, Span *ret)
 
         if (!q)
                 return NULL;
-        *ret = (Span){ p + 1, (size_t) (q - p) - 2 };
+        *ret = (Span) { p + 1, (size_t) (q - p) - 2 };
         q = skip_blanks(q, end);
         return q < end && *q == ':' ? skip_blanks(q + 1, end) : NULL;
 }
@@ -131,7 +131,7 @@ int span_next_member(Span object, size_t *at, Span *ret_key, Span *ret_value)
         if (!q)
                 return -EINVAL;
         *ret_key = key;
-        *ret_value = (Span){ value, (size_t) (q - value) };
+        *ret_value = (Span) { value, (size_t) (q - value) };
         *at = (size_t) (q - object.p);
         return 1;
 }
@@ -147,7 +147,7 @@ Span span_member(Span object, const char *name)
                 if (!value)
                         break;
                 if (span_is(key, name))
-                        return (Span){ value, (size_t) (end - value) };
+                        return (Span) { value, (size_t) (end - value) };
                 p = skip_value(value, end);
                 if (!p)
                         break;
@@ -165,7 +165,7 @@ bool span_plain_string(Span s, Span *ret)
 {
         if (!span_is_string(s) || memchr(s.p, '\\', s.len))
                 return false;
-        *ret = (Span){ s.p + 1, s.len - 2 };
+        *ret = (Span) { s.p + 1, s.len - 2 };
         return true;
 }
 

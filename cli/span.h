@@ -14,11 +14,7 @@ typedef struct Span {
         size_t len;
 } Span;
 
-#define SPAN_NONE \
-        (Span)    \
-        {         \
-                0 \
-        }
+#define SPAN_NONE (Span){ 0 }
 
 /* The value at the start of `text`, without leading whitespace; SPAN_NONE if it is incomplete. */
 Span span_value(const char *text, size_t len);

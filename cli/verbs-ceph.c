@@ -5,32 +5,23 @@
 #include "cli/verbs.h"
 
 /* The Ceph cluster, and the user to log in as. */
-#define P_CEPH                                                                                                \
-        { .name = "storage",                                                                                  \
-          .complete = "storage",                                                                              \
-          .text = "Use the cluster of this storage; default: this node's ceph.conf." },                       \
-                { .name = "monhost", .text = "Monitors of the cluster." },                                    \
-                { .name = "username", .text = "Ceph user, without `client.`; default admin." },               \
-        {                                                                                                     \
-                .name = "keyring", .complete = "file", .text = "File with the key of that user, on the node." \
-        }
+#define P_CEPH                                                                                  \
+        { .name = "storage",                                                                    \
+          .complete = "storage",                                                                \
+          .text = "Use the cluster of this storage; default: this node's ceph.conf." },         \
+                { .name = "monhost", .text = "Monitors of the cluster." },                      \
+                { .name = "username", .text = "Ceph user, without `client.`; default admin." }, \
+                { .name = "keyring", .complete = "file", .text = "File with the key of that user, on the node." }
 
-#define P_POOL                                                            \
-        {                                                                 \
-                .name = "pool", .flags = POS, .text = "Name of the pool." \
-        }
+#define P_POOL { .name = "pool", .flags = POS, .text = "Name of the pool." }
 
-#define P_APPLICATION(text_)                                                                                       \
-        {                                                                                                          \
-                .name = "application", .hint = "cephfs | rbd | rgw", .complete = "cephfs rbd rgw", .text = (text_) \
-        }
+#define P_APPLICATION(text_) \
+        { .name = "application", .hint = "cephfs | rbd | rgw", .complete = "cephfs rbd rgw", .text = (text_) }
 
 #define P_POOL_SIZES                                                                                              \
         { .name = "size", .type = PARAM_INTEGER, .text = "Number of copies of each object." },                    \
                 { .name = "min_size", .type = PARAM_INTEGER, .text = "Number of copies that must be writable." }, \
-        {                                                                                                         \
-                .name = "pg_num", .type = PARAM_INTEGER, .text = "Number of placement groups."                    \
-        }
+                { .name = "pg_num", .type = PARAM_INTEGER, .text = "Number of placement groups." }
 
 static const Param ceph_params[] = { P_CEPH, P_NODE_END };
 

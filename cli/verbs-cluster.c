@@ -37,10 +37,7 @@ static const Param tasks_params[] = {
         P_NODE_END,
 };
 
-#define P_UPID                                                                       \
-        {                                                                            \
-                .name = "upid", .flags = POS, .complete = "task", .text = "Task id." \
-        }
+#define P_UPID { .name = "upid", .flags = POS, .complete = "task", .text = "Task id." }
 
 static const Param task_params[] = { P_UPID, P_NODE_END };
 

@@ -54,10 +54,7 @@ static const Param free_params[] = {
 
 #define PASSWORD_TEXT "Password; asked for on the terminal if left empty."
 
-#define FLAG(name_)                                                             \
-        {                                                                       \
-                .name = (name_), .type = PARAM_BOOLEAN, .flags = PARAM_PROPERTY \
-        }
+#define FLAG(name_) { .name = (name_), .type = PARAM_BOOLEAN, .flags = PARAM_PROPERTY }
 
 /* The properties that pvesm has to know: it reads files, asks for secrets, joins lists and lets flags stand alone. */
 #define P_PROPERTIES                                                                                         \
@@ -100,11 +97,10 @@ static const Param free_params[] = {
                 FLAG("nocow"), FLAG("nowritecache"), FLAG("saferemove"), FLAG("skip-cert-verification"),     \
                 FLAG("snapshot-as-volume-chain"), FLAG("sparse"), FLAG("tagged_only")
 
-#define P_FORCE                                                                        \
-        {                                                                              \
-                .name = "force", .type = PARAM_BOOLEAN,                                \
-                .text = "Skip the proof that all nodes reach the same shared storage." \
-        }
+#define P_FORCE                  \
+        { .name = "force",       \
+          .type = PARAM_BOOLEAN, \
+          .text = "Skip the proof that all nodes reach the same shared storage." }
 
 static const Param add_params[] = {
         { .name = "type", .flags = POS, .complete = "type", .text = "Storage type: dir, nfs, lvm, rbd, ..." },
@@ -190,11 +186,11 @@ static const Param import_params[] = {
         P_NODE_END,
 };
 
-#define KEEP(what, about)                                                         \
-        {                                                                         \
-                .name = "keep-" what, .type = PARAM_INTEGER, .flags = PARAM_KEEP, \
-                .text = "Keep the latest backup of each of the last N " about     \
-        }
+#define KEEP(what, about)        \
+        { .name = "keep-" what,  \
+          .type = PARAM_INTEGER, \
+          .flags = PARAM_KEEP,   \
+          .text = "Keep the latest backup of each of the last N " about }
 
 static const Param prune_params[] = {
         P_STORAGE,
@@ -232,17 +228,23 @@ static const Param path_params[] = {
         P_NODE_END,
 };
 
-#define SCAN(kind_, params_, text_)                                                                          \
-        {                                                                                                    \
-                .name = "scan " kind_, .text = text_, .params = params_, .flags = VERB_PVE, .method = "GET", \
-                .path = NODE "/scan/" kind_, .show = show_scan                                               \
-        }
+#define SCAN(kind_, params_, text_)    \
+        { .name = "scan " kind_,       \
+          .text = text_,               \
+          .params = params_,           \
+          .flags = VERB_PVE,           \
+          .method = "GET",             \
+          .path = NODE "/scan/" kind_, \
+          .show = show_scan }
 
-#define OLD_SCAN(kind_, params_)                                                                                \
-        {                                                                                                       \
-                .name = kind_ "scan", .text = "Old name of `scan " kind_ "`.", .params = params_,               \
-                .flags = VERB_PVE | VERB_ALIAS, .method = "GET", .path = NODE "/scan/" kind_, .show = show_scan \
-        }
+#define OLD_SCAN(kind_, params_)                   \
+        { .name = kind_ "scan",                    \
+          .text = "Old name of `scan " kind_ "`.", \
+          .params = params_,                       \
+          .flags = VERB_PVE | VERB_ALIAS,          \
+          .method = "GET",                         \
+          .path = NODE "/scan/" kind_,             \
+          .show = show_scan }
 
 const Verb pve_verbs[] = {
         { .name = "add",

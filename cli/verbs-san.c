@@ -5,15 +5,9 @@
 #include "cli/show.h"
 #include "cli/verbs.h"
 
-#define P_WWID                                                                              \
-        {                                                                                   \
-                .name = "wwid", .flags = POS, .complete = "lun", .text = "WWID of the LUN." \
-        }
+#define P_WWID { .name = "wwid", .flags = POS, .complete = "lun", .text = "WWID of the LUN." }
 
-#define P_FRESH                                                                                          \
-        {                                                                                                \
-                .name = "fresh", .type = PARAM_BOOLEAN, .text = "Scan the disks and their contents now." \
-        }
+#define P_FRESH { .name = "fresh", .type = PARAM_BOOLEAN, .text = "Scan the disks and their contents now." }
 
 static const Param luns_params[] = {
         P_FRESH,
@@ -44,30 +38,23 @@ static const Param lun_remove_params[] = {
         P_END,
 };
 
-#define P_VGNAME(how)                                                                               \
-        {                                                                                           \
-                .name = "vgname", .flags = how, .complete = "", .text = "Name of the volume group." \
-        }
+#define P_VGNAME(how) { .name = "vgname", .flags = how, .complete = "", .text = "Name of the volume group." }
 
-#define P_WIPE                                                                                               \
-        { .name = "force",                                                                                   \
-          .type = PARAM_BOOLEAN,                                                                             \
-          .text = "With --wipe-signature: accept the loss of the data on the LUN." },                        \
-        {                                                                                                    \
-                .name = "wipe-signature", .hint = "type", .text = "Type of the signature that may be wiped." \
-        }
+#define P_WIPE                                                                        \
+        { .name = "force",                                                            \
+          .type = PARAM_BOOLEAN,                                                      \
+          .text = "With --wipe-signature: accept the loss of the data on the LUN." }, \
+                { .name = "wipe-signature", .hint = "type", .text = "Type of the signature that may be wiped." }
 
-#define P_PATHS                                                                             \
-        {                                                                                   \
-                .name = "paths", .type = PARAM_INTEGER,                                     \
-                .text = "Paths that each node must have; default: as many as the best one." \
-        }
+#define P_PATHS                  \
+        { .name = "paths",       \
+          .type = PARAM_INTEGER, \
+          .text = "Paths that each node must have; default: as many as the best one." }
 
-#define P_LOCKING                                                            \
-        {                                                                    \
-                .name = "locking", .complete = "sanlock dlm none",           \
-                .text = "Lock manager; default: the one that the nodes run." \
-        }
+#define P_LOCKING                         \
+        { .name = "locking",              \
+          .complete = "sanlock dlm none", \
+          .text = "Lock manager; default: the one that the nodes run." }
 
 static const Param create_vg_params[] = { P_WWID, P_VGNAME(PARAM_REQUIRED), P_LOCKING, P_WIPE, P_PATHS, P_END };
 

@@ -4,10 +4,7 @@
 #include "cli/show.h"
 #include "cli/verbs.h"
 
-#define P_SNAPNAME                                                                \
-        {                                                                         \
-                .name = "snapname", .flags = POS, .text = "Name of the snapshot." \
-        }
+#define P_SNAPNAME { .name = "snapname", .flags = POS, .text = "Name of the snapshot." }
 
 static const Param health_params[] = { P_STORAGE, P_NODE_END };
 
@@ -57,11 +54,11 @@ static const Param activate_params[] = {
         P_NODE_END,
 };
 
-#define P_WHAT                                                                              \
-        {                                                                                   \
-                .name = "what", .flags = POS | PARAM_LOCAL, .complete = "volume",           \
-                .text = "Volume, or a VMID for all disks of that guest on shared storages." \
-        }
+#define P_WHAT                        \
+        { .name = "what",             \
+          .flags = POS | PARAM_LOCAL, \
+          .complete = "volume",       \
+          .text = "Volume, or a VMID for all disks of that guest on shared storages." }
 
 static const Param prepare_params[] = {
         P_WHAT,

@@ -6,27 +6,16 @@
 #define NODE CLI_NODE
 #define STORAGE NODE "/storage/{storage}"
 #define POS PARAM_POSITIONAL
-#define P_STORAGE                                                                             \
-        {                                                                                     \
-                .name = "storage", .flags = POS, .complete = "storage", .text = "Storage id." \
-        }
-#define P_VOLUME                                                                                         \
-        {                                                                                                \
-                .name = "volume", .flags = POS, .complete = "volume", .text = "Volume id: STORAGE:NAME." \
-        }
-#define P_END     \
-        {         \
-                0 \
-        }
+#define P_STORAGE { .name = "storage", .flags = POS, .complete = "storage", .text = "Storage id." }
+#define P_VOLUME { .name = "volume", .flags = POS, .complete = "volume", .text = "Volume id: STORAGE:NAME." }
+#define P_END { 0 }
 /* The end of the table of a command that runs on one node. */
 #define P_NODE_END                                                \
         { .name = "node",                                         \
           .flags = PARAM_LOCAL,                                   \
           .complete = "node",                                     \
           .text = "Run on this node instead of the local one." }, \
-        {                                                         \
-                0                                                 \
-        }
+                { 0 }
 
 extern const Param no_params[];
 extern const Param node_params[];

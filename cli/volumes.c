@@ -49,7 +49,7 @@ static int read_text(Volumes *v, Span value, Span *ret)
         const char *s;
         Span plain;
 
-        *ret = (Span){ "", 0 };
+        *ret = (Span) { "", 0 };
         if (!span_is_string(value))
                 return 0;
         if (span_plain_string(value, &plain) && is_plain(plain)) {
@@ -62,7 +62,7 @@ static int read_text(Volumes *v, Span value, Span *ret)
         if (strbuf_error(&escaped) < 0 || strlist_add(&v->aside, escaped.data ? escaped.data : "", escaped.len) < 0)
                 return -ENOMEM;
         s = v->aside.items[v->aside.n - 1];
-        *ret = (Span){ s, strlen(s) };
+        *ret = (Span) { s, strlen(s) };
         return 0;
 }
 
@@ -183,7 +183,7 @@ static void add_left(StrBuf *b, Span s, size_t width)
 static void add_row(StrBuf *b, const Volume *v, size_t volid_width, size_t size_width)
 {
         bool shows_tilde = v->size.p && v->is_approximate;
-        Span size = v->size.p ? v->size : (Span){ "-", 1 };
+        Span size = v->size.p ? v->size : (Span) { "-", 1 };
 
         add_left(b, v->volid, volid_width);
         add_left(b, v->format, 7);

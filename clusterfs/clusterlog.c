@@ -12,7 +12,7 @@
 void clusterlog_deinit(ClusterLog *l)
 {
         free(l->entries);
-        *l = (ClusterLog){ 0 };
+        *l = (ClusterLog) { 0 };
 }
 
 static void clean(char *s)

@@ -26,7 +26,7 @@ typedef struct Saver {
 void conflicts_deinit(Conflicts *c)
 {
         free(c->dir);
-        *c = (Conflicts){ 0 };
+        *c = (Conflicts) { 0 };
 }
 
 /* Two in the same second get -2, -3 … */

@@ -202,7 +202,7 @@ static void on_members(cpg_handle_t h, const struct cpg_name *group, const struc
                 return;
         c = context;
         for (size_t i = 0; i < n && i < CPG_MEMBERS_MAX; i++)
-                members[i] = (Member){ .nodeid = list[i].nodeid, .pid = list[i].pid };
+                members[i] = (Member) { .nodeid = list[i].nodeid, .pid = list[i].pid };
         for (size_t i = 0; i < n_left; i++)
                 c->is_ring_due = c->is_ring_due || left[i].reason == CPG_REASON_NODEDOWN;
         c->is_joined = true;
@@ -221,7 +221,7 @@ static void on_message(cpg_handle_t h, const struct cpg_name *group, uint32_t no
         if (cpg_context_get(h, &context) != CS_OK)
                 return;
         c = context;
-        c->events.message(c->events.userdata, (Member){ nodeid, pid }, data, len);
+        c->events.message(c->events.userdata, (Member) { nodeid, pid }, data, len);
 }
 
 static void on_quorum(quorum_handle_t h, uint32_t quorate, struct quorum_ring_id ring, uint32_t n, const uint32_t *list)
@@ -548,7 +548,7 @@ Corosync *corosync_free(Corosync *c)
                 return NULL;
         drop_sources(c);
         c->timer = sd_event_source_disable_unref(c->timer);
-        c->leaving = (OffloadJob){ .run = leave_run, .userdata = c };
+        c->leaving = (OffloadJob) { .run = leave_run, .userdata = c };
         if ((c->has_cpg || c->has_quorum || c->has_cmap || c->attempt) && offload_submit(c->offload, &c->leaving) < 0)
                 leave_run(&c->leaving);
         if (offload_end(c->offload, END_WAIT_USEC)) {

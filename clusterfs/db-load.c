@@ -108,8 +108,9 @@ static int load_history(Db *db, Tree *t, History *h)
         if (code == SQLITE_OK)
                 code = sqlite3_prepare_v2(db->sql, "SELECT term, nonce, start FROM term ORDER BY term", -1, &s, NULL);
         while (code == SQLITE_OK && r == 0 && sqlite3_step(s) == SQLITE_ROW)
-                r = history_add(h, (Term){ (uint64_t) sqlite3_column_int64(s, 0), (uint64_t) sqlite3_column_int64(s, 1),
-                                           (uint64_t) sqlite3_column_int64(s, 2) });
+                r = history_add(h,
+                                (Term) { (uint64_t) sqlite3_column_int64(s, 0), (uint64_t) sqlite3_column_int64(s, 1),
+                                         (uint64_t) sqlite3_column_int64(s, 2) });
         (void) sqlite3_finalize(s);
         return code == SQLITE_OK ? r : -EUCLEAN;
 }
@@ -148,7 +149,7 @@ int db_each_removed(Db *db, int (*fn)(void *userdata, const char *path, Version 
                 return -EIO;
         while (r >= 0 && sqlite3_step(s) == SQLITE_ROW)
                 r = fn(userdata, (const char *) sqlite3_column_text(s, 0),
-                       (Version){ (uint64_t) sqlite3_column_int64(s, 1), (uint64_t) sqlite3_column_int64(s, 2) });
+                       (Version) { (uint64_t) sqlite3_column_int64(s, 1), (uint64_t) sqlite3_column_int64(s, 2) });
         (void) sqlite3_finalize(s);
         return r;
 }

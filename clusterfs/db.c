@@ -201,7 +201,7 @@ static void batch_requeue(Db *db)
                         item_deinit(&db->pending.items.items[i]);
                 }
         VEC_DEINIT(&db->pending.items);
-        db->running = (Batch){ 0 };
+        db->running = (Batch) { 0 };
         db->pending = merged;
 }
 

@@ -41,7 +41,7 @@ void engine_on_members(void *userdata, const Member *members, size_t n)
         engine_forget_held(e);
         e->peers.n = 0;
         for (size_t i = 0; i < n; i++)
-                (void) VEC_PUSH(&e->peers, ((Peer){ .member = members[i] }));
+                (void) VEC_PUSH(&e->peers, ((Peer) { .member = members[i] }));
         e->phase = n ? PHASE_WAIT : PHASE_DOWN;
         if (n == 0) {
                 e->is_quorate = false;

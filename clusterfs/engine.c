@@ -222,7 +222,7 @@ int engine_new(sd_event *event, const EngineOptions *options, const EngineEvents
         e->node = strdup(options->node);
         change_list_init(&e->sent);
         change_list_init(&e->applied);
-        e->sink = (TreeSink){ .put = sink_put, .drop = sink_drop, .changed = sink_changed, .userdata = e };
+        e->sink = (TreeSink) { .put = sink_put, .drop = sink_drop, .changed = sink_changed, .userdata = e };
         if (!e->state_dir || !e->node)
                 return -ENOMEM;
         r = db_open(e->state_dir, options->is_full, &e->db, err);

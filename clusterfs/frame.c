@@ -30,10 +30,7 @@ struct FrameParts {
         VEC(Partial) partials;
 };
 
-#define MOMENTS(type)                                                                                \
-        {                                                                                            \
-                [FRAME_SENT] = "clusterfs.sent." type, [FRAME_DELIVERED] = "clusterfs.deliver." type \
-        }
+#define MOMENTS(type) { [FRAME_SENT] = "clusterfs.sent." type, [FRAME_DELIVERED] = "clusterfs.deliver." type }
 
 const char *frame_fault_name(enum frame_moment moment, uint16_t type)
 {
@@ -196,7 +193,7 @@ static int partial_continue(FrameParts *p, size_t i, const FrameHeader *h, const
                 partial_remove(p, i);
                 return -EPROTO;
         }
-        *ret = (FrameMessage){ .header = *h, .body = m->data, .len = m->len, .owned = TAKE(m->data) };
+        *ret = (FrameMessage) { .header = *h, .body = m->data, .len = m->len, .owned = TAKE(m->data) };
         partial_remove(p, i);
         return 1;
 }
@@ -211,7 +208,7 @@ int frame_parts_feed(FrameParts *p, uint32_t nodeid, uint32_t pid, const void *p
         if (r < 0)
                 return r;
         if (h.n_parts == 1) {
-                *ret = (FrameMessage){ .header = h, .body = piece, .len = h.length };
+                *ret = (FrameMessage) { .header = h, .body = piece, .len = h.length };
                 return 1;
         }
         for (size_t i = 0; i < p->partials.n; i++) {

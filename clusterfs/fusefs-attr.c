@@ -27,7 +27,7 @@ static mode_t mode_of(const FuseFs *fs, const Node *n)
 
 static void fill_times(struct stat *st, int64_t ns)
 {
-        st->st_mtim = (struct timespec){ .tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000 };
+        st->st_mtim = (struct timespec) { .tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000 };
         if (st->st_mtim.tv_nsec < 0) {
                 st->st_mtim.tv_sec--;
                 st->st_mtim.tv_nsec += 1000000000;

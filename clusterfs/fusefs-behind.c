@@ -295,7 +295,7 @@ bool behind_changed(Request *q, int result)
         Op op = { .type = OP_TRUNCATE, .size = q->size };
 
         if (q->reply == REPLY_TIME)
-                op = (Op){ .type = OP_UTIME, .mtime = q->mtime };
+                op = (Op) { .type = OP_UTIME, .mtime = q->mtime };
 
         if (!n)
                 return false;

@@ -135,7 +135,7 @@ static void note_extent(Handle *h, uint32_t begin, uint32_t end)
                 h->is_replace = true;
                 return;
         }
-        h->extents[h->n_extents++] = (OpExtent){ .offset = begin, .len = end - begin };
+        h->extents[h->n_extents++] = (OpExtent) { .offset = begin, .len = end - begin };
 }
 
 int handle_write(Handle *h, uint64_t offset, const void *data, size_t len)

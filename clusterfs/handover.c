@@ -51,7 +51,7 @@ int handover_init(Handover *h, sd_event *event, const char *path)
 {
         int r;
 
-        *h = (Handover){ .path = path };
+        *h = (Handover) { .path = path };
         r = sd_event_add_time_relative(event, &h->timer, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_timer, h);
         return r < 0 ? r : sd_event_source_set_enabled(h->timer, SD_EVENT_OFF);
 }

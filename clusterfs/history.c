@@ -9,7 +9,7 @@ void history_deinit(History *h)
 
 Term history_last(const History *h)
 {
-        return h->terms.n ? h->terms.items[h->terms.n - 1] : (Term){ 0 };
+        return h->terms.n ? h->terms.items[h->terms.n - 1] : (Term) { 0 };
 }
 
 int history_add(History *h, Term t)

@@ -59,7 +59,7 @@ static int index_add(void *userdata, Node *n)
         int r = 0;
 
         if (n->content) {
-                r = VEC_PUSH(&w->donor->held, ((Held){ n->ino, n->content }));
+                r = VEC_PUSH(&w->donor->held, ((Held) { n->ino, n->content }));
                 if (r < 0)
                         return r;
                 (void) content_ref(n->content);
@@ -68,7 +68,7 @@ static int index_add(void *userdata, Node *n)
         if (w->body.len > INDEX_BODY_MAX) {
                 index_encode_end(&w->body);
                 r = w->emit(w->userdata, &w->body);
-                index_encode_header(&w->body, &(IndexHeader){ 0 });
+                index_encode_header(&w->body, &(IndexHeader) { 0 });
         }
         return r;
 }
@@ -91,7 +91,7 @@ int donor_new(const Tree *t, const History *h, size_t n_receivers, int (*emit)(v
         if (!d)
                 return -ENOMEM;
         d->n_receivers = n_receivers;
-        index_encode_header(&w.body, &(IndexHeader){ .is_first = true, .history = *h });
+        index_encode_header(&w.body, &(IndexHeader) { .is_first = true, .history = *h });
         r = tree_walk(t, index_add, &w);
         index_encode_end(&w.body);
         if (r == 0)
@@ -99,7 +99,7 @@ int donor_new(const Tree *t, const History *h, size_t n_receivers, int (*emit)(v
         strbuf_deinit(&w.body);
         if (r < 0)
                 return r;
-        index_encode_header(&last, &(IndexHeader){ .is_last = true });
+        index_encode_header(&last, &(IndexHeader) { .is_last = true });
         index_encode_end(&last);
         r = emit(userdata, &last);
         strbuf_deinit(&last);
@@ -315,6 +315,6 @@ Tree *receiver_take(Receiver *r, History *ret_history)
 {
         history_deinit(ret_history);
         *ret_history = r->history;
-        r->history = (History){ 0 };
+        r->history = (History) { 0 };
         return TAKE(r->tree);
 }

@@ -54,12 +54,12 @@ static int add_counter(Status *s, const char *path)
 
 int status_init(Status *s, const char *node, int log_level)
 {
-        *s = (Status){ .node = node,
-                       .start_time = (uint64_t) time(NULL),
-                       .cluster_version = 1,
-                       .vmlist_version = 1,
-                       .log_level = log_level,
-                       .is_debug = log_level >= LOG_DEBUG };
+        *s = (Status) { .node = node,
+                        .start_time = (uint64_t) time(NULL),
+                        .cluster_version = 1,
+                        .vmlist_version = 1,
+                        .log_level = log_level,
+                        .is_debug = log_level >= LOG_DEBUG };
         for (size_t i = 0; i < sizeof(observed) / sizeof(observed[0]); i++)
                 if (add_counter(s, observed[i]) < 0)
                         return -ENOMEM;

@@ -24,7 +24,7 @@ static void tell_changed(Tree *t, const Node *n)
 /* The next version, recorded in `n` as that of its last change. */
 static void stamp(Tree *t, Node *n, const Op *op, uint64_t term)
 {
-        t->version = (Version){ .term = term, .index = t->version.index + 1 };
+        t->version = (Version) { .term = term, .index = t->version.index + 1 };
         n->version = t->version;
         n->writer = op->writer;
         n->seen_usec = t->now_usec;

@@ -227,8 +227,8 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
         };
         int c;
 
-        *a = (Arguments){ .core = { .max_workers = 512, .max_abandoned = 64, .root = getenv("STORAGED_ROOT") },
-                          .log_level = LOG_INFO };
+        *a = (Arguments) { .core = { .max_workers = 512, .max_abandoned = 64, .root = getenv("STORAGED_ROOT") },
+                           .log_level = LOG_INFO };
         while ((c = getopt_long(argc, argv, "h", options, NULL)) >= 0) {
                 int r = arguments_take(a, c, argv);
 

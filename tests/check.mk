@@ -69,7 +69,7 @@ lint: ## formatting, static checks
 	$(Q)./tools/lint
 
 format: ## brings all C into the one form
-	$(Q)git ls-files -co --exclude-standard '*.c' '*.h' ':!tools/cppcheck.h' | xargs clang-format -i
+	$(Q)git ls-files -co --exclude-standard '*.c' '*.h' ':!tools/cppcheck.h' | xargs clang-format-19 -i
 
 compile-commands: ## compile_commands.json for editors and clang-tidy
 	$(Q)./tools/compile-commands

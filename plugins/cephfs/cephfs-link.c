@@ -119,7 +119,7 @@ void cephfs_deinit(CephFs *f)
         free(f->subdir);
         if (f->slot >= 0)
                 (void) close(f->slot);
-        *f = (CephFs){ .slot = -EBADF };
+        *f = (CephFs) { .slot = -EBADF };
 }
 
 /* --- the session */

@@ -17,10 +17,7 @@ typedef struct CephNudge {
         atomic_bool is_done;
 } CephNudge;
 
-#define CEPH_NUDGE_INIT                           \
-        {                                         \
-                .lock = PTHREAD_MUTEX_INITIALIZER \
-        }
+#define CEPH_NUDGE_INIT { .lock = PTHREAD_MUTEX_INITIALIZER }
 
 /* Must be called before cephfs_nudge_ask(). `rados` and `subdir` must stay valid until cephfs_nudge_end(). */
 void cephfs_nudge_begin(CephNudge *n, rados_t rados, const char *subdir);

@@ -40,7 +40,7 @@ struct TreeFile {
 
 static TreeAttr attr_of(const struct ceph_statx *st)
 {
-        return (TreeAttr){
+        return (TreeAttr) {
                 .type = remote_type(st->stx_mode),
                 .mode = st->stx_mode & 07777u,
                 .n_links = st->stx_nlink,
@@ -236,7 +236,7 @@ static int ceph_tree_space(Tree *tree, TreeSpace *ret)
         if (r < 0)
                 return result(t, r);
         unit = v.f_frsize ? v.f_frsize : v.f_bsize;
-        *ret = (TreeSpace){
+        *ret = (TreeSpace) {
                 .total_bytes = v.f_blocks * unit,
                 .avail_bytes = v.f_bavail * unit,
                 .used_bytes = (v.f_blocks - v.f_bfree) * unit,
@@ -470,7 +470,7 @@ int cephfs_tree_new(CephFs *f, Tree **ret)
                 return -ENOMEM;
         t->tree.ops = &ceph_tree_ops;
         t->fs = f;
-        t->way = (RemoteWay){ .lstat = lstat_absolute, .userdata = t };
+        t->way = (RemoteWay) { .lstat = lstat_absolute, .userdata = t };
         *ret = &t->tree;
         return 0;
 }

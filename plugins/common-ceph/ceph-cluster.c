@@ -97,7 +97,7 @@ int ceph_cluster_init(CephCluster *c, const struct storaged_host *host, const st
         const char *keyring = storaged_config_get(config, "keyring"), *user = storaged_config_get(config, "username");
         int r;
 
-        *c = (CephCluster){ .host = host };
+        *c = (CephCluster) { .host = host };
         r = dup_string(&c->storage,
                        config->storage && *config->storage ? config->storage : "ceph"); /* a scan has no storage */
         if (r >= 0)
@@ -126,7 +126,7 @@ void ceph_cluster_deinit(CephCluster *c)
         free(c->monhost);
         free(c->user);
         free(c->secret);
-        *c = (CephCluster){ 0 };
+        *c = (CephCluster) { 0 };
 }
 
 /* --- the connection */

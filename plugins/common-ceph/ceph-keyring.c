@@ -47,7 +47,7 @@ static Piece piece_trim(const char *at, size_t n)
                 at++;
         while (n > 0 && strchr(blanks, at[n - 1]))
                 n--;
-        return (Piece){ at, n };
+        return (Piece) { at, n };
 }
 
 static bool piece_is(Piece p, const char *word)
@@ -62,7 +62,7 @@ static Piece value_of_key(Piece line)
         Piece value;
 
         if (!equals || !piece_is(piece_trim(line.at, (size_t) (equals - line.at)), "key"))
-                return (Piece){ 0 };
+                return (Piece) { 0 };
         value = piece_trim(equals + 1, line.n - (size_t) (equals + 1 - line.at));
         if (value.n >= 2 && value.at[0] == '"' && value.at[value.n - 1] == '"')
                 value = piece_trim(value.at + 1, value.n - 2);
@@ -79,7 +79,7 @@ int ceph_keyring_find(const char *text, const char *user, char *ret, size_t size
         while (*text) {
                 size_t n = strcspn(text, "\n");
                 Piece line = piece_trim(text, strcspn(text, "#;\n"));
-                Piece value = is_users ? value_of_key(line) : (Piece){ 0 };
+                Piece value = is_users ? value_of_key(line) : (Piece) { 0 };
 
                 if (line.n >= 2 && line.at[0] == '[' && line.at[line.n - 1] == ']')
                         is_users = piece_is(piece_trim(line.at + 1, line.n - 2), section);

@@ -124,7 +124,7 @@ static void entry_parse(const char *s, size_t n, CephMonitors *ret)
 
 void ceph_monitors_parse(const char *text, CephMonitors *ret)
 {
-        *ret = (CephMonitors){ 0 };
+        *ret = (CephMonitors) { 0 };
         while (*text) {
                 size_t n = entry_length(text);
 
@@ -170,7 +170,7 @@ size_t ceph_monitors_count_answering(const CephMonitors *m, unsigned limit_ms)
 
         for (size_t i = 0; i < m->n; i++)
                 for (size_t k = 0; k < m->items[i].n_addresses; k++) {
-                        fds[n] = (struct pollfd){ .fd = connect_begin(&m->items[i].address[k]), .events = POLLIN };
+                        fds[n] = (struct pollfd) { .fd = connect_begin(&m->items[i].address[k]), .events = POLLIN };
                         n_waiting += fds[n].fd >= 0;
                         owner[n++] = i;
                 }

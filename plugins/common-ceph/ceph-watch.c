@@ -70,7 +70,7 @@ int ceph_watch_init(CephWatch *w, const struct storaged_host *host, const char *
 {
         pthread_condattr_t attributes;
 
-        *w = (CephWatch){ .host = host, .storage = storage, .reason = reason, .userdata = userdata };
+        *w = (CephWatch) { .host = host, .storage = storage, .reason = reason, .userdata = userdata };
         (void) pthread_condattr_init(&attributes);
         (void) pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
         (void) pthread_mutex_init(&w->lock, NULL);

@@ -247,7 +247,7 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
         va_end(ap);
         /* The locks were released when the storage was lost, or stopped by an administrator: start them again. */
         if (r == -EAGAIN && c->vg && lvm_cmd_start_locks(c, c->vg, NULL) == 0) {
-                a = (Answer){ 0 };
+                a = (Answer) { 0 };
                 if (err) /* from the first attempt */
                         (void) error_set(err, 0, "%s", "");
                 va_start(ap, fmt);

@@ -97,10 +97,10 @@ int mda_parse_header(const unsigned char *bytes, size_t n, MdaLocation *ret)
 {
         if (n < MDA_HEADER_BYTES || memcmp(bytes + 4, HEADER_MAGIC, 16) != 0 || le32(bytes + 20) != HEADER_VERSION)
                 return -EBADMSG;
-        *ret = (MdaLocation){ .offset = le64(bytes + HEADER_LOCATIONS),
-                              .size = le64(bytes + HEADER_LOCATIONS + 8),
-                              .checksum = le32(bytes + HEADER_LOCATIONS + 16),
-                              .flags = le32(bytes + HEADER_LOCATIONS + 20) };
+        *ret = (MdaLocation) { .offset = le64(bytes + HEADER_LOCATIONS),
+                               .size = le64(bytes + HEADER_LOCATIONS + 8),
+                               .checksum = le32(bytes + HEADER_LOCATIONS + 16),
+                               .flags = le32(bytes + HEADER_LOCATIONS + 20) };
         return 0;
 }
 

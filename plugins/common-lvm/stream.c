@@ -91,7 +91,7 @@ int lvm_import_begin(Lvm *l, const struct storaged_import_spec *spec, STORAGED_V
 static int put(int fd, const char *buf, size_t n, uint64_t at)
 {
         if (stream_is_zero(buf, n) && at % 512 == 0 && n % 512 == 0 &&
-            ioctl(fd, BLKZEROOUT, (uint64_t[2]){ at, n }) == 0)
+            ioctl(fd, BLKZEROOUT, (uint64_t[2]) { at, n }) == 0)
                 return 0;
         while (n > 0) {
                 ssize_t k = pwrite(fd, buf, n, (off_t) at);

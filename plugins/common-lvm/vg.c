@@ -20,7 +20,7 @@ void vg_deinit(Vg *v)
         json_object_put(v->report);
         free(v->pvs);
         free(v->lvs);
-        *v = (Vg){ 0 };
+        *v = (Vg) { 0 };
 }
 
 void vg_forget(Vg *v)
@@ -65,7 +65,7 @@ static int read_lvs(Vg *v, json_object *rows)
         for (size_t i = 0; i < n; i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
 
-                v->lvs[v->n_lvs++] = (VgLv){
+                v->lvs[v->n_lvs++] = (VgLv) {
                         .name = text(row, "lv_name"),
                         .uuid = text(row, "lv_uuid"),
                         .tags = text(row, "lv_tags"),
@@ -90,11 +90,11 @@ static int read_pvs(Vg *v, json_object *rows)
         for (size_t i = 0; i < n; i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
 
-                v->pvs[v->n_pvs++] = (VgPv){ .device = text(row, "pv_name"),
-                                             .begin = number(row, "pe_start"),
-                                             .is_missing = text(row, "pv_missing")[0] != '\0' &&
-                                                           strcmp(text(row, "pv_missing"), "0") != 0,
-                                             .has_mda = number(row, "pv_mda_used_count") > 0 };
+                v->pvs[v->n_pvs++] = (VgPv) { .device = text(row, "pv_name"),
+                                              .begin = number(row, "pe_start"),
+                                              .is_missing = text(row, "pv_missing")[0] != '\0' &&
+                                                            strcmp(text(row, "pv_missing"), "0") != 0,
+                                              .has_mda = number(row, "pv_mda_used_count") > 0 };
         }
         return 0;
 }

@@ -140,7 +140,7 @@ static bool is_volume(Lvm *l, const VgLv *lv, struct storaged_volname *ret)
 
         if (strncmp(lv->name, "vm-", 3) != 0 && strncmp(lv->name, "base-", 5) != 0)
                 return false; /* most other LVs: needn't be parsed */
-        *ret = (struct storaged_volname){ .size = sizeof(*ret) };
+        *ret = (struct storaged_volname) { .size = sizeof(*ret) };
         if (l->host->parse_volname(l->host->handle, lv->name, ret, NULL) < 0 || unfinished_is(lv) ||
             !lvm_is_ours(l, lv))
                 return false;

@@ -117,8 +117,8 @@ static int make_overlay(FileStore *fs, const char *rel, const char *backing, uin
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
         tmp->tree = fs->data;
         r = qemu_img_run(fs,
-                         (const char *const[]){ "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing, "-F",
-                                                "qcow2", "-o", "extended_l2=on,cluster_size=128k", path, size, NULL },
+                         (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing, "-F",
+                                                 "qcow2", "-o", "extended_l2=on,cluster_size=128k", path, size, NULL },
                          "create the overlay of", rel, err);
         if (r < 0)
                 return r;
@@ -248,8 +248,8 @@ static int merge_oldest(FileStore *fs, const char *snap_rel, const char *child_r
                 r = store_may_commit(fs, err);
         if (r == 0)
                 r = qemu_img_run(fs,
-                                 (const char *const[]){ "qemu-img", "commit", "-p", "-d", "-f", "qcow2", "-b", base,
-                                                        child, NULL },
+                                 (const char *const[]) { "qemu-img", "commit", "-p", "-d", "-f", "qcow2", "-b", base,
+                                                         child, NULL },
                                  "merge into its snapshot", child_rel, err);
         if (r == 0)
                 r = store_fault(fs, "delete-snapshot.merged", err);
@@ -287,8 +287,8 @@ static int merge_upwards(FileStore *fs, const char *snap_rel, const char *child_
                 r = store_may_commit(fs, err);
         if (r == 0)
                 r = qemu_img_run(fs,
-                                 (const char *const[]){ "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", parent, "-F",
-                                                        "qcow2", child, NULL },
+                                 (const char *const[]) { "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", parent, "-F",
+                                                         "qcow2", child, NULL },
                                  "rebase", child_rel, err);
         if (r == 0)
                 r = store_fault(fs, "delete-snapshot.merged", err);

@@ -28,9 +28,9 @@ static int make_clone(FileStore *fs, STORAGED_VOL, uint64_t bytes, NewFile *f, s
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) (bytes + 511) / 512 * 512);
         if (r == 0)
                 r = qemu_img_run(fs,
-                                 (const char *const[]){ "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing,
-                                                        "-F", vol->format, "-o", "extended_l2=on,cluster_size=128k",
-                                                        path, size, NULL },
+                                 (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing,
+                                                         "-F", vol->format, "-o", "extended_l2=on,cluster_size=128k",
+                                                         path, size, NULL },
                                  "create the linked clone", f->rel, err);
         if (r < 0)
                 return r;

@@ -29,7 +29,7 @@ static int tell_leftover(void *userdata, const char *rel, bool is_ours)
 
         (void) snprintf(summary, sizeof(summary), "%s/%s was left by an interrupted operation of %s", c->fs->path, rel,
                         is_ours ? "this node" : "another node, or is in use there");
-        return c->fn(c->userdata, &(struct storaged_finding){
+        return c->fn(c->userdata, &(struct storaged_finding) {
                                           .size = sizeof(struct storaged_finding),
                                           .code = is_ours ? CODE_STALE : CODE_FOREIGN,
                                           .severity = "info",
@@ -66,7 +66,7 @@ static int tell_image(void *userdata, const ListedImage *image)
                 (void) snprintf(summary, sizeof(summary),
                                 "volume \"%u/%s\": it has no valid %s header, so the image can't be used", image->vmid,
                                 image->file, layout_format_name(image->format));
-                return c->fn(c->userdata, &(struct storaged_finding){
+                return c->fn(c->userdata, &(struct storaged_finding) {
                                                   .size = sizeof(struct storaged_finding),
                                                   .code = CODE_INVALID,
                                                   .severity = "error",
@@ -79,7 +79,7 @@ static int tell_image(void *userdata, const ListedImage *image)
                 return 0;
         (void) snprintf(summary, sizeof(summary), "volume \"%u/%s\" is a linked clone of \"%u/%s\", which is missing",
                         image->vmid, image->file, image->basevmid, image->base);
-        return c->fn(c->userdata, &(struct storaged_finding){
+        return c->fn(c->userdata, &(struct storaged_finding) {
                                           .size = sizeof(struct storaged_finding),
                                           .code = CODE_BASE,
                                           .severity = "error",
@@ -103,7 +103,7 @@ static int tell_links(Checkup *c)
                         continue;
                 (void) snprintf(summary, sizeof(summary), "%s/%s: %s", c->fs->path, c->fs->dirs[i], STORE_LINK_TEXT);
                 r = c->fn(c->userdata,
-                          &(struct storaged_finding){
+                          &(struct storaged_finding) {
                                   .size = sizeof(struct storaged_finding),
                                   .code = CODE_LINK,
                                   .severity = "warning",

@@ -70,7 +70,7 @@ int filestore_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *use
                 return store_fail_volume(fs, err, r, "find the users of", vol, rel);
         if (r == HOLDER_NONE)
                 return 0;
-        return fn(userdata, &(struct storaged_holder){
+        return fn(userdata, &(struct storaged_holder) {
                                     .size = sizeof(struct storaged_holder),
                                     .what = "QEMU (image lock)",
                                     .is_exclusive = r == HOLDER_WRITER,

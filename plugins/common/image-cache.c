@@ -115,7 +115,7 @@ int image_cache_get(ImageCache *c, Tree *tree, const char *rel, uint32_t format,
                 return r;
         c->n_used += !slot->is_used;
         free(slot->backing);
-        *slot = (ImageRecord){
+        *slot = (ImageRecord) {
                 .inode = attr->inode,
                 .file_bytes = attr->bytes,
                 .mtime_ns = attr->mtime_ns,

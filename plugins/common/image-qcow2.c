@@ -205,7 +205,7 @@ static int read_snapshot(ImageReadFn read, void *userdata, uint64_t *offset, Ima
         n_extra = be32(head + 36);
         if (n_extra > QCOW2_SNAP_EXTRA_MAX || n_name == 0)
                 return -EBADMSG;
-        *ret = (ImageSnapshot){ .ctime = be32(head + 16), .vm_state_bytes = be32(head + 32) };
+        *ret = (ImageSnapshot) { .ctime = be32(head + 16), .vm_state_bytes = be32(head + 32) };
         if (n_extra >= sizeof(extra)) { /* version 3: 64-bit size of the VM state */
                 n = read(userdata, extra, sizeof(extra), *offset + QCOW2_SNAP_HEAD);
                 if (n != (ssize_t) sizeof(extra))

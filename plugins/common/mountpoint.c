@@ -40,7 +40,7 @@ void mount_info_deinit(MountInfo *m)
         free(m->type);
         free(m->source);
         free(m->options);
-        *m = (MountInfo){ 0 };
+        *m = (MountInfo) { 0 };
 }
 
 /* `path` as the kernel shows it: with the links in its parent resolved. The last component is not accessed. */

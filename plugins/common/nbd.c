@@ -193,7 +193,7 @@ int nbd_image_extent(NbdImage *n, uint64_t offset, uint64_t bytes, uint64_t *ret
                 bytes = EXTENT_MAX;
         if (nbd.can_meta_context(n->handle, LIBNBD_CONTEXT_BASE_ALLOCATION) > 0 &&
             nbd.block_status(n->handle, bytes, offset,
-                             (nbd_extent_callback){ .callback = take_extents, .user_data = &e }, 0) < 0)
+                             (nbd_extent_callback) { .callback = take_extents, .user_data = &e }, 0) < 0)
                 return fail(n, "map", err);
         *ret_bytes = e.bytes && e.bytes < bytes ? e.bytes : bytes;
         *ret_is_zero = e.bytes && e.is_zero;

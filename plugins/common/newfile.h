@@ -13,11 +13,7 @@ typedef struct NewFile {
         StoreTmp tmp;
 } NewFile;
 
-#define NEWFILE_INIT \
-        (NewFile)    \
-        {            \
-                0    \
-        }
+#define NEWFILE_INIT (NewFile){ 0 }
 
 static inline void newfile_dropp(NewFile *f)
 {

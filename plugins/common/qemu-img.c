@@ -87,8 +87,8 @@ int qemu_img_check(FileStore *fs, const char *rel, const char *format, struct st
         int status = 0, r = store_absolute(fs, rel, path, err);
 
         if (r == 0)
-                r = run(fs, (const char *const[]){ "qemu-img", "check", "-q", "-f", format, path, NULL }, &status, last,
-                        err);
+                r = run(fs, (const char *const[]) { "qemu-img", "check", "-q", "-f", format, path, NULL }, &status,
+                        last, err);
         if (r < 0)
                 return r;
         if (status == 0 || status == QEMU_IMG_LEAKS)

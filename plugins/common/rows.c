@@ -124,7 +124,7 @@ static int give_file(Rows *rows, const char *name, const TreeAttr *attr, bool ha
                 notes[strcspn(notes, "\r\n")] = '\0';
         when = rows->content == STORAGED_CONTENT_BACKUP ? backup_time(name) : 0;
         rows->n++;
-        return rows->fn(rows->userdata, &(struct storaged_volume){
+        return rows->fn(rows->userdata, &(struct storaged_volume) {
                                                 .size = sizeof(struct storaged_volume),
                                                 .content = rows->content,
                                                 .volname = volname,

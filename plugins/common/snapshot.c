@@ -132,7 +132,7 @@ static int run_internal(FileStore *fs, STORAGED_VOL, const char *flag, const cha
                 r = store_may_commit(fs, err);
         if (r < 0)
                 return r;
-        return qemu_img_run(fs, (const char *const[]){ "qemu-img", "snapshot", "-q", flag, snap, file, NULL },
+        return qemu_img_run(fs, (const char *const[]) { "qemu-img", "snapshot", "-q", flag, snap, file, NULL },
                             "change the snapshots of", rel, err);
 }
 
@@ -233,7 +233,7 @@ int filestore_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, 
         if (r < 0)
                 return r;
         for (size_t i = c.n; r == 0 && i > 0; i--)
-                r = fn(userdata, &(struct storaged_snapshot){
+                r = fn(userdata, &(struct storaged_snapshot) {
                                          .size = sizeof(struct storaged_snapshot),
                                          .name = c.links[i - 1].snap,
                                          .parent = i < c.n ? c.links[i].snap : NULL,

@@ -10,7 +10,7 @@
 
 int stream_init(Stream *s, FileStore *fs, int fd, struct storaged_error *err)
 {
-        *s = (Stream){ .fs = fs, .fd = fd, .buf = malloc(STREAM_CHUNK) };
+        *s = (Stream) { .fs = fs, .fd = fd, .buf = malloc(STREAM_CHUNK) };
         return s->buf ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
 

@@ -13,7 +13,7 @@
 
 static void attr_from_statx(const struct statx *x, TreeAttr *ret)
 {
-        *ret = (TreeAttr){
+        *ret = (TreeAttr) {
                 .type = S_ISREG(x->stx_mode)   ? TREE_FILE
                         : S_ISDIR(x->stx_mode) ? TREE_DIR
                         : S_ISLNK(x->stx_mode) ? TREE_LINK

@@ -118,7 +118,7 @@ int tree_local_add_link(Tree *t, const char *path, int fd)
                 closep(&fd);
                 return l->n_links < LINKS_MAX ? -ENOMEM : -EMLINK;
         }
-        l->links[l->n_links++] = (LocalLink){ .path = copy, .fd = fd };
+        l->links[l->n_links++] = (LocalLink) { .path = copy, .fd = fd };
         return 0;
 }
 
@@ -236,7 +236,7 @@ static int local_space(Tree *t, TreeSpace *ret)
 
         if (fstatvfs(local(t)->root_fd, &v) < 0)
                 return -errno;
-        *ret = (TreeSpace){
+        *ret = (TreeSpace) {
                 .total_bytes = (uint64_t) v.f_blocks * v.f_frsize,
                 .avail_bytes = (uint64_t) v.f_bavail * v.f_frsize,
                 .used_bytes = (uint64_t) (v.f_blocks - v.f_bfree) * v.f_frsize,

@@ -131,7 +131,7 @@ int remote_list_add(RemoteList *l, const char *name, const TreeAttr *attr)
         copy = strdup(name);
         if (!copy)
                 return -ENOMEM;
-        l->items[l->n++] = (RemoteEntry){ .name = copy, .attr = *attr };
+        l->items[l->n++] = (RemoteEntry) { .name = copy, .attr = *attr };
         return 0;
 }
 
@@ -140,5 +140,5 @@ void remote_list_deinit(RemoteList *l)
         for (size_t i = 0; i < l->n; i++)
                 free(l->items[i].name);
         free(l->items);
-        *l = (RemoteList){ 0 };
+        *l = (RemoteList) { 0 };
 }

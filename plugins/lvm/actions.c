@@ -373,42 +373,47 @@ static int reap(Act *a)
 
 static const struct storaged_property p_none[] = { { 0 } };
 
-#define P_VG                                                                                             \
-        {                                                                                                \
-                .name = "vgname", .type = STORAGED_PROPERTY_STRING, .flags = STORAGED_PROPERTY_REQUIRED, \
-                .format = "storage-vgname", .max_length = 127, .description = "The volume group."        \
-        }
-#define P_DEVICE_IF(required)                                                                             \
-        {                                                                                                 \
-                .name = "device", .type = STORAGED_PROPERTY_STRING, .flags = required, .max_length = 512, \
-                .description = "The LUN's device on this node."                                           \
-        }
+#define P_VG                                   \
+        { .name = "vgname",                    \
+          .type = STORAGED_PROPERTY_STRING,    \
+          .flags = STORAGED_PROPERTY_REQUIRED, \
+          .format = "storage-vgname",          \
+          .max_length = 127,                   \
+          .description = "The volume group." }
+#define P_DEVICE_IF(required)               \
+        { .name = "device",                 \
+          .type = STORAGED_PROPERTY_STRING, \
+          .flags = required,                \
+          .max_length = 512,                \
+          .description = "The LUN's device on this node." }
 #define P_DEVICE P_DEVICE_IF(STORAGED_PROPERTY_REQUIRED)
-#define P_WIPE                                                                                \
-        {                                                                                     \
-                .name = "wipe-signature", .type = STORAGED_PROPERTY_STRING, .max_length = 64, \
-                .description = "Wipe the device's content if it has this type."               \
-        }
+#define P_WIPE                              \
+        { .name = "wipe-signature",         \
+          .type = STORAGED_PROPERTY_STRING, \
+          .max_length = 64,                 \
+          .description = "Wipe the device's content if it has this type." }
 
 static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
-#define P_LOCKING                                                                      \
-        {                                                                              \
-                .name = "locking", .type = STORAGED_PROPERTY_ENUM, .values = lockings, \
-                .description = "Lock manager of the volume group."                     \
-        }
-#define P_HOST_ID                                                                            \
-        {                                                                                    \
-                .name = "host-id", .type = STORAGED_PROPERTY_INTEGER, .min = 1, .max = 2000, \
-                .description = "This node's host id for sanlock."                            \
-        }
+#define P_LOCKING                         \
+        { .name = "locking",              \
+          .type = STORAGED_PROPERTY_ENUM, \
+          .values = lockings,             \
+          .description = "Lock manager of the volume group." }
+#define P_HOST_ID                            \
+        { .name = "host-id",                 \
+          .type = STORAGED_PROPERTY_INTEGER, \
+          .min = 1,                          \
+          .max = 2000,                       \
+          .description = "This node's host id for sanlock." }
 
 static const struct storaged_property p_vg[] = { P_VG, { 0 } };
 static const struct storaged_property p_vg_host[] = { P_VG, P_HOST_ID, P_DEVICE_IF(0), { 0 } };
-#define P_VG_MAYBE                                                                                                 \
-        {                                                                                                          \
-                .name = "vgname", .type = STORAGED_PROPERTY_STRING, .format = "storage-vgname", .max_length = 127, \
-                .description = "Also check whether this volume group exists."                                      \
-        }
+#define P_VG_MAYBE                          \
+        { .name = "vgname",                 \
+          .type = STORAGED_PROPERTY_STRING, \
+          .format = "storage-vgname",       \
+          .max_length = 127,                \
+          .description = "Also check whether this volume group exists." }
 static const struct storaged_property p_locking[] = { P_VG_MAYBE, P_LOCKING, { 0 } };
 static const struct storaged_property p_vg_locking[] = { P_VG, P_LOCKING, P_HOST_ID, { 0 } };
 static const struct storaged_property p_create[] = { P_VG, P_DEVICE, P_LOCKING, P_HOST_ID, P_WIPE, { 0 } };

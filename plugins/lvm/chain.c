@@ -88,7 +88,7 @@ int chain_hold(Lvm *l, const char *volume, const Links *all, ChainHold *h, struc
 {
         int r;
 
-        *h = (ChainHold){ .l = l, .all = all };
+        *h = (ChainHold) { .l = l, .all = all };
         (void) snprintf(h->volume, sizeof(h->volume), "%s", volume);
         r = lvm_hold(l, volume, STORAGED_ACTIVATION_EXCLUSIVE, &h->own, err);
         for (size_t i = 0; r == 0 && i < all->n; i++)
@@ -129,9 +129,9 @@ static int make_overlay(Lvm *l, const char *lv, const char *backing, uint64_t by
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
         /* The backing file is a name without a directory, so it stays valid if the VG is renamed. */
         return qemu_img_run(&l->fs,
-                            (const char *const[]){ "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing, "-F",
-                                                   "qcow2", "-o", "cluster_size=128k,extended_l2=on", path, size,
-                                                   NULL },
+                            (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing,
+                                                    "-F", "qcow2", "-o", "cluster_size=128k,extended_l2=on", path, size,
+                                                    NULL },
                             "make", lv, err);
 }
 

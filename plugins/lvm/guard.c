@@ -76,8 +76,8 @@ static int host_pvs_read(HostPvs *ret, struct storaged_error *err)
         for (size_t i = 0; rows && i < json_object_array_length(rows); i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
 
-                ret->pvs[ret->n++] = (HostPv){ text(row, "pv_name"), text(row, "vg_name"), text(row, "vg_lock_type"),
-                                               text(row, "vg_uuid") };
+                ret->pvs[ret->n++] = (HostPv) { text(row, "pv_name"), text(row, "vg_name"), text(row, "vg_lock_type"),
+                                                text(row, "vg_uuid") };
         }
         return 0;
 }

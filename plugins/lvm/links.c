@@ -111,12 +111,12 @@ static Place place_of(const Lvm *l, json_object *rows, const char *lv)
 
                         if (strlen(pv->device) == (size_t) (colon - range) &&
                             strncmp(pv->device, range, (size_t) (colon - range)) == 0 && pv->begin > 0)
-                                return (Place){ .device = pv->device,
-                                                .at = pv->begin + strtoull(colon + 1, NULL, 10) * l->state.extent,
-                                                .bytes = l->state.extent };
+                                return (Place) { .device = pv->device,
+                                                 .at = pv->begin + strtoull(colon + 1, NULL, 10) * l->state.extent,
+                                                 .bytes = l->state.extent };
                 }
         }
-        return (Place){ 0 };
+        return (Place) { 0 };
 }
 
 /* --- the chain */

@@ -47,7 +47,7 @@ static int zero_range(int fd, uint64_t at, uint64_t n, bool *is_punched)
         if (*is_punched && fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t) at, (off_t) n) == 0)
                 return 0;
         *is_punched = false;
-        return ioctl(fd, BLKZEROOUT, (uint64_t[2]){ at, n }) < 0 ? -errno : 0;
+        return ioctl(fd, BLKZEROOUT, (uint64_t[2]) { at, n }) < 0 ? -errno : 0;
 }
 
 /* -EBUSY: it is open, so another worker is wiping it. */

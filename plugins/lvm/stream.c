@@ -72,7 +72,7 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
                                        vol->volname, stream_format, with_snapshots ? " with snapshots" : "");
         if (!h)
                 return error_set(err, -ENOMEM, "out of memory");
-        *h = (Holds){ .l = l, .err = err };
+        *h = (Holds) { .l = l, .err = err };
         (void) snprintf(name, sizeof(name), "%.127s", vol->name);
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r == 0)
@@ -104,8 +104,8 @@ static int import_qcow2(Lvm *l, const char *name, uint64_t size, Stream *s, stru
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         (void) snprintf(bytes, sizeof(bytes), "%" PRIu64, (uint64_t) (size + 511) / 512 * 512);
         r = qemu_img_run(&l->fs,
-                         (const char *const[]){ "qemu-img", "create", "-q", "-f", "qcow2", "-o",
-                                                "cluster_size=128k,extended_l2=on", path, bytes, NULL },
+                         (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", "-o",
+                                                 "cluster_size=128k,extended_l2=on", path, bytes, NULL },
                          "make", name, err);
         if (r == 0)
                 r = nbd_image_open(&l->fs, name, "qcow2", NULL, true, &image, err);

@@ -66,9 +66,9 @@ static int make_qcow2(Lvm *l, const char *name, uint64_t bytes, struct storaged_
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
         return qemu_img_run(&l->fs,
-                            (const char *const[]){ "qemu-img", "create", "-q", "-f", "qcow2", "-o",
-                                                   "cluster_size=128k,extended_l2=on,preallocation=off", path, size,
-                                                   NULL },
+                            (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", "-o",
+                                                    "cluster_size=128k,extended_l2=on,preallocation=off", path, size,
+                                                    NULL },
                             "make", name, err);
 }
 
@@ -164,7 +164,7 @@ static int resize_qcow2(Lvm *l, const char *name, const Links *all, uint64_t byt
         r = chain_hold(l, name, all, &hold, err);
         if (r == 0)
                 r = qemu_img_run(&l->fs,
-                                 (const char *const[]){ "qemu-img", "resize", "-q", "-f", "qcow2", path, size, NULL },
+                                 (const char *const[]) { "qemu-img", "resize", "-q", "-f", "qcow2", path, size, NULL },
                                  "resize", name, err);
         chain_let_go(&hold);
         return r;

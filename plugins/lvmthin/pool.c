@@ -41,7 +41,7 @@ static int ask(int what, const char *vg, const char *lv, const char *layer, cons
         (void) dm_get_next_target(t, NULL, &start, &length, &found, &params);
         if (!found || strcmp(found, type) != 0 || !params)
                 return 1;
-        *ret = (Target){ params, length };
+        *ret = (Target) { params, length };
         *ret_task = TAKE(t);
         return 0;
 }
@@ -83,7 +83,7 @@ int pool_look(const char *vg, const char *pool, PoolState *ret, struct storaged_
         int r = mem ? ask_pool(DM_DEVICE_STATUS, vg, pool, mem, &t, &target) : -ENOMEM;
 
         if (r == 1) {
-                *ret = (PoolState){ 0 };
+                *ret = (PoolState) { 0 };
                 return 0;
         }
         if (r == 0)

@@ -409,7 +409,7 @@ static void take_up(Apply *p)
         json_object *luns = NULL, *paths = NULL;
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (act_collect(&(Act){ p->act->host, p->act->args, NULL, &why }, NULL, false, &all) < 0)
+        if (act_collect(&(Act) { p->act->host, p->act->args, NULL, &why }, NULL, false, &all) < 0)
                 return;
         luns = json_get(all, "luns");
         for (size_t i = 0; i < json_object_array_length(luns); i++) {

@@ -109,7 +109,7 @@ static int rescan_paths(Act *a, json_object *lun)
                 /* NVMe: the controller rescans all its namespaces, asynchronously */
                 (void) snprintf(rescans[i].path, sizeof(rescans[i].path), "/sys/block/%.31s/device/%s", dev,
                                 strncmp(dev, "nvme", 4) == 0 ? "rescan_controller" : "rescan");
-                works[i] = (Work){ .fn = rescan_child, .arg = &rescans[i] };
+                works[i] = (Work) { .fn = rescan_child, .arg = &rescans[i] };
         }
         r = work_run(works, n, ACT_AT_ONCE, RESCAN_DEADLINE_MS + 1000);
         for (size_t i = 0; i < n; i++) {

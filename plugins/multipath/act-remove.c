@@ -117,7 +117,7 @@ int act_unblock(Act *a)
         a->err->text[0] = '\0';
         if (is_gone)
                 return 0;
-        if (act_find_lun(&(Act){ a->host, a->args, a->reply, &why }, &all, &lun) < 0 || *act_text(lun, "dm"))
+        if (act_find_lun(&(Act) { a->host, a->args, a->reply, &why }, &all, &lun) < 0 || *act_text(lun, "dm"))
                 return 0;
         for (size_t i = 0; i < act_paths(lun, &paths); i++)
                 (void) path_again(act_text(json_object_array_get_idx(paths, i), "dev"));
@@ -194,7 +194,7 @@ static int refuse_claimed(Act *a, json_object *lun)
         for (size_t i = 0; i < n; i++) {
                 (void) snprintf(disks[i].dev, sizeof(disks[i].dev), "%.31s",
                                 act_text(json_object_array_get_idx(paths, i), "dev"));
-                works[i] = (Work){ .fn = claim_child, .arg = &disks[i] };
+                works[i] = (Work) { .fn = claim_child, .arg = &disks[i] };
         }
         r = work_run(works, n, ACT_AT_ONCE, CLAIM_DEADLINE_MS);
         for (size_t i = 0; i < n; i++) {
@@ -401,7 +401,7 @@ static int delete_all(Act *a, Deletion *list, size_t n)
         if (!works)
                 return -ENOMEM;
         for (size_t i = 0; i < n; i++)
-                works[i] = (Work){ .fn = delete_child, .arg = &list[i] };
+                works[i] = (Work) { .fn = delete_child, .arg = &list[i] };
         r = work_run(works, n, ACT_AT_ONCE, DELETE_DEADLINE_MS);
         for (size_t i = 0; i < n; i++) {
                 if (r >= 0 && works[i].result < 0)
@@ -471,7 +471,7 @@ static size_t parse_places(const char *text, int sys, ScanWrite *ret)
         for (const char *at = text; at && *at && n < HCTLS_MAX; at = strchr(at, ',') ? strchr(at, ',') + 1 : NULL) {
                 if (sscanf(at, "%u:%u:%u:%llu", &host, &channel, &id, &lun) != 4)
                         continue;
-                ret[n] = (ScanWrite){ 0 };
+                ret[n] = (ScanWrite) { 0 };
                 (void) snprintf(ret[n].path, sizeof(ret[n].path), "/sys/class/scsi_host/host%u/scan", host);
                 (void) snprintf(ret[n].text, sizeof(ret[n].text), "%u %u %llu", channel, id, lun);
                 (void) snprintf(name, sizeof(name), "host%u", host);

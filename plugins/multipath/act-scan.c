@@ -39,7 +39,7 @@ static int list_add(ScanList *l, const char *host, const char *what)
         if (!more)
                 return -ENOMEM;
         l->items = more;
-        l->items[l->n] = (ScanWrite){ 0 };
+        l->items[l->n] = (ScanWrite) { 0 };
         (void) snprintf(l->items[l->n].path, sizeof(l->items[l->n].path), "/sys/class/scsi_host/%.31s/scan", host);
         (void) snprintf(l->items[l->n].text, sizeof(l->items[l->n].text), "%.47s", what);
         l->n++;
@@ -68,7 +68,7 @@ int act_scan_write(Act *a, ScanWrite *writes, size_t n)
                 return -ENOMEM;
         }
         for (size_t i = 0; i < n; i++)
-                works[i] = (Work){ .fn = write_child, .arg = &writes[i] };
+                works[i] = (Work) { .fn = write_child, .arg = &writes[i] };
         r = work_run(works, n, ACT_AT_ONCE, SCAN_DEADLINE_MS);
         for (size_t i = 0; r >= 0 && i < n; i++) {
                 char text[256];
@@ -297,7 +297,7 @@ static size_t list_paths(json_object *luns, Asked *asked, LiveDisk *disks)
                 for (size_t k = 0; k < n_paths; k++, n++) {
                         if (!asked)
                                 continue;
-                        asked[n] = (Asked){ lun, json_object_array_get_idx(paths, k) };
+                        asked[n] = (Asked) { lun, json_object_array_get_idx(paths, k) };
                         (void) snprintf(disks[n].dev, sizeof(disks[n].dev), "%.31s", act_text(asked[n].path, "dev"));
                 }
         }

@@ -15,11 +15,12 @@ static const struct storaged_property inventory_params[] = {
         { 0 },
 };
 
-#define P_WWID                                                                                         \
-        {                                                                                              \
-                .name = "wwid", .type = STORAGED_PROPERTY_STRING, .flags = STORAGED_PROPERTY_REQUIRED, \
-                .max_length = 255, .description = "The LUN's WWID."                                    \
-        }
+#define P_WWID                                 \
+        { .name = "wwid",                      \
+          .type = STORAGED_PROPERTY_STRING,    \
+          .flags = STORAGED_PROPERTY_REQUIRED, \
+          .max_length = 255,                   \
+          .description = "The LUN's WWID." }
 
 static const struct storaged_property no_params[] = { { 0 } };
 

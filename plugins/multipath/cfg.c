@@ -59,7 +59,7 @@ void cfg_deinit(Cfg *c)
 {
         free(c->pairs);
         free(c->wwids);
-        *c = (Cfg){ 0 };
+        *c = (Cfg) { 0 };
 }
 
 static const CfgKey *key_find(const char *name)

@@ -108,7 +108,7 @@ static int probe_child(void *arg, int out)
 
 static void take_result(ContentProbe *p, const Work *w)
 {
-        p->content = (Content){ .kind = "unknown" };
+        p->content = (Content) { .kind = "unknown" };
         if (w->result == 0 && w->out_len == sizeof(Content))
                 memcpy(&p->content, w->out, sizeof(Content));
         else if (w->result == -ETIMEDOUT)
@@ -124,9 +124,9 @@ void content_probe(ContentProbe *probes, size_t n)
         AUTO(freep) Work *works = calloc(n ? n : 1, sizeof(*works));
 
         for (size_t i = 0; i < n; i++) {
-                probes[i].content = (Content){ .kind = "unknown", .reason = "out of memory" };
+                probes[i].content = (Content) { .kind = "unknown", .reason = "out of memory" };
                 if (works)
-                        works[i] = (Work){ .fn = probe_child, .arg = &probes[i] };
+                        works[i] = (Work) { .fn = probe_child, .arg = &probes[i] };
         }
         if (!works || n == 0 || work_run(works, n, PROBES_AT_ONCE, PROBE_DEADLINE_MS) < 0)
                 return;

@@ -66,11 +66,11 @@ int identify_ask(LiveDisk *d)
         if (fd < 0)
                 return -errno;
         r = ioctl(fd, NVME_IOCTL_ADMIN_CMD,
-                  &(struct nvme_admin_cmd){ .opcode = IDENTIFY,
-                                            .nsid = (uint32_t) nsid,
-                                            .addr = (uint64_t) (uintptr_t) data,
-                                            .data_len = sizeof(data),
-                                            .timeout_ms = COMMAND_MS });
+                  &(struct nvme_admin_cmd) { .opcode = IDENTIFY,
+                                             .nsid = (uint32_t) nsid,
+                                             .addr = (uint64_t) (uintptr_t) data,
+                                             .data_len = sizeof(data),
+                                             .timeout_ms = COMMAND_MS });
         if (r < 0)
                 return -errno;
         if (r > 0)

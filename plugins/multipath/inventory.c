@@ -32,7 +32,7 @@ void inventory_deinit(Inventory *inv)
         path_list_deinit(&inv->paths);
         kernel_maps_deinit(&inv->maps);
         free(inv->known);
-        *inv = (Inventory){ 0 };
+        *inv = (Inventory) { 0 };
 }
 
 /* --- combining disks and maps */
@@ -51,7 +51,7 @@ static Lun *table_at(LunTable *t, const char *wwid)
                 t->items = more;
                 t->size = size;
         }
-        t->items[t->n] = (Lun){ 0 };
+        t->items[t->n] = (Lun) { 0 };
         (void) snprintf(t->items[t->n].wwid, sizeof(t->items[t->n].wwid), "%s", wwid);
         return &t->items[t->n++];
 }
@@ -178,7 +178,7 @@ static KnownContent *known_at(Inventory *inv, const Lun *l)
                 inv->size_known = size;
         }
         k = &inv->known[inv->n_known++];
-        *k = (KnownContent){ .is_stale = true };
+        *k = (KnownContent) { .is_stale = true };
         (void) snprintf(k->wwid, sizeof(k->wwid), "%s", l->wwid);
         return k;
 }
@@ -213,7 +213,7 @@ static void want(Inventory *inv, const Lun *l, const char *changed, Wanted *w, s
         k->bytes = l->bytes;
         (void) snprintf(k->dev, sizeof(k->dev), "%s", l->block);
         if (lun_count_usable(l) == 0 || l->bytes == 0) {
-                k->content = (Content){ .kind = "unknown", .reason = "no path is usable" };
+                k->content = (Content) { .kind = "unknown", .reason = "no path is usable" };
                 k->is_stale = true; /* read it again when a path returns */
                 return;
         }

@@ -20,7 +20,7 @@ void kernel_maps_deinit(KernelMapList *l)
         for (size_t i = 0; i < l->n; i++)
                 free(l->items[i].wwid);
         free(l->items);
-        *l = (KernelMapList){ 0 };
+        *l = (KernelMapList) { 0 };
 }
 
 const KernelMap *kernel_maps_find(const KernelMapList *l, const char *dm)
@@ -47,7 +47,7 @@ static KernelMap *map_at(KernelMapList *l, const char *dm)
                 l->size = size;
         }
         m = &l->items[l->n++];
-        *m = (KernelMap){ 0 };
+        *m = (KernelMap) { 0 };
         (void) snprintf(m->dm, sizeof(m->dm), "%.31s", dm);
         return m;
 }

@@ -59,7 +59,7 @@ static int parse_group(json_object *group, Map *m)
         for (size_t i = 0; i < n; i++) {
                 json_object *o = json_object_array_get_idx(paths, i);
 
-                m->paths[m->n_paths] = (MapPath){ 0 };
+                m->paths[m->n_paths] = (MapPath) { 0 };
                 if (json_object_is_type(o, json_type_object))
                         parse_path(o, number, &m->paths[m->n_paths++]);
         }

@@ -27,11 +27,7 @@ typedef struct MapList {
         size_t n;
 } MapList;
 
-#define MAP_LIST_INIT \
-        (MapList)     \
-        {             \
-                0     \
-        }
+#define MAP_LIST_INIT (MapList){ 0 }
 
 void map_list_deinit(MapList *l);
 /* -EINVAL: not a valid answer of multipathd. *ret is unchanged on failure. */

@@ -26,7 +26,7 @@
 void path_list_deinit(DiskPathList *l)
 {
         free(l->items);
-        *l = (DiskPathList){ 0 };
+        *l = (DiskPathList) { 0 };
 }
 
 const DiskPath *path_list_find(const DiskPathList *l, const char *dev)
@@ -238,7 +238,7 @@ static DiskPath *path_at(DiskPathList *l, const char *dev, uint64_t inode, bool 
                 p = &l->items[l->n++];
         }
         if (*ret_is_new) {
-                *p = (DiskPath){ .inode = inode };
+                *p = (DiskPath) { .inode = inode };
                 (void) snprintf(p->dev, sizeof(p->dev), "%.31s", dev);
         }
         return p;

@@ -134,7 +134,7 @@ void scsi_ask(LiveDisk *disks, size_t n)
         for (size_t i = 0; i < n; i++) {
                 disks[i].result = -ENOMEM;
                 if (works)
-                        works[i] = (Work){ .fn = ask_child, .arg = &disks[i] };
+                        works[i] = (Work) { .fn = ask_child, .arg = &disks[i] };
         }
         if (!works || work_run(works, n, AT_ONCE, DEADLINE_MS) < 0)
                 return;

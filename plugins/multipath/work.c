@@ -106,7 +106,7 @@ static size_t wait_some(Work *works, size_t n, struct pollfd *fds)
         size_t ended = 0;
 
         for (size_t i = 0; i < n; i++) {
-                fds[i] = (struct pollfd){ works[i].pid > 0 ? works[i].fd : -1, POLLIN, 0 };
+                fds[i] = (struct pollfd) { works[i].pid > 0 ? works[i].fd : -1, POLLIN, 0 };
                 if (works[i].pid > 0 && works[i].end_ms < next)
                         next = works[i].end_ms;
         }

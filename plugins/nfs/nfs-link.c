@@ -88,7 +88,7 @@ void link_prefer(Link *l, uint32_t version)
 void link_deinit(Link *l)
 {
         link_drop(l);
-        *l = (Link){ 0 };
+        *l = (Link) { 0 };
 }
 
 /* The ports from the options, else from the portmapper; for NFS itself the default is 2049. */
@@ -338,7 +338,7 @@ static int batch_once(Link *l, LinkStat *stats, size_t n)
         if (r < 0)
                 return r;
         for (size_t i = 0; r == 0 && i < n; i++) {
-                calls[i] = (BatchCall){ .batch = &b, .stat = &stats[i] };
+                calls[i] = (BatchCall) { .batch = &b, .stat = &stats[i] };
                 if (nfs_lstat64_async(l->nfs, stats[i].path, on_batch_stat, &calls[i]) != 0)
                         r = -ECONNRESET;
         }
@@ -482,7 +482,7 @@ int link_file_pread(LinkFile *f, void *buf, size_t n, uint64_t offset)
 {
         ReadBuffer b = { .data = buf, .size = n };
 
-        return with_handle(f, begin_pread, (LinkArgs){ .offset = offset, .n = n }, take_bytes, &b);
+        return with_handle(f, begin_pread, (LinkArgs) { .offset = offset, .n = n }, take_bytes, &b);
 }
 
 static int begin_fstat(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
@@ -499,7 +499,7 @@ static int take_stat(struct nfs_context *nfs, int status, void *data, void *out)
 
 int link_file_stat(LinkFile *f, struct nfs_stat_64 *ret)
 {
-        int r = with_handle(f, begin_fstat, (LinkArgs){ 0 }, take_stat, ret);
+        int r = with_handle(f, begin_fstat, (LinkArgs) { 0 }, take_stat, ret);
 
         return r < 0 ? r : 0;
 }

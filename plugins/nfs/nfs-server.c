@@ -106,7 +106,7 @@ int server_init(Server *s, const struct storaged_host *host, const char *name, c
         char *rest = NULL;
         int r;
 
-        *s = (Server){ .host = host, .family = AF_UNSPEC };
+        *s = (Server) { .host = host, .family = AF_UNSPEC };
         if (!copy)
                 return error_set(err, -ENOMEM, "out of memory");
         r = parse_name(s, name ? name : "", err);
@@ -120,7 +120,7 @@ int server_init(Server *s, const struct storaged_host *host, const char *name, c
 void server_deinit(Server *s)
 {
         free(s->name);
-        *s = (Server){ 0 };
+        *s = (Server) { 0 };
 }
 
 char *server_source(const Server *s, const char *export_path)
@@ -144,7 +144,7 @@ static void add_addresses(Server *s, const char *text)
 
                 if (a->ai_addrlen > sizeof(d->sa))
                         continue;
-                *d = (ServerAddr){ .len = a->ai_addrlen };
+                *d = (ServerAddr) { .len = a->ai_addrlen };
                 memcpy(&d->sa, a->ai_addr, a->ai_addrlen);
                 if (getnameinfo(a->ai_addr, a->ai_addrlen, d->text, sizeof(d->text), NULL, 0, NI_NUMERICHOST) == 0)
                         s->n_addrs++;
@@ -301,7 +301,7 @@ int server_connect(Server *s, uint16_t port, const char *what, uint64_t deadline
         if (r < 0)
                 return r;
         for (size_t i = 0; i < s->n_addrs; i++)
-                fds[i] = (struct pollfd){ .fd = -1, .events = POLLOUT };
+                fds[i] = (struct pollfd) { .fd = -1, .events = POLLOUT };
         for (size_t i = 0; i < s->n_addrs; i++) {
                 r = begin_connect(&s->addrs[i], port, &fds[i].fd);
                 if (r == 1) {

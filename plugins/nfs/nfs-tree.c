@@ -37,7 +37,7 @@ static int begin_lstat(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb,
 
 static TreeAttr attr_of(const struct nfs_stat_64 *st)
 {
-        return (TreeAttr){
+        return (TreeAttr) {
                 .type = remote_type(st->nfs_mode),
                 .mode = (uint32_t) (st->nfs_mode & 07777),
                 .n_links = (uint32_t) st->nfs_nlink,
@@ -124,7 +124,7 @@ static int stat_entries(NfsTree *t, const char *abs, RemoteList *l)
         for (size_t i = 0; r == 0 && i < l->n; i++)
                 l->items[i].attr = stats[i].status == 0
                                            ? attr_of(&stats[i].st)
-                                           : (TreeAttr){ .type = TREE_OTHER, .n_links = stats[i].status != -ENOENT };
+                                           : (TreeAttr) { .type = TREE_OTHER, .n_links = stats[i].status != -ENOENT };
         free_stats(stats, l->n);
         return r;
 }
@@ -248,7 +248,7 @@ static int take_space(struct nfs_context *nfs, int status, void *data, void *out
         uint64_t unit = v->f_frsize ? v->f_frsize : v->f_bsize;
 
         (void) nfs;
-        *(TreeSpace *) out = (TreeSpace){
+        *(TreeSpace *) out = (TreeSpace) {
                 .total_bytes = v->f_blocks * unit,
                 .avail_bytes = v->f_bavail * unit,
                 .used_bytes = (v->f_blocks - v->f_bfree) * unit,
@@ -398,7 +398,7 @@ int nfs_tree_new(Link *link, NfsMountTreeFn mount_tree, void *userdata, Tree **r
         t->link = link;
         t->mount_tree = mount_tree;
         t->userdata = userdata;
-        t->way = (RemoteWay){ .lstat = lstat_absolute, .userdata = t };
+        t->way = (RemoteWay) { .lstat = lstat_absolute, .userdata = t };
         *ret = &t->tree;
         return 0;
 }

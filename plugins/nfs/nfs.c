@@ -104,7 +104,7 @@ static int find_mount(Nfs *n, bool may_trigger, MountInfo *ret, STORAGED_ERR)
         remember_mount(n, &m);
         link_prefer(&n->link, mount_version(&m));
         *ret = m;
-        m = (MountInfo){ 0 };
+        m = (MountInfo) { 0 };
         return 1;
 }
 
@@ -193,7 +193,7 @@ static int nfs_health(FileStore *fs, storaged_finding_fn fn, void *userdata, STO
                         "'%s' is mounted without the configured option '%s': either it was mounted before the option "
                         "was set, or it shares the options of another mount of the same server",
                         fs->path, missing);
-        return fn(userdata, &(struct storaged_finding){
+        return fn(userdata, &(struct storaged_finding) {
                                     .size = sizeof(struct storaged_finding),
                                     .code = "MOUNT_OPTIONS_NOT_APPLIED",
                                     .severity = "warning",

@@ -121,8 +121,8 @@ int look_osd(Admin *a, json_object **ret, STORAGED_ERR)
                 r = ceph_mon(&a->cluster, &metadata, err, "osd metadata", NULL);
         if (r < 0)
                 return r;
-        t = (Tree){ json_get(df, "nodes"), json_get(map, "osds"),
-                    json_get(json_get(perf, "osdstats"), "osd_perf_infos"), metadata };
+        t = (Tree) { json_get(df, "nodes"), json_get(map, "osds"),
+                     json_get(json_get(perf, "osdstats"), "osd_perf_infos"), metadata };
         *ret = json_object_new_object();
         json_add_new(*ret, "root", tree_root(&t));
         json_add_new(*ret, "flags", json_object_get(json_get(map, "flags")));

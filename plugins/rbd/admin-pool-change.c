@@ -318,7 +318,7 @@ int act_pool_create(Admin *a, json_object **ret, STORAGED_ERR)
         if (r >= 0)
                 r = must_be_new(a, &p, err);
         if (r >= 0)
-                r = pool_intent_begin(a, &(PoolIntent){ p.name, p.data, p.profile, p.client, p.keyring }, err);
+                r = pool_intent_begin(a, &(PoolIntent) { p.name, p.data, p.profile, p.client, p.keyring }, err);
         if (r < 0)
                 return r;
         r = make_all(a, &p, err);

@@ -13,7 +13,7 @@ void pool_map_deinit(PoolMap *m)
 {
         (void) json_object_put(m->osd_map);
         (void) json_object_put(m->usage);
-        *m = (PoolMap){ 0 };
+        *m = (PoolMap) { 0 };
 }
 
 int pool_map_read(Admin *a, PoolMap *ret, STORAGED_ERR)

@@ -9,32 +9,25 @@
 #include <errno.h>
 #include <stdarg.h>
 
-#define TEXT(name_, text_)                                                                                   \
-        {                                                                                                    \
-                .name = (name_), .type = STORAGED_PROPERTY_STRING, .max_length = 255, .description = (text_) \
-        }
-#define NUMBER(name_, min_, max_, text_)                                                          \
-        {                                                                                         \
-                .name = (name_), .type = STORAGED_PROPERTY_INTEGER, .min = (min_), .max = (max_), \
-                .description = (text_)                                                            \
-        }
-#define FLAG(name_, text_)                                                                 \
-        {                                                                                  \
-                .name = (name_), .type = STORAGED_PROPERTY_BOOLEAN, .description = (text_) \
-        }
-#define POOL(text_)                                                                                         \
-        {                                                                                                   \
-                .name = "pool-name", .type = STORAGED_PROPERTY_STRING, .flags = STORAGED_PROPERTY_REQUIRED, \
-                .max_length = 128, .description = (text_)                                                   \
-        }
+#define TEXT(name_, text_) \
+        { .name = (name_), .type = STORAGED_PROPERTY_STRING, .max_length = 255, .description = (text_) }
+#define NUMBER(name_, min_, max_, text_) \
+        { .name = (name_), .type = STORAGED_PROPERTY_INTEGER, .min = (min_), .max = (max_), .description = (text_) }
+#define FLAG(name_, text_) { .name = (name_), .type = STORAGED_PROPERTY_BOOLEAN, .description = (text_) }
+#define POOL(text_)                            \
+        { .name = "pool-name",                 \
+          .type = STORAGED_PROPERTY_STRING,    \
+          .flags = STORAGED_PROPERTY_REQUIRED, \
+          .max_length = 128,                   \
+          .description = (text_) }
 /* The cluster and the user. */
 #define CONNECTION                                                                                          \
         TEXT("monhost", "Monitors of an external cluster. Default: the cluster in this node's ceph.conf."), \
                 TEXT("username", "Ceph user, without client.; default admin."),                             \
-        {                                                                                                   \
-                .name = "keyring", .type = STORAGED_PROPERTY_STRING, .max_length = 4096,                    \
-                .description = "File with the user's key. Default: as in ceph.conf."                        \
-        }
+                { .name = "keyring",                                                                        \
+                  .type = STORAGED_PROPERTY_STRING,                                                         \
+                  .max_length = 4096,                                                                       \
+                  .description = "File with the user's key. Default: as in ceph.conf." }
 
 static const struct storaged_property connection_params[] = { CONNECTION, { 0 } };
 

@@ -124,10 +124,10 @@ static int export_difference(Export *e, const char *from, const char *to)
                 r = give_record(e, &d);
         }
         if (r >= 0)
-                r = give_record(e, &(DiffRecord){ .tag = DIFF_SIZE, .length = bytes });
+                r = give_record(e, &(DiffRecord) { .tag = DIFF_SIZE, .length = bytes });
         if (r >= 0)
                 r = iterate(e, from, bytes);
-        return r < 0 ? r : give_record(e, &(DiffRecord){ .tag = DIFF_END });
+        return r < 0 ? r : give_record(e, &(DiffRecord) { .tag = DIFF_END });
 }
 
 /*

@@ -39,7 +39,7 @@ static int question_begin(rados_ioctx_t io, const Quiz *quiz, ImageHeader *h, Qu
         char object[IMAGE_ID_MAX + 32];
         int r;
 
-        *q = (Question){ .about = h, .op = rados_create_read_op() };
+        *q = (Question) { .about = h, .op = rados_create_read_op() };
         r = q->op ? rados_aio_create_completion2(NULL, NULL, &q->done) : -ENOMEM;
         if (r >= 0) {
                 quiz->ask(q, object, sizeof(object));
@@ -50,7 +50,7 @@ static int question_begin(rados_ioctx_t io, const Quiz *quiz, ImageHeader *h, Qu
                         rados_aio_release(q->done);
                 if (q->op)
                         rados_release_read_op(q->op);
-                *q = (Question){ 0 };
+                *q = (Question) { 0 };
         }
         return r;
 }
@@ -72,7 +72,7 @@ static int question_end(const Quiz *quiz, Question *q)
         rados_buffer_free(q->data);
         rados_aio_release(q->done);
         rados_release_read_op(q->op);
-        *q = (Question){ 0 };
+        *q = (Question) { 0 };
         return r;
 }
 
@@ -279,7 +279,7 @@ void headers_deinit(ImageHeaders *h)
                 free(h->items[i].parent_name);
         }
         free(h->items);
-        *h = (ImageHeaders){ 0 };
+        *h = (ImageHeaders) { 0 };
 }
 
 static int headers_from_list(rbd_image_spec_t *images, size_t n, ImageHeaders *ret)
@@ -324,7 +324,7 @@ int headers_list(RbdStore *s, ImageHeaders *ret, STORAGED_ERR)
         if (r < 0)
                 return r;
         *ret = h;
-        h = (ImageHeaders){ 0 };
+        h = (ImageHeaders) { 0 };
         return 0;
 }
 
@@ -356,6 +356,6 @@ int headers_find(RbdStore *s, const char *name, ImageHeaders *ret, STORAGED_ERR)
         if (r < 0)
                 return image_fail(s, r, "read", name, err);
         *ret = h;
-        h = (ImageHeaders){ 0 };
+        h = (ImageHeaders) { 0 };
         return 0;
 }

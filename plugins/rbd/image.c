@@ -120,7 +120,7 @@ void snap_list_deinit(SnapList *l)
                         rbd_snap_list_end(l->items);
                 free(l->items);
         }
-        *l = (SnapList){ 0 };
+        *l = (SnapList) { 0 };
 }
 
 /* Drops the snapshots of groups, mirroring and the trash, which can't be read or removed by name. */
@@ -154,7 +154,7 @@ static int read_snapshots(RbdStore *s, rbd_image_t image, const char *name, Snap
                         return error_set(err, -ENOMEM, "out of memory");
                 n = rbd_snap_list(image, items, &max);
                 if (n >= 0) {
-                        *ret = (SnapList){ items, n };
+                        *ret = (SnapList) { items, n };
                         return 0;
                 }
                 free(items);

@@ -11,7 +11,7 @@
 int pipe_init(Pipe *p, RbdStore *s, int fd, STORAGED_ERR)
 {
         ceph_cluster_set_streaming(&s->cluster);
-        *p = (Pipe){ .store = s, .fd = fd, .buf = malloc(PIPE_CHUNK) };
+        *p = (Pipe) { .store = s, .fd = fd, .buf = malloc(PIPE_CHUNK) };
         return p->buf ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
 

@@ -23,7 +23,7 @@ typedef struct Names {
 static void names_deinit(Names *l)
 {
         free(l->items);
-        *l = (Names){ 0 };
+        *l = (Names) { 0 };
 }
 
 static int names_add(Names *l, const char *name)

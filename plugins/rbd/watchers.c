@@ -25,7 +25,7 @@ static void mirrors_deinit(Mirrors *m)
 {
         if (m->acks || m->timeouts)
                 rados_free_notify_response(m->acks, m->n_acks, m->timeouts);
-        *m = (Mirrors){ 0 };
+        *m = (Mirrors) { 0 };
 }
 
 /* If this fails, every watcher counts as a user. */

@@ -46,7 +46,7 @@ static int collect(const Request *r, Pairs *ret)
                 const char *value = params_get(&r->params, path_params[i].key);
 
                 if (value)
-                        n = VEC_PUSH(ret, ((struct storaged_pair){ path_params[i].value, value }));
+                        n = VEC_PUSH(ret, ((struct storaged_pair) { path_params[i].value, value }));
         }
         return n;
 }
@@ -92,7 +92,7 @@ static void look(Request *r)
                 if (str_eq(pairs.items[i].key, "pool-name"))
                         pairs.items[i].key = "name";
         if (n >= 0)
-                n = VEC_PUSH(&pairs, ((struct storaged_pair){ "view", view }));
+                n = VEC_PUSH(&pairs, ((struct storaged_pair) { "view", view }));
         if (n < 0) {
                 request_fail(r, -ENOMEM, NULL);
         } else {
@@ -119,7 +119,7 @@ static int collect_erasure(Pairs *pairs, char *text, struct storaged_error *err)
                         *value++ = '\0';
                 for (size_t i = 0; value && i < 3; i++)
                         if (str_eq(known[i].key, word))
-                                pair = (struct storaged_pair){ known[i].value, value };
+                                pair = (struct storaged_pair) { known[i].value, value };
                 if (!pair.key || (word[1] == '\0' && strspn(value, "0123456789") != strlen(value)) || !*pair.value ||
                     strlen(value) > 64)
                         return error_set_param(
@@ -128,7 +128,7 @@ static int collect_erasure(Pairs *pairs, char *text, struct storaged_error *err)
                 if (VEC_PUSH(pairs, pair) < 0)
                         return -ENOMEM;
         }
-        return VEC_PUSH(pairs, ((struct storaged_pair){ "pool-type", "erasure" }));
+        return VEC_PUSH(pairs, ((struct storaged_pair) { "pool-type", "erasure" }));
 }
 
 static void create_pool(Request *r)
@@ -156,11 +156,11 @@ static void create_pool(Request *r)
         if (n < 0) {
                 request_fail(r, n, &err);
         } else {
-                create.call = (CephCall){ .action = "ceph-pool-create",
-                                          .storage = request_get(r, "storage"),
-                                          .pairs = pairs.items,
-                                          .n_pairs = pairs.n,
-                                          .user = r->user };
+                create.call = (CephCall) { .action = "ceph-pool-create",
+                                           .storage = request_get(r, "storage"),
+                                           .pairs = pairs.items,
+                                           .n_pairs = pairs.n,
+                                           .user = r->user };
                 ceph_pool_create(r->core, &create, request_on_reply, r);
         }
         VEC_DEINIT(&pairs);
@@ -187,30 +187,23 @@ static void get_index(Request *r)
 
 /* --- parameters; `arg` is the action's name for them */
 
-#define TEXT(name_, arg_, text_)                                                          \
-        {                                                                                 \
-                .name = (name_), .arg = (arg_), .max_length = 255, .description = (text_) \
-        }
-#define NUMBER(name_, arg_, min_, max_, text_)                                                       \
-        {                                                                                            \
-                .name = (name_), .type = PARAM_INTEGER, .arg = (arg_), .min = (min_), .max = (max_), \
-                .description = (text_)                                                               \
-        }
+#define TEXT(name_, arg_, text_) { .name = (name_), .arg = (arg_), .max_length = 255, .description = (text_) }
+#define NUMBER(name_, arg_, min_, max_, text_) \
+        { .name = (name_), .type = PARAM_INTEGER, .arg = (arg_), .min = (min_), .max = (max_), .description = (text_) }
 #define CONNECTION                                                                                                   \
         TEXT("storage", NULL, "Storage whose Ceph cluster is used. Default: the cluster of this node's ceph.conf."), \
                 TEXT("monhost", "monhost", "Monitors of the Ceph cluster."),                                         \
                 TEXT("username", "username", "Ceph user without 'client.'; default: admin."),                        \
-        {                                                                                                            \
-                .name = "keyring", .arg = "keyring", .description = "File with that user's key, on the node."        \
-        }
+                { .name = "keyring", .arg = "keyring", .description = "File with that user's key, on the node." }
 
 static const char *const application_values[] = { "rbd", "cephfs", "rgw", NULL };
 
-#define APPLICATION(text_)                                                                                     \
-        {                                                                                                      \
-                .name = "application", .type = PARAM_ENUM, .values = application_values, .arg = "application", \
-                .description = (text_)                                                                         \
-        }
+#define APPLICATION(text_)              \
+        { .name = "application",        \
+          .type = PARAM_ENUM,           \
+          .values = application_values, \
+          .arg = "application",         \
+          .description = (text_) }
 
 static const ParamSpec connection_params[] = { CONNECTION, { 0 } };
 
@@ -313,14 +306,9 @@ static const ParamSpec destroy_params[] = {
 #define AUDIT "/: Sys.Audit"
 #define MODIFY "/: Sys.Modify"
 
-#define LOOK(path_, params_, text_)                                                                 \
-        {                                                                                           \
-                "GET", path_, params_, .permission = AUDIT, .description = (text_), .handler = look \
-        }
-#define INDEX(path_)                                                                                     \
-        {                                                                                                \
-                "GET", path_, .permission = AUDIT, .description = "What is below.", .handler = get_index \
-        }
+#define LOOK(path_, params_, text_) \
+        { "GET", path_, params_, .permission = AUDIT, .description = (text_), .handler = look }
+#define INDEX(path_) { "GET", path_, .permission = AUDIT, .description = "What is below.", .handler = get_index }
 
 const Route ceph_routes[] = {
         INDEX("/cluster/ceph"),

@@ -17,7 +17,7 @@ static int declared_param(json_object *declared, ParamSpec *ret)
                 return -ENOMEM;
         for (size_t i = 0; i < n; i++)
                 values[i] = json_object_get_string(json_object_array_get_idx(list, i));
-        *ret = (ParamSpec){
+        *ret = (ParamSpec) {
                 .name = json_get_string(declared, "name"),
                 .type = n > 0                     ? PARAM_ENUM
                         : str_eq(type, "integer") ? PARAM_INTEGER

@@ -34,7 +34,7 @@ int exchange_new(Exchange **ret, Core *core, struct MHD_Connection *connection, 
 
         if (!x)
                 return -ENOMEM;
-        *x = (Exchange){ .core = core, .connection = connection, .sink_fd = -EBADF };
+        *x = (Exchange) { .core = core, .connection = connection, .sink_fd = -EBADF };
         x->target = strdup(target);
         x->target_end = (uintptr_t) target + strlen(target);
         if (!x->target)

@@ -112,12 +112,12 @@ static void get_cluster(Request *r)
 
 static LunRequest job_request(const Request *r)
 {
-        return (LunRequest){ .wwid = request_get(r, "wwid"),
-                             .target = request_get(r, "target"),
-                             .lun = request_get(r, "lun"),
-                             .node = request_get(r, "on"),
-                             .force = params_get_bool(&r->params, "force", false),
-                             .user = r->user };
+        return (LunRequest) { .wwid = request_get(r, "wwid"),
+                              .target = request_get(r, "target"),
+                              .lun = request_get(r, "lun"),
+                              .node = request_get(r, "on"),
+                              .force = params_get_bool(&r->params, "force", false),
+                              .user = r->user };
 }
 
 static void scan(Request *r)
@@ -160,10 +160,7 @@ static void allow(Request *r)
 
 static const char *const transports[] = { "fc", "iscsi", "sas", "sata", "nvme", "virtio", "scsi", "usb", NULL };
 
-#define P_FRESH                                                                                                  \
-        {                                                                                                        \
-                .name = "fresh", .type = PARAM_BOOLEAN, .description = "Read the disks now, also their content." \
-        }
+#define P_FRESH { .name = "fresh", .type = PARAM_BOOLEAN, .description = "Read the disks now, also their content." }
 
 static const ParamSpec list_params[] = {
         P_FRESH,

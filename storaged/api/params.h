@@ -58,11 +58,7 @@ typedef struct Params {
         size_t n, size;
 } Params;
 
-#define PARAMS_INIT \
-        (Params)    \
-        {           \
-                0   \
-        }
+#define PARAMS_INIT (Params){ 0 }
 
 void params_deinit(Params *p);
 /* NULL if it was not given. Borrowed. */

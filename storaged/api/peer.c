@@ -49,7 +49,7 @@ int peer_new(Peer **ret, sd_event *event, int fd, void (*on_end)(void *userdata)
 
         if (!p)
                 return -ENOMEM;
-        *p = (Peer){ .fd = fd, .user = find_user(fd), .on_end = on_end, .userdata = userdata };
+        *p = (Peer) { .fd = fd, .user = find_user(fd), .on_end = on_end, .userdata = userdata };
         r = sd_event_add_io(event, &p->source, fd, EPOLLRDHUP, on_hangup, p);
         if (r < 0)
                 return r;

@@ -336,7 +336,7 @@ static bool take_base(Request *r, Slice *path)
                     (path->len > n && path->data[n] != '/'))
                         continue;
                 r->format = bases[i].format;
-                *path = (Slice){ path->data + n, path->len - n };
+                *path = (Slice) { path->data + n, path->len - n };
                 return true;
         }
         return false;

@@ -78,8 +78,8 @@ static bool next_part(Slice *rest, Slice *ret)
                 return false;
         slash = memchr(rest->data + 1, '/', rest->len - 1);
         len = slash ? (size_t) (slash - rest->data) - 1 : rest->len - 1;
-        *ret = (Slice){ rest->data + 1, len };
-        *rest = (Slice){ rest->data + 1 + len, rest->len - 1 - len };
+        *ret = (Slice) { rest->data + 1, len };
+        *rest = (Slice) { rest->data + 1 + len, rest->len - 1 - len };
         return true;
 }
 
@@ -133,7 +133,7 @@ static int take_parts(const char *pattern, Slice path, Params *params, struct st
                 char name[PARAM_NAME_MAX + 1] = "";
 
                 if (is_volume(want))
-                        have = (Slice){ path.data + 1, path.len - 1 };
+                        have = (Slice) { path.data + 1, path.len - 1 };
                 else if (!next_part(&path, &have))
                         break;
                 if (want.len < 2 || want.data[0] != '{')

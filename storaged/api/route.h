@@ -43,11 +43,7 @@ typedef struct RouteIterator {
         size_t table, row;
 } RouteIterator;
 
-#define ROUTE_ITERATOR_INIT \
-        (RouteIterator)     \
-        {                   \
-                0           \
-        }
+#define ROUTE_ITERATOR_INIT (RouteIterator){ 0 }
 
 /* NULL at the end. */
 const Route *route_next(RouteIterator *i);

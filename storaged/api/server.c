@@ -112,7 +112,7 @@ static Link *link_new(ApiServer *s, struct MHD_Connection *connection)
 
         if (!l)
                 return NULL;
-        *l = (Link){ .server = s, .connection = connection, .next = s->links };
+        *l = (Link) { .server = s, .connection = connection, .next = s->links };
         l->deadline_usec = now_usec() + GATE_PROOF_USEC;
         if (l->next)
                 l->next->previous = l;

@@ -106,30 +106,27 @@ static void list_storages(Request *r)
 }
 
 /* core checks these properties. They are declared here because some may be JSON arrays, and others are whole files. */
-#define PROPERTY_FILES                                                                  \
-        { .name = "keyring",                                                            \
-          .flags = PARAM_MULTILINE,                                                     \
-          .max_length = 65536,                                                          \
-          .description = "Content of a keyring file." },                                \
-                { .name = "encryption-key",                                             \
-                  .flags = PARAM_MULTILINE,                                             \
-                  .max_length = 65536,                                                  \
-                  .description = "Encryption key, or `autogen`." },                     \
-        {                                                                               \
-                .name = "master-pubkey", .flags = PARAM_MULTILINE, .max_length = 65536, \
-                .description = "Public key (PEM)."                                      \
-        }
-#define PROPERTY_LISTS                                                                                                \
-        { .name = "content", .flags = PARAM_LIST | PARAM_EMPTY, .description = "What may be stored there." },         \
-        {                                                                                                             \
-                .name = "nodes", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Nodes that use it. Default: all." \
-        }
+#define PROPERTY_FILES                                              \
+        { .name = "keyring",                                        \
+          .flags = PARAM_MULTILINE,                                 \
+          .max_length = 65536,                                      \
+          .description = "Content of a keyring file." },            \
+                { .name = "encryption-key",                         \
+                  .flags = PARAM_MULTILINE,                         \
+                  .max_length = 65536,                              \
+                  .description = "Encryption key, or `autogen`." }, \
+                { .name = "master-pubkey",                          \
+                  .flags = PARAM_MULTILINE,                         \
+                  .max_length = 65536,                              \
+                  .description = "Public key (PEM)." }
+#define PROPERTY_LISTS                                                                                        \
+        { .name = "content", .flags = PARAM_LIST | PARAM_EMPTY, .description = "What may be stored there." }, \
+                { .name = "nodes",                                                                            \
+                  .flags = PARAM_LIST | PARAM_EMPTY,                                                          \
+                  .description = "Nodes that use it. Default: all." }
 
-#define FORCE                                                                       \
-        {                                                                           \
-                .name = "force", .type = PARAM_BOOLEAN,                             \
-                .description = "Don't check that all nodes reach the same storage." \
-        }
+#define FORCE \
+        { .name = "force", .type = PARAM_BOOLEAN, .description = "Don't check that all nodes reach the same storage." }
 
 static const ParamSpec add_params[] = {
         { .name = "type", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Type of storage." },

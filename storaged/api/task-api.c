@@ -108,10 +108,7 @@ static void stop_task(Request *r)
 
 static const char *const sources[] = { "archive", "active", "all", NULL };
 
-#define NUMBER(key, what)                                                                           \
-        {                                                                                           \
-                .name = key, .type = PARAM_INTEGER, .min = 0, .max = INT64_MAX, .description = what \
-        }
+#define NUMBER(key, what) { .name = key, .type = PARAM_INTEGER, .min = 0, .max = INT64_MAX, .description = what }
 
 static const ParamSpec list_params[] = {
         NUMBER("start", "Number of tasks to skip."),

@@ -33,31 +33,29 @@ static void get_vg(Request *r)
 
 static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
 
-#define P_VG                                                                                      \
-        {                                                                                         \
-                .name = "vgname", .type = PARAM_NAME, .max_length = 127, .flags = PARAM_REQUIRED, \
-                .description = "The volume group."                                                \
-        }
-#define P_WWID                                                                                        \
-        {                                                                                             \
-                .name = "wwid", .max_length = 128, .flags = PARAM_REQUIRED, .description = "The LUN." \
-        }
-#define P_LOCKING                                                                         \
-        {                                                                                 \
-                .name = "locking", .type = PARAM_ENUM, .values = lockings,                \
-                .description = "The lock manager; by default the one that the nodes run." \
-        }
+#define P_VG                       \
+        { .name = "vgname",        \
+          .type = PARAM_NAME,      \
+          .max_length = 127,       \
+          .flags = PARAM_REQUIRED, \
+          .description = "The volume group." }
+#define P_WWID { .name = "wwid", .max_length = 128, .flags = PARAM_REQUIRED, .description = "The LUN." }
+#define P_LOCKING             \
+        { .name = "locking",  \
+          .type = PARAM_ENUM, \
+          .values = lockings, \
+          .description = "The lock manager; by default the one that the nodes run." }
 #define P_WIPE                                                                                                        \
         { .name = "force", .type = PARAM_BOOLEAN, .description = "With wipe-signature: erase the data on the LUN." }, \
-        {                                                                                                             \
-                .name = "wipe-signature", .max_length = 64,                                                           \
-                .description = "The signature on the LUN that may be erased."                                         \
-        }
-#define P_PATHS                                                                                                \
-        {                                                                                                      \
-                .name = "paths", .type = PARAM_INTEGER, .min = 1, .max = 1024,                                 \
-                .description = "Paths that each node must have; by default as many as the node with the most." \
-        }
+                { .name = "wipe-signature",                                                                           \
+                  .max_length = 64,                                                                                   \
+                  .description = "The signature on the LUN that may be erased." }
+#define P_PATHS                  \
+        { .name = "paths",       \
+          .type = PARAM_INTEGER, \
+          .min = 1,              \
+          .max = 1024,           \
+          .description = "Paths that each node must have; by default as many as the node with the most." }
 
 static const ParamSpec create_params[] = { P_VG, P_WWID, P_LOCKING, P_WIPE, P_PATHS, { 0 } };
 static const ParamSpec extend_params[] = { P_WWID, P_WIPE, P_PATHS, { 0 } };

@@ -152,20 +152,21 @@ static const char *const modes[] = { "exclusive", "shared", "read-only", NULL };
 static const char *const stream_formats[] = { "raw+size", "tar+size", "qcow2+size", "vmdk+size",
                                               "zfs",      "btrfs",    "rbd+size",   NULL };
 
-#define BASE_SNAPSHOT(text)                                                                                 \
-        {                                                                                                   \
-                .name = "base", .type = PARAM_NAME, .max_length = 128, .arg = "base", .description = (text) \
-        }
-#define SNAPNAME(required)                                                                                        \
-        {                                                                                                         \
-                .name = "snapname", .type = PARAM_NAME, .flags = (required), .max_length = 40, .arg = "snapshot", \
-                .description = "Name of the snapshot."                                                            \
-        }
-#define SNAPSHOT                                                                              \
-        {                                                                                     \
-                .name = "snapshot", .type = PARAM_NAME, .max_length = 128, .arg = "snapshot", \
-                .description = "Use this snapshot of the volume."                             \
-        }
+#define BASE_SNAPSHOT(text) \
+        { .name = "base", .type = PARAM_NAME, .max_length = 128, .arg = "base", .description = (text) }
+#define SNAPNAME(required)     \
+        { .name = "snapname",  \
+          .type = PARAM_NAME,  \
+          .flags = (required), \
+          .max_length = 40,    \
+          .arg = "snapshot",   \
+          .description = "Name of the snapshot." }
+#define SNAPSHOT              \
+        { .name = "snapshot", \
+          .type = PARAM_NAME, \
+          .max_length = 128,  \
+          .arg = "snapshot",  \
+          .description = "Use this snapshot of the volume." }
 
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
 static const ParamSpec path_params[] = { VOLUME_PARAM, SNAPSHOT, { 0 } };
@@ -290,10 +291,8 @@ static const ParamSpec repair_params[] = {
 #define BASE "/nodes/{node}/storage/{storage}"
 #define AUDIT "/storage/{storage}: Datastore.Audit"
 #define CHANGE "/storage/{storage}: Datastore.Allocate"
-#define ROW(method, name, table, operation, who, what, fn)                                                       \
-        {                                                                                                        \
-                method, BASE name, table, .op = operation, .permission = who, .description = what, .handler = fn \
-        }
+#define ROW(method, name, table, operation, who, what, fn) \
+        { method, BASE name, table, .op = operation, .permission = who, .description = what, .handler = fn }
 
 const Route volume_routes[] = {
         ROW("GET", "/path", path_params, VOLUME_PATH, AUDIT, "Where the volume is on this node.", volume_handle),

@@ -11,13 +11,9 @@ void volume_handle_storage(Request *r);
 /* For handlers that check something first. Takes `args`; NULL: out of memory. */
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args);
 
-#define VOLUME_PARAM                                                              \
-        {                                                                         \
-                .name = "volume", .flags = PARAM_REQUIRED,                        \
-                .description = "Volume id, or the volume's name on this storage." \
-        }
-#define SYNC_PARAM                                                                     \
-        {                                                                              \
-                .name = "sync", .type = PARAM_BOOLEAN,                                 \
-                .description = "Wait for the end and return the result, not the task." \
-        }
+#define VOLUME_PARAM \
+        { .name = "volume", .flags = PARAM_REQUIRED, .description = "Volume id, or the volume's name on this storage." }
+#define SYNC_PARAM               \
+        { .name = "sync",        \
+          .type = PARAM_BOOLEAN, \
+          .description = "Wait for the end and return the result, not the task." }

@@ -43,7 +43,7 @@ static void faults_read(void)
                 at = strchr(action, '@');
                 if (at)
                         *at++ = '\0';
-                faults[n_faults++] = (Fault){ w, action, strlen(w), at ? strtoul(at, NULL, 10) : 0, 0 };
+                faults[n_faults++] = (Fault) { w, action, strlen(w), at ? strtoul(at, NULL, 10) : 0, 0 };
         }
 }
 

@@ -126,7 +126,7 @@ int fence_unlink(const Fence *f, const char *path)
 
 int fence_copy(const Fence *f, Fence *ret)
 {
-        Fence copy = f ? *f : (Fence){ 0 };
+        Fence copy = f ? *f : (Fence) { 0 };
 
         if (copy.path) {
                 copy.path = strdup(copy.path);

@@ -15,7 +15,7 @@ int fileid_look(const char *path, FileId *ret)
 
         if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_INO | STATX_BTIME, &st) < 0)
                 return -errno;
-        *ret = (FileId){ .dev = makedev(st.stx_dev_major, st.stx_dev_minor), .ino = st.stx_ino };
+        *ret = (FileId) { .dev = makedev(st.stx_dev_major, st.stx_dev_minor), .ino = st.stx_ino };
         if (st.stx_mask & STATX_BTIME)
                 ret->born_ns = st.stx_btime.tv_sec * INT64_C(1000000000) + st.stx_btime.tv_nsec;
         return 0;

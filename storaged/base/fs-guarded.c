@@ -142,11 +142,11 @@ static int plain_look(const char *path, FsSeen *ret)
         if (stat(path, &st) < 0) {
                 if (errno != ENOENT && errno != ENOTDIR)
                         return -errno;
-                *ret = (FsSeen){ 0 };
+                *ret = (FsSeen) { 0 };
                 return 0;
         }
-        *ret = (FsSeen){ (uint64_t) st.st_ino, (uint64_t) st.st_size,
-                         (uint64_t) st.st_mtim.tv_sec * UINT64_C(1000000000) + (uint64_t) st.st_mtim.tv_nsec };
+        *ret = (FsSeen) { (uint64_t) st.st_ino, (uint64_t) st.st_size,
+                          (uint64_t) st.st_mtim.tv_sec * UINT64_C(1000000000) + (uint64_t) st.st_mtim.tv_nsec };
         return 0;
 }
 

@@ -157,7 +157,7 @@ void guard_end(void)
                 (void) pthread_cond_destroy(&guard.lanes[i].done);
         }
         free(guard.dir);
-        guard = (struct Guard){ 0 };
+        guard = (struct Guard) { 0 };
 }
 
 bool guard_covers(const char *path)

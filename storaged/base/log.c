@@ -63,7 +63,7 @@ static void write_journal(int level, const LogContext *c, const char *file, int 
 #define FIELD(...)                                                        \
         do {                                                              \
                 (void) snprintf(field[n], sizeof(field[n]), __VA_ARGS__); \
-                iov[n] = (struct iovec){ field[n], strlen(field[n]) };    \
+                iov[n] = (struct iovec) { field[n], strlen(field[n]) };   \
                 n++;                                                      \
         } while (0)
         FIELD("MESSAGE=%s", text);

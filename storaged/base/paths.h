@@ -16,11 +16,7 @@ typedef struct Paths {
         char *tasks;   /* <root>/var/lib/storaged/tasks */
 } Paths;
 
-#define PATHS_INIT \
-        (Paths)    \
-        {          \
-                0  \
-        }
+#define PATHS_INIT (Paths){ 0 }
 
 /* `root` NULL or "" or "/": the real system; a relative one is made absolute. */
 int paths_init(Paths *p, const char *root);

@@ -468,7 +468,7 @@ int proc_run(const ProcSpec *spec, ProcResult *ret, struct storaged_error *err)
                 return error_of_verdict(&run, err);
         }
 
-        *ret = (ProcResult){ .status = status, .out_len = run.out.len };
+        *ret = (ProcResult) { .status = status, .out_len = run.out.len };
         memcpy(ret->last_error, run.last_error, sizeof(ret->last_error));
         ret->out = strbuf_take(&run.out);
         return ret->out ? 0 : -ENOMEM;

@@ -23,11 +23,7 @@ typedef struct ProcSpec {
         void *userdata;
 } ProcSpec;
 
-#define PROC_SPEC_INIT                          \
-        (ProcSpec)                              \
-        {                                       \
-                .stdin_fd = -1, .stdout_fd = -1 \
-        }
+#define PROC_SPEC_INIT (ProcSpec){ .stdin_fd = -1, .stdout_fd = -1 }
 #define PROC_OUTPUT_MAX (64u << 20)
 
 typedef struct ProcResult {
@@ -38,11 +34,7 @@ typedef struct ProcResult {
         char last_error[512]; /* last line of stderr */
 } ProcResult;
 
-#define PROC_RESULT_INIT \
-        (ProcResult)     \
-        {                \
-                0        \
-        }
+#define PROC_RESULT_INIT (ProcResult){ 0 }
 
 void proc_result_deinit(ProcResult *r);
 /*

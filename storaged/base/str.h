@@ -43,11 +43,7 @@ typedef struct StrBuf {
         int error; /* 0 or -ENOMEM */
 } StrBuf;
 
-#define STRBUF_INIT \
-        (StrBuf)    \
-        {           \
-                0   \
-        }
+#define STRBUF_INIT (StrBuf){ 0 }
 
 void strbuf_deinit(StrBuf *b);
 void strbuf_add(StrBuf *b, const void *data, size_t len);
@@ -64,11 +60,7 @@ typedef struct StrList {
         size_t n;
 } StrList;
 
-#define STRLIST_INIT \
-        (StrList)    \
-        {            \
-                0    \
-        }
+#define STRLIST_INIT (StrList){ 0 }
 
 void strlist_deinit(StrList *l);
 int strlist_add(StrList *l, const char *s, size_t len);

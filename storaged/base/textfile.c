@@ -15,7 +15,7 @@
 #include "base/str.h"
 #include "base/vec.h"
 
-#define NO_CONVERSION ((iconv_t) -1)
+#define NO_CONVERSION ((iconv_t) - 1)
 #define MARK "\xef\xbb\xbf"        /* U+FEFF */
 #define NO_BREAK_SPACE "\xc2\xa0"  /* found in the indentation of text copied from web pages */
 #define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD: replaces what can't be read */
@@ -151,7 +151,7 @@ static int add_lines(Reader *r, const char *bytes, size_t len)
                 while (end - p >= 3 && memcmp(p, MARK, 3) == 0)
                         p += 3;
                 k = add_line(r, p, (size_t) ((stop ? stop : end) - p),
-                             (TextLine){ .offset = (size_t) (p - bytes), .size = (size_t) (next - p) });
+                             (TextLine) { .offset = (size_t) (p - bytes), .size = (size_t) (next - p) });
                 if (k < 0)
                         return k;
                 p = next;
@@ -179,7 +179,7 @@ int textfile_read(const void *bytes, size_t len, unsigned flags, TextFile *ret)
         if (k == 0)
                 k = utf16 ? add_lines(&r, narrow.data, narrow.len) : add_lines(&r, bytes, len);
         iconv_closep(&r.legacy);
-        *ret = (TextFile){ .len = r.text.len, .lines = r.lines.items, .n_lines = r.lines.n, .nul_line = r.nul_line };
+        *ret = (TextFile) { .len = r.text.len, .lines = r.lines.items, .n_lines = r.lines.n, .nul_line = r.nul_line };
         ret->encoding = utf16 ? utf16 : "UTF-8";
         ret->text = strbuf_take(&r.text);
         if (k < 0 || !ret->text) {

@@ -27,11 +27,7 @@ typedef struct TextFile {
         unsigned nul_line;    /* the first line with a NUL byte, which text files never have; 0: none */
 } TextFile;
 
-#define TEXTFILE_INIT \
-        (TextFile)    \
-        {             \
-                0     \
-        }
+#define TEXTFILE_INIT (TextFile){ 0 }
 
 enum {
         TEXTFILE_TRIM = 1 << 0, /* drops trailing blanks */

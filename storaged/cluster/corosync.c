@@ -412,7 +412,7 @@ int member_source_new(MemberSource **ret, const MemberEvents *events, sd_event *
 
         if (!s)
                 return -ENOMEM;
-        *s = (MemberSource){ .events = *events, .event = sd_event_ref(event), .pipe = { -EBADF, -EBADF } };
+        *s = (MemberSource) { .events = *events, .event = sd_event_ref(event), .pipe = { -EBADF, -EBADF } };
         if (pipe2(s->pipe, O_CLOEXEC | O_NONBLOCK) < 0)
                 return -errno;
         r = sd_event_add_io(event, &s->pipe_io, s->pipe[0], EPOLLIN, on_finding, s);

@@ -412,7 +412,7 @@ int lock_queue_new(ClusterLocks *l, const char *name, bool is_local, LockQueue *
         q->is_local = is_local;
         q->pause_usec = RETRY_FIRST_USEC;
         TAILQ_INIT(&q->waiting);
-        q->job = (OffloadJob){ .run = work_run, .done = work_done, .userdata = q };
+        q->job = (OffloadJob) { .run = work_run, .done = work_done, .userdata = q };
         q->dir = LOCK_DIR_INIT;
         r = lock_dir_init(&q->dir, l->cluster_dir, l->state_dir, name);
         if (r < 0)

@@ -67,7 +67,7 @@ int cluster_locks_new(ClusterLocks **ret, const char *cluster_dir, const char *s
                 r = offload_new(&l->offload, event);
         if (r < 0)
                 return error_set(err, r, "can't set up the cluster locks: %s", strerror(-r));
-        l->recovery = (OffloadJob){ .run = recovery_run, .done = recovery_done, .userdata = l };
+        l->recovery = (OffloadJob) { .run = recovery_run, .done = recovery_done, .userdata = l };
         l->may_block = guard_covers(cluster_dir);
         if (!l->may_block || offload_submit(l->offload, &l->recovery) < 0) {
                 recovery_run(&l->recovery);
@@ -172,7 +172,7 @@ int cluster_lock_acquire(ClusterLocks *l, const char *name, bool is_local, const
                 return -ECANCELED;
         if (!lock)
                 return -ENOMEM;
-        *lock = (ClusterLock){
+        *lock = (ClusterLock) {
                 .locks = l, .asked_usec = now_usec(), .error = STORAGED_ERROR_INIT, .fn = fn, .userdata = userdata
         };
         lock->reason = reason ? strdup(reason) : NULL;
@@ -239,7 +239,7 @@ int cluster_lock_prove(const ClusterLock *lock, Fence *ret, struct storaged_erro
         if (r < 0)
                 return r;
         if (q && !q->is_local) {
-                p = (Fence){ strdup(q->dir.path), q->id, lock_queue_get_end_usec(q) };
+                p = (Fence) { strdup(q->dir.path), q->id, lock_queue_get_end_usec(q) };
                 if (!p.path)
                         return error_set(err, -ENOMEM, "out of memory");
         }

@@ -93,7 +93,7 @@ static int membership_reset(Membership *m)
         int r;
 
         VEC_DEINIT(&m->list.nodes);
-        m->list = (MemberList){ 0 };
+        m->list = (MemberList) { 0 };
         (void) snprintf(self.name, sizeof(self.name), "%s", m->node);
         r = VEC_PUSH(&m->list.nodes, self);
         m->n_online = 0;
@@ -196,7 +196,7 @@ static int conf_look(Membership *m, FsSeen *ret)
                         return 0;
                 }
         }
-        *ret = (FsSeen){ 0 };
+        *ret = (FsSeen) { 0 };
         return 0;
 }
 

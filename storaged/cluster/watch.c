@@ -193,7 +193,7 @@ int watch_new(Watch **ret, const char *cluster, const char *socket, sd_event *ev
         w->event = sd_event_ref(event);
         w->fn = fn;
         w->userdata = userdata;
-        w->poll = (OffloadJob){ .run = poll_run, .done = poll_done, .userdata = w };
+        w->poll = (OffloadJob) { .run = poll_run, .done = poll_done, .userdata = w };
         w->cluster = strdup(cluster);
         w->socket = strdup(socket);
         r = str_printf(&w->version, "%s/.version", cluster);

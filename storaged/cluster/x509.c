@@ -24,7 +24,7 @@ void x509_pair_deinit(X509Pair *p)
                 gnutls_x509_privkey_deinit(p->key);
         if (p->cert)
                 gnutls_x509_crt_deinit(p->cert);
-        *p = (X509Pair){ 0 };
+        *p = (X509Pair) { 0 };
 }
 
 int x509_read_cert(const char *pem, gnutls_x509_crt_t *ret)

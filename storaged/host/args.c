@@ -149,7 +149,7 @@ int args_absolute_path(json_object *args, const char *key, const char **ret, str
 void args_config_deinit(ArgsConfig *c)
 {
         free(c->pairs);
-        *c = (ArgsConfig){ 0 };
+        *c = (ArgsConfig) { 0 };
 }
 
 static int value_to_text(const char *key, json_object *value, const char **ret, struct storaged_error *err)
@@ -193,7 +193,7 @@ static int config_add(ArgsConfig *c, const char *what, json_object *o, struct st
                 r = value_to_text(key, value, &text, err);
                 if (r < 0)
                         return r;
-                c->pairs[c->config.n_pairs++] = (struct storaged_pair){ key, text };
+                c->pairs[c->config.n_pairs++] = (struct storaged_pair) { key, text };
         }
         return 0;
 }
@@ -211,7 +211,7 @@ int args_config(json_object *args, ArgsConfig *ret, struct storaged_error *err)
         if (r < 0)
                 return r;
         *ret = c;
-        c = (ArgsConfig){ 0 };
+        c = (ArgsConfig) { 0 };
         return 0;
 }
 
@@ -223,6 +223,6 @@ int args_params(json_object *args, ArgsConfig *ret, struct storaged_error *err)
         if (r < 0)
                 return r;
         *ret = c;
-        c = (ArgsConfig){ 0 };
+        c = (ArgsConfig) { 0 };
         return 0;
 }

@@ -86,7 +86,7 @@ static void listing_deinit(Listing *l)
 /* Copies a row, whose struct may have another size in the plugin. False if a required member is missing. */
 static bool volume_copy(const struct storaged_volume *from, struct storaged_volume *to)
 {
-        *to = (struct storaged_volume){ 0 };
+        *to = (struct storaged_volume) { 0 };
         memcpy(to, from, from->size < sizeof(*to) ? from->size : sizeof(*to));
         return to->volname && to->format && content_to_string(to->content);
 }

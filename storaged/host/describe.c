@@ -26,7 +26,7 @@ static void add_bool(StrBuf *b, const char *key, bool value)
 }
 
 /* The words of a mask, in the order of the bits. */
-static void add_mask(StrBuf *b, const char *key, uint32_t mask, const char *(*to_string)(uint32_t))
+static void add_mask(StrBuf *b, const char *key, uint32_t mask, const char *(*to_string)(uint32_t) )
 {
         jsonw_key(b, key);
         jsonw_array_begin(b);

@@ -119,7 +119,7 @@ static int copy_ops(const char *path, const struct storaged_plugin *theirs, stru
                                  "plugin %s registered %u bytes of operations, but at least %zu are needed: use "
                                  "STORAGED_REGISTER",
                                  path, size, PLUGIN_SIZE_MIN);
-        *ret = (struct storaged_plugin){ 0 };
+        *ret = (struct storaged_plugin) { 0 };
         memcpy(ret, theirs, size < sizeof(*ret) ? size : sizeof(*ret));
         ret->size = size < sizeof(*ret) ? size : (uint32_t) sizeof(*ret);
         return 0;

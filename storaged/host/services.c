@@ -266,7 +266,7 @@ static int service_proc_run(void *handle, const struct storaged_proc *given, str
                 return error_set(err, -EINVAL, "proc_run() was called with a struct whose size is not set");
         proc.size = given->size;
         copy_sized(&proc, given, sizeof(proc));
-        spec = (ProcSpec){
+        spec = (ProcSpec) {
                 .argv = proc.argv,
                 .stdin_fd = proc.stdin_fd,
                 .stdout_fd = proc.stdout_fd,

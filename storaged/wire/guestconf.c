@@ -32,7 +32,7 @@ static const struct {
 static Text trim(Text t)
 {
         while (t.len > 0 && (t.p[0] == ' ' || t.p[0] == '\t'))
-                t = (Text){ t.p + 1, t.len - 1 };
+                t = (Text) { t.p + 1, t.len - 1 };
         while (t.len > 0 && strchr(" \t\r", t.p[t.len - 1]))
                 t.len--;
         return t;
@@ -44,7 +44,7 @@ static Text cut(Text *rest, char c)
         const char *end = memchr(rest->p, c, rest->len);
         Text t = { rest->p, end ? (size_t) (end - rest->p) : rest->len };
 
-        *rest = end ? (Text){ end + 1, rest->len - t.len - 1 } : (Text){ rest->p + rest->len, 0 };
+        *rest = end ? (Text) { end + 1, rest->len - t.len - 1 } : (Text) { rest->p + rest->len, 0 };
         return t;
 }
 
@@ -54,7 +54,7 @@ static bool begins(Text t, const char *prefix, Text *ret_rest)
 
         if (t.len < n || memcmp(t.p, prefix, n) != 0)
                 return false;
-        *ret_rest = (Text){ t.p + n, t.len - n };
+        *ret_rest = (Text) { t.p + n, t.len - n };
         return true;
 }
 
@@ -84,10 +84,10 @@ static bool is_cloudinit(Text volume)
 
         for (size_t i = 0; i < volume.len; i++)
                 if (volume.p[i] == ':' || volume.p[i] == '/')
-                        name = (Text){ volume.p + i + 1, volume.len - i - 1 };
+                        name = (Text) { volume.p + i + 1, volume.len - i - 1 };
         if (begins(name, "vm-", &rest)) {
                 while (rest.len > 0 && rest.p[0] >= '0' && rest.p[0] <= '9')
-                        rest = (Text){ rest.p + 1, rest.len - 1 };
+                        rest = (Text) { rest.p + 1, rest.len - 1 };
                 if (!begins(rest, "-", &name))
                         return false;
         }
@@ -129,7 +129,7 @@ int guestconf_disks(const char *text, size_t len, StrList *ret)
         int r = textfile_read(text, len, TEXTFILE_TRIM, &file);
 
         for (size_t i = 0; r == 0 && i < file.n_lines; i++) {
-                Text line = trim((Text){ file.lines[i].s, file.lines[i].len }), key;
+                Text line = trim((Text) { file.lines[i].s, file.lines[i].len }), key;
 
                 if (line.len == 0 || line.p[0] == '#')
                         continue;

@@ -29,11 +29,7 @@ typedef struct HttpAnswer {
         size_t line_len;
 } HttpAnswer;
 
-#define HTTP_ANSWER_INIT \
-        (HttpAnswer)     \
-        {                \
-                0        \
-        }
+#define HTTP_ANSWER_INIT (HttpAnswer){ 0 }
 
 void http_answer_deinit(HttpAnswer *a);
 /*

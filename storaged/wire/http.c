@@ -20,8 +20,9 @@ void http_split_target(const char *target, Slice *ret_path, Slice *ret_query)
 {
         size_t len = strcspn(target, "#"), path_len = strcspn(target, "?#");
 
-        *ret_path = (Slice){ target, path_len };
-        *ret_query = path_len < len ? (Slice){ target + path_len + 1, len - path_len - 1 } : (Slice){ target + len, 0 };
+        *ret_path = (Slice) { target, path_len };
+        *ret_query =
+                path_len < len ? (Slice) { target + path_len + 1, len - path_len - 1 } : (Slice) { target + len, 0 };
 }
 
 static int hex_digit(char c)
@@ -73,7 +74,7 @@ int http_form_next(Slice *rest, char **ret_name, char **ret_value)
 
         *ret_name = *ret_value = NULL;
         while (rest->len > 0 && rest->data[0] == '&')
-                *rest = (Slice){ rest->data + 1, rest->len - 1 };
+                *rest = (Slice) { rest->data + 1, rest->len - 1 };
         if (rest->len == 0)
                 return 0;
         end = memchr(rest->data, '&', rest->len);
@@ -88,7 +89,7 @@ int http_form_next(Slice *rest, char **ret_name, char **ret_value)
         if (r < 0)
                 return r;
         *ret_value = value;
-        *rest = (Slice){ rest->data + len, rest->len - len };
+        *rest = (Slice) { rest->data + len, rest->len - len };
         return 1;
 }
 
@@ -111,9 +112,9 @@ static Slice skip_string(const char *text, size_t len, size_t *i)
                 *i += text[*i] == '\\' ? 2 : 1;
         if (*i >= len) {
                 *i = len;
-                return (Slice){ text + start, len - start };
+                return (Slice) { text + start, len - start };
         }
-        return (Slice){ text + start, (*i)++ - start };
+        return (Slice) { text + start, (*i)++ - start };
 }
 
 static bool slice_eq(const Slice *a, const Slice *b)

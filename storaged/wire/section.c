@@ -67,12 +67,12 @@ static Text text_first_word(Text t)
 
         while (n < t.len && !is_blank(t.s[n]))
                 n++;
-        return (Text){ t.s, n };
+        return (Text) { t.s, n };
 }
 
 static Text text_behind(Text t, Text word)
 {
-        return text_trim((Text){ word.s + word.len, (size_t) (t.s + t.len - word.s) - word.len });
+        return text_trim((Text) { word.s + word.len, (size_t) (t.s + t.len - word.s) - word.len });
 }
 
 int section_file_warn(SectionFile *f, unsigned line, const char *fmt, ...)
@@ -103,7 +103,7 @@ int section_file_warn(SectionFile *f, unsigned line, const char *fmt, ...)
         for (char *s = text; *s; s++)
                 if ((unsigned char) *s < 0x20 || *s == 0x7f)
                         *s = '?';
-        f->warnings[f->n_warnings++] = (SectionWarning){ .line = line, .text = text };
+        f->warnings[f->n_warnings++] = (SectionWarning) { .line = line, .text = text };
         return 0;
 }
 
@@ -190,7 +190,7 @@ static void open_section(Parser *p, Text type, Text id)
 
 static void read_header(Parser *p, Text line, size_t type_len)
 {
-        Text type = { line.s, type_len }, rest = text_trim((Text){ line.s + type_len + 1, line.len - type_len - 1 });
+        Text type = { line.s, type_len }, rest = text_trim((Text) { line.s + type_len + 1, line.len - type_len - 1 });
         Text id = text_first_word(rest);
         char buf[SHOWN_SIZE];
 
@@ -270,7 +270,7 @@ int section_file_parse(const TextFile *text, SectionFile *ret)
         for (size_t i = 0; i < text->n_lines && p.error == 0; i++) {
                 p.line++;
                 p.is_legacy = text->lines[i].is_legacy;
-                read_line(&p, (Text){ text->lines[i].s, text->lines[i].len });
+                read_line(&p, (Text) { text->lines[i].s, text->lines[i].len });
         }
         close_section(&p);
         p.file.sections = p.sections.items;

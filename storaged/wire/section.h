@@ -38,11 +38,7 @@ typedef struct SectionFile {
 } SectionFile;
 
 #define SECTION_WARNINGS_MAX 1000u
-#define SECTION_FILE_INIT \
-        (SectionFile)     \
-        {                 \
-                0         \
-        }
+#define SECTION_FILE_INIT (SectionFile){ 0 }
 
 /* Accepts any text: each line that can't be read becomes a warning. 0 or -ENOMEM. */
 int section_file_parse(const TextFile *text, SectionFile *ret);

@@ -52,7 +52,7 @@ static void read_description(Harness *h)
         AUTO(freep) char *out = NULL;
         AUTO(freep) char *why = NULL;
 
-        if (run_program((const char *[]){ h->worker, "--describe", h->plugin, NULL }, &out, &why) != 0)
+        if (run_program((const char *[]) { h->worker, "--describe", h->plugin, NULL }, &out, &why) != 0)
                 die(h->plugin, why ? why : "can't be described");
         if (json_parse(out, strlen(out), &h->description) < 0)
                 die(h->plugin, "its description is not JSON");
@@ -64,7 +64,7 @@ void harness_init(Harness *h, const char *plugin, const char *contract)
         const char *worker = getenv("STORAGED_WORKER");
         AUTO(freep) char *text = NULL;
 
-        *h = (Harness){ .socket = -EBADF, .assembler = FRAME_ASSEMBLER_INIT };
+        *h = (Harness) { .socket = -EBADF, .assembler = FRAME_ASSEMBLER_INIT };
         if (!worker || !plugin || !realpath(plugin, absolute))
                 die("PLUGIN, STORAGED_WORKER", "not set, or no such file");
         h->worker = worker;
@@ -91,7 +91,7 @@ void harness_dir_make(Harness *h)
         assert_non_null(mkdtemp(h->dir));
         /* A storage that is not a directory is emptied by a program of its own. */
         if (getenv("CONTRACT_SETUP"))
-                assert_int_equal(run_program((const char *[]){ getenv("CONTRACT_SETUP"), h->dir, NULL }, NULL, NULL),
+                assert_int_equal(run_program((const char *[]) { getenv("CONTRACT_SETUP"), h->dir, NULL }, NULL, NULL),
                                  0);
 }
 

@@ -93,7 +93,7 @@ static void assert_refused(const char *path, int code, const char *why)
         AUTO(freep) char *err = NULL;
         Harness h = { .worker = worker, .plugin = path, .socket = -EBADF, .assembler = FRAME_ASSEMBLER_INIT };
 
-        assert_int_equal(run_program((const char *[]){ worker, "--describe", path, NULL }, NULL, &err), EXIT_FAILURE);
+        assert_int_equal(run_program((const char *[]) { worker, "--describe", path, NULL }, NULL, &err), EXIT_FAILURE);
         if (!strstr(err, why))
                 fail_msg("%s: '%s' does not tell '%s'", path, err, why);
         harness_spawn(&h);

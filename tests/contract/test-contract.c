@@ -206,7 +206,7 @@ static void fill(const char *volume, const char *format, unsigned char byte)
         volume_path(volume, path);
         if (!str_eq(format, "raw") || path[0] != '/') { /* what is no file QEMU knows how to reach */
                 (void) snprintf(command, sizeof(command), "write -P %u 0 64k", byte);
-                if (run_program((const char *[]){ "qemu-io", "-f", format, "-c", command, path, NULL }, NULL, NULL) !=
+                if (run_program((const char *[]) { "qemu-io", "-f", format, "-c", command, path, NULL }, NULL, NULL) !=
                     0)
                         fail_msg("qemu-io can't write to %s", path);
                 return;
@@ -938,7 +938,7 @@ static void import_of_a_cut_stream_leaves_nothing(void **state)
         for (uint64_t cut = 0; cut < 3; cut++) {
                 AUTO(closep) int stream = export_volume(volume, "raw+size");
 
-                assert_int_equal(ftruncate(stream, (off_t[]){ 0, 5, MIB }[cut]), 0);
+                assert_int_equal(ftruncate(stream, (off_t[]) { 0, 5, MIB }[cut]), 0);
                 assert_int_equal(lseek(stream, 0, SEEK_SET), 0);
                 assert_true(harness_call_fd(&h, stream, "import", "{\"volume\":\"%s\",\"format\":\"raw+size\"}",
                                             wanted) < 0);

@@ -26,7 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(text, data, size);
         if (!sink)
                 sink = fopen("/dev/null", "we");
-        rows = span_member((Span){ text, size }, "data");
+        rows = span_member((Span) { text, size }, "data");
         if (rows.p) {
                 (void) span_value(rows.p, rows.len);
                 (void) volumes_print(sink, rows);

@@ -57,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         Donor *donor = NULL;
 
         t->max_bytes = 1 << 21;
-        if (donor_new(t, &h, 1, drop, NULL, &donor) < 0 || receiver_new(old, (Version){ 1, 1 }, &receiver) < 0)
+        if (donor_new(t, &h, 1, drop, NULL, &donor) < 0 || receiver_new(old, (Version) { 1, 1 }, &receiver) < 0)
                 abort();
         decode_all(t, donor, receiver, data, size); /* as a body by itself, too */
         while (size >= 2) {

@@ -237,7 +237,7 @@ static void serve(int socket)
         char *script = receive_script(socket);
         uint32_t code;
 
-        j = (Job){ .socket = socket, .in = -1, .out = -1, .err = -1 };
+        j = (Job) { .socket = socket, .in = -1, .out = -1, .err = -1 };
         if (!script || job_start(&j, script) < 0)
                 _exit(1);
         job_run(&j);

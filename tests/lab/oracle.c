@@ -143,7 +143,7 @@ static Verdict block_judge(const uint8_t *block, uint64_t number, const Entry *k
 
         memcpy(&head, block, sizeof(head));
         memcpy(&tail, block + BLOCK - sizeof(tail), sizeof(tail));
-        *ret_is = (Entry){ 0 };
+        *ret_is = (Entry) { 0 };
         if (is_zero(block))
                 return known->sequence > 0 ? OLD : FINE;
         if (is_whole(&head) && is_whole(&tail) && memcmp(&head, &tail, sizeof(head)) != 0)
@@ -152,7 +152,7 @@ static Verdict block_judge(const uint8_t *block, uint64_t number, const Entry *k
                 return CORRUPT;
         if (head.block != number)
                 return MISPLACED;
-        *ret_is = (Entry){ head.run, head.sequence };
+        *ret_is = (Entry) { head.run, head.sequence };
         return is_older(head.run, head.sequence, known) ? OLD : FINE;
 }
 
@@ -286,7 +286,7 @@ static int run_writer(Oracle *o)
                 o->sequence++;
                 block_make(o->buffer, o, o->first + i);
                 if (block_io(o, 1, o->first + i, o->buffer)) {
-                        o->known[i] = (Entry){ o->run, o->sequence };
+                        o->known[i] = (Entry) { o->run, o->sequence };
                         if (log_write(o, o->first + i) < 0)
                                 return -EIO;
                         o->is_suspect[i] |= look(o, o->first + i) == OLD;

@@ -41,7 +41,7 @@ __attribute__((visibility("default"))) int pidfd_open(pid_t pid, unsigned flags)
                 free(w);
                 return -1;
         }
-        *w = (struct watch){ pid, fds[1] };
+        *w = (struct watch) { pid, fds[1] };
         if (pthread_create(&thread, NULL, watch_run, w) != 0) {
                 (void) close(fds[0]);
                 (void) close(fds[1]);

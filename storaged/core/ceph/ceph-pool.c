@@ -71,9 +71,9 @@ static int destroy_pool(Job *j, const NewPool *p, const char *pool, const char *
         for (size_t i = 0; i < 3; i++)
                 if (pairs_get(&p->args, connection[i]))
                         args[action.n_args++] =
-                                (struct storaged_pair){ connection[i], pairs_get(&p->args, connection[i]) };
+                                (struct storaged_pair) { connection[i], pairs_get(&p->args, connection[i]) };
         if (client)
-                args[action.n_args++] = (struct storaged_pair){ "client", client };
+                args[action.n_args++] = (struct storaged_pair) { "client", client };
         r = job_act_here(j, &action, NULL, &err);
         if (r < 0)
                 job_log(j, "can't remove pool %s again: %s", pool, err.text);
@@ -182,13 +182,13 @@ void ceph_pool_create(Core *c, const CephPoolCreate *spec, reply_fn fn, void *us
                 return;
         }
         job_begin(c,
-                  &(JobSpec){ .name = "cephcreatepool",
-                              .id = spec->pool,
-                              .has_task = true,
-                              .user = spec->call.user,
-                              .run = create,
-                              .data = p,
-                              .free_data = new_pool_free },
+                  &(JobSpec) { .name = "cephcreatepool",
+                               .id = spec->pool,
+                               .has_task = true,
+                               .user = spec->call.user,
+                               .run = create,
+                               .data = p,
+                               .free_data = new_pool_free },
                   fn, userdata);
 }
 
@@ -209,7 +209,7 @@ void ceph_pool_destroy(Core *c, const CephCall *call, const char *pool, reply_fn
                 return;
         }
         action_run(c,
-                   &(ActionCall){
+                   &(ActionCall) {
                            .type = "rbd", .action = call->action, .args = p.items, .n_args = p.n, .user = call->user },
                    fn, userdata);
 }

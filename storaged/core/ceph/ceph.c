@@ -104,7 +104,7 @@ void ceph_run(Core *c, const CephCall *call, reply_fn fn, void *userdata)
                 return;
         }
         action_run(c,
-                   &(ActionCall){
+                   &(ActionCall) {
                            .type = "rbd", .action = call->action, .args = p.items, .n_args = p.n, .user = call->user },
                    fn, userdata);
 }
@@ -145,6 +145,6 @@ void ceph_auto_repair(Core *c, const StorageConfig *s, const char *codes)
 
         if (!wanted || !str_eq(wanted, "1") || !strstr(codes, "POOL_APP_NOT_ENABLED") || !is_first_node(c, s))
                 return;
-        log_full(LOG_INFO, 0, &(LogContext){ .storage = s->id }, "auto-repair: %s", codes);
+        log_full(LOG_INFO, 0, &(LogContext) { .storage = s->id }, "auto-repair: %s", codes);
         ceph_run(c, &call, on_started, NULL);
 }

@@ -129,7 +129,7 @@ void config_read_begin(Core *c, config_read_fn fn, void *userdata)
         x->turn = c->config_turn;
         x->fn = fn;
         x->userdata = userdata;
-        x->work = (Aside){ .run = reading_run, .done = reading_done, .userdata = x };
+        x->work = (Aside) { .run = reading_run, .done = reading_done, .userdata = x };
         aside_begin(c, &x->work);
 }
 
@@ -280,7 +280,7 @@ static int writing_begin(Core *c, const char *text, const ClusterLock *lock, Job
 
         if (!w)
                 return -ENOMEM;
-        *w = (Writing){ .work = { .run = writing_run, .done = writing_done, .userdata = w }, .core = c };
+        *w = (Writing) { .work = { .run = writing_run, .done = writing_done, .userdata = w }, .core = c };
         w->path = strdup(c->paths.config);
         w->text = strdup(text);
         if (!w->path || !w->text)

@@ -631,7 +631,7 @@ Config *config_free(Config *c)
         for (size_t i = 0; i < c->n_warnings; i++)
                 free(c->warnings[i].text);
         free(c->warnings);
-        sections = (SectionFile){ .sections = c->sections, .n_sections = c->n_sections };
+        sections = (SectionFile) { .sections = c->sections, .n_sections = c->n_sections };
         section_file_deinit(&sections);
         free(c->text);
         free(c->foreign);

@@ -5,7 +5,7 @@
 #include "wire/json.h"
 #include "wire/volname.h"
 
-static json_object *mask_to_json(uint32_t mask, const char *(*to_string)(uint32_t))
+static json_object *mask_to_json(uint32_t mask, const char *(*to_string)(uint32_t) )
 {
         json_object *a = json_object_new_array();
 

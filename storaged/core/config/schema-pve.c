@@ -190,10 +190,7 @@ static const char *const preallocation_values[] = { "off", "metadata", "falloc",
 static const char *const smbversion_values[] = { "default", "2.0", "2.1", "3", "3.0", "3.11", NULL };
 static const char *const stepsize_values[] = { "1", "2", "4", "8", "16", "32", NULL };
 
-#define P(n, t, ...)                                                    \
-        {                                                               \
-                .name = (n), .type = STORAGED_PROPERTY_##t, __VA_ARGS__ \
-        }
+#define P(n, t, ...) { .name = (n), .type = STORAGED_PROPERTY_##t, __VA_ARGS__ }
 
 const struct storaged_property pve_properties[] = {
         P("authsupported", STRING, .description = "Authentication methods of the Ceph cluster. Kept for old files."),

@@ -192,7 +192,7 @@ static int type_new_builtin(Type **ret, const Schema *s, const PveType *pve)
 static void fill_standard(Schema *s)
 {
         for (const struct storaged_property *p = pve_properties; p->name && s->n_standard < LENGTH(s->standard); p++)
-                s->standard[s->n_standard++] = (Property){
+                s->standard[s->n_standard++] = (Property) {
                         .name = p->name,
                         .type = p->type,
                         .format = p->format,

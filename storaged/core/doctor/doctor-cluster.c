@@ -78,7 +78,7 @@ static void clock_here(Core *c, void *here_data, reply_fn fn, void *userdata)
         AUTO_JSON *clock = doctor_clock_to_json();
 
         (void) c, (void) here_data;
-        fn(userdata, &(Reply){ .data = clock }, NULL);
+        fn(userdata, &(Reply) { .data = clock }, NULL);
 }
 
 /* The node read its clock at some time between our request and its answer. */

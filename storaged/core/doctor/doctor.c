@@ -96,7 +96,7 @@ void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata)
         Doctor *d = calloc(1, sizeof(*d));
 
         if (d)
-                *d = (Doctor){ .core = c, .run = run, .node = c->node, .rows = json_object_new_array() };
+                *d = (Doctor) { .core = c, .run = run, .node = c->node, .rows = json_object_new_array() };
         if (d && d->rows) {
                 d->err = err;
                 spec.data = d;

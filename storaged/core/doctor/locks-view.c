@@ -80,5 +80,5 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
 
 void locks_query(Core *c, reply_fn fn, void *userdata)
 {
-        job_begin(c, &(JobSpec){ .name = "locks", .id = c->node, .run = run }, fn, userdata);
+        job_begin(c, &(JobSpec) { .name = "locks", .id = c->node, .run = run }, fn, userdata);
 }

@@ -54,7 +54,7 @@ void aside_begin(Core *c, Aside *work)
         Asides *a = guard_covers(c->paths.cluster) && !c->is_stopping ? asides_get(c) : NULL;
 
         work->core = c;
-        work->job = (OffloadJob){ .run = work_run, .done = work_done, .userdata = work };
+        work->job = (OffloadJob) { .run = work_run, .done = work_done, .userdata = work };
         if (a && offload_submit(a->offload, &work->job) >= 0) {
                 TAILQ_INSERT_TAIL(&a->begun, work, entry);
                 return;

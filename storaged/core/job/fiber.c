@@ -182,7 +182,7 @@ static int stack_new(Fiber *f)
         if (map == MAP_FAILED)
                 return -errno;
         f->map = map;
-        f->own = (Stack){ .bottom = map + GUARD_SIZE, .size = FIBER_STACK_SIZE };
+        f->own = (Stack) { .bottom = map + GUARD_SIZE, .size = FIBER_STACK_SIZE };
         if (mprotect(map + GUARD_SIZE, FIBER_STACK_SIZE, PROT_READ | PROT_WRITE) < 0)
                 return -errno;
 #ifdef FIBER_MEASURE

@@ -80,11 +80,11 @@ JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...)
         va_end(ap);
         (void) str_show(step, strlen(step), whole->step, sizeof(whole->step));
         whole->step_usec = now_usec();
-        log_full(LOG_DEBUG, 0, &(LogContext){ .task = whole->task ? task_get_upid(whole->task) : NULL }, "%s: %s",
+        log_full(LOG_DEBUG, 0, &(LogContext) { .task = whole->task ? task_get_upid(whole->task) : NULL }, "%s: %s",
                  whole->name, whole->step);
         call = calloc(1, sizeof(*call));
         if (call)
-                *call = (JobCall){ .job = j, .err = STORAGED_ERROR_INIT };
+                *call = (JobCall) { .job = j, .err = STORAGED_ERROR_INIT };
         else
                 (void) error_set(err, -ENOMEM, "%s: out of memory", whole->name);
         return call;
@@ -246,7 +246,7 @@ static int two_begin(Job *j, Two *two, job_part a, job_part b, void *data)
         for (int i = 0; i < 2; i++) {
                 Job *part = &two->parts[i];
 
-                *part = (Job){ .core = j->core, .whole = j, .two = two, .part = i == 0 ? a : b, .data = data };
+                *part = (Job) { .core = j->core, .whole = j, .two = two, .part = i == 0 ? a : b, .data = data };
                 part->err = (struct storaged_error) STORAGED_ERROR_INIT;
                 if (r >= 0)
                         r = fiber_new(&part->fiber, j->core->event, part_run, part_ended, part);
@@ -297,7 +297,7 @@ static void job_answer(Job *j, json_object *data, const struct storaged_error *e
 
         j->fn = NULL;
         if (fn)
-                fn(j->userdata, err ? NULL : &(Reply){ .data = data }, err);
+                fn(j->userdata, err ? NULL : &(Reply) { .data = data }, err);
 }
 
 /* Called on the event loop's stack. */
@@ -379,7 +379,7 @@ void job_begin(Core *c, const JobSpec *spec, reply_fn fn, void *userdata)
                 r = j ? 0 : error_set(&err, -ENOMEM, "%s %s: out of memory", spec->name, spec->id);
         }
         if (j)
-                *j = (Job){ .core = c, .spec = *spec, .fn = fn, .userdata = userdata, .err = STORAGED_ERROR_INIT };
+                *j = (Job) { .core = c, .spec = *spec, .fn = fn, .userdata = userdata, .err = STORAGED_ERROR_INIT };
         if (r >= 0 && spec->has_task)
                 r = job_open_task(j, &err);
         if (r >= 0)

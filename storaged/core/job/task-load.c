@@ -117,7 +117,7 @@ static int record_read_end(TaskStore *s, Task *t)
         t->exit_status = strdup(TASK_INTERRUPTED);
         if (!t->exit_status)
                 return -ENOMEM;
-        log_full(LOG_WARNING, 0, &(LogContext){ .task = t->upid },
+        log_full(LOG_WARNING, 0, &(LogContext) { .task = t->upid },
                  "task was interrupted: the last storaged ended while it ran");
         task_log_end(t, TASK_INTERRUPTED);
         return 0;

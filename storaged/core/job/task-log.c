@@ -136,7 +136,7 @@ void task_log_end(Task *t, const char *exit_status)
         if (r < 0 && ftruncate(fd, t->log_size < END_ROOM ? (off_t) t->log_size : END_ROOM) == 0)
                 r = end_write(fd, exit_status);
         if (r < 0)
-                log_full(LOG_WARNING, r, &(LogContext){ .task = t->upid },
+                log_full(LOG_WARNING, r, &(LogContext) { .task = t->upid },
                          "can't write the result of the task to its record");
         /*
          * Without its last line, the task would count as interrupted after a restart. No record is better than a wrong

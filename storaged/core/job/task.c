@@ -159,7 +159,7 @@ static int task_name(TaskStore *s, Task *t)
                 if (r == -EEXIST)
                         continue;
                 if (r < 0)
-                        log_full(LOG_WARNING, r, &(LogContext){ .task = t->upid },
+                        log_full(LOG_WARNING, r, &(LogContext) { .task = t->upid },
                                  "can't create a record of the task in %s: it runs without a log", s->dir);
                 return 0;
         }
@@ -200,7 +200,7 @@ int task_new(TaskStore *s, const char *type, const char *id, const char *user, T
         (void) upid_parse(t->upid, &t->fields);
         if (VEC_PUSH(&s->tasks, t) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        log_full(LOG_INFO, 0, &(LogContext){ .task = t->upid }, "task starts");
+        log_full(LOG_INFO, 0, &(LogContext) { .task = t->upid }, "task starts");
         *ret = TAKE(t);
         return 0;
 }
@@ -273,7 +273,7 @@ void task_finish(Task *t, const struct storaged_error *err)
                 return;
         (void) fault_point("task.before-end");
         task_end(t, exit_status_of(err));
-        log_full(err ? LOG_WARNING : LOG_INFO, 0, &(LogContext){ .task = t->upid }, "task ends: %s",
+        log_full(err ? LOG_WARNING : LOG_INFO, 0, &(LogContext) { .task = t->upid }, "task ends: %s",
                  t->exit_status ? t->exit_status : "out of memory");
         task_store_trim(s); /* this never removes the task that has just ended */
 }
@@ -320,7 +320,7 @@ int task_store_wait(TaskStore *s, const char *upid, uint64_t seen, uint64_t time
         w = calloc(1, sizeof(*w));
         if (!w)
                 return error_set(err, -ENOMEM, "out of memory");
-        *w = (TaskWait){ .store = s, .task = t, .fn = fn, .userdata = userdata };
+        *w = (TaskWait) { .store = s, .task = t, .fn = fn, .userdata = userdata };
         TAILQ_INSERT_TAIL(&s->waits, w, entry);
         r = sd_event_add_time(s->event, &w->timer, CLOCK_MONOTONIC, at, USEC_PER_MSEC, on_wait, w);
         if (r < 0) {

@@ -139,9 +139,9 @@ static void add_node(Asked *a, const char *name, bool is_local)
 {
         NodeAnswer *answer = &a->answers[a->n];
 
-        *answer = (NodeAnswer){ .is_local = is_local, .err = STORAGED_ERROR_INIT };
+        *answer = (NodeAnswer) { .is_local = is_local, .err = STORAGED_ERROR_INIT };
         (void) snprintf(answer->node, sizeof(answer->node), "%s", name);
-        a->nodes[a->n] = (AskedNode){ a, a->n };
+        a->nodes[a->n] = (AskedNode) { a, a->n };
         a->n++;
 }
 
@@ -214,7 +214,7 @@ void answers_deinit(Answers *a)
         for (size_t i = 0; i < a->n; i++)
                 json_object_put(a->items[i].data);
         free(a->items);
-        *a = (Answers){ 0 };
+        *a = (Answers) { 0 };
 }
 
 static void on_answers(void *userdata, const NodeAnswer *answers, size_t n)

@@ -104,7 +104,7 @@ static void links_tell(Links *l, bool is_new)
                 return;
         free(l->told_address);
         l->told_address = copy;
-        certs = (LinkCerts){ l->certs->ca, l->certs->cert, l->certs->key };
+        certs = (LinkCerts) { l->certs->ca, l->certs->cert, l->certs->key };
         l->fn(l->userdata, copy, l->port, &certs);
 }
 
@@ -180,7 +180,7 @@ static int cert_work_take_members(CertWork *w, const Membership *m)
 
 static CertsPlace cert_work_place(const CertWork *w)
 {
-        return (CertsPlace){
+        return (CertsPlace) {
                 .dir = w->dir, .key = w->key, .node = w->name, .members = w->has_members ? &w->members : NULL
         };
 }
@@ -192,12 +192,12 @@ static int cert_work_begin(Links *l, void (*run)(Aside *work), void (*done)(Asid
 
         if (!w)
                 return -ENOMEM;
-        *w = (CertWork){ .work = { .run = run, .done = done, .userdata = w },
-                         .links = l,
-                         .dir = strdup(l->dir),
-                         .key = strdup(l->key),
-                         .name = strdup(links_name(l)),
-                         .err = STORAGED_ERROR_INIT };
+        *w = (CertWork) { .work = { .run = run, .done = done, .userdata = w },
+                          .links = l,
+                          .dir = strdup(l->dir),
+                          .key = strdup(l->key),
+                          .name = strdup(links_name(l)),
+                          .err = STORAGED_ERROR_INIT };
         if (!w->dir || !w->key || !w->name)
                 return -ENOMEM;
         r = cert_work_take_members(w, l->core->members);

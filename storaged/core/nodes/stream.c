@@ -130,7 +130,7 @@ int stream_offer(Core *c, const char *token, int fd)
 
         if (!o)
                 return r;
-        *o = (Offer){ .streams = s, .fd = -EBADF };
+        *o = (Offer) { .streams = s, .fd = -EBADF };
         (void) snprintf(o->token, sizeof(o->token), "%s", token);
         r = s->offers.n >= OFFERS_MAX ? -EAGAIN
                                       : sd_event_add_time_relative(c->event, &o->timer, CLOCK_MONOTONIC, OFFER_USEC,

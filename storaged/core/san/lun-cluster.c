@@ -302,7 +302,7 @@ void luns_cluster_query(Core *c, const char *wwid, unsigned flags, reply_fn fn, 
                 fn(userdata, NULL, &err);
                 return;
         }
-        *q = (Query){ wwid ? strdup(wwid) : NULL, flags, fn, userdata };
+        *q = (Query) { wwid ? strdup(wwid) : NULL, flags, fn, userdata };
         if ((wwid && !q->wwid) || everywhere_ask(c, &call) < 0)
                 query_end(q, NULL, &err);
 }

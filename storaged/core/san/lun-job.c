@@ -38,7 +38,7 @@ static int lun_job_new(const LunRequest *rq, lun_job_fn run, LunJob **ret)
 
         if (!l)
                 return -ENOMEM;
-        *l = (LunJob){ .force = rq->force, .run = run };
+        *l = (LunJob) { .force = rq->force, .run = run };
         if (copy(&l->wwid, rq->wwid) < 0 || copy(&l->target, rq->target) < 0 || copy(&l->lun, rq->lun) < 0 ||
             copy(&l->node, rq->node) < 0 || copy(&l->user, rq->user ? rq->user : "root@pam") < 0) {
                 lun_job_free(l);
@@ -74,15 +74,15 @@ void lun_job_begin(Core *c, const char *type, const LunRequest *rq, bool is_lock
                 return;
         }
         job_begin(c,
-                  &(JobSpec){ .name = type,
-                              .id = l->wwid ? l->wwid : "",
-                              .has_task = true,
-                              .user = l->user,
-                              .lock = is_locked ? LOCK_NAME : NULL,
-                              .lock_wait_usec = LOCK_WAIT_USEC,
-                              .run = lun_job_run,
-                              .data = l,
-                              .free_data = lun_job_free },
+                  &(JobSpec) { .name = type,
+                               .id = l->wwid ? l->wwid : "",
+                               .has_task = true,
+                               .user = l->user,
+                               .lock = is_locked ? LOCK_NAME : NULL,
+                               .lock_wait_usec = LOCK_WAIT_USEC,
+                               .run = lun_job_run,
+                               .data = l,
+                               .free_data = lun_job_free },
                   fn, userdata);
 }
 

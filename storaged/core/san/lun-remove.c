@@ -269,7 +269,7 @@ static int do_step(Job *j, LunJob *l, enum step step, Answers *ret, struct stora
         if (step == PROVE) {
                 if (add_all_places(l, &places) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-                a.args[2] = (struct storaged_pair){ "places", places.data };
+                a.args[2] = (struct storaged_pair) { "places", places.data };
         }
         for (unsigned n = 1;; n++) {
                 const NodeAnswer *failed;

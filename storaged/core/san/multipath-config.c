@@ -76,7 +76,7 @@ static void answer_waiters(MultipathConfig *m)
                 Waiter w = m->waiters.items[0];
 
                 VEC_REMOVE(&m->waiters, 0);
-                w.fn(w.userdata, o ? &(Reply){ .data = o } : NULL, o ? NULL : &err);
+                w.fn(w.userdata, o ? &(Reply) { .data = o } : NULL, o ? NULL : &err);
         }
 }
 
@@ -143,7 +143,7 @@ static void apply(MultipathConfig *m)
                         return;
                 }
                 if (*texts[i])
-                        args[call.n_args++] = (struct storaged_pair){ names[i], *texts[i] };
+                        args[call.n_args++] = (struct storaged_pair) { names[i], *texts[i] };
         }
         m->is_applying = true;
         action_run(m->core, &call, on_applied, m);
@@ -194,7 +194,7 @@ void multipath_config_query(Core *c, reply_fn fn, void *userdata)
         AUTO_JSON *o = NULL;
 
         multipath_config_freshen(c);
-        if (m && m->is_applying && VEC_PUSH(&m->waiters, ((Waiter){ fn, userdata })) >= 0) {
+        if (m && m->is_applying && VEC_PUSH(&m->waiters, ((Waiter) { fn, userdata })) >= 0) {
                 if (!m->timer &&
                     sd_event_add_time_relative(c->event, &m->timer, CLOCK_MONOTONIC, WAIT_USEC, 0, on_waited, m) < 0)
                         answer_waiters(m);
@@ -202,7 +202,7 @@ void multipath_config_query(Core *c, reply_fn fn, void *userdata)
         }
         o = multipath_config_to_json(c);
         (void) error_set(&err, -ENOMEM, "out of memory");
-        fn(userdata, o ? &(Reply){ .data = o } : NULL, o ? NULL : &err);
+        fn(userdata, o ? &(Reply) { .data = o } : NULL, o ? NULL : &err);
 }
 
 const char *multipath_config_get_error(const Core *c)

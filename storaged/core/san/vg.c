@@ -125,9 +125,9 @@ static int check_locking(Job *j, void *data, struct storaged_error *err)
                 v->locking = strdup(v->nodes.n < 2 ? "none" : access("/sys/kernel/dlm", F_OK) == 0 ? "dlm" : "sanlock");
         if (!v->locking)
                 return error_set(err, -ENOMEM, "out of memory");
-        a.args[0] = (struct storaged_pair){ "locking", v->locking };
+        a.args[0] = (struct storaged_pair) { "locking", v->locking };
         if (v->work == VG_CREATE) /* a question of its own would cost each node the start of a worker */
-                a.args[1] = (struct storaged_pair){ "vgname", v->name };
+                a.args[1] = (struct storaged_pair) { "vgname", v->name };
         r = act(j, &a, &answers, err);
         for (size_t i = 0; r >= 0 && i < answers.n; i++) {
                 const NodeAnswer *answer = &answers.items[i];
@@ -450,7 +450,7 @@ void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata)
         if (membership_check_quorum(c->members, &err) >= 0) {
                 v = calloc(1, sizeof(*v));
                 if (v)
-                        *v = (Vg){ .core = c, .work = call->work, .n_paths = call->n_paths };
+                        *v = (Vg) { .core = c, .work = call->work, .n_paths = call->n_paths };
                 if (!v || vg_init(v, call) < 0)
                         (void) error_set(&err, -ENOMEM, "out of memory");
         }

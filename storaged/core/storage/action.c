@@ -110,7 +110,7 @@ static int open_task(ActionJob *j, const ActionCall *call, struct storaged_error
                 return r;
         task_on_cancel(j->task, on_cancel, j);
         upid = json_object_new_string(task_get_upid(j->task));
-        job_answer(j, &(Reply){ .data = upid }, NULL);
+        job_answer(j, &(Reply) { .data = upid }, NULL);
         return 0;
 }
 
@@ -167,7 +167,7 @@ void action_run(Core *c, const ActionCall *call, reply_fn fn, void *userdata)
                 fn(userdata, NULL, &err);
                 return;
         }
-        *j = (ActionJob){ .core = c, .fn = fn, .userdata = userdata, .log = call->log };
+        *j = (ActionJob) { .core = c, .fn = fn, .userdata = userdata, .log = call->log };
         if (job_start(j, call, &err) >= 0)
                 return;
         if (j->task)
@@ -202,7 +202,7 @@ void action_scan(Core *c, const char *kind, const struct storaged_pair *args, si
         ActionJob *j = calloc(1, sizeof(*j));
 
         if (j)
-                *j = (ActionJob){ .core = c, .fn = fn, .userdata = userdata };
+                *j = (ActionJob) { .core = c, .fn = fn, .userdata = userdata };
         else
                 (void) error_set(&err, -ENOMEM, "scan %s: out of memory", kind);
         if (j && scan_start(j, kind, args, n_args, &err) >= 0)

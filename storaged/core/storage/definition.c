@@ -406,7 +406,7 @@ static void edit_begin(Core *c, enum edit_kind kind, const DefinitionChange *cha
         if (node_check_quorum(c, NULL, &err) >= 0) {
                 e = calloc(1, sizeof(*e));
                 if (e)
-                        *e = (Edit){ .core = c, .kind = kind };
+                        *e = (Edit) { .core = c, .kind = kind };
                 if (!e || edit_init(e, change) < 0)
                         (void) error_set(&err, -ENOMEM, "storage '%s': out of memory", change->id);
         }

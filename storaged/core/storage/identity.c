@@ -114,7 +114,8 @@ void identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdat
                 fn(userdata, NULL, &err);
                 return;
         }
-        job_begin(c, &(JobSpec){ .name = "identify", .id = t->storage, .run = tell, .data = t, .free_data = tell_free },
+        job_begin(c,
+                  &(JobSpec) { .name = "identify", .id = t->storage, .run = tell, .data = t, .free_data = tell_free },
                   fn, userdata);
 }
 

@@ -244,7 +244,7 @@ void overview_query(Core *c, reply_fn fn, void *userdata)
                 fn(userdata, NULL, &err);
                 return;
         }
-        *q = (Query){ .overview = o, .fn = fn, .userdata = userdata };
+        *q = (Query) { .overview = o, .fn = fn, .userdata = userdata };
         overview_ask(o); /* without a timer, on_answer() leaves the query to us */
         if (!overview_is_waiting(o) ||
             sd_event_add_time_relative(c->event, &q->timer, CLOCK_MONOTONIC, GRACE_USEC, 1000, on_grace_over, q) < 0)

@@ -105,12 +105,12 @@ static int ask(Job *j, const Preflight *p, const char *const *nodes, const char 
                 return error_set(err, -ENOMEM, "storage '%s': out of memory", p->storage);
         answers_deinit(ret);
         r = job_ask(j,
-                    &(EverywhereCall){ .nodes = nodes,
-                                       .method = "POST",
-                                       .path = "/identity",
-                                       .form = form.data,
-                                       .here = ask_here,
-                                       .here_data = &call },
+                    &(EverywhereCall) { .nodes = nodes,
+                                        .method = "POST",
+                                        .path = "/identity",
+                                        .form = form.data,
+                                        .here = ask_here,
+                                        .here_data = &call },
                     ret, err);
         assert(r < 0 || ret->n > 0);
         return ret->n > 0 ? 0 : r;
@@ -118,7 +118,7 @@ static int ask(Job *j, const Preflight *p, const char *const *nodes, const char 
 
 static int ask_reference(Job *j, const Preflight *p, const char *mark, Answers *ret, struct storaged_error *err)
 {
-        return ask(j, p, (const char *const[]){ p->reference, NULL }, mark, false, ret, err);
+        return ask(j, p, (const char *const[]) { p->reference, NULL }, mark, false, ret, err);
 }
 
 static int ask_others(Job *j, const Preflight *p, const char *mark, bool is_used, Answers *ret,
@@ -367,13 +367,13 @@ void preflight_run(Core *c, const StorageConfig *s, preflight_fn fn, void *userd
         Call *call = calloc(1, sizeof(*call));
 
         if (call)
-                *call = (Call){ .storage = strdup(s->id), .fn = fn, .userdata = userdata };
+                *call = (Call) { .storage = strdup(s->id), .fn = fn, .userdata = userdata };
         if (!call || !call->storage) {
                 free(call);
                 (void) error_set(&err, -ENOMEM, "storage '%s': out of memory", s->id);
                 fn(userdata, NULL, &err);
                 return;
         }
-        job_begin(c, &(JobSpec){ .name = "preflight", .id = call->storage, .run = call_run, .data = call }, on_call_end,
-                  call);
+        job_begin(c, &(JobSpec) { .name = "preflight", .id = call->storage, .run = call_run, .data = call },
+                  on_call_end, call);
 }

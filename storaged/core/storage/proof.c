@@ -131,7 +131,7 @@ static int on_settled(sd_event_source *source, uint64_t usec, void *userdata)
         if (!c->proofs->is_together || c->proofs->is_running)
                 return 0;
         c->proofs->is_running = true;
-        job_begin(c, &(JobSpec){ .name = "prove", .id = "storages", .run = prove_all }, on_proved, c->proofs);
+        job_begin(c, &(JobSpec) { .name = "prove", .id = "storages", .run = prove_all }, on_proved, c->proofs);
         return 0;
 }
 

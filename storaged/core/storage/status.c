@@ -236,7 +236,7 @@ void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userda
                 fn(userdata, NULL, &err);
                 return;
         }
-        *q = (StatusQuery){ .core = c, .filter = *filter, .fn = fn, .userdata = userdata };
+        *q = (StatusQuery) { .core = c, .filter = *filter, .fn = fn, .userdata = userdata };
         q->storage = filter->storage ? strdup(filter->storage) : NULL;
         q->target = filter->target ? strdup(filter->target) : NULL;
         if (q->storage && !config_find(c->config, q->storage)) {

@@ -278,11 +278,11 @@ static void runtime_advance(StorageRuntime *rt)
                                     .userdata = rt };
 
                 if (activate)
-                        call = (WorkerCall){ .op = "activate",
-                                             .fd = -1,
-                                             .timeout_usec = ACTIVATE_TIMEOUT_USEC,
-                                             .done = on_activated,
-                                             .userdata = rt };
+                        call = (WorkerCall) { .op = "activate",
+                                              .fd = -1,
+                                              .timeout_usec = ACTIVATE_TIMEOUT_USEC,
+                                              .done = on_activated,
+                                              .userdata = rt };
                 if (runtime_start_worker(rt, &err) >= 0 && worker_call(rt->worker, &call, &err) >= 0) {
                         rt->is_calling = true;
                         return;

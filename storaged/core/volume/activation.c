@@ -145,7 +145,7 @@ static void work_begin(Activation *a, void (*run)(Aside *work), void (*done)(Asi
 {
         a->failure = (struct storaged_error) STORAGED_ERROR_INIT;
         a->next = next;
-        a->work = (Aside){ .run = run, .done = done, .userdata = a };
+        a->work = (Aside) { .run = run, .done = done, .userdata = a };
         aside_begin(a->job->core, &a->work);
 }
 
@@ -474,7 +474,7 @@ void activation_begin(VolumeJob *j)
 /* The lease was only checked: frees the temporary state, and the job continues. */
 static void lease_done(Activation *a)
 {
-        void (*seen)(VolumeJob * j) = a->seen;
+        void (*seen)(VolumeJob *j) = a->seen;
         VolumeJob *j = a->job;
 
         j->activation = activation_free(a);

@@ -67,7 +67,7 @@ void backup_name_parse(const char *name, BackupName *ret)
         size_t digits;
         int64_t t;
 
-        *ret = (BackupName){ .type = "unknown" };
+        *ret = (BackupName) { .type = "unknown" };
         for (size_t i = 0; rest && !p && i < 3; i++) {
                 p = str_skip(rest, types[i]);
                 if (p && *p++ == '-')

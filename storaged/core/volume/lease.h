@@ -31,11 +31,7 @@ typedef struct Lease {
         uint64_t generation;      /* new for each owner that did not get it by a migration */
 } Lease;
 
-#define LEASE_INIT \
-        (Lease)    \
-        {          \
-                0  \
-        }
+#define LEASE_INIT (Lease){ 0 }
 
 /* --- decisions; pure */
 static inline bool lease_is_held(const Lease *l)

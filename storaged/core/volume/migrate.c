@@ -174,20 +174,20 @@ void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata)
 
         assert(!call->volume == (call->vmid > 0));
         if (m) {
-                *m = (Migration){ .step = steps[call->op],
-                                  .target = call->target ? strdup(call->target) : NULL,
-                                  .user = strdup(call->user ? call->user : "root@pam"),
-                                  .life_s = call->life_s,
-                                  .vmid = call->vmid };
+                *m = (Migration) { .step = steps[call->op],
+                                   .target = call->target ? strdup(call->target) : NULL,
+                                   .user = strdup(call->user ? call->user : "root@pam"),
+                                   .life_s = call->life_s,
+                                   .vmid = call->vmid };
                 if ((m->target || !call->target) && m->user &&
                     (call->volume ? strlist_adds(&m->volumes, call->volume)
                                   : str_printf(&id, "guest %u", call->vmid)) >= 0) {
                         job_begin(c,
-                                  &(JobSpec){ .name = m->step,
-                                              .id = id ? id : call->volume,
-                                              .run = migrate_run,
-                                              .data = m,
-                                              .free_data = migration_free },
+                                  &(JobSpec) { .name = m->step,
+                                               .id = id ? id : call->volume,
+                                               .run = migrate_run,
+                                               .data = m,
+                                               .free_data = migration_free },
                                   fn, userdata);
                         return;
                 }
@@ -296,8 +296,8 @@ static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
                 return 0;
         r->is_running = true;
         r->has_tickets = true; /* unless it finds none */
-        job_begin(r->core, &(JobSpec){ .name = "recover", .id = "migrations", .run = recover, .data = r }, on_recovered,
-                  r);
+        job_begin(r->core, &(JobSpec) { .name = "recover", .id = "migrations", .run = recover, .data = r },
+                  on_recovered, r);
         return 0;
 }
 

@@ -102,8 +102,8 @@ static int mark_candidates(Prune *p)
         for (size_t i = 0; i < n; i++) {
                 const Candidate *c = &p->candidates.items[i];
 
-                backups[i] = (PruneBackup){ c->volid, c->name.is_standard ? c->group : NULL, c->name.ctime,
-                                            c->is_protected, NULL };
+                backups[i] = (PruneBackup) { c->volid, c->name.is_standard ? c->group : NULL, c->name.ctime,
+                                             c->is_protected, NULL };
         }
         prune_mark(&p->rule, backups, n);
         for (size_t i = 0; i < n; i++) {
@@ -262,13 +262,13 @@ void prune_call(Core *c, const PruneCall *call, reply_fn fn, void *userdata)
                 r = error_set(&err, -ENOMEM, "out of memory");
         if (r >= 0) {
                 job_begin(c,
-                          &(JobSpec){ .name = "prunebackups",
-                                      .id = id ? id : call->storage,
-                                      .has_task = !call->is_dry_run,
-                                      .user = call->user,
-                                      .run = prune_run,
-                                      .data = p,
-                                      .free_data = prune_free },
+                          &(JobSpec) { .name = "prunebackups",
+                                       .id = id ? id : call->storage,
+                                       .has_task = !call->is_dry_run,
+                                       .user = call->user,
+                                       .run = prune_run,
+                                       .data = p,
+                                       .free_data = prune_free },
                           fn, userdata);
                 return;
         }

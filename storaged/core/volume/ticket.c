@@ -74,7 +74,7 @@ int ticket_prepare(Ticket *t, const Lease *l, const char *node, const char *targ
         if (is_old && (t->state != TICKET_PREPARED || strcmp(t->target, target) != 0))
                 return refuse_other(t, err);
         if (!is_old) {
-                *t = (Ticket){ .state = TICKET_PREPARED, .created = now_s, .generation = l->generation };
+                *t = (Ticket) { .state = TICKET_PREPARED, .created = now_s, .generation = l->generation };
                 (void) snprintf(t->volume, sizeof(t->volume), "%s", l->volume);
                 (void) snprintf(t->source, sizeof(t->source), "%s", node);
                 (void) snprintf(t->target, sizeof(t->target), "%s", target);

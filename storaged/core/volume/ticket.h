@@ -23,11 +23,7 @@ typedef struct Ticket {
         enum ticket_state state;
 } Ticket;
 
-#define TICKET_INIT \
-        (Ticket)    \
-        {           \
-                0   \
-        }
+#define TICKET_INIT (Ticket){ 0 }
 
 /* What a node has to do next for a volume with a ticket. */
 enum ticket_step {

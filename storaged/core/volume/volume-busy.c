@@ -136,13 +136,13 @@ void volume_leave_elsewhere(VolumeJob *j, void (*then)(VolumeJob *j))
         everywhere_encode(&form, j->volname);
         r = str_printf(&path, "/actions/%s/forget", config_find(j->core->config, j->storage)->type_name);
         if (asking && r >= 0 && strbuf_error(&form) >= 0) {
-                *asking = (Asking){ j, then };
-                r = everywhere_ask(j->core, &(EverywhereCall){ .nodes = nodes,
-                                                               .method = "POST",
-                                                               .path = path,
-                                                               .form = form.data,
-                                                               .fn = on_answers,
-                                                               .userdata = asking });
+                *asking = (Asking) { j, then };
+                r = everywhere_ask(j->core, &(EverywhereCall) { .nodes = nodes,
+                                                                .method = "POST",
+                                                                .path = path,
+                                                                .form = form.data,
+                                                                .fn = on_answers,
+                                                                .userdata = asking });
                 if (r >= 0)
                         return;
         }

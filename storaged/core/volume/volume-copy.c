@@ -292,13 +292,13 @@ static int transfer(Job *j, Copy *copy, struct storaged_error *err)
         int fds[2], r;
 
         if (copy->node) {
-                copy->far = (FarImport){ .node = copy->node,
-                                         .storage = copy->target_storage,
-                                         .volname = copy->target_volname,
-                                         .format = copy->stream,
-                                         .user = copy->request->user,
-                                         .with_snapshots = copy->with_snapshots,
-                                         .allow_rename = copy->allow_rename };
+                copy->far = (FarImport) { .node = copy->node,
+                                          .storage = copy->target_storage,
+                                          .volname = copy->target_volname,
+                                          .format = copy->stream,
+                                          .user = copy->request->user,
+                                          .with_snapshots = copy->with_snapshots,
+                                          .allow_rename = copy->allow_rename };
                 r = far_import_begin(j, &copy->far, &copy->out, err);
                 return r < 0 ? r : job_both(j, import_there, export_here, copy, err);
         }
@@ -341,15 +341,15 @@ void volume_copy_begin(VolumeJob *request)
                 volume_job_end(request, NULL, &err);
                 return;
         }
-        *copy = (Copy){ .request = request, .out = -EBADF, .in = -EBADF };
+        *copy = (Copy) { .request = request, .out = -EBADF, .in = -EBADF };
         job_begin(request->core,
-                  &(JobSpec){ .name = request->op->task,
-                              .id = request->volname,
-                              .has_task = true,
-                              .is_sync = request->is_sync,
-                              .user = request->user,
-                              .run = copy_run,
-                              .data = copy,
-                              .free_data = copy_free },
+                  &(JobSpec) { .name = request->op->task,
+                               .id = request->volname,
+                               .has_task = true,
+                               .is_sync = request->is_sync,
+                               .user = request->user,
+                               .run = copy_run,
+                               .data = copy,
+                               .free_data = copy_free },
                   request->fn, request->userdata);
 }

@@ -529,7 +529,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
 
         if (!j)
                 return -ENOMEM;
-        *j = (VolumeJob){
+        *j = (VolumeJob) {
                 .core = c, .op = &volume_ops[call->op], .is_sync = call->is_sync, .fn = fn, .userdata = userdata
         };
         j->stream_fd = -EBADF;

@@ -250,7 +250,7 @@ static bool exchange_follow(const Port *from, const Port *to, const uint8_t *fra
                         return false;
                 exchange_end(from, to, id); /* a number is used again only after its last command */
                 if (n_exchanges < EXCHANGES_MAX)
-                        exchanges[n_exchanges++] = (Exchange){ from, to, id };
+                        exchanges[n_exchanges++] = (Exchange) { from, to, id };
                 break;
         case LINK_SERVICE:
                 if (frame[FC_TYPE] == TYPE_ELS && (frame[FC_PAYLOAD] == PLOGI || frame[FC_PAYLOAD] == LOGO))
@@ -422,8 +422,8 @@ static void step(int control)
         for (size_t i = 0; i < n_ports; i++) {
                 short events = ports[i].queue_begin < ports[i].queue_end ? POLLIN | POLLOUT : POLLIN;
 
-                p[1 + 2 * i] = (struct pollfd){ ports[i].listener, POLLIN, 0 };
-                p[2 + 2 * i] = (struct pollfd){ ports[i].fd, events, 0 };
+                p[1 + 2 * i] = (struct pollfd) { ports[i].listener, POLLIN, 0 };
+                p[2 + 2 * i] = (struct pollfd) { ports[i].fd, events, 0 };
         }
         if (poll(p, 1 + 2 * n_ports, -1) < 0)
                 return;
@@ -458,8 +458,9 @@ int main(int argc, char **argv)
                         return 2;
                 }
                 *path++ = '\0';
-                ports[n_ports++] =
-                        (Port){ .name = argv[i], .listener = listen_at(path), .fd = -1, .is_up = true, .input = input };
+                ports[n_ports++] = (Port) {
+                        .name = argv[i], .listener = listen_at(path), .fd = -1, .is_up = true, .input = input
+                };
         }
         control = listen_at(argv[1]); /* last: who finds it finds all ports */
         for (;;)

@@ -16,8 +16,8 @@
 
 static int find(const char *method, const char *path, Params *params, RouteMatch *match, struct storaged_error *err)
 {
-        *match = (RouteMatch){ 0 };
-        return route_find(method, (Slice){ path, strlen(path) }, params, match, err);
+        *match = (RouteMatch) { 0 };
+        return route_find(method, (Slice) { path, strlen(path) }, params, match, err);
 }
 
 static void paths_find_their_row(void **state)

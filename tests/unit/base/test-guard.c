@@ -33,7 +33,7 @@ int __wrap_statfs(const char *path, struct statfs *st)
         if (is_hanging && n_to_hang-- > 0)
                 while (is_hanging)
                         (void) usleep(500);
-        *st = (struct statfs){ .f_type = (__fsword_t) (is_away ? EXT4_SUPER_MAGIC : FUSE_SUPER_MAGIC) };
+        *st = (struct statfs) { .f_type = (__fsword_t) (is_away ? EXT4_SUPER_MAGIC : FUSE_SUPER_MAGIC) };
         return 0;
 }
 

@@ -44,7 +44,7 @@ static Offload *begin(sd_event **event, Work *w, unsigned n)
         assert_true(sd_event_new(event) >= 0);
         assert_int_equal(offload_new(&o, *event), 0);
         for (unsigned i = 0; i < n; i++) {
-                w[i] = (Work){ .job = { .run = run, .done = done, .userdata = &w[i] } };
+                w[i] = (Work) { .job = { .run = run, .done = done, .userdata = &w[i] } };
                 assert_int_equal(offload_submit(o, &w[i].job), 0);
         }
         return o;

@@ -22,7 +22,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 
-#define SH(text) ((const char *[]){ "sh", "-c", text, NULL })
+#define SH(text) ((const char *[]) { "sh", "-c", text, NULL })
 
 typedef struct Lines {
         char text[4096];
@@ -62,7 +62,7 @@ static void output_and_status(void **state)
 static void silent_program(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
-        ProcSpec spec = shell((const char *[]){ "true", NULL });
+        ProcSpec spec = shell((const char *[]) { "true", NULL });
 
         (void) state;
         assert_int_equal(run(&spec, &r), 0);
@@ -74,7 +74,7 @@ static void silent_program(void **state)
 static void arguments_are_no_shell_text(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
-        ProcSpec spec = shell((const char *[]){ "printf", "%s|", "a b", "$(id)", "; rm x", "", NULL });
+        ProcSpec spec = shell((const char *[]) { "printf", "%s|", "a b", "$(id)", "; rm x", "", NULL });
 
         (void) state;
         assert_int_equal(run(&spec, &r), 0);
@@ -107,16 +107,16 @@ static void too_much_output(void **state)
 static void missing_program(void **state)
 {
         ProcResult r = PROC_RESULT_INIT;
-        ProcSpec spec = shell((const char *[]){ "no-such-program-here", NULL });
+        ProcSpec spec = shell((const char *[]) { "no-such-program-here", NULL });
 
         (void) state;
         setenv("PATH", "/usr/bin:/bin", 1); /* a folder in it that may not be read would be the answer */
         assert_int_equal(run(&spec, &r), -ENOENT);
         assert_non_null(strstr(err.text, "no-such-program-here"));
         assert_null(r.out);
-        spec = shell((const char *[]){ "/etc/passwd", NULL });
+        spec = shell((const char *[]) { "/etc/passwd", NULL });
         assert_int_equal(run(&spec, &r), -EACCES);
-        spec = shell((const char *[]){ NULL });
+        spec = shell((const char *[]) { NULL });
         assert_int_equal(run(&spec, &r), -EINVAL);
 }
 
@@ -222,7 +222,7 @@ static void stdin_and_stdout_by_descriptor(void **state)
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
         AUTO(closep) int in = memfd_create("in", MFD_CLOEXEC);
         AUTO(closep) int out = memfd_create("out", MFD_CLOEXEC);
-        ProcSpec spec = shell((const char *[]){ "tr", "a-z", "A-Z", NULL });
+        ProcSpec spec = shell((const char *[]) { "tr", "a-z", "A-Z", NULL });
         char got[8] = "";
 
         (void) state;
@@ -239,7 +239,7 @@ static void stdin_and_stdout_by_descriptor(void **state)
 static void stdin_is_empty_by_default(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
-        ProcSpec spec = shell((const char *[]){ "cat", NULL });
+        ProcSpec spec = shell((const char *[]) { "cat", NULL });
 
         (void) state;
         assert_int_equal(run(&spec, &r), 0);
@@ -256,7 +256,7 @@ static void only_kept_descriptors_are_inherited(void **state)
 
         (void) state;
         assert_true(other >= 3 && kept >= 40);
-        spec.keep_fds = (const int[]){ kept, -1 };
+        spec.keep_fds = (const int[]) { kept, -1 };
         assert_int_equal(run(&spec, &r), 0);
         (void) snprintf(want, sizeof(want), "0\n1\n2\n%d\n", kept);
         /* Sorted as text; what the shell opens for itself is above 9. */
@@ -265,7 +265,7 @@ static void only_kept_descriptors_are_inherited(void **state)
         assert_non_null(strstr(r.out, want));
         (void) snprintf(want, sizeof(want), "\n%d\n", other);
         assert_null(strstr(r.out, want));
-        spec.keep_fds = (const int[]){ 1, -1 };
+        spec.keep_fds = (const int[]) { 1, -1 };
         assert_int_equal(run(&spec, &r), -EINVAL);
         (void) close(other);
         (void) close(kept);

@@ -21,10 +21,7 @@ typedef struct Form {
         size_t len;
 } Form;
 
-#define FORM(name, bytes)                      \
-        {                                      \
-                name, bytes, sizeof(bytes) - 1 \
-        }
+#define FORM(name, bytes) { name, bytes, sizeof(bytes) - 1 }
 
 static void reads_as(const void *bytes, size_t len, unsigned flags, const char *expected)
 {

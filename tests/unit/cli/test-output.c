@@ -34,7 +34,7 @@ typedef struct Printed {
 
 static void printed_begin(Printed *p)
 {
-        *p = (Printed){ 0 };
+        *p = (Printed) { 0 };
         p->f = open_memstream(&p->text, &p->len);
         assert_non_null(p->f);
 }
@@ -125,7 +125,7 @@ static void volumes_are(const char *rows, const char *expected)
         Printed p;
 
         printed_begin(&p);
-        assert_int_equal(volumes_print(p.f, (Span){ rows, strlen(rows) }), 0);
+        assert_int_equal(volumes_print(p.f, (Span) { rows, strlen(rows) }), 0);
         printed_is(&p, expected);
 }
 
@@ -196,7 +196,7 @@ static void broken_lists_are_refused(void **state)
                 Printed p;
 
                 printed_begin(&p);
-                if (volumes_print(p.f, (Span){ texts[i], strlen(texts[i]) }) != -EINVAL)
+                if (volumes_print(p.f, (Span) { texts[i], strlen(texts[i]) }) != -EINVAL)
                         fail_msg("%s", texts[i]);
                 printed_is(&p, "");
         }
@@ -220,7 +220,7 @@ static void spans_find_members(void **state)
         v = span_value(v.p, v.len);
         assert_true(span_is_string(v));
         assert_false(span_plain_string(v, &v));
-        assert_false(span_uint((Span){ "18446744073709551616", 20 }, &n));
+        assert_false(span_uint((Span) { "18446744073709551616", 20 }, &n));
         assert_null(span_value("\"open", 5).p);
 }
 

@@ -57,7 +57,7 @@ static CertsPlace place(const char *dir, const char *node, const StrList *member
         char *key = keys[next++ % 32];
 
         (void) snprintf(key, sizeof(keys[0]), "%s/only-on-%s.key", dir, node);
-        return (CertsPlace){ .dir = dir, .key = key, .node = node, .members = members };
+        return (CertsPlace) { .dir = dir, .key = key, .node = node, .members = members };
 }
 
 static int load(Certs **ret, const char *dir, const char *node)

@@ -166,7 +166,7 @@ static void address_is_known_by_any_link_of_any_member(void **state)
         assert_true(membership_has_address(f->m, "192.0.2.1")); /* no cluster: nothing is known of others */
         configure(f, "totem {}");
         assert_int_equal(VEC_PUSH(&list.nodes, m), 0);
-        m = (Member){ .name = "n3", .id = 3, .ip = "10.0.0.3", .other_ips = { "fd00::3" } };
+        m = (Member) { .name = "n3", .id = 3, .ip = "10.0.0.3", .other_ips = { "fd00::3" } };
         assert_int_equal(VEC_PUSH(&list.nodes, m), 0);
         events.list(events.userdata, &list);
         assert_true(membership_has_address(f->m, "10.0.0.2"));

@@ -165,7 +165,7 @@ static void tell(Host *h, Item item)
 
 static void tell_members(Host *h)
 {
-        tell(h, (Item){ .kind = ITEM_MEMBERS, .seats = seats_copy(&h->seats) });
+        tell(h, (Item) { .kind = ITEM_MEMBERS, .seats = seats_copy(&h->seats) });
 }
 
 /* --- the network ---------------------------------------------------------------------------------------- */
@@ -173,7 +173,7 @@ static void tell_members(Host *h)
 static void receive(Host *h, const Entry *e)
 {
         if (e->kind == ENTRY_MESSAGE) {
-                tell(h, (Item){ .kind = ITEM_MESSAGE, .packet = packet_ref(e->packet) });
+                tell(h, (Item) { .kind = ITEM_MESSAGE, .packet = packet_ref(e->packet) });
                 return;
         }
         if (e->kind == ENTRY_JOIN) {
@@ -260,7 +260,7 @@ static void form_ring(const unsigned *groups, unsigned group)
                 h->ring = r;
                 r->n_hosts++;
                 h->has_quorum_news = true;
-                tell(h, (Item){ .kind = ITEM_RING, .ring_seq = r->seq, .ring_node = r->node });
+                tell(h, (Item) { .kind = ITEM_RING, .ring_seq = r->seq, .ring_node = r->node });
         }
         VEC_DEINIT(&all);
 }
@@ -311,13 +311,13 @@ static void send_entry(Host *h, Entry e)
 
 static Seat own_seat(const Corosync *c)
 {
-        return (Seat){ .host = c->host, .life = c->life, .member = { c->host + 1, c->pid } };
+        return (Seat) { .host = c->host, .life = c->life, .member = { c->host + 1, c->pid } };
 }
 
 static void disconnect(Corosync *c)
 {
         if (c->life)
-                send_entry(&sim.hosts[c->host], (Entry){ .kind = ENTRY_LEAVE, .seat = own_seat(c) });
+                send_entry(&sim.hosts[c->host], (Entry) { .kind = ENTRY_LEAVE, .seat = own_seat(c) });
         c->life = 0;
         c->is_joined = c->is_lost = c->is_quorate = false;
         c->ring_seq = c->quorum_seq = 0;
@@ -414,7 +414,7 @@ static void join(Host *h)
         c->wants_join = false;
         c->life = ++h->life;
         h->has_quorum_news = true;
-        send_entry(h, (Entry){ .kind = ENTRY_JOIN, .seat = own_seat(c) });
+        send_entry(h, (Entry) { .kind = ENTRY_JOIN, .seat = own_seat(c) });
 }
 
 /* --- steps ---------------------------------------------------------------------------------------------- */
@@ -441,7 +441,7 @@ static void receive_some(Host *h)
 static bool host_step(Host *h)
 {
         bool is_awake = h->port && !h->is_frozen;
-        void (*can[5])(Host * h);
+        void (*can[5])(Host *h);
         size_t n = 0;
 
         if (h->out.n)
@@ -563,7 +563,7 @@ int corosync_send(Corosync *c, const void *header, size_t header_len, const void
         memcpy(p->data, header, header_len);
         if (len)
                 memcpy(p->data + header_len, data, len);
-        send_entry(h, (Entry){ .kind = ENTRY_MESSAGE, .seat = own_seat(c), .packet = p });
+        send_entry(h, (Entry) { .kind = ENTRY_MESSAGE, .seat = own_seat(c), .packet = p });
         return 0;
 }
 

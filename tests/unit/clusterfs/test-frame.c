@@ -75,7 +75,7 @@ static void header_that_contradicts_itself_is_refused(void **state)
 
 static void every_shorter_packet_is_refused(void **state)
 {
-        size_t len = make((FrameHeader){ .n_parts = 1, .total = 9, .length = 9 }, 'x');
+        size_t len = make((FrameHeader) { .n_parts = 1, .total = 9, .length = 9 }, 'x');
         const uint8_t *piece;
         FrameHeader got;
 
@@ -92,7 +92,7 @@ static void longer_header_of_a_later_version_is_passed_over(void **state)
         FrameHeader got;
 
         (void) state;
-        (void) make((FrameHeader){ .version = 2, .n_parts = 1, .total = 2, .length = 2 }, 'y');
+        (void) make((FrameHeader) { .version = 2, .n_parts = 1, .total = 2, .length = 2 }, 'y');
         memmove(packet + FRAME_HEADER_SIZE + 8, packet + FRAME_HEADER_SIZE, 2);
         packet[10] = FRAME_HEADER_SIZE + 8;
         assert_int_equal(frame_decode(packet, FRAME_HEADER_SIZE + 8 + 2, &got, &piece), 0);

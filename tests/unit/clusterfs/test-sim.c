@@ -337,7 +337,7 @@ static void use_lock(unsigned i)
                 engine_submit(e, &op, lock_renewed, u);
                 return;
         }
-        op = (Op){ .type = OP_MKDIR, .ino = dir->ino, .name = "l", .name_len = 1, .mtime = 1 };
+        op = (Op) { .type = OP_MKDIR, .ino = dir->ino, .name = "l", .name_len = 1, .mtime = 1 };
         engine_submit(e, &op, lock_taken, u);
 }
 

@@ -17,16 +17,16 @@
 
 static MemberState member(uint32_t id, uint64_t term, uint64_t quorate, uint64_t index, bool local)
 {
-        return (MemberState){ .nodeid = id,
-                              .wire_max = 1,
-                              .wire_min = 1,
-                              .is_quorate = true,
-                              .is_local = local,
-                              .last = { .term = term, .nonce = term },
-                              .quorate_index = quorate,
-                              .index = index,
-                              .max_bytes = 100 + id,
-                              .random = id };
+        return (MemberState) { .nodeid = id,
+                               .wire_max = 1,
+                               .wire_min = 1,
+                               .is_quorate = true,
+                               .is_local = local,
+                               .last = { .term = term, .nonce = term },
+                               .quorate_index = quorate,
+                               .index = index,
+                               .max_bytes = 100 + id,
+                               .random = id };
 }
 
 static uint32_t leader_of(MemberState a, MemberState b, MemberState c)
@@ -144,24 +144,24 @@ static void histories(void **state)
         History own = { 0 }, other = { 0 };
 
         (void) state;
-        assert_int_equal(history_add(&own, (Term){ 1, 11, 0 }), 0);
-        assert_int_equal(history_add(&own, (Term){ 2, 22, 100 }), 0);
-        assert_int_equal(history_add(&other, (Term){ 1, 11, 0 }), 0);
-        assert_int_equal(history_add(&other, (Term){ 2, 22, 100 }), 0);
-        assert_int_equal(history_add(&other, (Term){ 3, 33, 150 }), 0);
+        assert_int_equal(history_add(&own, (Term) { 1, 11, 0 }), 0);
+        assert_int_equal(history_add(&own, (Term) { 2, 22, 100 }), 0);
+        assert_int_equal(history_add(&other, (Term) { 1, 11, 0 }), 0);
+        assert_int_equal(history_add(&other, (Term) { 2, 22, 100 }), 0);
+        assert_int_equal(history_add(&other, (Term) { 3, 33, 150 }), 0);
         other.quorate_index = 200;
-        assert_true(history_has(&other, &own, (Version){ 1, 50 }));
-        assert_true(history_has(&other, &own, (Version){ 2, 150 }));
-        assert_false(history_has(&other, &own, (Version){ 2, 151 })); /* made when the others had gone on */
-        assert_false(history_has(&other, &own, (Version){ 2 | TREE_TERM_LOCAL, 120 }));
-        assert_false(history_has(&other, &own, (Version){ 9, 1 }));
+        assert_true(history_has(&other, &own, (Version) { 1, 50 }));
+        assert_true(history_has(&other, &own, (Version) { 2, 150 }));
+        assert_false(history_has(&other, &own, (Version) { 2, 151 })); /* made when the others had gone on */
+        assert_false(history_has(&other, &own, (Version) { 2 | TREE_TERM_LOCAL, 120 }));
+        assert_false(history_has(&other, &own, (Version) { 9, 1 }));
         own.quorate_index = 130; /* cut off then: what came after is nobody else's, whatever its number */
         own.is_local = true;
-        assert_true(history_has(&other, &own, (Version){ 2, 130 }));
-        assert_false(history_has(&other, &own, (Version){ 2, 131 }));
+        assert_true(history_has(&other, &own, (Version) { 2, 130 }));
+        assert_false(history_has(&other, &own, (Version) { 2, 131 }));
         own.is_local = false;
         own.terms.items[1].nonce = 5; /* another term of the same number */
-        assert_false(history_has(&other, &own, (Version){ 2, 120 }));
+        assert_false(history_has(&other, &own, (Version) { 2, 120 }));
         history_deinit(&own);
         history_deinit(&other);
 }
@@ -172,7 +172,7 @@ static void old_terms_are_forgotten(void **state)
 
         (void) state;
         for (uint64_t i = 1; i <= HISTORY_TERMS_MAX + 5; i++)
-                assert_int_equal(history_add(&h, (Term){ i, i, i }), 0);
+                assert_int_equal(history_add(&h, (Term) { i, i, i }), 0);
         assert_int_equal(h.terms.n, HISTORY_TERMS_MAX);
         assert_true(h.terms.items[0].term == 6);
         history_deinit(&h);
@@ -228,7 +228,7 @@ static void a_tree_is_handed_over(void **state)
         fill(source, 8000,
              "some content of some length, so that there are several messages, surely more than one of them");
         fill(old, 10, "other");
-        assert_int_equal(history_add(&h, (Term){ 1, 2, 3 }), 0);
+        assert_int_equal(history_add(&h, (Term) { 1, 2, 3 }), 0);
         assert_int_equal(donor_new(source, &h, 1, collect, &index, &d), 0);
         assert_true(index.n > 2);
         assert_int_equal(receiver_new(old, source->version, &r), 0);

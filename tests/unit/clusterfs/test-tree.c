@@ -37,7 +37,7 @@ static int apply(Tree *t, Op op)
 
 static uint64_t make_dir(Tree *t, uint64_t parent, const char *name)
 {
-        assert_int_equal(apply(t, (Op){ .type = OP_MKDIR, .ino = parent, .name = name }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_MKDIR, .ino = parent, .name = name }), 0);
         return ino;
 }
 
@@ -60,16 +60,16 @@ static uint64_t make_path(Tree *t, const char *path)
 
 static int put(Tree *t, uint64_t dir, const char *name, const char *text)
 {
-        return apply(t, (Op){ .type = OP_PUT,
-                              .ino = dir,
-                              .name = name,
-                              .data = (const uint8_t *) text,
-                              .data_len = strlen(text) });
+        return apply(t, (Op) { .type = OP_PUT,
+                               .ino = dir,
+                               .name = name,
+                               .data = (const uint8_t *) text,
+                               .data_len = strlen(text) });
 }
 
 static int rename_file(Tree *t, uint64_t from, const char *name, uint64_t to, const char *name2)
 {
-        return apply(t, (Op){ .type = OP_RENAME, .ino = from, .name = name, .ino2 = to, .name2 = name2 });
+        return apply(t, (Op) { .type = OP_RENAME, .ino = from, .name = name, .ino2 = to, .name2 = name2 });
 }
 
 static void assert_content(const Tree *t, const char *path, const char *text)
@@ -88,18 +88,18 @@ static void files_and_directories(void **state)
         char *path;
 
         (void) state;
-        assert_int_equal(apply(t, (Op){ .type = OP_CREATE, .ino = d, .name = "f" }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_CREATE, .ino = d, .name = "f" }), 0);
         path = node_path(tree_find(t, ino));
         assert_string_equal(path, "d/f");
         free(path);
-        assert_int_equal(apply(t, (Op){ .type = OP_CREATE, .ino = d, .name = "f" }), -EEXIST);
-        assert_int_equal(apply(t, (Op){ .type = OP_CREATE, .ino = 99, .name = "f" }), -ESTALE);
-        assert_int_equal(apply(t, (Op){ .type = OP_CREATE, .ino = ino, .name = "f" }), -ENOTDIR);
-        assert_int_equal(apply(t, (Op){ .type = OP_RMDIR, .ino = TREE_ROOT_INO, .name = "d" }), -ENOTEMPTY);
-        assert_int_equal(apply(t, (Op){ .type = OP_UNLINK, .ino = TREE_ROOT_INO, .name = "d" }), -EISDIR);
-        assert_int_equal(apply(t, (Op){ .type = OP_RMDIR, .ino = d, .name = "f" }), -ENOTDIR);
-        assert_int_equal(apply(t, (Op){ .type = OP_UNLINK, .ino = d, .name = "f" }), 0);
-        assert_int_equal(apply(t, (Op){ .type = OP_RMDIR, .ino = TREE_ROOT_INO, .name = "d" }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_CREATE, .ino = d, .name = "f" }), -EEXIST);
+        assert_int_equal(apply(t, (Op) { .type = OP_CREATE, .ino = 99, .name = "f" }), -ESTALE);
+        assert_int_equal(apply(t, (Op) { .type = OP_CREATE, .ino = ino, .name = "f" }), -ENOTDIR);
+        assert_int_equal(apply(t, (Op) { .type = OP_RMDIR, .ino = TREE_ROOT_INO, .name = "d" }), -ENOTEMPTY);
+        assert_int_equal(apply(t, (Op) { .type = OP_UNLINK, .ino = TREE_ROOT_INO, .name = "d" }), -EISDIR);
+        assert_int_equal(apply(t, (Op) { .type = OP_RMDIR, .ino = d, .name = "f" }), -ENOTDIR);
+        assert_int_equal(apply(t, (Op) { .type = OP_UNLINK, .ino = d, .name = "f" }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_RMDIR, .ino = TREE_ROOT_INO, .name = "d" }), 0);
         assert_int_equal(t->n_nodes, 1);
         assert_int_equal(t->bytes, 0);
         t = tree_free(t);
@@ -111,7 +111,7 @@ static void a_refused_change_takes_no_version(void **state)
         uint64_t before = t->version.index;
 
         (void) state;
-        assert_int_equal(apply(t, (Op){ .type = OP_UNLINK, .ino = TREE_ROOT_INO, .name = "x" }), -ENOENT);
+        assert_int_equal(apply(t, (Op) { .type = OP_UNLINK, .ino = TREE_ROOT_INO, .name = "x" }), -ENOENT);
         assert_true(t->version.index == before);
         (void) make_dir(t, TREE_ROOT_INO, "x");
         assert_true(t->version.index == before + 1);
@@ -126,34 +126,34 @@ static void writes(void **state)
         (void) state;
         assert_int_equal(put(t, TREE_ROOT_INO, "f", "hello"), 0);
         f = ino;
-        assert_int_equal(apply(t, (Op){ .type = OP_WRITE,
-                                        .ino = f,
-                                        .n_extents = 2,
-                                        .extents = { { 0, 1 }, { 4, 2 } },
-                                        .data = (const uint8_t *) "J0!",
-                                        .data_len = 3 }),
+        assert_int_equal(apply(t, (Op) { .type = OP_WRITE,
+                                         .ino = f,
+                                         .n_extents = 2,
+                                         .extents = { { 0, 1 }, { 4, 2 } },
+                                         .data = (const uint8_t *) "J0!",
+                                         .data_len = 3 }),
                          0);
         assert_content(t, "f", "Jell0!");
-        assert_int_equal(apply(t, (Op){ .type = OP_WRITE,
-                                        .flags = OP_APPEND,
-                                        .ino = f,
-                                        .data = (const uint8_t *) "??",
-                                        .data_len = 2 }),
+        assert_int_equal(apply(t, (Op) { .type = OP_WRITE,
+                                         .flags = OP_APPEND,
+                                         .ino = f,
+                                         .data = (const uint8_t *) "??",
+                                         .data_len = 2 }),
                          0);
         assert_content(t, "f", "Jell0!??");
-        assert_int_equal(apply(t, (Op){ .type = OP_WRITE,
-                                        .flags = OP_REPLACE,
-                                        .ino = f,
-                                        .data = (const uint8_t *) "x",
-                                        .data_len = 1 }),
+        assert_int_equal(apply(t, (Op) { .type = OP_WRITE,
+                                         .flags = OP_REPLACE,
+                                         .ino = f,
+                                         .data = (const uint8_t *) "x",
+                                         .data_len = 1 }),
                          0);
         assert_content(t, "f", "x");
-        assert_int_equal(apply(t, (Op){ .type = OP_TRUNCATE, .ino = f, .size = 3 }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_TRUNCATE, .ino = f, .size = 3 }), 0);
         assert_memory_equal(tree_find(t, f)->content->data, "x\0\0", 3);
         assert_int_equal(t->bytes, 3);
-        assert_int_equal(apply(t, (Op){ .type = OP_TRUNCATE, .ino = f, .size = OP_FILE_MAX + 1 }), -EFBIG);
-        assert_int_equal(apply(t, (Op){ .type = OP_WRITE, .flags = OP_REPLACE, .ino = 1 }), -EISDIR);
-        assert_int_equal(apply(t, (Op){ .type = OP_WRITE, .flags = OP_REPLACE, .ino = 77 }),
+        assert_int_equal(apply(t, (Op) { .type = OP_TRUNCATE, .ino = f, .size = OP_FILE_MAX + 1 }), -EFBIG);
+        assert_int_equal(apply(t, (Op) { .type = OP_WRITE, .flags = OP_REPLACE, .ino = 1 }), -EISDIR);
+        assert_int_equal(apply(t, (Op) { .type = OP_WRITE, .flags = OP_REPLACE, .ino = 77 }),
                          0); /* removed while open */
         t = tree_free(t);
 }
@@ -207,10 +207,13 @@ static void renames(void **state)
         assert_int_equal(rename_file(t, 1, "e", 1, "d"), -ENOTEMPTY);
         assert_int_equal(rename_file(t, 1, "none", 1, "y"), -ENOENT);
         assert_int_equal(rename_file(t, d, "f", d, "f"), 0);
-        assert_int_equal(
-                apply(t,
-                      (Op){ .type = OP_RENAME, .flags = OP_NOREPLACE, .ino = 1, .name = "e", .ino2 = 1, .name2 = "d" }),
-                -EEXIST);
+        assert_int_equal(apply(t, (Op) { .type = OP_RENAME,
+                                         .flags = OP_NOREPLACE,
+                                         .ino = 1,
+                                         .name = "e",
+                                         .ino2 = 1,
+                                         .name2 = "d" }),
+                         -EEXIST);
         assert_int_equal(rename_file(t, 1, "e", 1, "h"), 0);
         assert_int_equal(t->bytes, 1);
         t = tree_free(t);
@@ -232,7 +235,7 @@ static void vmids_are_unique(void **state)
         assert_int_equal(rename_file(t, a, "100.conf", b, "100.conf"), 0);
         assert_int_equal(rename_file(t, b, "100.conf.tmp", b, "100.conf"), 0); /* replaces its own */
         assert_content(t, "nodes/b/lxc/100.conf", "5");
-        assert_int_equal(apply(t, (Op){ .type = OP_UNLINK, .ino = b, .name = "100.conf" }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_UNLINK, .ino = b, .name = "100.conf" }), 0);
         assert_int_equal(put(t, a, "100.conf", "6"), 0);
         t = tree_free(t);
 }
@@ -244,17 +247,17 @@ static void locks(void **state)
         Version v;
 
         (void) state;
-        assert_int_equal(apply(t, (Op){ .type = OP_MKDIR, .ino = dir, .name = "l", .writer = 2 }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_MKDIR, .ino = dir, .name = "l", .writer = 2 }), 0);
         lock = ino;
         assert_true(node_is_lock(tree_find(t, lock)));
         assert_int_equal(rename_file(t, dir, "l", dir, "m"), -EACCES);
-        assert_int_equal(apply(t, (Op){ .type = OP_UTIME, .ino = lock, .mtime = 5, .writer = 1 }), -EACCES);
+        assert_int_equal(apply(t, (Op) { .type = OP_UTIME, .ino = lock, .mtime = 5, .writer = 1 }), -EACCES);
         v = tree_find(t, lock)->version;
-        assert_int_equal(apply(t, (Op){ .type = OP_UTIME, .ino = lock, .mtime = 5, .writer = 2 }), 0);
-        assert_int_equal(apply(t, (Op){ .type = OP_LOCK_DROP, .ino = lock, .term = v.term, .index = v.index }),
+        assert_int_equal(apply(t, (Op) { .type = OP_UTIME, .ino = lock, .mtime = 5, .writer = 2 }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_LOCK_DROP, .ino = lock, .term = v.term, .index = v.index }),
                          -EAGAIN); /* renewed since */
         v = tree_find(t, lock)->version;
-        assert_int_equal(apply(t, (Op){ .type = OP_LOCK_DROP, .ino = lock, .term = v.term, .index = v.index }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_LOCK_DROP, .ino = lock, .term = v.term, .index = v.index }), 0);
         assert_null(tree_find(t, lock));
         t = tree_free(t);
 }
@@ -344,14 +347,14 @@ static void a_write_to_a_name_needs_the_file_to_have_it(void **state)
         (void) state;
         op.data = (const uint8_t *) "x";
         op.data_len = 1;
-        assert_int_equal(apply(t, (Op){ .type = OP_CREATE, .ino = TREE_ROOT_INO, .name = "f" }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_CREATE, .ino = TREE_ROOT_INO, .name = "f" }), 0);
         op.ino = ino;
         assert_int_equal(apply(t, op), 0);
         assert_content(t, "f", "x");
         assert_int_equal(rename_file(t, 1, "f", 1, "g"), 0);
         before = t->version.index;
         assert_int_equal(apply(t, op), -ESTALE); /* moved away */
-        assert_int_equal(apply(t, (Op){ .type = OP_CREATE, .ino = TREE_ROOT_INO, .name = "f" }), 0);
+        assert_int_equal(apply(t, (Op) { .type = OP_CREATE, .ino = TREE_ROOT_INO, .name = "f" }), 0);
         assert_int_equal(apply(t, op), -ESTALE); /* and another has its name */
         op.ino2 = 77;
         assert_int_equal(apply(t, op), -ESTALE); /* its directory is gone */
@@ -390,11 +393,11 @@ static void assert_all_same(const Nodes *n)
 
 static Op put_op(const char *name, const char *text)
 {
-        return (Op){ .type = OP_PUT,
-                     .ino = TREE_ROOT_INO,
-                     .name = name,
-                     .data = (const uint8_t *) text,
-                     .data_len = strlen(text) };
+        return (Op) { .type = OP_PUT,
+                      .ino = TREE_ROOT_INO,
+                      .name = name,
+                      .data = (const uint8_t *) text,
+                      .data_len = strlen(text) };
 }
 
 static void a_change_under_a_lock_needs_that_lock(void **state)
@@ -417,7 +420,7 @@ static void a_change_under_a_lock_needs_that_lock(void **state)
         assert_int_equal(apply_on_all(&n, take), 0);
         first = commit.lock = put.lock = ino;
         put.flags = OP_FENCED;
-        assert_int_equal(apply_on_all(&n, (Op){ .type = OP_UTIME, .ino = first, .mtime = 5 }), 0); /* renewed */
+        assert_int_equal(apply_on_all(&n, (Op) { .type = OP_UTIME, .ino = first, .mtime = 5 }), 0); /* renewed */
         assert_int_equal(apply_on_all(&n, commit), 0);
         assert_content(n.tree[3], "f", "new");
         assert_int_equal(apply_on_all(&n, put), 0);

@@ -100,7 +100,7 @@ static int play_on_turn(sd_event_source *source, void *userdata)
                 play_cut_off();
                 return sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
         }
-        p->fn(p->userdata, p->err.code ? NULL : &(Reply){ .data = p->data }, p->err.code ? &p->err : NULL);
+        p->fn(p->userdata, p->err.code ? NULL : &(Reply) { .data = p->data }, p->err.code ? &p->err : NULL);
         json_object_put(p->data);
         (void) sd_event_source_disable_unref(p->turn);
         free(p);

@@ -78,7 +78,7 @@ static void begin(Core *c)
                                                       { "username", "admin" } };
 
         spec.pool = "kube";
-        spec.call = (CephCall){ .action = "ceph-pool-create", .pairs = pairs, .n_pairs = 3 };
+        spec.call = (CephCall) { .action = "ceph-pool-create", .pairs = pairs, .n_pairs = 3 };
         ceph_pool_create(c, &spec, play_on_end, NULL);
 }
 
@@ -92,14 +92,14 @@ static void run(const char *calls, const char *text)
 static void pool_alone(void **state)
 {
         (void) state;
-        spec = (CephPoolCreate){ 0 };
+        spec = (CephPoolCreate) { 0 };
         run(CREATE "\n", "OK");
 }
 
 static void pool_alone_refused(void **state)
 {
         (void) state;
-        spec = (CephPoolCreate){ 0 };
+        spec = (CephPoolCreate) { 0 };
         play->fails[0] = "ceph-pool-create";
         run(CREATE "\n", "played");
 }
@@ -107,7 +107,7 @@ static void pool_alone_refused(void **state)
 static void pool_and_storage(void **state)
 {
         (void) state;
-        spec = (CephPoolCreate){ .add_storage = "store" };
+        spec = (CephPoolCreate) { .add_storage = "store" };
         run(CREATE WITH_STORAGE DEFINE "\n", "OK");
         assert_true(is_file("store.keyring"));
         assert_false(is_file("kube.creating"));
@@ -116,7 +116,7 @@ static void pool_and_storage(void **state)
 static void erasure_coded(void **state)
 {
         (void) state;
-        spec = (CephPoolCreate){ .add_storage = "store", .content = "images", .is_erasure = true };
+        spec = (CephPoolCreate) { .add_storage = "store", .content = "images", .is_erasure = true };
         play->fails[0] = "add";
         run(CREATE WITH_STORAGE DEFINE " data-pool=kube-data content=images\n" DESTROY
                                        "ceph-pool-destroy pool-name=kube-data username=admin\n",
@@ -129,7 +129,7 @@ static void erasure_coded(void **state)
 static void undo_refused(void **state)
 {
         (void) state;
-        spec = (CephPoolCreate){ .add_storage = "store" };
+        spec = (CephPoolCreate) { .add_storage = "store" };
         play->fails[0] = "add";
         play->fails[1] = "ceph-pool-destroy";
         run(CREATE WITH_STORAGE DEFINE "\n" DESTROY, "played");
@@ -139,7 +139,7 @@ static void undo_refused(void **state)
 static void storage_exists(void **state)
 {
         (void) state;
-        spec = (CephPoolCreate){ .add_storage = "local" };
+        spec = (CephPoolCreate) { .add_storage = "local" };
         play_run(begin);
         assert_int_equal(play->code, -EEXIST);
         assert_null(play->calls.data);
@@ -169,7 +169,7 @@ static void check_end(Core *c)
 static void cut_off_at_every_wait(void **state)
 {
         (void) state;
-        spec = (CephPoolCreate){ .add_storage = "store" };
+        spec = (CephPoolCreate) { .add_storage = "store" };
         assert_int_equal(play_cuts(PLAY_STOPPED, NULL, begin, check_stopped), 5);
         assert_int_equal(play_cuts(PLAY_END, NULL, begin, check_end), 5);
 }

@@ -115,7 +115,7 @@ static struct storaged_pair pairs[] = { { "target", "b" }, { "key", "new key" },
 static void set_add(size_t n_pairs)
 {
         kind = ADD;
-        change = (DefinitionChange){ .id = "new", .type = "san", .pairs = pairs, .n_pairs = n_pairs };
+        change = (DefinitionChange) { .id = "new", .type = "san", .pairs = pairs, .n_pairs = n_pairs };
 }
 
 static void added(Core *c)
@@ -183,7 +183,7 @@ static void add_existing(void **state)
 static void set_key(void)
 {
         kind = SET;
-        change = (DefinitionChange){ .id = "old", .pairs = pairs, .n_pairs = 2 };
+        change = (DefinitionChange) { .id = "old", .pairs = pairs, .n_pairs = 2 };
 }
 
 static void key_changed(Core *c)
@@ -246,7 +246,7 @@ static void remove_old(void **state)
 {
         (void) state;
         kind = REMOVE;
-        change = (DefinitionChange){ .id = "old" };
+        change = (DefinitionChange) { .id = "old" };
         run("", 0);
         removed(&play->core);
 }

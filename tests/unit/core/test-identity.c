@@ -78,7 +78,7 @@ static void run(const IdentityCall *call, const char *calls)
 static void stored(void **state)
 {
         (void) state;
-        run(&(IdentityCall){ .storage = "stored", .mark = "look", .name = NAME }, "its worker: identify look\n");
+        run(&(IdentityCall) { .storage = "stored", .mark = "look", .name = NAME }, "its worker: identify look\n");
         assert_int_equal(play->code, 0);
         assert_string_equal(json_get_string(play->result, "id"), "1");
 }
@@ -87,7 +87,7 @@ static void stored_refused(void **state)
 {
         (void) state;
         play->fails[0] = "its";
-        run(&(IdentityCall){ .storage = "stored", .mark = "write", .name = NAME },
+        run(&(IdentityCall) { .storage = "stored", .mark = "write", .name = NAME },
             "its worker: identify write, activated\n");
         assert_int_equal(play->code, -EIO);
 }
@@ -95,7 +95,7 @@ static void stored_refused(void **state)
 static void given(void **state)
 {
         (void) state;
-        run(&(IdentityCall){ .storage = "new", .text = "san: new\n\ttarget b\n", .mark = "none", .is_used = true },
+        run(&(IdentityCall) { .storage = "new", .text = "san: new\n\ttarget b\n", .mark = "none", .is_used = true },
             "a worker: identify none, activated\n");
 }
 
@@ -104,7 +104,7 @@ static void given_and_not_accepted(void **state)
 {
         (void) state;
         play->fails[0] = "a worker";
-        run(&(IdentityCall){ .storage = "new", .text = "san: new\n\ttarget b\n", .mark = "remove", .is_undone = true },
+        run(&(IdentityCall) { .storage = "new", .text = "san: new\n\ttarget b\n", .mark = "remove", .is_undone = true },
             "a worker: identify remove\ndeactivate new\n");
         assert_int_equal(play->code, -EIO);
 }
@@ -114,7 +114,7 @@ static void changed_and_not_accepted(void **state)
 {
         (void) state;
         run(
-                &(IdentityCall){
+                &(IdentityCall) {
                         .storage = "stored", .text = "san: stored\n\ttarget b\n", .mark = "remove", .is_undone = true },
                 "a worker: identify remove\n");
 }
@@ -122,14 +122,14 @@ static void changed_and_not_accepted(void **state)
 static void nothing_to_ask(void **state)
 {
         (void) state;
-        run(&(IdentityCall){ .storage = "new", .text = "san: other\n\ttarget b\n", .mark = "none" }, "");
+        run(&(IdentityCall) { .storage = "new", .text = "san: other\n\ttarget b\n", .mark = "none" }, "");
         assert_int_equal(play->code, -EINVAL);
 }
 
 static void no_such_storage(void **state)
 {
         (void) state;
-        run(&(IdentityCall){ .storage = "new", .mark = "none" }, "");
+        run(&(IdentityCall) { .storage = "new", .mark = "none" }, "");
         assert_int_equal(play->code, -ENOENT);
 }
 
@@ -142,7 +142,7 @@ static void check_end(Core *c)
 static void cut_off_at_every_wait(void **state)
 {
         (void) state;
-        question = (IdentityCall){
+        question = (IdentityCall) {
                 .storage = "new", .text = "san: new\n\ttarget b\n", .mark = "remove", .is_undone = true
         };
         assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_end), 2);

@@ -338,7 +338,7 @@ static void answers(void **state)
         assert_string_equal(play->text, "no answer");
         begin(run_asking, NULL, false);
         loop_idle();
-        job_call_on_reply(seen.call, &(Reply){ .raw = "[2]", .raw_len = 3 }, NULL);
+        job_call_on_reply(seen.call, &(Reply) { .raw = "[2]", .raw_len = 3 }, NULL);
         loop_until(5);
         assert_string_equal(json_text(play->result), "[2]");
 }
@@ -505,8 +505,8 @@ static void run_gdb(const char *const *argv, const char *what)
                 fail_msg("%s", err.text);
         if (strstr(result.last_error, "not permitted"))
                 skip();
-        for (const char *const *w = (const char *const[]){ "try it: waiting for lock 'other'", "job_lock (",
-                                                           "try it (a part): waiting for", "part_long (", NULL };
+        for (const char *const *w = (const char *const[]) { "try it: waiting for lock 'other'", "job_lock (",
+                                                            "try it (a part): waiting for", "part_long (", NULL };
              *w; w++)
                 if (!result.out || !strstr(result.out, *w))
                         fail_msg("%s: gdb does not show '%s': %s %s", what, *w, result.out, result.last_error);
@@ -528,10 +528,10 @@ static void gdb_shows_waiting_jobs(void **state)
         (void) snprintf(core, sizeof(core), "%s/core", play->root);
         (void) snprintf(dump, sizeof(dump), "generate-core-file %s", core);
         assert_true(readlink("/proc/self/exe", program, sizeof(program) - 1) > 0);
-        run_gdb((const char *const[]){ "gdb", "-nx", "-batch", "-p", pid, "-x", script, "-ex", "fibers bt", "-ex", dump,
-                                       NULL },
+        run_gdb((const char *const[]) { "gdb", "-nx", "-batch", "-p", pid, "-x", script, "-ex", "fibers bt", "-ex",
+                                        dump, NULL },
                 "running process");
-        run_gdb((const char *const[]){ "gdb", "-nx", "-batch", program, core, "-x", script, "-ex", "fibers bt", NULL },
+        run_gdb((const char *const[]) { "gdb", "-nx", "-batch", program, core, "-x", script, "-ex", "fibers bt", NULL },
                 "core file");
 }
 

@@ -137,7 +137,7 @@ static void new_cluster(void)
         nodes_prepare(&play->core);
         nodes_members[0].is_online = true;
         for (unsigned i = 1; i < 3; i++)
-                nodes[i] = (Node){ .has_map = true, .has_disks = true, .size = 2048, .map_size = 1024 };
+                nodes[i] = (Node) { .has_map = true, .has_disks = true, .size = 2048, .map_size = 1024 };
         is_mapped = is_quorate = true;
         is_noticed = false;
         pv_size = 1024;
@@ -181,7 +181,7 @@ static const char *run_request(begin_fn fn, const LunRequest *request)
 
 static const char *run(begin_fn fn)
 {
-        return run_request(fn, &(LunRequest){ .wwid = fn == lun_scan ? NULL : WWID });
+        return run_request(fn, &(LunRequest) { .wwid = fn == lun_scan ? NULL : WWID });
 }
 
 static const char *result(const char *key)
@@ -298,7 +298,7 @@ static void remove_in_spite_of(void **state)
 {
         (void) state;
         nodes[1].extra = nodes[2].extra = ",\"vg\":\"vg1\"";
-        assert_string_equal(run_request(lun_remove, &(LunRequest){ .wwid = WWID, .force = true }), "OK");
+        assert_string_equal(run_request(lun_remove, &(LunRequest) { .wwid = WWID, .force = true }), "OK");
         assert_contains(play->calls.data, "lun-flush force=1 wwid=" WWID);
         assert_string_equal(journal_step(), "unmap");
         new_cluster();
@@ -496,7 +496,7 @@ static void scan_all_or_one(void **state)
         assert_string_equal(run(lun_scan), "OK");
         assert_string_equal(play->calls.data, "n2 lun-scan\nn1 lun-scan\n");
         assert_non_null(json_get(play->result, "n2"));
-        assert_string_equal(run_request(lun_scan, &(LunRequest){ .node = "n2", .target = "t", .lun = "5" }), "OK");
+        assert_string_equal(run_request(lun_scan, &(LunRequest) { .node = "n2", .target = "t", .lun = "5" }), "OK");
         assert_string_equal(play->calls.data, "n2 lun-scan lun=5 target=t\n");
         refuses = "lun-scan";
         assert_string_equal(run(lun_scan), "played");

@@ -89,7 +89,7 @@ static int setup(void **state)
 {
         (void) play_setup(state);
         prepare(&play->core);
-        call = (MigrateCall){ .vmid = 100, .target = "n2" };
+        call = (MigrateCall) { .vmid = 100, .target = "n2" };
         renewed = waits = NULL;
         tickets[0] = tickets[1] = NULL;
         how = LOOK_WELL;
@@ -124,7 +124,7 @@ static void disks_of_a_guest(void **state)
 static void one_volume(void **state)
 {
         (void) state;
-        call = (MigrateCall){ .op = MIGRATE_COMMIT, .volume = "s1:100/vm-100-disk-9.raw" };
+        call = (MigrateCall) { .op = MIGRATE_COMMIT, .volume = "s1:100/vm-100-disk-9.raw" };
         run("commit s1:100/vm-100-disk-9.raw to -\n", ""); /* whether it is shared is not decided here */
         assert_int_equal(json_object_array_length(play->result), 1);
 }
@@ -171,7 +171,7 @@ static void check_end(Core *c)
 static void cut_off_at_every_wait(void **state)
 {
         (void) state;
-        call = (MigrateCall){ .vmid = 100, .target = "n2" };
+        call = (MigrateCall) { .vmid = 100, .target = "n2" };
         assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_end), 5);
 }
 

@@ -17,10 +17,7 @@ typedef struct Bytes {
         size_t len;
 } Bytes;
 
-#define BYTES(s)                 \
-        {                        \
-                s, sizeof(s) - 1 \
-        }
+#define BYTES(s) { s, sizeof(s) - 1 }
 
 static void encodings(void **state)
 {

@@ -90,7 +90,7 @@ int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userd
         (void) l, (void) err;
         if (!a)
                 abort();
-        *a = (Asked){ fn, userdata, str_eq(call->node, "n2") && n_busy > 0 && n_busy-- > 0 };
+        *a = (Asked) { fn, userdata, str_eq(call->node, "n2") && n_busy > 0 && n_busy-- > 0 };
         answer(on_answer, a, call->node, str_skip(mark, "mark=look") ? "look" : "none",
                strstr(form, "&use=1") ? " use" : "");
         return 0;
@@ -101,7 +101,7 @@ static void prepare(Core *c)
         const char *const names[] = { "n1", "n2", "n3" };
 
         for (int i = 0; i < 3; i++) {
-                members[i] = (Member){ .id = (uint32_t) i + 1, .is_online = true, .is_local = i == 0 };
+                members[i] = (Member) { .id = (uint32_t) i + 1, .is_online = true, .is_local = i == 0 };
                 (void) snprintf(members[i].name, sizeof(members[i].name), "%s", names[i]);
         }
         c->links = (Links *) &members; /* only passed on */
@@ -127,7 +127,8 @@ static json_object *rows;
 static void begin(Core *c)
 {
         rows = NULL;
-        job_begin(c, &(JobSpec){ .name = "check", .id = "s1", .run = check_storage, .data = &rows }, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "check", .id = "s1", .run = check_storage, .data = &rows }, play_on_end,
+                  NULL);
 }
 
 /* The states of n1, n2 and n3, in the order of the rows. */

@@ -43,7 +43,7 @@ static void prepare(Core *c)
 {
         prepare_storages(c);
         list = three;
-        call = (PruneCall){ .storage = "s1" };
+        call = (PruneCall) { .storage = "s1" };
 }
 
 static int setup(void **state)
@@ -169,7 +169,7 @@ static void refused_before_the_start(void **state)
         play_run(begin);
         assert_int_equal(play->code, -EINVAL);
         play->n_replies = 0;
-        call = (PruneCall){ .storage = "s2" };
+        call = (PruneCall) { .storage = "s2" };
         play_run(begin);
         assert_int_equal(play->code, -EINVAL);
         assert_non_null(strstr(play->text, "no rule"));

@@ -68,7 +68,7 @@ static void check(const char *text, const Case *cases)
         for (int reverse = 0; reverse < 2; reverse++) {
                 for (size_t i = 0; i < n; i++)
                         b[reverse ? n - 1 - i : i] =
-                                (PruneBackup){ volids[i], "qemu/100", at(cases[i].time), false, NULL };
+                                (PruneBackup) { volids[i], "qemu/100", at(cases[i].time), false, NULL };
                 prune_mark(&r, b, n);
                 for (size_t i = 0; i < n; i++) {
                         const char *mark = b[reverse ? n - 1 - i : i].mark;
@@ -78,7 +78,7 @@ static void check(const char *text, const Case *cases)
                 }
         }
 }
-#define CHECK(text, ...) check(text, (const Case[]){ __VA_ARGS__, { NULL, NULL } })
+#define CHECK(text, ...) check(text, (const Case[]) { __VA_ARGS__, { NULL, NULL } })
 
 static void rule_reads_all_keys(void **state)
 {
@@ -181,7 +181,7 @@ static void iso_weeks_agree_with_the_library(void **state)
 
         (void) state;
         for (int i = 0; i < DAYS; i++) /* from 1990, one a day */
-                b[i] = (PruneBackup){ "v", "qemu/1", 631152000 + i * INT64_C(86400) + 3600, false, NULL };
+                b[i] = (PruneBackup) { "v", "qemu/1", 631152000 + i * INT64_C(86400) + 3600, false, NULL };
         prune_mark(&r, b, DAYS);
         for (int i = 0; i < DAYS - 1; i++) {
                 time_t t = (time_t) b[i].ctime, next = (time_t) b[i + 1].ctime;
@@ -244,7 +244,7 @@ static void a_year_of_daily_backups(void **state)
         (void) state;
         for (int i = 0; i < 400; i++) {
                 (void) snprintf(times[i], sizeof(times[i]), "v%03d", i);
-                b[i] = (PruneBackup){ times[i], "lxc/200", at("2026-06-15 02:00") - i * INT64_C(86400), false, NULL };
+                b[i] = (PruneBackup) { times[i], "lxc/200", at("2026-06-15 02:00") - i * INT64_C(86400), false, NULL };
         }
         prune_mark(&r, b, 400);
         for (int i = 0; i < 400; i++)

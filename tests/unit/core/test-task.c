@@ -396,7 +396,7 @@ static void foreign_files_are_left_alone(void **state)
         assert_int_equal(fs_write_atomic(path, "x", 1, 0600), 0);
         assert_int_equal(fs_write_atomic(wrong, "x", 1, 0600), 0);
         store_reopen(f);
-        AUTO_JSON *rows = list(f, (TaskFilter){ 0 }, &total);
+        AUTO_JSON *rows = list(f, (TaskFilter) { 0 }, &total);
         assert_int_equal(json_object_array_length(rows), 0);
         assert_int_equal(access(path, F_OK), 0);
         assert_int_equal(access(wrong, F_OK), 0);
@@ -442,7 +442,7 @@ static void list_filters_and_pages(void **state)
                 assert_int_equal(json_object_array_length(o), rows[i].n);
                 assert_int_equal(total, rows[i].total);
         }
-        AUTO_JSON *all = list(f, (TaskFilter){ 0 }, &total);
+        AUTO_JSON *all = list(f, (TaskFilter) { 0 }, &total);
         assert_string_equal(json_get_string(json_object_array_get_idx(all, 0), "status"), "broken");
         assert_string_equal(json_get_string(json_object_array_get_idx(all, 1), "status"), "OK");
         assert_string_equal(json_get_string(json_object_array_get_idx(all, 6), "upid"), task_get_upid(running));
@@ -489,7 +489,7 @@ static void oldest_finished_tasks_are_removed(void **state)
         AUTO_JSON *s = status(f, task_get_upid(running));
         assert_string_equal(json_get_string(s, "exitstatus"), "OK");
         store_reopen(f);
-        AUTO_JSON *rows = list(f, (TaskFilter){ 0 }, &total);
+        AUTO_JSON *rows = list(f, (TaskFilter) { 0 }, &total);
         assert_int_equal(json_object_array_length(rows), TASK_KEEP);
 }
 

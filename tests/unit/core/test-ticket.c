@@ -336,12 +336,12 @@ static void lease_of(Lease *l, const char *node, const char *partner)
 
 static void ticket_of(Ticket *t, const Lease *l, enum ticket_state state)
 {
-        *t = (Ticket){ .source = "n1",
-                       .target = "n2",
-                       .created = NOW,
-                       .expires = NOW + LIFE,
-                       .state = state,
-                       .generation = l->generation };
+        *t = (Ticket) { .source = "n1",
+                        .target = "n2",
+                        .created = NOW,
+                        .expires = NOW + LIFE,
+                        .state = state,
+                        .generation = l->generation };
         (void) snprintf(t->volume, sizeof(t->volume), "%s", VOLUME);
 }
 

@@ -61,7 +61,7 @@ static void begin(Core *c)
 
 static void set_call(enum vg_work work, const char *vg)
 {
-        call = (VgCall){ .work = work, .vg = vg, .wwid = work <= VG_REDUCE ? WWID : NULL };
+        call = (VgCall) { .work = work, .vg = vg, .wwid = work <= VG_REDUCE ? WWID : NULL };
         call.locking = work == VG_CREATE || work == VG_CONVERT ? "sanlock" : NULL;
 }
 
@@ -111,7 +111,7 @@ static void steps_in_order(void **state)
 static void other_lock_managers(void **state)
 {
         (void) state;
-        call = (VgCall){ .work = VG_CREATE, .vg = "vg1", .wwid = WWID, .locking = "dlm" };
+        call = (VgCall) { .work = VG_CREATE, .vg = "vg1", .wwid = WWID, .locking = "dlm" };
         assert_string_equal(nodes_run(begin), "OK");
         assert_null(strstr(play->calls.data, "n1 lock-start"));
         assert_contains(play->calls.data, "n2 lock-start device=/dev/n2 host-id=7 vgname=vg1\n");

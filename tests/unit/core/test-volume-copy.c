@@ -136,7 +136,7 @@ static void begin(Core *c)
 
         (void) json_add_string(args, "target", target);
         (void) json_add_string(args, "target_node", node);
-        volume_call(c, &(VolumeCall){ .op = VOLUME_COPY, .storage = "s1", .volname = source, .args = args },
+        volume_call(c, &(VolumeCall) { .op = VOLUME_COPY, .storage = "s1", .volname = source, .args = args },
                     play_on_end, NULL);
 }
 

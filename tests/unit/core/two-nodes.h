@@ -103,7 +103,8 @@ int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userd
         action = strndup(path, strcspn(path, "?"));
         if (str_eq(action, "luns"))
                 strlist_deinit(&args);
-        nodes_act(2, strrchr(action, '/') ? strrchr(action, '/') + 1 : action, &args, (NodeCall){ fn, NULL, userdata });
+        nodes_act(2, strrchr(action, '/') ? strrchr(action, '/') + 1 : action, &args,
+                  (NodeCall) { fn, NULL, userdata });
         return 0;
 }
 
@@ -121,7 +122,7 @@ int __wrap_oneshot_run(Core *c, const Type *type, const StorageConfig *s, const 
                 if (str_printf(&arg, "%s=%s", key, json_object_get_string(value)) < 0 || strlist_adds(&args, arg) < 0)
                         abort();
         }
-        nodes_act(1, json_get_string(call->args, "action"), &args, (NodeCall){ NULL, call->done, call->userdata });
+        nodes_act(1, json_get_string(call->args, "action"), &args, (NodeCall) { NULL, call->done, call->userdata });
         return 0;
 }
 

@@ -71,7 +71,7 @@ static inline int fixture_setup_with(const struct storaged_pair *extra, size_t n
 {
         const char *tmp = getenv("TMPDIR");
 
-        fx = (Fixture){ .extra = extra, .n_extra = n_extra };
+        fx = (Fixture) { .extra = extra, .n_extra = n_extra };
         host_fake_init(&fx.host, "node-a");
         (void) snprintf(fx.dir, sizeof(fx.dir), "%s/dir-XXXXXX", tmp && strlen(tmp) < 40 ? tmp : "/tmp");
         if (!mkdtemp(fx.dir))
@@ -198,12 +198,12 @@ static inline int take_row(void *userdata, const struct storaged_volume *v)
         Row *row = &l->rows[l->n < 64 ? l->n : 63];
 
         l->n++;
-        *row = (Row){ .content = v->content,
-                      .vmid = v->vmid,
-                      .bytes = v->bytes,
-                      .used = v->used_bytes,
-                      .ctime = v->ctime,
-                      .is_protected = v->is_protected };
+        *row = (Row) { .content = v->content,
+                       .vmid = v->vmid,
+                       .bytes = v->bytes,
+                       .used = v->used_bytes,
+                       .ctime = v->ctime,
+                       .is_protected = v->is_protected };
         (void) snprintf(row->volname, sizeof(row->volname), "%s", v->volname);
         (void) snprintf(row->format, sizeof(row->format), "%s", v->format);
         (void) snprintf(row->parent, sizeof(row->parent), "%s", v->parent ? v->parent : "");
@@ -230,7 +230,7 @@ static inline Listing list_filtered(struct storaged_list_filter filter)
 
 static inline Listing list_all(void)
 {
-        return list_filtered((struct storaged_list_filter){ .contents = STORAGED_CONTENT_ANY });
+        return list_filtered((struct storaged_list_filter) { .contents = STORAGED_CONTENT_ANY });
 }
 
 static inline Row stat_row(const char *volname)

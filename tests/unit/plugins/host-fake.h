@@ -101,17 +101,17 @@ static inline int host_fake_next(void *handle, uint32_t vmid, const char *prefix
 
 static inline void host_fake_init(HostFake *h, const char *node)
 {
-        *h = (HostFake){ .host = {
-                                 .size = sizeof(struct storaged_host),
-                                 .node = node,
-                                 .root = "",
-                                 .run_dir = "/tmp",
-                                 .log = host_fake_log,
-                                 .progress = host_fake_progress,
-                                 .proc_run = host_fake_proc_run,
-                                 .fault = host_fake_fault,
-                                 .parse_volname = host_fake_parse,
-                                 .next_disk_name = host_fake_next,
-                         } };
+        *h = (HostFake) { .host = {
+                                  .size = sizeof(struct storaged_host),
+                                  .node = node,
+                                  .root = "",
+                                  .run_dir = "/tmp",
+                                  .log = host_fake_log,
+                                  .progress = host_fake_progress,
+                                  .proc_run = host_fake_proc_run,
+                                  .fault = host_fake_fault,
+                                  .parse_volname = host_fake_parse,
+                                  .next_disk_name = host_fake_next,
+                          } };
         h->host.handle = h;
 }

@@ -64,28 +64,28 @@ static void judge(PoolEvidence e, const char *application)
 static void sure_is_what_nothing_contradicts(void **state)
 {
         (void) state;
-        judge((PoolEvidence){ .n_rbd = 3 }, "rbd");
-        judge((PoolEvidence){ .file_system = "fs", .n_cephfs = 9 }, "cephfs");
-        judge((PoolEvidence){ .file_system = "fs" }, "cephfs");
-        judge((PoolEvidence){ .storages = "kube" }, "rbd");
-        judge((PoolEvidence){ .storages = "kube", .n_rbd = 2, .n_other = 1, .other_example = "x" }, "rbd");
-        judge((PoolEvidence){ .storages = "kube", .n_other = 1, .other_example = "x" }, "rbd");
+        judge((PoolEvidence) { .n_rbd = 3 }, "rbd");
+        judge((PoolEvidence) { .file_system = "fs", .n_cephfs = 9 }, "cephfs");
+        judge((PoolEvidence) { .file_system = "fs" }, "cephfs");
+        judge((PoolEvidence) { .storages = "kube" }, "rbd");
+        judge((PoolEvidence) { .storages = "kube", .n_rbd = 2, .n_other = 1, .other_example = "x" }, "rbd");
+        judge((PoolEvidence) { .storages = "kube", .n_other = 1, .other_example = "x" }, "rbd");
 }
 
 static void all_else_is_left_to_the_administrator(void **state)
 {
         (void) state;
-        judge((PoolEvidence){ 0 }, NULL);
-        judge((PoolEvidence){ .n_other = 1, .other_example = "x" }, NULL);
-        judge((PoolEvidence){ .n_rbd = 3, .n_other = 1, .other_example = "x" }, NULL);
-        judge((PoolEvidence){ .n_rbd = 3, .n_rgw = 1 }, NULL);
-        judge((PoolEvidence){ .n_rbd = 3, .n_cephfs = 1 }, NULL);
-        judge((PoolEvidence){ .n_rgw = 30 }, NULL);
-        judge((PoolEvidence){ .n_cephfs = 30 }, NULL);
-        judge((PoolEvidence){ .storages = "kube", .n_cephfs = 1 }, NULL);
-        judge((PoolEvidence){ .storages = "kube", .n_rgw = 1, .n_rbd = 5 }, NULL);
-        judge((PoolEvidence){ .file_system = "fs", .n_rbd = 1 }, NULL);
-        judge((PoolEvidence){ .file_system = "fs", .storages = "kube" }, NULL);
+        judge((PoolEvidence) { 0 }, NULL);
+        judge((PoolEvidence) { .n_other = 1, .other_example = "x" }, NULL);
+        judge((PoolEvidence) { .n_rbd = 3, .n_other = 1, .other_example = "x" }, NULL);
+        judge((PoolEvidence) { .n_rbd = 3, .n_rgw = 1 }, NULL);
+        judge((PoolEvidence) { .n_rbd = 3, .n_cephfs = 1 }, NULL);
+        judge((PoolEvidence) { .n_rgw = 30 }, NULL);
+        judge((PoolEvidence) { .n_cephfs = 30 }, NULL);
+        judge((PoolEvidence) { .storages = "kube", .n_cephfs = 1 }, NULL);
+        judge((PoolEvidence) { .storages = "kube", .n_rgw = 1, .n_rbd = 5 }, NULL);
+        judge((PoolEvidence) { .file_system = "fs", .n_rbd = 1 }, NULL);
+        judge((PoolEvidence) { .file_system = "fs", .storages = "kube" }, NULL);
 }
 
 /* One pool with an application, one with objects and none, one that is empty, and a tier. */

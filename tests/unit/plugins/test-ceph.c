@@ -171,7 +171,7 @@ static void header_of_a_clone(void **state)
         assert_string_equal(h.parent_id, "abc");
         assert_int_equal(h.parent_snap, 5);
         assert_string_equal(h.parent_namespace, "ns");
-        h = (ImageHeader){ 0 };
+        h = (ImageHeader) { 0 };
         assert_int_equal(header_parse_parent(old_parent, sizeof(old_parent) - 1, &h), 0);
         assert_int_equal(h.parent_pool, 7);
         assert_string_equal(h.parent_id, "abc");
@@ -247,8 +247,8 @@ static void time_of_an_entry(void **state)
                 assert_int_equal(ceph_fence_time(text, &made), 0);
                 assert_int_equal(made, now - 3600);
         }
-        assert_int_equal(ceph_fence_time("soon", &(int64_t){ 0 }), -EINVAL);
-        assert_int_equal(ceph_fence_time("2026-11-21T13:33:51", &(int64_t){ 0 }), -EINVAL);
+        assert_int_equal(ceph_fence_time("soon", &(int64_t) { 0 }), -EINVAL);
+        assert_int_equal(ceph_fence_time("2026-11-21T13:33:51", &(int64_t) { 0 }), -EINVAL);
 }
 
 static void key_of_a_user(void **state)
@@ -371,10 +371,10 @@ static void records_there_and_back(void **state)
                 size_t n = diff_write(&records[i], bytes);
                 DiffRecord d = { 0 };
 
-                assert_int_equal(diff_read(read_text, &(struct text){ bytes, n }, 1u << 20, &d), 0);
+                assert_int_equal(diff_read(read_text, &(struct text) { bytes, n }, 1u << 20, &d), 0);
                 assert_memory_equal(&d, &records[i], sizeof(d));
                 for (size_t cut = 0; cut < n; cut++)
-                        assert_int_equal(diff_read(read_text, &(struct text){ bytes, cut }, 1u << 20, &d), -ENODATA);
+                        assert_int_equal(diff_read(read_text, &(struct text) { bytes, cut }, 1u << 20, &d), -ENODATA);
         }
 }
 
@@ -386,14 +386,14 @@ static void records_that_lie(void **state)
         DiffRecord d;
 
         (void) state;
-        assert_int_equal(diff_read(read_text, &(struct text){ bytes, diff_write(&behind, bytes) }, 1u << 20, &d),
+        assert_int_equal(diff_read(read_text, &(struct text) { bytes, diff_write(&behind, bytes) }, 1u << 20, &d),
                          -EBADMSG);
-        assert_int_equal(diff_read(read_text, &(struct text){ bytes, diff_write(&wraps, bytes) }, 1u << 20, &d),
+        assert_int_equal(diff_read(read_text, &(struct text) { bytes, diff_write(&wraps, bytes) }, 1u << 20, &d),
                          -EBADMSG);
-        assert_int_equal(diff_read(read_text, &(struct text){ "t\0\0\0\0", 5 }, 8, &d), -EBADMSG);
-        assert_int_equal(diff_read(read_text, &(struct text){ "t\xff\xff\xff\x7f", 5 }, 8, &d), -EBADMSG);
-        assert_int_equal(diff_read(read_text, &(struct text){ "t\3\0\0\0a/b", 8 }, 8, &d), -EBADMSG);
-        assert_int_equal(diff_read(read_text, &(struct text){ "x", 1 }, 8, &d), -EBADMSG);
+        assert_int_equal(diff_read(read_text, &(struct text) { "t\0\0\0\0", 5 }, 8, &d), -EBADMSG);
+        assert_int_equal(diff_read(read_text, &(struct text) { "t\xff\xff\xff\x7f", 5 }, 8, &d), -EBADMSG);
+        assert_int_equal(diff_read(read_text, &(struct text) { "t\3\0\0\0a/b", 8 }, 8, &d), -EBADMSG);
+        assert_int_equal(diff_read(read_text, &(struct text) { "x", 1 }, 8, &d), -EBADMSG);
 }
 
 int main(void)

@@ -33,7 +33,7 @@ static const char *snapshots(void)
 {
         static Snaps all;
 
-        all = (Snaps){ .n = 0 };
+        all = (Snaps) { .n = 0 };
         must(dir_plugin.list_snapshots(fx.self, vol(DISK), take_snapshot, &all, &fx.err));
         return all.text;
 }

@@ -114,7 +114,7 @@ static void list_shows_formats_sizes_and_owners(void **state)
         must_alloc(100, STORAGED_FORMAT_VMDK, 7 * MIB, NULL);
         must_alloc(101, STORAGED_FORMAT_SUBVOL, 0, NULL);
         fx.host.n_run = 0;
-        l = list_filtered((struct storaged_list_filter){
+        l = list_filtered((struct storaged_list_filter) {
                 .contents = STORAGED_CONTENT_ANY, .container_vmids = containers, .n_container_vmids = 3 });
         assert_int_equal(l.n, 4);
         assert_int_equal(fx.host.n_run, 0); /* no process */
@@ -127,9 +127,9 @@ static void list_shows_formats_sizes_and_owners(void **state)
         assert_string_equal(l.rows[3].format, "subvol");
         assert_int_equal(l.rows[3].content, STORAGED_CONTENT_ROOTDIR);
         assert_int_equal(l.rows[0].content, STORAGED_CONTENT_IMAGES);
-        l = list_filtered((struct storaged_list_filter){ .contents = STORAGED_CONTENT_IMAGES, .vmid = 101 });
+        l = list_filtered((struct storaged_list_filter) { .contents = STORAGED_CONTENT_IMAGES, .vmid = 101 });
         assert_int_equal(l.n, 1);
-        l = list_filtered((struct storaged_list_filter){ .contents = STORAGED_CONTENT_ROOTDIR });
+        l = list_filtered((struct storaged_list_filter) { .contents = STORAGED_CONTENT_ROOTDIR });
         assert_int_equal(l.n, 0);
 }
 
@@ -279,7 +279,7 @@ static void backups_have_time_notes_and_protection(void **state)
         assert_int_equal(row.vmid, 100);
         assert_string_equal(stat_row(v).notes, "first line\nsecond");
         assert_int_equal(
-                list_filtered((struct storaged_list_filter){ .contents = STORAGED_CONTENT_ANY, .vmid = 100 }).n, 1);
+                list_filtered((struct storaged_list_filter) { .contents = STORAGED_CONTENT_ANY, .vmid = 100 }).n, 1);
 
         assert_int_equal(dir_plugin.free(fx.self, vol(v), &fx.err), -EPERM);
         must(dir_plugin.set_protected(fx.self, vol(v), false, &fx.err));

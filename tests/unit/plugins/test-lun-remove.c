@@ -195,8 +195,8 @@ static void what_nobody_uses_goes(void **state)
 static void a_disk_that_may_not_be_looked_at_is_not_free(void **state)
 {
         (void) state;
-        assert_int_equal(claim_child(&(ClaimedDisk){ "there-is-no-such-disk" }, -1), 0);
-        assert_int_equal(claim_child(&(ClaimedDisk){ "null/x" }, -1), -ENOTDIR);
+        assert_int_equal(claim_child(&(ClaimedDisk) { "there-is-no-such-disk" }, -1), 0);
+        assert_int_equal(claim_child(&(ClaimedDisk) { "null/x" }, -1), -ENOTDIR);
 }
 
 static void where_nobody_could_look_it_is_not_gone(void **state)

@@ -138,7 +138,7 @@ static void a_map_that_stays_small_is_a_failure(void **state)
                 set_size(SMALL);
                 answer = table[i].answer;
                 is_followed = table[i].is_followed;
-                assert_int_equal(act_resize_map(&(Act){ &host, &args, reply, &err }), table[i].result);
+                assert_int_equal(act_resize_map(&(Act) { &host, &args, reply, &err }), table[i].result);
                 assert_int_equal(json_get_int(reply, "size", 0), table[i].result == 0 ? (int64_t) LARGE : 0);
         }
 }

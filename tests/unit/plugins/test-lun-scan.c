@@ -150,7 +150,7 @@ static int look(const char *target, const char *lun, ScanList *ret, struct stora
         const struct storaged_host host = { .size = sizeof(host), .node = "n1" };
         Act a = { .host = &host, .args = &args, .err = err };
 
-        *ret = (ScanList){ 0 };
+        *ret = (ScanList) { 0 };
         return find_places(&a, sys_fd, ret);
 }
 
@@ -282,7 +282,7 @@ static void only_a_disk_that_says_something_else_is_replaced(void **state)
                 names_now = table[i].now;
                 names_before = table[i].before;
                 deleted[0] = '\0';
-                (void) find_reused(&(Act){ .host = &host, .reply = reply, .err = &err }, luns);
+                (void) find_reused(&(Act) { .host = &host, .reply = reply, .err = &err }, luns);
                 assert_string_equal(deleted,
                                     table[i].is_deleted ? "/sys/class/scsi_device/2:0:0:1/device/delete <- 1" : "");
         }

@@ -65,13 +65,13 @@ static void broken_labels_are_refused(void **state)
 
         (void) state;
         for (size_t i = 0; i < 27; i++)
-                memcpy(areas + 16 * i, &(uint64_t){ htole64(4096) }, 8);
+                memcpy(areas + 16 * i, &(uint64_t) { htole64(4096) }, 8);
         assert_int_equal(mda_parse_label(pv, MDA_LABEL_BYTES, &label), -EBADMSG);
         load(NULL);
-        memcpy(pv + 512 + 20, &(uint32_t){ htole32(511) }, 4);
+        memcpy(pv + 512 + 20, &(uint32_t) { htole32(511) }, 4);
         assert_int_equal(mda_parse_label(pv, MDA_LABEL_BYTES, &label), -EBADMSG);
         load(NULL);
-        memcpy(areas + 32, &(uint64_t){ htole64(UINT64_MAX - 511) }, 8);
+        memcpy(areas + 32, &(uint64_t) { htole64(UINT64_MAX - 511) }, 8);
         assert_int_equal(mda_parse_label(pv, MDA_LABEL_BYTES, &label), -EBADMSG);
 }
 

@@ -95,16 +95,16 @@ typedef struct Storage {
 
 static void configure(Storage *s, const char *server, const char *export_path, const char *more)
 {
-        *s = (Storage){ 0 };
+        *s = (Storage) { 0 };
         (void) snprintf(s->options, sizeof(s->options), "port=%d,mountport=%d%s%s", lab_port, lab_mount_port,
                         more[0] ? "," : "", more);
         (void) snprintf(s->path, sizeof(s->path), "%s", in_dir("mnt/nas"));
-        s->pairs[0] = (struct storaged_pair){ "server", server };
-        s->pairs[1] = (struct storaged_pair){ "export", export_path };
-        s->pairs[2] = (struct storaged_pair){ "path", s->path };
-        s->pairs[3] = (struct storaged_pair){ "options", s->options };
-        s->pairs[4] = (struct storaged_pair){ "content", "images,iso,backup" };
-        s->config = (struct storaged_config){
+        s->pairs[0] = (struct storaged_pair) { "server", server };
+        s->pairs[1] = (struct storaged_pair) { "export", export_path };
+        s->pairs[2] = (struct storaged_pair) { "path", s->path };
+        s->pairs[3] = (struct storaged_pair) { "options", s->options };
+        s->pairs[4] = (struct storaged_pair) { "content", "images,iso,backup" };
+        s->config = (struct storaged_config) {
                 .size = sizeof(s->config), .storage = "nas", .n_pairs = 5, .pairs = s->pairs
         };
 }
@@ -296,7 +296,7 @@ static void volumes_are_listed_without_a_mount(void **state)
                 assert_int_equal(rows.n, 3);
                 assert_non_null(strstr(rows.names, "100/vm-100-disk-0.raw;"));
                 assert_non_null(strstr(rows.names, "iso/debian.iso;"));
-                rows = (Rows){ 0 };
+                rows = (Rows) { 0 };
                 parse("100/vm-100-disk-0.raw", &vol);
                 assert_int_equal(nfs_plugin.stat(s.self, &vol, collect_volume, &rows, &err), 0);
                 assert_int_equal(rows.bytes, 1u << 20);
@@ -442,7 +442,7 @@ static void dead_server_is_told_and_comes_back(void **state)
                 assert_true(wait_now_ms() - t0 < 2000);
                 assert_int_equal(nfs_plugin.activate_storage(s.self, &err), -ECONNREFUSED);
                 server_does("start");
-                rows = (Rows){ 0 };
+                rows = (Rows) { 0 };
                 assert_int_equal(nfs_plugin.list(s.self, &all, collect_volume, &rows, &err), 0);
                 assert_int_equal(rows.n, 3);
                 close_storage(&s);

@@ -200,7 +200,7 @@ static int all_directories(void *userdata, const char *abs, TreeAttr *ret)
 {
         (void) userdata;
         (void) abs;
-        *ret = (TreeAttr){ .type = TREE_DIR };
+        *ret = (TreeAttr) { .type = TREE_DIR };
         return 0;
 }
 
@@ -704,7 +704,7 @@ static void check_list(Tree *t, Link *l)
         assert_int_equal(attr.used_bytes, seen.file.used_bytes);
         assert_int_equal(attr.mtime_ns, seen.file.mtime_ns);
         assert_int_equal(attr.ctime_ns, seen.file.ctime_ns);
-        seen = (Seen){ 0 };
+        seen = (Seen) { 0 };
         assert_int_equal(t->ops->list(t, "list", TREE_NAMES_ONLY, see, &seen), 0);
         assert_int_equal(seen.n, 3);
         assert_int_equal(seen.n_attrs, 0);

@@ -235,7 +235,7 @@ static TreeMany make_many(TreeManyFn fn, void *userdata)
                         assert_int_equal(tree->ops->create(tree, path, (uint64_t) i * 10 + (uint64_t) k, 0600), 0);
                 }
         }
-        return (TreeMany){ .dir = "many", .names = names, .n = N_DIRS, .fn = fn, .userdata = userdata };
+        return (TreeMany) { .dir = "many", .names = names, .n = N_DIRS, .fn = fn, .userdata = userdata };
 }
 
 static size_t count_fds(void)
@@ -282,7 +282,7 @@ static int list_many_with(int cpus, TreeMany *many, Seen *s)
         size_t n_fds = count_fds();
         int r;
 
-        *s = (Seen){ .thread = gettid(), .stop_at = s->stop_at, .answer = s->answer };
+        *s = (Seen) { .thread = gettid(), .stop_at = s->stop_at, .answer = s->answer };
         many->userdata = s;
         n_cpus = cpus;
         if (!cpus) {
@@ -461,7 +461,7 @@ static void many_leave_signals_to_the_caller(void **state)
 #define BOTH(name)                                                               \
         cmocka_unit_test_setup_teardown(name, setup, teardown),                  \
         {                                                                        \
-#name "_without_openat2", name, setup_old_kernel, teardown, NULL \
+                #name "_without_openat2", name, setup_old_kernel, teardown, NULL \
         }
 
 int main(void)

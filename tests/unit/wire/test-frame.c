@@ -22,10 +22,7 @@
 #include "wire/frame.h"
 
 #define LENGTH(a) (sizeof(a) / sizeof((a)[0]))
-#define HEADER(...)                                                                             \
-        {                                                                                       \
-                .magic = FRAME_MAGIC, .version = FRAME_VERSION, .type = FRAME_CALL, __VA_ARGS__ \
-        }
+#define HEADER(...) { .magic = FRAME_MAGIC, .version = FRAME_VERSION, .type = FRAME_CALL, __VA_ARGS__ }
 
 typedef struct Packet {
         FrameHeader header;

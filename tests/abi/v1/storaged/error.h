@@ -19,10 +19,7 @@ struct storaged_error {
         char text[STORAGED_ERROR_TEXT];
 };
 
-#define STORAGED_ERROR_INIT                                      \
-        {                                                        \
-                .size = (uint32_t) sizeof(struct storaged_error) \
-        }
+#define STORAGED_ERROR_INIT { .size = (uint32_t) sizeof(struct storaged_error) }
 
 /* Both store the sentence and return `code`, so that a refusal is one line. `err` may be NULL. */
 static inline __attribute__((unused, format(printf, 4, 0))) int storaged_error_setv(struct storaged_error *err,

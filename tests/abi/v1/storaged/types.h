@@ -134,11 +134,11 @@ enum storaged_property_flags {
 /* One declared property: from it come the checks, the help, the API schema, the GUI form and the manual's table. */
 struct storaged_property {
         const char *name;
-        uint32_t type;       /* enum storaged_property_type */
-        uint32_t flags;      /* enum storaged_property_flags */
-        const char *format;  /* "storage-path", "storage-server", …; NULL: any text without control characters */
-        int64_t min, max;    /* INTEGER; both 0: no limit */
-        uint32_t max_length; /* STRING; 0: 4096 */
+        uint32_t type;             /* enum storaged_property_type */
+        uint32_t flags;            /* enum storaged_property_flags */
+        const char *format;        /* "storage-path", "storage-server", …; NULL: any text without control characters */
+        int64_t min, max;          /* INTEGER; both 0: no limit */
+        uint32_t max_length;       /* STRING; 0: 4096 */
         const char *const *values; /* ENUM; ends with NULL */
         const char *dflt;          /* or NULL */
         const char *description;
