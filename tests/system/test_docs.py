@@ -32,8 +32,8 @@ def sections(page):
 
 
 class Docs(unittest.TestCase):
-    def test_coverage_names_tests_that_exist(self):
-        named = re.findall(rf"`((?:{TESTS})/[^`]+)`", read("docs/coverage.md"))
+    def test_promises_name_tests_that_exist(self):
+        named = re.findall(rf"`((?:{TESTS})/[^`]+)`", read("docs/promises.md"))
         self.assertGreater(len(named), 200)
         absent = []
         for path, *words in map(str.split, named):
