@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the API says about itself: version, routes, storage types, and the indexes of paths. */
+#include <string.h>
+
 #include "api/request.h"
 #include "api/route.h"
 #include "core/config/config.h"
@@ -7,7 +9,6 @@
 #include "core/nodes/nodes.h"
 #include "wire/json.h"
 
-#define RELEASE "0.1"
 #define REPOID "storaged"
 #define APIVER 15 /* version of Proxmox VE's storage API that this one is compatible with */
 #define APIAGE 6
@@ -29,8 +30,12 @@ static void get_cluster(Request *r)
 static void get_version(Request *r)
 {
         AUTO_JSON *o = json_object_new_object();
+        char release[] = STORAGED_VERSION;
+        char *patch_level = strrchr(release, '.');
 
-        if (!o || json_add_string(o, "version", STORAGED_VERSION) < 0 || json_add_string(o, "release", RELEASE) < 0 ||
+        if (patch_level)
+                *patch_level = '\0';
+        if (!o || json_add_string(o, "version", STORAGED_VERSION) < 0 || json_add_string(o, "release", release) < 0 ||
             json_add_string(o, "repoid", REPOID) < 0 || json_add_int(o, "apiver", APIVER) < 0 ||
             json_add_int(o, "apiage", APIAGE) < 0) {
                 request_fail(r, -ENOMEM, NULL);
