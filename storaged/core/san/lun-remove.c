@@ -305,6 +305,10 @@ static int forget(Job *j, const LunJob *l, bool is_gone, struct storaged_error *
 
         if (r < 0)
                 return error_set(err, r, "%s", strerror(-r));
+        /* Without the journal nothing would ever lift the blocks: do both or neither. */
+        if (job_get_core(j)->is_stopping)
+                return error_set(err, -ECANCELED, "%s: storaged is stopping", job_get_name(j));
+        job_undo(j);
         r = lun_journal_remove(job_get_core(j), l->wwid, job_get_lock(j), err);
         if (r >= 0 && lun_job_act(j, l, &a, &answers, &why) < 0)
                 job_log(j, "%s; the block there ends with the next reboot", why.text);
@@ -349,7 +353,6 @@ static int undo(Job *j, const LunJob *l, struct storaged_error *err)
         assert(!is_flushed(l));
         if (job_get_core(j)->is_stopping)
                 return err->code;
-        job_undo(j);
         if (forget(j, l, false, &why) < 0)
                 job_log(j, "%s", why.text);
         else

@@ -412,8 +412,11 @@ static void remove_harmed_at_each_point(void **state)
                                 assert_true(++n_runs <= 3);
                         } while (!str_eq(result("step"), "gone"));
                         assert_string_equal(journal_step(), "");
-                        for (unsigned i = 1; i < 3; i++)
+                        for (unsigned i = 1; i < 3; i++) {
                                 assert_false(nodes[i].has_disks || nodes[i].has_map);
+                                /* Only a node on which lun-unblock itself failed may keep its block. */
+                                assert_false(harm <= END && nodes[i].is_blocked);
+                        }
                         is_over = !was_harmed();
                 }
         }
