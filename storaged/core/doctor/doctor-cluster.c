@@ -17,6 +17,8 @@
 
 #define CLOCK_WARNING_SEC 1.0
 #define CLOCK_ERROR_SEC 10.0
+/* Each takes two jobs, and migrations must still find room. */
+#define PROOFS_AT_ONCE (JOBS_MAX / 8)
 
 static void next_row(Doctor *d, const char *node, const char *check)
 {
@@ -158,15 +160,21 @@ static void take_proof(Doctor *d, const char *storage, json_object *rows, const 
 /* Only with quorum: the proof writes a mark to the storage. */
 static void ask_storages(Doctor *d)
 {
-        const Config *config = d->core->config;
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        Core *c = d->core;
 
-        for (size_t i = 0; membership_is_quorate(d->core->members) && i < config->n_storages; i++) {
-                const StorageConfig *s = config->storages[i];
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (strlist_adds(&ids, c->config->storages[i]->id) < 0)
+                        (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+        for (size_t i = 0; membership_is_quorate(c->members) && i < ids.n; i++) {
+                const StorageConfig *s = config_find(c->config, ids.items[i]);
                 JobCall *call =
-                        !s->is_disabled && preflight_is_needed(d->core, s) ? doctor_ask(d, s->id, take_proof) : NULL;
+                        s && !s->is_disabled && preflight_is_needed(c, s) ? doctor_ask(d, s->id, take_proof) : NULL;
 
                 if (call)
-                        preflight_run(d->core, s, job_call_done, call);
+                        preflight_run(c, s, job_call_done, call);
+                if (d->questions.n == PROOFS_AT_ONCE)
+                        doctor_take_answers(d);
         }
 }
 

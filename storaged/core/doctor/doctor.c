@@ -53,7 +53,7 @@ JobCall *doctor_ask(Doctor *d, const char *object, doctor_take take)
 }
 
 /* When storaged stops, each call still has to be waited for: that returns at once, and lets go of it. */
-static void take_answers(Doctor *d)
+void doctor_take_answers(Doctor *d)
 {
         for (size_t i = 0; i < d->questions.n; i++) {
                 struct storaged_error err = STORAGED_ERROR_INIT;
@@ -64,6 +64,7 @@ static void take_answers(Doctor *d)
                 if (q->call && !d->core->is_stopping)
                         q->take(d, q->object, data, r < 0 ? &err : NULL);
         }
+        d->questions.n = 0;
 }
 
 static int doctor_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -72,7 +73,7 @@ static int doctor_job(Job *j, void *data, json_object **ret, struct storaged_err
 
         d->job = j;
         d->run(d);
-        take_answers(d);
+        doctor_take_answers(d);
         if (d->core->is_stopping)
                 return error_set(err, -ECANCELED, "doctor: storaged stops");
         *err = d->err;

@@ -44,6 +44,8 @@ void doctor_row(Doctor *d, const char *severity, const char *code, const char *o
  */
 typedef void (*doctor_take)(Doctor *d, const char *object, json_object *data, const struct storaged_error *err);
 JobCall *doctor_ask(Doctor *d, const char *object, doctor_take take);
+/* Waits for the answers to all questions asked so far. */
+void doctor_take_answers(Doctor *d);
 
 /* doctor-files.c: what is in the cluster directory */
 void check_cluster_directory(Doctor *d);

@@ -85,11 +85,22 @@ void __wrap_action_run(Core *c, const ActionCall *call, reply_fn fn, void *userd
         play_reply(fn, userdata, answer_of(2), "%s %s", call->action, call->type);
 }
 
+static unsigned n_proofs, n_proofs_running, n_proofs_peak;
+
+static void on_proof(void *call, const Reply *reply, const struct storaged_error *err)
+{
+        n_proofs_running--;
+        job_call_on_reply(call, reply, err);
+}
+
 void __wrap_preflight_run(Core *c, const StorageConfig *s, preflight_fn fn, void *userdata);
 void __wrap_preflight_run(Core *c, const StorageConfig *s, preflight_fn fn, void *userdata)
 {
         (void) c, (void) fn;
-        play_reply(job_call_on_reply, userdata, answer_of(5), "proof %s", s->id);
+        n_proofs++;
+        if (++n_proofs_running > n_proofs_peak)
+                n_proofs_peak = n_proofs_running;
+        play_reply(on_proof, userdata, answer_of(5), "proof %s", s->id);
 }
 
 /* The other node's answer, as its API sends it. */
@@ -279,6 +290,25 @@ static void node_that_does_not_answer(void **state)
         expect("n2 node error NODE_UNREACHABLE -\nn1 identity warning CHECK_FAILED all\n");
 }
 
+static void many_storages_stay_below_the_job_limit(void **state)
+{
+        const CoreEvents events = { .job_waited = play_ignore, .config_changed = play_ignore };
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        Core *c = &play->core;
+
+        (void) state;
+        for (unsigned i = 0; i < JOBS_MAX / 2 + 1; i++)
+                strbuf_addf(&text, "dir: s%u\n\tpath /s%u\n\tshared 1\n\n", i, i);
+        assert_int_equal(fs_write_atomic(c->paths.config, text.data, text.len, 0644), 0);
+        assert_int_equal(config_reload(c, NULL), 0);
+        c->events = &events; /* parsing this file at each of a thousand waits would be slow */
+        n_proofs = n_proofs_peak = 0;
+        play_run(examine_cluster);
+        c->events = &play_events;
+        assert_int_equal(n_proofs, JOBS_MAX / 2 + 1);
+        assert_in_range(2 * n_proofs_peak, 4, JOBS_MAX / 4); /* each proof takes two jobs */
+}
+
 static void query_locks(Core *c)
 {
         locks_query(c, play_on_end, NULL);
@@ -328,6 +358,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(leftovers_in_the_cluster_directory, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(nodes_that_differ, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(node_that_does_not_answer, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(many_storages_stay_below_the_job_limit, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(locks_of_all_nodes, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(storaged_ends_at_each_wait, setup, play_teardown),
         };
