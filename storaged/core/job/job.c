@@ -63,9 +63,17 @@ static enum cancel job_is_cancelled(const Job *j)
 
 /* --- a wait */
 
-JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...)
+void job_set_step(Job *j, const char *step)
 {
         Job *whole = (Job *) job_whole(j);
+
+        (void) str_show(step, strlen(step), whole->step, sizeof(whole->step));
+        whole->step_usec = now_usec();
+}
+
+JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...)
+{
+        const Job *whole = job_whole(j);
         JobCall *call = NULL;
         char step[512];
         va_list ap;
@@ -78,8 +86,7 @@ JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...)
         va_start(ap, fmt);
         (void) vsnprintf(step, sizeof(step), fmt, ap);
         va_end(ap);
-        (void) str_show(step, strlen(step), whole->step, sizeof(whole->step));
-        whole->step_usec = now_usec();
+        job_set_step(j, step);
         log_full(LOG_DEBUG, 0, &(LogContext) { .task = whole->task ? task_get_upid(whole->task) : NULL }, "%s: %s",
                  whole->name, whole->step);
         call = calloc(1, sizeof(*call));
@@ -350,6 +357,7 @@ static int job_init(Job *j, struct storaged_error *err)
                 r = fiber_new(&j->fiber, c->event, job_run, job_ended, j);
         if (r < 0)
                 return error_set(err, r, "%s %s: out of memory", spec->name, spec->id);
+        job_set_step(j, "starting");
         LIST_INSERT_HEAD(&c->jobs, j, entry);
         c->n_jobs++;
         return 0;

@@ -10,7 +10,8 @@
  *      (Config, StorageConfig, Member, a borrowed reply): copy the data, or look it up again.
  *   2. Keep what the job owns in `data` or in AUTO() variables.
  *   3. No large local variables: a stack frame may have 8 KiB (the compiler checks it).
- *   4. Call job_undo() before you undo something: until then, the job of a stopped task can't wait.
+ *   4. Call job_undo() before you undo something, and before steps that must all run: until then, every wait of a
+ *      stopped task fails.
  *   5. errno does not survive a wait.
  *   6. A loop that retries must end on -ECANCELED, or storaged never ends.
  *   7. Never call sd_event_run() or sd_event_loop() in a job.
@@ -54,7 +55,9 @@ const ClusterLock *job_get_lock(const Job *j);
 /* A line in the log of its task, if it has one; the task's progress. */
 void job_log(const Job *j, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void job_progress(const Job *j, uint64_t done, uint64_t total);
-/* From now on the job undoes what it did: stopping its task no longer has an effect. */
+/* What `pvesm task status` and gdb show. Every wait sets it. */
+void job_set_step(Job *j, const char *step);
+/* From now on stopping the task has no effect: the job undoes its work, or finishes what must not stay half done. */
 void job_undo(Job *j);
 
 /* --- these wait */

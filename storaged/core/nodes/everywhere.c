@@ -239,9 +239,11 @@ static void on_answers(void *userdata, const NodeAnswer *answers, size_t n)
 
 int job_ask(Job *j, const EverywhereCall *ask, Answers *ret, struct storaged_error *err)
 {
+        const char *whom = !ask->nodes || !ask->nodes[0] ? "all nodes"
+                           : ask->nodes[1]               ? "several nodes"
+                                                         : ask->nodes[0];
         JobCall *call =
-                job_call_new(j, err, "asking %s: %s %.*s", ask->nodes && ask->nodes[0] ? ask->nodes[0] : "all nodes",
-                             ask->method, (int) strcspn(ask->path, "?"), ask->path);
+                job_call_new(j, err, "asking %s: %s %.*s", whom, ask->method, (int) strcspn(ask->path, "?"), ask->path);
         EverywhereCall ours = *ask;
 
         if (!call)

@@ -416,6 +416,7 @@ static void work_in_a_thread(void **state)
         stop(play->upid);
         loop_idle();
         assert_status("status", "running");
+        assert_status("step", "accessing the cluster directory");
         begin(run_both, NULL, false);
         loop_until(1);
         assert_int_equal(sem_post(&seen.thread), 0);
