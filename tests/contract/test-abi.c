@@ -20,7 +20,7 @@ static const char *plugin_path(const char *file)
         return path;
 }
 
-static void old_plugin_serves_what_it_has(void **state)
+static void old_plugin_works(void **state)
 {
         Harness h;
 
@@ -44,7 +44,7 @@ static void old_plugin_serves_what_it_has(void **state)
         harness_deinit(&h);
 }
 
-static void old_plugin_does_not_have_what_came_later(void **state)
+static void old_plugin_lacks_newer_operations(void **state)
 {
         static const char *const later[] = {
                 "activate_volume",
@@ -111,7 +111,7 @@ static void plugin_of_another_abi_is_refused(void **state)
                        "built for version 2 of the plugin contract, but this storaged needs version 1");
 }
 
-static void plugin_that_registered_too_little_is_refused(void **state)
+static void too_small_plugin_struct_is_refused(void **state)
 {
         (void) state;
         assert_refused(plugin_path("broken-too-small.so"), -EINVAL, "registered 64 bytes of operations");
@@ -135,7 +135,7 @@ static void plugin_that_contradicts_itself_is_refused(void **state)
         assert_refused(plugin_path("broken-bad-default.so"), -EINVAL, "default_format must be one of formats");
 }
 
-static void file_that_is_no_library_is_refused(void **state)
+static void non_library_is_refused(void **state)
 {
         char path[] = "/tmp/storaged-abi-XXXXXX";
         int fd = mkstemp(path);
@@ -156,14 +156,14 @@ static void file_that_is_no_library_is_refused(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(old_plugin_serves_what_it_has),
-                cmocka_unit_test(old_plugin_does_not_have_what_came_later),
+                cmocka_unit_test(old_plugin_works),
+                cmocka_unit_test(old_plugin_lacks_newer_operations),
                 cmocka_unit_test(plugin_of_another_abi_is_refused),
-                cmocka_unit_test(plugin_that_registered_too_little_is_refused),
+                cmocka_unit_test(too_small_plugin_struct_is_refused),
                 cmocka_unit_test(plugin_without_a_required_operation_is_refused),
                 cmocka_unit_test(library_without_the_entry_is_refused),
                 cmocka_unit_test(plugin_that_contradicts_itself_is_refused),
-                cmocka_unit_test(file_that_is_no_library_is_refused),
+                cmocka_unit_test(non_library_is_refused),
         };
         const char *plugins = getenv("ABI_PLUGINS");
 

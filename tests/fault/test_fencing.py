@@ -97,7 +97,7 @@ class Stalled(Nodes):
         self.assertEqual((self.lease(), self.records("tickets")), ({"n1": "exclusive"}, []))
         self.hand("n1", "prepare", target="n2")
 
-    def test_one_that_slept_before_it_began_looks_again(self):
+    def test_lock_is_rechecked_after_early_freeze(self):
         """Nothing is under way yet: the lock is taken anew, in its turn, and what it finds then counts."""
         self.begin_with("lock.acquired=stop@1")
         answer, other = self.stall(lambda: (self.ask("n1", "activate"), None), lambda: self.ask("n2", "activate"))
@@ -105,7 +105,7 @@ class Stalled(Nodes):
         self.assertIn("'n2'", self.refused(answer[0], 409).message)
         self.assertEqual(self.lease(), {"n2": "exclusive"})
 
-    def test_a_definition(self):
+    def test_storage_definition(self):
         self.begin_with("config.before-write=stop@1")
         path = self.tmp + "/other"
         os.makedirs(path)
@@ -117,7 +117,7 @@ class Stalled(Nodes):
         self.assertIn(b"later", self.two.config_text())
         self.assertNotIn(b"images,iso", self.two.config_text())
 
-    def test_stopped_for_less_than_the_life_is_nothing(self):
+    def test_short_freeze_keeps_the_lock(self):
         self.begin_with("commit.before-ask=stop@1")
         answer, _ = self.stall(lambda: self.sync(self.one, "POST", self.one.at("sh", "/content"), vmid=100, filename="", size="1M"),
                                lambda: None)

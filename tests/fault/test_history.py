@@ -114,7 +114,7 @@ class History(Nodes):
             self.n_killed += 1
             self.node(victim)
 
-    def test_two_never_have_it_and_no_write_is_lost(self):
+    def test_single_holder_and_no_write_is_lost(self):
         self.begin(*NAMES)
         self.file = f"{self.tmp}/sh/images/100/vm-100-disk-0.raw"
         self.history, self.failures, self.n_killed = [], [], 0

@@ -41,7 +41,7 @@ class Leases(Nodes):
         self.must("n2", "activate")
         self.assertEqual(self.lease(), {"n2": "exclusive"})
 
-    def test_shared_needs_a_ticket_and_a_volume_that_is_there(self):
+    def test_shared_needs_a_ticket_and_an_existing_volume(self):
         self.begin()
         self.refused(self.ask("n1", "activate", mode="shared"), 400, "mode")
         self.refused(self.ask("n1", "activate", volume="sh:100/vm-100-disk-9.raw"), 404)
@@ -84,7 +84,7 @@ class Leases(Nodes):
         self.assertEqual(self.lease(), {"n2": "exclusive"})
         self.assertIn("taken over from node 'n1'", self.nodes["n2"].log)
 
-    def test_half_a_hand_over_is_taken_over(self):
+    def test_takeover_of_unfinished_migration(self):
         self.begin("n1", "n2", "n3")
         self.must("n1", "activate")
         self.hand("n1", "prepare", target="n2")
@@ -94,7 +94,7 @@ class Leases(Nodes):
         self.must("n2", "activate", force=1, **{"dead-node": "n1"})
         self.assertEqual(self.settles(), {"n2": "exclusive"})
 
-    def test_a_record_that_cant_be_read_stops_all(self):
+    def test_unreadable_record_blocks_the_volume(self):
         self.begin()
         self.must("n1", "activate")
         folder = f"{self.cluster}/priv/storaged/leases/sh"
@@ -130,7 +130,7 @@ class Migration(Nodes):
         self.refused(self.migrate("n1", "abort", target="n2"), 409)
         self.refused(self.ask("n1", "activate"), 409)
 
-    def test_a_volume_on_its_way_is_not_changed(self):
+    def test_migrating_volume_is_not_changed(self):
         """A size that the target does not see when the guest goes on there would be its corruption."""
         self.begin("n1", "n2", "n3")
         self.must("n1", "activate")
@@ -160,7 +160,7 @@ class Migration(Nodes):
         self.assertEqual(self.settles(), {"n1": "exclusive"})
         self.hand("n1", "abort")
 
-    def test_the_other_half_follows_by_itself(self):
+    def test_peer_completes_migration_automatically(self):
         self.begin()
         self.must("n1", "activate")
         self.hand("n1", "prepare", target="n2")
@@ -183,7 +183,7 @@ class Migration(Nodes):
                 json.dump(t, f)
             os.replace(self.tmp + "/ticket", path)
 
-    def test_what_expires_goes_back_to_the_source(self):
+    def test_expired_migration_returns_to_the_source(self):
         self.begin()
         self.must("n1", "activate")
         self.hand("n1", "prepare", target="n2")
@@ -191,7 +191,7 @@ class Migration(Nodes):
         self.expire()
         self.assertEqual(self.settles(), {"n1": "exclusive"})
 
-    def test_what_expires_follows_the_guest(self):
+    def test_expired_migration_follows_the_guest(self):
         self.begin()
         os.makedirs(self.cluster + "/nodes/n2/qemu-server")
         with open(self.cluster + "/nodes/n2/qemu-server/100.conf", "w", encoding="ascii") as f:

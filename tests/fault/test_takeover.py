@@ -60,7 +60,7 @@ class Enforced(Nodes):
         self.hand("n1", "abort")
         self.both({"n1": "exclusive"})
 
-    def test_the_lease_tells_who_the_client_is(self):
+    def test_lease_records_the_client(self):
         self.begin()
         self.must("n1", "activate")
         with open(self.access_file("n1"), encoding="ascii") as f:
@@ -132,7 +132,7 @@ class Enforced(Nodes):
         self.assertEqual(self.take().status, 200)
         self.both({"n2": "exclusive"})
 
-    def test_what_the_storage_refuses_changes_no_lease(self):
+    def test_refused_activation_keeps_the_lease(self):
         self.dead_holder()
         before = self.record()
         with open(self.access_file("n9"), "w", encoding="ascii") as f:
@@ -141,7 +141,7 @@ class Enforced(Nodes):
         self.assertEqual(self.record(), before)
         self.refused(self.ask("n2", "activate"), 409)
 
-    def test_without_a_cluster_somebody_has_to_say_who_is_dead(self):
+    def test_without_a_cluster_dead_node_is_required(self):
         self.dead_holder()
         self.refused(self.ask("n2", "activate", force=1), 400, "dead-node")
         self.refused(self.take(dead="n2"), 409, "dead-node")

@@ -249,7 +249,7 @@ class Faults(LabCase):
         missing = [name for name in fault.FAULTS if f'"{name}"' not in text]
         self.assertEqual(missing, [])
 
-    def test_wrong_words_are_refused(self):
+    def test_wrong_arguments_are_refused(self):
         for words, says in ((("no-such",), "no fault 'no-such'"), (("path-down", "1"), "takes: NODE FABRIC"), (("freeze", "9"), "no node '9'"),
                             (("lun-remove", "55"), "maps no LUN 55"), (("split", "1,2"), "at least two groups"),
                             (("lun-resize", "1", "1"), "does not shrink"), (("path-down", "1", "x"), "invalid literal")):

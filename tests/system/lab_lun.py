@@ -71,7 +71,7 @@ class Luns(LabCase):
 
     # --- what is there
 
-    def test_inventory_says_what_is_there(self):
+    def test_inventory_lists_luns_and_paths(self):
         number, wwid = self.new_lun()
         row = self.row(wwid)
         self.assertEqual(row["state"], "ok")
@@ -141,7 +141,7 @@ while usable() != 4:
 
     # --- resize
 
-    def test_a_grown_lun_is_taken_over_on_all_nodes(self):
+    def test_a_grown_lun_is_resized_on_all_nodes(self):
         number, wwid = self.new_lun(64)
         self.fault("lun-resize", number, 128)
         row = self.row(wwid, "--fresh")
@@ -392,7 +392,7 @@ while usable() != 4:
         for n in NODES:
             self.assertNotIn(wwid, self.must(n, "multipathd show maps; dmsetup ls"))
 
-    def test_killed_before_each_step_it_goes_on(self):
+    def test_killed_before_each_step_removal_resumes(self):
         """kill -9 of the daemon before each step of one removal: the next one goes on from the journal by itself."""
         number, wwid = self.new_lun()
         self.restart(1, "lun.remove.checked=kill")
@@ -463,7 +463,7 @@ while usable() != 4:
         self.assertRegex(said, "sees no target 'iqn.2026-01.lab:nobody'")
 
     @only_soak("the kernel's patience with a disk that does not answer is half a minute")
-    def test_a_host_whose_scan_hangs_is_left_behind(self):
+    def test_a_host_whose_scan_hangs_is_skipped(self):
         """scsi_debug takes commands and answers none: the write to its host's `scan` is in the D state, where no signal reaches it."""
         number = Luns.next_number
         Luns.next_number += 1

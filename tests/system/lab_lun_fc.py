@@ -169,7 +169,7 @@ class FibreChannelLuns(FcCase):
         self.refused(f"pvesm lun remove {NVME_WWID}", "detach it on the array")
         self.tell("done", "grown to 192 MB over an optimized and a non-optimized path")
 
-    def test_ports_and_paths_are_told(self):
+    def test_ports_and_paths_are_reported(self):
         ports = json.loads(self.must("pvesm lun ports --output-format json"))
         hosts = {p["wwpn"]: p["state"] for p in ports if p["kind"] == "fc-host"}
         self.assertEqual(hosts, {plain(p): "Online" for p in fc.PORTS if p.startswith(NODE)})
@@ -184,7 +184,7 @@ class FibreChannelLuns(FcCase):
             self.assertTrue({p["alua"] for p in lun["paths"]} <= {"active/optimized", "active/non-optimized"}, lun["paths"])
         self.tell("now", f"{len(hosts)} ports, {len(targets)} remote ports, {len(fc.LUNS)} LUNs over {fc.PATHS} paths with ALUA")
 
-    def test_a_lun_lives_and_leaves(self):
+    def test_a_lun_life_cycle(self):
         """Found over one target by its WWPN, then everywhere; grown; taken away, and proved gone."""
         self.array("add", 8, 128)
         self.addCleanup(self.command, "fc", "lun", "remove", "8")

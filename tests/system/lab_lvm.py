@@ -144,7 +144,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.refused(2, f"pvesm free {volume}", "n1")
         self.assertIn("n1", self.must(3, f"pvesm holders {volume}"))
 
-    def test_4_what_is_left_on_other_nodes_goes(self):
+    def test_4_stale_devices_on_other_nodes_are_removed(self):
         volume = self.alloc(1, 102)
         name = volume.split(":")[1]
         dm = "ibm-" + name.replace("-", "--")
@@ -262,7 +262,7 @@ class Lvm(LvmWords, Moves, LabCase):
     def test_7_a_killed_lvmlockd_adopts_its_locks(self):
         self.kill_lockd_and_adopt("lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.1; done")
 
-    def test_7_all_paths_are_lost_and_another_node_goes_on(self):
+    def test_7_all_paths_are_lost_and_another_node_takes_over(self):
         volume, oracle, writer, boot = self.write_and_lose(108)
         name = volume.split(":")[1]
         san.wait_paths(self.lab, 1, 0, [1])
@@ -289,7 +289,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.free(1, volume)
         self.tell("after", "and comes back to node 1, without a reboot")
 
-    def test_7_many_volumes_are_listed_from_what_is_known(self):
+    def test_7_many_volumes_are_listed_from_the_cache(self):
         count = min(scaled(1000), 100)  # the LUN has 122 extents
         self.must(2, f"(for i in $(seq 0 {count - 1}); do echo lvcreate -an -Wn -Zn -l 1 -n vm-300-disk-$i ibm; done) | lvm > /dev/null 2>&1", timeout=600)
         self.rows(1)
@@ -301,7 +301,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.assertEqual(len(self.rows(1)), count - 2)  # another node's commit is seen at once
         self.must(2, "lvremove -qq -y ibm", timeout=300)
 
-    def test_8_the_volume_group_goes(self):
+    def test_8_the_volume_group_is_destroyed(self):
         self.must(2, "vgchange --lock-stop ibm", timeout=60)
         self.must(1, "pvesm vg start ibm", timeout=180)
         self.must(2, "test -d /sys/kernel/dlm/lvm_ibm")

@@ -161,7 +161,7 @@ class Dlm(Deaths):
     def test_a_guest_moves_and_nodes_die(self):
         self.moves_and_deaths()
 
-    def test_b_locks_that_stand_still_are_named(self):
+    def test_b_stalled_locks_are_reported(self):
         """A node alone, and one that has come back without having been fenced: LVM waits for ever, and the doctor says for what."""
         self.assertEqual([self.stopped(n) for n in (1, 2, 3)], [[], [], []])
         self.fault("split", "1,2", "3")

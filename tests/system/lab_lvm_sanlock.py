@@ -41,7 +41,7 @@ class Sanlock(LvmWords, LabCase):
         cls.script(2, f"printf 'local {{\\n\\thost_id = {HIS_OWN}\\n}}\\n' > /etc/lvm/lvmlocal.conf")
         return told
 
-    def test_1_each_node_gets_a_number_and_keeps_its_own(self):
+    def test_1_each_node_gets_a_stable_host_id(self):
         begun = time.monotonic()
         # No lock of LVM's guards the making of the first group. Two at once, of one name: one of them is made.
         create = [f"pvesm lun create-vg {lun} --vgname ibm --locking sanlock" for lun in (WWID, OTHER)]
@@ -97,7 +97,7 @@ class Sanlock(LvmWords, LabCase):
         self.addCleanup(self.free, 1, volume)
         self.fight(volume, scaled(200) if SCALE >= 1 else 4)
 
-    def test_4_the_san_is_lost_and_another_node_goes_on(self):
+    def test_4_the_san_is_lost_and_another_node_takes_over(self):
         kept = self.alloc(1, 105)
         self.must(1, f"pvesm activate {kept}")
         self.must(1, f"setsid sh -c 'exec sleep 1000 < /dev/ibm/{kept.split(':')[1]}' > /dev/null 2>&1 & echo $! > /run/kept")
@@ -144,7 +144,7 @@ class Sanlock(LvmWords, LabCase):
     def test_5_lvmlockd_is_killed_and_adopts(self):
         self.kill_lockd_and_adopt(LOCKD)
 
-    def test_6_the_volume_group_goes_and_the_global_lock_stays(self):
+    def test_6_the_volume_group_is_destroyed_and_the_global_lock_stays(self):
         self.on_lun(1, BOTH, f"pvesm lun create-vg {self.other} --vgname zwei --locking sanlock")
         self.refused(1, "pvesm lun destroy-vg ibm", "storage 'ibm'")
         self.must(1, "pvesm remove ibm")

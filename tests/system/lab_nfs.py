@@ -138,7 +138,7 @@ class Nfs(LabCase):
         self.assertEqual(self.mounts(), "0")
         self.tell("told", "volumes freed, storage removed, unmounted")
 
-    def test_server_hangs_and_goes_on(self):
+    def test_server_hangs_and_recovers(self):
         for _round in range(scaled(10)):
             before = {n: self.quickness(n) for n in NODES}
             self.tell("before", f"a call to another storage takes {told(before)}")

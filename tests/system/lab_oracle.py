@@ -144,7 +144,7 @@ class Oracle(unittest.TestCase):
             f.write(before)
         self.finds()
 
-    def test_another_writer_goes_on(self):
+    def test_another_writer_continues(self):
         self.write()
         run(*self.argv("write", "--seconds", "0.1", "--writer", "2"))
         self.finds()

@@ -19,7 +19,7 @@ class Actions(DaemonTest):
         self.assertEqual(answer.status, status, answer)
         self.assertIn(word, answer.json["message"])
 
-    def test_they_are_listed_as_declared(self):
+    def test_actions_are_listed_as_declared(self):
         rows = {(r["type"], r["name"]): r for r in self.d.get(BASE)}
         self.assertEqual([p["name"] for p in rows["example", "room"]["params"]], ["path"])
         self.assertTrue(rows["example", "verify"]["task"])
@@ -29,7 +29,7 @@ class Actions(DaemonTest):
         v = os.statvfs(self.tmp)
         self.assertEqual(got["total"], v.f_blocks * v.f_frsize)
 
-    def test_about_a_storage_and_long_is_a_task(self):
+    def test_long_storage_action_is_a_task(self):
         for _ in range(3):
             self.d.alloc("ex", 100, "", "1M")
         upid = self.d.get(f"{BASE}/example/verify?storage=ex")
@@ -39,7 +39,7 @@ class Actions(DaemonTest):
         log = [row["t"] for row in self.d.get(f"/nodes/localhost/tasks/{upid}/log")]
         self.assertIn("volume vm-100-disk-1 can be read", log)
 
-    def test_what_is_not_declared_never_reaches_it(self):
+    def test_undeclared_input_never_reaches_the_plugin(self):
         ask = self.d.request
         self.refused(ask("GET", f"{BASE}/example/nothing"), 404, "no action 'nothing'")
         self.refused(ask("GET", f"{BASE}/nosuch/room"), 404, "no action 'room'")
@@ -51,7 +51,7 @@ class Actions(DaemonTest):
         answer = ask("GET", f"{BASE}/example/verify?storage=local")
         self.assertIn("is of type 'dir'", answer.json["errors"]["storage"])
 
-    def test_a_failure_is_the_plugins_sentence(self):
+    def test_plugin_error_is_passed_on(self):
         answer = self.d.request("GET", f"{BASE}/example/room?path={self.tmp}/absent")
         self.refused(answer, 404, "absent")
 

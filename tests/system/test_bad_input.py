@@ -266,7 +266,7 @@ class BadInput(DaemonTest):
         self.assertEqual(r.returncode, 1, r.stderr)
         self.assertRegex(r.stderr, "another storaged uses this root directory: .*/storaged.lock is locked\n")
 
-    def test_the_sentence_names_what_is_missing(self):
+    def test_error_names_what_is_missing(self):
         gone, qcow2, backup = "st:100/vm-100-disk-9.raw", "st:100/vm-100-disk-9.qcow2", "st:backup/vzdump-qemu-100-2020_01_01-00_00_00.vma"
         out = os.path.join(self.tmp, "stream")
         for args in [("free", gone), ("resize", gone, "4M"), ("activate", gone), ("holders", gone), ("export", gone, "raw+size", out),

@@ -79,7 +79,7 @@ class Health(Admin):
         for word in ("HEALTH_WARN", CODE, "means", "pvesm ceph repair", "kubestore"):
             self.assertIn(word, text)
 
-    def test_a_muted_check_is_said_to_be(self):
+    def test_a_muted_check_is_marked(self):
         self.bare_pool("kube", "obj")
         self.mon("health mute", code=CODE, ttl="1h")
         self.assertTrue(self.health()["checks"][0]["muted"])
@@ -175,7 +175,7 @@ class Repair(Admin):
         self.ceph("repair", "kube")
         self.assertEqual(self.python("print(rbd.RBD().pool_metadata_list(io('kube')) is not None)").stdout.strip(), "True")
 
-    def test_a_definition_is_a_witness(self):
+    def test_a_definition_counts_as_evidence(self):
         self.bare_pool("kube", "obj")
         self.d.pvesm("add", "rbd", "kubestore", "--pool", "kube", "--monhost", MONHOST, "--keyring", self.keyring)
         r = self.ceph("repair")
@@ -194,7 +194,7 @@ class Repair(Admin):
             self.assertIn(word, r.out + r.err)
         self.assertEqual(self.applications(name), [])
 
-    def test_like_a_gateways(self):
+    def test_like_a_gateway_pool(self):
         self.bare_pool("zone.rgw.meta", "zone_info.1", ".dir.abc.1")
         self.left_alone("zone.rgw.meta", "object gateway")
 
@@ -215,7 +215,7 @@ class Repair(Admin):
         self.assertEqual(self.applications("kube"), ["rbd"])
         self.assertEqual(self.checks(), {})
 
-    def test_the_administrators_word_does_not_beat_what_is_seen(self):
+    def test_the_application_option_cannot_override_evidence(self):
         self.bare_pool("kube", "rbd_directory")
         self.refused(self.ceph("repair", "kube", "--application", "rgw", check=False), "is for rbd")
         self.assertEqual(self.applications("kube"), [])
@@ -226,7 +226,7 @@ class Repair(Admin):
         self.assertIn("is unchanged", r.out + r.err)
         self.assertEqual(self.applications("empty"), [])
 
-    def test_a_tagged_pool_is_never_tagged_anew(self):
+    def test_a_tagged_pool_is_never_retagged(self):
         self.bare_pool("theirs")
         self.mon("osd pool application enable", pool="theirs", app="rgw")
         self.refused(self.ceph("repair", "theirs", "--application", "rbd", check=False), "never tagged anew", "rgw")
@@ -260,7 +260,7 @@ class Degraded(Admin):
     def define(self, storage, pool, *more):
         self.d.pvesm("add", "rbd", storage, "--pool", pool, "--monhost", MONHOST, "--keyring", self.keyring, *more)
 
-    def test_status_says_so_and_only_of_the_storage_it_is_about(self):
+    def test_status_warns_only_for_the_affected_storage(self):
         self.define("good", "rbd")
         self.define("kubestore", self.bare_pool("kube", "obj"))
         wait_until(lambda: self.row("kubestore")["state"] == "degraded", "the storage is degraded")
@@ -284,7 +284,7 @@ class Degraded(Admin):
         task, = ended()
         self.assertIn("storage kubestore uses it", self.d.task_log(task["upid"]))
 
-    def test_without_it_nothing_is_touched(self):
+    def test_without_auto_repair_nothing_is_touched(self):
         self.define("kubestore", self.bare_pool("kube", "obj"))
         wait_until(lambda: self.row("kubestore")["state"] == "degraded", "the storage is degraded")
         self.assertEqual(self.applications("kube"), [])
@@ -357,7 +357,7 @@ class Pools(Admin):
         self.d.pvesm("remove", "kubestore")
         self.refused(self.ceph("pool", "destroy", "kube", check=False), "1 image", "vm-100-disk-0")
 
-    def test_a_storage_that_is_refused_takes_the_pool_along(self):
+    def test_a_storage_that_is_refused_rolls_back_the_pool(self):
         r = self.ceph("pool", "create", "kube", "--add-storage", "kubestore", "--content", "backup", check=False)
         self.refused(r, "backup")
         self.assertNotIn("kube", self.pools())
@@ -483,7 +483,7 @@ class Look(Admin):
 class ErasureCoded(Admin):
     CEPH = {"osds": 3, "store": "bluestore"}
 
-    def test_data_in_a_pool_beside_it(self):
+    def test_data_in_a_separate_pool(self):
         self.ceph("pool", "create", "ec", "--erasure-coding", "k=2,m=1,failure-domain=osd", "--add-storage", "ecstore")
         rows = {p["pool_name"]: p for p in json.loads(self.ceph("pool", "list", "--output-format", "json").out)}
         self.assertEqual((rows["ec"]["type"], rows["ec-data"]["type"]), ("replicated", "erasure"))

@@ -98,7 +98,7 @@ class Files(CephFsTest):
         self.assertEqual(rows, [{"name": "cephfs", "metadata-pool": "cephfs_metadata", "data-pools": "cephfs_data"}])
         self.cli_refused(self.d.pvesm("scan", "cephfs", "--monhost", "127.0.0.77", "--keyring", keyring, check=False), None, "mon unreachable")
 
-    def test_what_is_not_there_is_said(self):
+    def test_what_is_missing_is_reported(self):
         before = self.state()
         for props, words in (({"fs_name": "nosuch"}, "it has: cephfs"), ({"subdir": "/no/such"}, "/no/such"),
                              ({"content": "images"}, "images"), ({"subdir": "/a/../.."}, "subdir"), ({"monhost": "127.0.0.77"}, "mon unreachable"),
@@ -121,7 +121,7 @@ class Files(CephFsTest):
         self.on_mount("ln", "-s", "/etc/passwd", f"{self.tmp}/mnt/files/template/iso/p.iso")
         self.assertEqual(self.d.volids("files"), [])
 
-    def test_a_mount_that_died_is_made_anew(self):
+    def test_a_mount_that_died_is_remounted(self):
         volid = self.put("a.iso")
         ours = ceph.mds_sessions(self.lab, "a")
         self.end_fuses()

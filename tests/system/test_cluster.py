@@ -148,7 +148,7 @@ class Members(ClusterTest):
     def shared_files(self):
         return sorted(os.path.join(f, n) for f, _, names in os.walk(self.shared) for n in names)
 
-    def test_stopped_corosync_stops_nobody(self):
+    def test_stopped_corosync_blocks_no_request(self):
         n1, _, n3 = self.start_all()
         os.kill(n3.corosync.pid, signal.SIGSTOP)
         wait_until(lambda: n1.online() == ["n1", "n2"], "n1 sees that n3 is gone")
@@ -173,7 +173,7 @@ class NodeToNode(ClusterTest):
                     wait_until(lambda n=n, m=m: n.d.request("GET", f"/nodes/{m.name}/workers").status == 200,
                                f"{n.name} can ask {m.name}")
 
-    def test_requests_are_passed_on(self):
+    def test_requests_are_forwarded(self):
         n1, n2, n3 = self.nodes
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool, shared=1)
         n1.d.post("/storage", type="dir", storage="only2", path=os.path.join(self.tmp, "only2"), nodes="n2")
@@ -288,7 +288,7 @@ class NodeToNode(ClusterTest):
             p.kill()
         self.assertIn("did not prove", self.refused(r, 403).message)
 
-    def test_certificates_are_made_anew_when_they_are_broken(self):
+    def test_broken_certificates_are_recreated(self):
         n1, n2, _ = self.nodes
         crt = os.path.join(self.shared, "priv/storaged/nodes/n2.crt")
         ca = os.path.join(self.shared, "priv/storaged/ca.crt")

@@ -133,7 +133,7 @@ class Proof(Nodes):
         self.no_marks()
         n1.d.delete("/storage/pool")
 
-    def test_node_that_is_away_is_told_and_looked_at_when_it_joins(self):
+    def test_offline_node_is_reported_and_checked_when_it_joins(self):
         n1, n2, n3 = self.start_all()
         self.connected()
         n3.d.stop()
@@ -165,7 +165,7 @@ class Proof(Nodes):
 
 @needs_corosync
 class Doctor(Nodes):
-    def test_healthy_cluster_has_no_problems_and_a_sick_one_has(self):
+    def test_doctor_on_healthy_and_faulty_cluster(self):
         self.start_all()
         n1, n2, n3 = self.connected()
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool, shared=1)

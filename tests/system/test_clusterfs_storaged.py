@@ -84,7 +84,7 @@ class Stories(ClusterfsTest):
 class LikePmxcfs(Stories):
     node_class = Silent
 
-    def test_what_nobody_tells_is_found_by_version(self):
+    def test_unannounced_change_is_found_by_version(self):
         """No request is made to n3 meanwhile: each would look by itself."""
         n1, n2, n3 = self.start_all()
         took = []
@@ -160,7 +160,7 @@ class OnClusterfs(Stories):
         n3.d.alloc("pool", 102)
         self.assertEqual(n1.d.config_text(), n3.d.config_text())
 
-    def test_killed_clusterfs_is_told_of_and_comes_back(self):
+    def test_killed_clusterfs_is_reported_and_recovers(self):
         n1, n2, n3 = self.start_all()
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool(), shared=1)
         wait_until(lambda: self.has(n3, "pool"), "n3 has the storage")
@@ -252,7 +252,7 @@ class OnClusterfs(Stories):
         self.assertIn("lost", self.refused(r, (409, 500, 503)).message)
         self.tell(r.message)
 
-    def test_what_stops_between_its_last_look_and_its_commit_changes_nothing(self):
+    def test_freeze_between_lock_check_and_commit_changes_nothing(self):
         n1, n2, n3 = self.start_all()
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool(), shared=1)
         volid = n1.d.alloc("pool", 100)
@@ -361,7 +361,7 @@ class TwoNodes(ClusterfsTest):
     quorum = "    two_node: 1"
     together = False
 
-    def test_one_goes_on_and_none_begins_alone(self):
+    def test_one_node_continues_but_cannot_start_alone(self):
         n1, n2 = self.nodes
         n1.start_corosync()
         n1.start_fs()
@@ -417,7 +417,7 @@ class QuorumDevice(Stories):
         for n in self.nodes:
             wait_until(lambda n=n: n.is_writable() and n.quorate() and len(n.online()) == 2, f"{n.name} sees both", 60)
 
-    def test_who_has_the_devices_vote_goes_on_and_without_it_nobody(self):
+    def test_qdevice_majority_wins(self):
         n1, n2 = self.nodes
         self.witness.start()
         for n in self.nodes:

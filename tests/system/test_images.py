@@ -32,7 +32,7 @@ class Images(DaemonTest):
     def untouched(self, what):
         self.assertFalse(self.secret.was_opened(), f"{what}: the file that the image names was opened")
 
-    def test_qemu_would_follow_them(self):
+    def test_qemu_follows_the_test_images_references(self):
         """Else the rest of this file shows nothing."""
         def check(name, fmt, path):
             out = f"{self.tmp}/{name}.out"
@@ -81,7 +81,7 @@ class Images(DaemonTest):
             os.unlink(f"{self.guest}/vm-100-disk-0.{fmt}")
         self.each(check)
 
-    def test_whatever_else_is_done_with_them(self):
+    def test_other_operations(self):
         """Some of it succeeds, as a snapshot concerns the image alone; nothing follows the header."""
         self.d.add_dir("other", content="images")
 
@@ -110,7 +110,7 @@ class Images(DaemonTest):
             os.makedirs(self.guest)
         self.each(check)
 
-    def test_data_in_files_of_its_own(self):
+    def test_external_data_files(self):
         """Such images are in order, and guests use them: QEMU finds the other file beside them."""
         for name, fmt, option in (("flat", "vmdk", "subformat=monolithicFlat"), ("data", "qcow2", "data_file=" + self.guest + "/data")):
             with self.subTest(name):

@@ -31,7 +31,7 @@ class Foreign(DaemonTest):
     def alloc(self, **more):
         return self.d.request("POST", self.d.at("sh", "/content"), {"vmid": 100, "filename": "", "size": "1M", **more}, timeout=90)
 
-    def test_it_is_waited_for(self):
+    def test_foreign_lock_is_waited_for(self):
         self.take()
         answers = []
         t = threading.Thread(target=lambda: answers.append(self.alloc()))
@@ -47,11 +47,11 @@ class Foreign(DaemonTest):
         self.assertEqual(answers[0].status, 200, repr(answers))
         wait_until(lambda: not os.path.exists(self.lock), "the lock is given back")
 
-    def test_a_dead_holders_lock_is_taken_after_its_life(self):
+    def test_a_dead_holders_lock_expires(self):
         self.take(age=125)
         self.assertEqual(self.alloc().status, 200)
 
-    def test_a_living_holders_lock_is_not(self):
+    def test_a_living_holders_lock_does_not_expire(self):
         self.take(age=60)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             answer = pool.submit(self.alloc)
@@ -61,7 +61,7 @@ class Foreign(DaemonTest):
             os.rmdir(self.lock)
             self.assertEqual(answer.result().status, 200)
 
-    def test_others_see_ours(self):
+    def test_other_programs_see_our_lock(self):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             seen = 0
             for _ in range(20):

@@ -70,7 +70,7 @@ class Recorded(DaemonTest):
     def lun(self, wwid=FIRST):
         return self.d.get(f"/nodes/localhost/luns/{wwid}")
 
-    def test_all_that_was_recorded_is_told(self):
+    def test_recorded_inventory_is_reported(self):
         self.begin()
         luns = self.d.get("/nodes/localhost/luns")
         self.assertEqual([lun["wwid"] for lun in luns], [FIRST, FIRST[:-1] + "2"])
@@ -155,7 +155,7 @@ class Recorded(DaemonTest):
             self.assertIn("are a recording", self.removal(name))
         self.assertIn(FIRST, self.d.pvesm("lun", "show", f"/dev/disk/by-id/scsi-{FIRST}").out)
 
-    def test_a_namespace_is_found_before_the_first_look(self):
+    def test_a_namespace_is_found_before_the_first_scan(self):
         """NVMe's names begin with "eui.", as those of SCSI disks may be written."""
         plant(self.root)
         self.put("block/nvme0n1/wwid", "eui.0025385b71b0c1d2\n")
@@ -219,7 +219,7 @@ class Config(DaemonTest):
         wait_until(lambda: self.conf() is None, "the drop-in to go with its last line")
         self.cli_refused(self.d.pvesm("lun", "disallow", "3600b", check=False), text="not in multipath.cfg")
 
-    def test_a_mistake_changes_nothing_and_is_told_by_line(self):
+    def test_a_mistake_changes_nothing_and_is_reported_by_line(self):
         self.write("multipath.cfg", "defaults: all\n\tpolling-interval 7\n\nwwid: 3600a\n")
         wait_until(lambda: self.conf() and 'polling_interval "7"' in self.conf(), "the drop-in")
         before = self.conf()
@@ -231,7 +231,7 @@ class Config(DaemonTest):
             wait_until(lambda w=why: re.search(w, self.state().get("error", "")), f"the refusal of {bad!r}")
             self.assertEqual(self.conf(), before)
 
-    def test_what_the_node_has_by_hand_stays_and_is_reported(self):
+    def test_manual_settings_stay_and_are_reported(self):
         os.makedirs(os.path.join(self.root, "etc/multipath"), exist_ok=True)
         with open(os.path.join(self.root, "etc/multipath.conf"), "w", encoding="ascii") as f:
             f.write('defaults {\n find_multipaths "greedy" # boot from SAN\n polling_interval 5\n}\n')
@@ -254,7 +254,7 @@ class Config(DaemonTest):
         with open(path, "w", encoding="ascii") as f:
             f.write(text)
 
-    def test_no_lun_waits_for_ever_unless_somebody_said_so(self):
+    def test_no_endless_queueing_unless_configured(self):
         """The built-in table of arrays has `queue` for many and comes before the defaults, so it stands with the LUN."""
         device = "devices {\n device {\n vendor X\n product Y\n no_path_retry 5\n }\n}\n"
         for place, text, retry in (("multipath.conf", "defaults {\n no_path_retry 7\n}\n", "7"), ("multipath.conf", "defaults {\n no_path_retry queue\n}\n", None),
@@ -267,7 +267,7 @@ class Config(DaemonTest):
             wait_until(lambda s=said: re.search(s, self.conf() or ""), f"no_path_retry {retry} after {place}")
             self.write_conf(place, "")
 
-    def test_what_a_package_brings_is_nobodys_decision(self):
+    def test_packaged_defaults_are_not_manual_settings(self):
         self.write_conf("multipath.conf", "# brought by the package\ndefaults {\n    user_friendly_names yes\n}\n")
         self.write("multipath.cfg", "wwid: 3600a\n")
         wait_until(lambda: 'user_friendly_names "no"' in (self.conf() or ""), "the cluster's word")
@@ -277,7 +277,7 @@ class Config(DaemonTest):
         wait_until(lambda: "user_friendly_names" not in self.conf(), "the node's own word")
         wait_until(lambda: "user_friendly_names yes" in json.dumps(self.state().get("differences")), "the difference to be told")
 
-    def test_nothing_is_written_beside_a_mistake(self):
+    def test_invalid_file_is_not_edited(self):
         text = "wwid: 3600a # data\n\talias data1\n"
         self.write("multipath.cfg", text)
         self.cli_refused(self.d.pvesm("lun", "allow", "3600b", check=False), text="line 1: invalid WWID '3600a # data'; put comments on their own line")
@@ -291,13 +291,13 @@ class Config(DaemonTest):
         self.assertIn("3600b", self.conf())
         self.assertNotIn("error", {r["severity"] for r in self.d.get("/nodes/localhost/doctor") if r["code"] == "MULTIPATH_CFG"})
 
-    def test_what_is_not_applied_is_told_by_the_command(self):
+    def test_command_warns_if_not_applied(self):
         os.makedirs(os.path.join(self.root, "etc/multipath/conf.d/storaged-overrides.conf"))
         said = self.d.pvesm("lun", "allow", "3600a")
         self.assertIn("changed, but not applied on node n1: can't read the drop-ins", said.err)
         self.assertIn("not applied on node n1", json.dumps(self.d.delete("/cluster/multipath/3600a")))
 
-    def test_a_removal_that_waits_is_told_by_the_doctor(self):
+    def test_doctor_reports_pending_removal(self):
         place = os.path.join(self.root, "etc/pve/priv/storaged/luns")
         os.makedirs(place, exist_ok=True)
         with open(os.path.join(place, "3600a"), "w", encoding="ascii") as f:
@@ -306,7 +306,7 @@ class Config(DaemonTest):
         self.assertEqual([(r["object"], r["severity"]) for r in rows], [("3600a", "warning")])
         self.assertIn("unmap the LUN on the array, then run pvesm lun remove 3600a", rows[0]["action"])
 
-    def test_a_lun_is_one_in_every_spelling(self):
+    def test_wwid_spellings_are_equivalent(self):
         wwid = "3600a098000000000000000000000abcd"
         self.write("multipath.cfg", "wwid: 600A098000000000000000000000ABCD\n\tprio alua\n\nwwid: naa.600a098000000000000000000000abcd\n\talias old\n")
         for i, name in enumerate((wwid.upper(), wwid[1:], "0x" + wwid[1:], f"/dev/disk/by-id/scsi-{wwid}")):
@@ -349,7 +349,7 @@ class Config(DaemonTest):
         self.write("multipath-overrides.conf", "devices {\n")
         wait_until(lambda: "is not closed" in self.state().get("error", ""), "the refusal")
 
-    def test_what_could_not_be_put_back_is_not_replaced(self):
+    def test_unrestorable_file_is_not_replaced(self):
         place = os.path.join(self.root, "etc/multipath/conf.d")
         os.makedirs(os.path.join(place, "storaged-overrides.conf"))
         self.write("multipath.cfg", "defaults: all\n\tpolling-interval 7\n")

@@ -41,7 +41,7 @@ class LvmImport(unittest.TestCase):
     def is_waiting(self):
         return any(r["name"] == "storage-san" and r["waiting"] for r in self.daemon.get("/nodes/localhost/locks"))
 
-    def test_it_waits_for_who_has_the_lock(self):
+    def test_import_waits_for_the_lock(self):
         lock = self.root + "/etc/pve/priv/lock/storage-san"
         os.makedirs(lock)  # another node's
         with open(self.tmp + "/stream", "wb") as f:
@@ -57,7 +57,7 @@ class LvmImport(unittest.TestCase):
         self.assertTrue(p.returncode == 0 or "device-mapper" in out, out)
         self.assertFalse(os.path.exists(lock), "it is given back")
 
-    def test_leftovers_are_removed_under_it(self):
+    def test_leftovers_are_removed_under_the_lock(self):
         """Not by a listing that activates the storage."""
         self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "8m", "-n", VOLUME, "--addtag", f"storaged-unfinished/{NODE}/1/1", "import")
         self.daemon.stop()
@@ -68,7 +68,7 @@ class LvmImport(unittest.TestCase):
         self.daemon.pvesm("alloc", "san", 101, "vm-101-disk-0", "8M", check=False)  # without device-mapper it fails in the end
         self.assertNotIn(VOLUME, self.lockd.volumes("import"))
 
-    def test_a_change_of_the_group_waits_for_it_too(self):
+    def test_a_change_of_the_group_waits_for_the_lock(self):
         lock = self.root + "/etc/pve/priv/lock/storage-san"
         os.makedirs(lock)
         p = subprocess.Popen([BUILD + "/pvesm", "vg", "convert", "import", "--locking", "none"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,

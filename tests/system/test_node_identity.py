@@ -121,7 +121,7 @@ class Removed(Identity):
         self.assertEqual(self.ask(n2, n1, self.own_pair(n4, kept)), "403")
         self.assertEqual([r["node"] for r in n1.d.get("/nodes")], ["n1", "n2", "n3"])
 
-    def test_removed_node_is_nobody_whatever_it_kept(self):
+    def test_removed_node_is_refused_despite_its_keys(self):
         n1, n2, n3, n4 = self.start_all()
         self.all_reach_all()
         kept = os.path.join(self.tmp, "kept-by-n4")  # a copy of the cluster file system is on each node
@@ -152,7 +152,7 @@ class Removed(Identity):
     def is_signed(self, node):
         return run("openssl", "verify", "-CAfile", self.keys + "/ca.crt", self.own_pair(node)[0], check=False).rc == 0
 
-    def test_node_that_comes_back_is_somebody_again(self):
+    def test_node_that_comes_back_is_accepted(self):
         n1, n2, n3, n4 = self.start_all()
         self.all_reach_all()
         n4.kill_corosync()
@@ -199,7 +199,7 @@ class Door(Identity):
             self.assertLess(float(p.stdout.readline()), yard.allows(5))
         self.assertEqual(n3.d.request("GET", "/nodes/n1/workers").status, 200)
 
-    def test_only_addresses_of_members_are_heard(self):
+    def test_only_addresses_of_members_are_accepted(self):
         n1, _, n3 = self.start_all()
         self.all_reach_all()
         run("ip", "-n", n3.netns, "addr", "add", "10.77.0.99/24", "dev", "eth0")
@@ -236,7 +236,7 @@ class Mishap(Identity):
         wait_until(lambda: len({self.public_key(n) for n in self.nodes}) == 3, "each node has a key of its own")
         self.all_reach_all()
 
-    def test_full_disk_is_named_to_who_asks(self):
+    def test_full_disk_is_reported_to_the_caller(self):
         n1, _, n3 = self.nodes
         for n in self.nodes[:2]:
             n.start()

@@ -165,7 +165,7 @@ class OneOfEach(FaultCase):
         self.assertIn(f":conf={self.root}/etc/pve/ceph.conf:id=admin", self.d.path(volid))
         self.inside("qemu-img", "info", self.d.path(volid))
 
-    def test_no_secret_is_told(self):
+    def test_no_secret_is_leaked(self):
         secret = self.admin_keyring().split("key = ")[1].split()[0]
         self.volume()
         self.assertNotIn(secret, self.d.log + self.d.config_text().decode())
@@ -281,7 +281,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         d.pvesm("set", "kube", "--content", "images" if "rootdir" in d.get("/storage/kube")["content"] else "images,rootdir")
         d.done(d.delete(d.at("kube", "/content/" + d.alloc("kube", vmid=900, size="1024"))))
 
-    def test_snapshots_travel(self):
+    def test_snapshots_survive_export_and_import(self):
         self.add_rbd()
         d = self.d
         v = d.alloc("kube", vmid=100, size="8192")

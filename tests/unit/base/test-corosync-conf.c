@@ -8,7 +8,7 @@
 
 #include "base/corosync-conf.h"
 
-static void what_the_package_brings_is_no_cluster(void **state)
+static void packaged_default_is_not_a_cluster(void **state)
 {
         (void) state;
         assert_true(corosync_conf_is_alone("# Please read the corosync.conf.5 manual page\n"
@@ -36,7 +36,7 @@ static void any_other_address_is_a_cluster(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(what_the_package_brings_is_no_cluster),
+                cmocka_unit_test(packaged_default_is_not_a_cluster),
                 cmocka_unit_test(any_other_address_is_a_cluster),
         };
 

@@ -30,7 +30,7 @@ static void error_each_time(void **state)
         assert_int_equal(fault_point("disk.full"), -ENOSPC);
 }
 
-static void error_at_the_third_passing(void **state)
+static void error_at_the_third_hit(void **state)
 {
         (void) state;
         assert_int_equal(fault_point("third"), 0);
@@ -39,7 +39,7 @@ static void error_at_the_third_passing(void **state)
         assert_int_equal(fault_point("third"), 0);
 }
 
-static void star_matches_any_rest(void **state)
+static void star_matches_any_suffix(void **state)
 {
         (void) state;
         assert_int_equal(fault_point("any.one"), -EPERM);
@@ -47,7 +47,7 @@ static void star_matches_any_rest(void **state)
         assert_int_equal(fault_point("any"), 0);
 }
 
-static void rule_without_action_is_none(void **state)
+static void rule_without_action_is_ignored(void **state)
 {
         (void) state;
         assert_int_equal(fault_point("noaction"), 0);
@@ -83,9 +83,12 @@ static void kill_and_stop(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(unknown_points_pass),         cmocka_unit_test(error_each_time),
-                cmocka_unit_test(error_at_the_third_passing),  cmocka_unit_test(star_matches_any_rest),
-                cmocka_unit_test(rule_without_action_is_none), cmocka_unit_test(kill_and_stop),
+                cmocka_unit_test(unknown_points_pass),
+                cmocka_unit_test(error_each_time),
+                cmocka_unit_test(error_at_the_third_hit),
+                cmocka_unit_test(star_matches_any_suffix),
+                cmocka_unit_test(rule_without_action_is_ignored),
+                cmocka_unit_test(kill_and_stop),
         };
 
         (void) setenv("STORAGED_FAULTS",

@@ -67,7 +67,7 @@ static void assert_text(const char *path, const char *text)
         assert_string_equal(have, text);
 }
 
-static void under_the_lock_it_is_done(void **state)
+static void held_lock_allows_changes(void **state)
 {
         Fence f = take_lock();
 
@@ -92,7 +92,7 @@ static void assert_refused(const Fence *f)
         assert_int_equal(fs_exists(tmp), 0);
 }
 
-static void without_it_nothing_is_changed(void **state)
+static void lost_lock_prevents_changes(void **state)
 {
         Fence f = take_lock();
 
@@ -104,7 +104,7 @@ static void without_it_nothing_is_changed(void **state)
         assert_refused(&f);
 }
 
-static void after_its_life_nothing_is_changed(void **state)
+static void expired_lock_prevents_changes(void **state)
 {
         Fence f = take_lock();
 
@@ -114,7 +114,7 @@ static void after_its_life_nothing_is_changed(void **state)
         assert_refused(&f);
 }
 
-static void no_lock_is_no_hindrance(void **state)
+static void unfenced_changes_are_allowed(void **state)
 {
         Fence none = { 0 }, copy = { 0 };
 
@@ -127,7 +127,7 @@ static void no_lock_is_no_hindrance(void **state)
         assert_int_equal(fs_unlink_fenced(file, FENCE_NONE), 0);
 }
 
-static void a_copy_is_one_of_its_own(void **state)
+static void copy_is_independent(void **state)
 {
         Fence f = take_lock(), copy = { 0 };
 
@@ -139,7 +139,7 @@ static void a_copy_is_one_of_its_own(void **state)
         assert_null(copy.path);
 }
 
-static void what_is_too_large_for_one_call_goes_by_a_temporary(void **state)
+static void large_write_uses_a_temporary_file(void **state)
 {
         static char large[FENCE_DATA_MAX + 1], have[sizeof(large) + 1];
         Fence f = take_lock();
@@ -174,12 +174,12 @@ static void names_that_are_too_long_are_refused(void **state)
 int main(void)
 {
         static const struct CMUnitTest tests[] = {
-                cmocka_unit_test_setup_teardown(under_the_lock_it_is_done, setup, teardown),
-                cmocka_unit_test_setup_teardown(without_it_nothing_is_changed, setup, teardown),
-                cmocka_unit_test_setup_teardown(after_its_life_nothing_is_changed, setup, teardown),
-                cmocka_unit_test_setup_teardown(no_lock_is_no_hindrance, setup, teardown),
-                cmocka_unit_test_setup_teardown(a_copy_is_one_of_its_own, setup, teardown),
-                cmocka_unit_test_setup_teardown(what_is_too_large_for_one_call_goes_by_a_temporary, setup, teardown),
+                cmocka_unit_test_setup_teardown(held_lock_allows_changes, setup, teardown),
+                cmocka_unit_test_setup_teardown(lost_lock_prevents_changes, setup, teardown),
+                cmocka_unit_test_setup_teardown(expired_lock_prevents_changes, setup, teardown),
+                cmocka_unit_test_setup_teardown(unfenced_changes_are_allowed, setup, teardown),
+                cmocka_unit_test_setup_teardown(copy_is_independent, setup, teardown),
+                cmocka_unit_test_setup_teardown(large_write_uses_a_temporary_file, setup, teardown),
                 cmocka_unit_test_setup_teardown(names_that_are_too_long_are_refused, setup, teardown),
         };
 

@@ -32,7 +32,7 @@ static void wait_until_past(int64_t born_ns)
         } while (now.tv_sec * INT64_C(1000000000) + now.tv_nsec <= born_ns);
 }
 
-static void made_anew_is_another_one(void **state)
+static void recreated_directory_has_a_new_id(void **state)
 {
         char top[SCRATCH_MAX], path[96];
         FileId first, same, second;
@@ -58,7 +58,7 @@ static void made_anew_is_another_one(void **state)
         assert_int_equal(rmdir(top), 0);
 }
 
-static void text_and_back(void **state)
+static void text_round_trip(void **state)
 {
         static const char *const bad[] = { "", "x", "1", "1:2", "1:2:", "1:2:x", "1:2:3:4", "1:2:3x" };
         FileId id = { .dev = UINT64_MAX, .ino = 0xabc, .born_ns = INT64_MIN }, back;
@@ -77,8 +77,8 @@ static void text_and_back(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(made_anew_is_another_one),
-                cmocka_unit_test(text_and_back),
+                cmocka_unit_test(recreated_directory_has_a_new_id),
+                cmocka_unit_test(text_round_trip),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -90,7 +90,7 @@ static void write_then_read(void **state)
         assert_int_equal(count_entries(), 1);
 }
 
-static void read_has_a_bound(void **state)
+static void read_has_a_size_limit(void **state)
 {
         char *got = NULL;
         char data[10000];
@@ -105,7 +105,7 @@ static void read_has_a_bound(void **state)
         free(got);
 }
 
-static void read_of_what_is_no_file(void **state)
+static void read_of_a_non_regular_file(void **state)
 {
         char *got = NULL;
 
@@ -213,8 +213,8 @@ int main(int argc, char **argv)
 {
         const struct CMUnitTest tests[] = {
                 T(write_then_read),
-                T(read_has_a_bound),
-                T(read_of_what_is_no_file),
+                T(read_has_a_size_limit),
+                T(read_of_a_non_regular_file),
                 T(failed_write_keeps_the_old_content),
                 T(write_into_a_missing_directory),
                 T(killed_between_the_steps),

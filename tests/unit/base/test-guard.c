@@ -87,7 +87,7 @@ static void covers_its_directory_only(void **state)
         dir[strlen(dir) - 1] = '\0';
 }
 
-static void calls_do_what_they_do_elsewhere(void **state)
+static void guarded_calls_match_plain_calls(void **state)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *text = NULL;
@@ -117,7 +117,7 @@ static void calls_do_what_they_do_elsewhere(void **state)
         assert_int_equal(fs_unlink(path_of("a")), 0);
 }
 
-static void silence_costs_one_bound_and_heals(void **state)
+static void hang_costs_one_timeout_and_recovers(void **state)
 {
         uint64_t begun = now_usec();
         FsSeen seen;
@@ -137,7 +137,7 @@ static void silence_costs_one_bound_and_heals(void **state)
 }
 
 /* Somebody was told that the write failed, and may have done something else since. */
-static void reads_go_on_beside_a_write_that_hangs_and_is_given_up(void **state)
+static void reads_continue_while_a_write_hangs(void **state)
 {
         FsSeen seen;
 
@@ -172,9 +172,9 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(covers_its_directory_only),
-                cmocka_unit_test(calls_do_what_they_do_elsewhere),
-                cmocka_unit_test(silence_costs_one_bound_and_heals),
-                cmocka_unit_test(reads_go_on_beside_a_write_that_hangs_and_is_given_up),
+                cmocka_unit_test(guarded_calls_match_plain_calls),
+                cmocka_unit_test(hang_costs_one_timeout_and_recovers),
+                cmocka_unit_test(reads_continue_while_a_write_hangs),
                 cmocka_unit_test(a_bare_directory_is_not_the_cluster),
         };
 

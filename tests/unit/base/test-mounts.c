@@ -21,7 +21,7 @@ static const char table[] = "21 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 
                             "36 21 0:46 / /short - \n"
                             "37 21 - fuse\n";
 
-static void the_longest_point_above_it(void **state)
+static void longest_mount_point_wins(void **state)
 {
         (void) state;
         assert_int_equal(mounts_text_is_fuse(table, "/etc/pve"), 1);
@@ -33,27 +33,27 @@ static void the_longest_point_above_it(void **state)
         assert_int_equal(mounts_text_is_fuse(table, "/ntfs/a"), 1);
 }
 
-static void what_is_mounted_over_it_counts(void **state)
+static void topmost_mount_wins(void **state)
 {
         (void) state;
         assert_int_equal(mounts_text_is_fuse(table, "/srv/a"), 0);
 }
 
-static void names_are_escaped_there(void **state)
+static void escaped_names(void **state)
 {
         (void) state;
         assert_int_equal(mounts_text_is_fuse(table, "/mnt/with space"), 1);
         assert_int_equal(mounts_text_is_fuse(table, "/mnt/with\\040space"), 0);
 }
 
-static void of_a_whole_root_in_user_space(void **state)
+static void root_on_fuse(void **state)
 {
         (void) state;
         assert_int_equal(mounts_text_is_fuse("1 0 0:1 / / rw - fuse.fuse-overlayfs x rw\n", "/etc/pve"), 1);
         assert_int_equal(mounts_text_is_fuse("", "/etc/pve"), 0);
 }
 
-static void its_type_and_source(void **state)
+static void type_and_source(void **state)
 {
         Mount m = { .type = "as it was" };
 
@@ -70,7 +70,7 @@ static void its_type_and_source(void **state)
         assert_string_equal(m.type, "proc");
 }
 
-static void this_machines_own(void **state)
+static void real_mount_table(void **state)
 {
         (void) state;
         assert_int_equal(mounts_is_fuse("/proc/self"), 0); /* a link: asked by statfs */
@@ -82,9 +82,12 @@ static void this_machines_own(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(the_longest_point_above_it), cmocka_unit_test(what_is_mounted_over_it_counts),
-                cmocka_unit_test(names_are_escaped_there),    cmocka_unit_test(of_a_whole_root_in_user_space),
-                cmocka_unit_test(its_type_and_source),        cmocka_unit_test(this_machines_own),
+                cmocka_unit_test(longest_mount_point_wins),
+                cmocka_unit_test(topmost_mount_wins),
+                cmocka_unit_test(escaped_names),
+                cmocka_unit_test(root_on_fuse),
+                cmocka_unit_test(type_and_source),
+                cmocka_unit_test(real_mount_table),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -50,7 +50,7 @@ static Offload *begin(sd_event **event, Work *w, unsigned n)
         return o;
 }
 
-static void in_order_and_told_in_the_loop(void **state)
+static void completes_in_order_on_the_loop(void **state)
 {
         uint64_t end = now_usec() + 20 * USEC_PER_SEC;
         sd_event *event = NULL;
@@ -73,7 +73,7 @@ static void in_order_and_told_in_the_loop(void **state)
         (void) sd_event_unref(event);
 }
 
-static void the_end_waits_for_what_was_submitted(void **state)
+static void shutdown_waits_for_queued_work(void **state)
 {
         sd_event *event = NULL;
         Work w[20];
@@ -89,7 +89,7 @@ static void the_end_waits_for_what_was_submitted(void **state)
         (void) sd_event_unref(event);
 }
 
-static void what_hangs_is_left_behind(void **state)
+static void hung_work_is_abandoned(void **state)
 {
         static Work w[2]; /* they outlive the test */
         sd_event *event = NULL;
@@ -108,9 +108,9 @@ static void what_hangs_is_left_behind(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(in_order_and_told_in_the_loop),
-                cmocka_unit_test(the_end_waits_for_what_was_submitted),
-                cmocka_unit_test(what_hangs_is_left_behind),
+                cmocka_unit_test(completes_in_order_on_the_loop),
+                cmocka_unit_test(shutdown_waits_for_queued_work),
+                cmocka_unit_test(hung_work_is_abandoned),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -71,7 +71,7 @@ static void silent_program(void **state)
         assert_string_equal(r.last_error, "");
 }
 
-static void arguments_are_no_shell_text(void **state)
+static void arguments_are_not_shell_expanded(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
         ProcSpec spec = shell((const char *[]) { "printf", "%s|", "a b", "$(id)", "; rm x", "", NULL });
@@ -81,7 +81,7 @@ static void arguments_are_no_shell_text(void **state)
         assert_string_equal(r.out, "a b|$(id)|; rm x||");
 }
 
-static void much_output_on_both_ends(void **state)
+static void large_stdout_and_stderr(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
         ProcSpec spec = shell(SH("head -c 3000000 /dev/zero | tr '\\0' x >&2; head -c 3000000 /dev/zero | tr '\\0' y"));
@@ -130,7 +130,7 @@ static void killed_program(void **state)
         assert_int_equal(r.status, 128 + SIGKILL);
 }
 
-static void deadline_ends_it(void **state)
+static void killed_at_the_deadline(void **state)
 {
         ProcSpec spec = shell(SH("echo waiting >&2; exec sleep 60"));
 
@@ -152,7 +152,7 @@ static void deadline_ends_it(void **state)
         fail_msg("it never ended within 1.6 s after its deadline: %s", err.text);
 }
 
-static void who_ignores_sigterm_is_killed(void **state)
+static void sigkill_after_ignored_sigterm(void **state)
 {
         ProcSpec spec = shell(SH("trap '' TERM; echo ignored >&2; while :; do sleep 0.1; done"));
 
@@ -188,7 +188,7 @@ static void add_line(void *userdata, const char *line)
         (void) strcat(l->text, "|");
 }
 
-static void cancelled_in_between(void **state)
+static void cancelled_while_running(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
         ProcSpec spec = shell(SH("exec sleep 60"));
@@ -271,7 +271,7 @@ static void only_kept_descriptors_are_inherited(void **state)
         (void) close(kept);
 }
 
-static void environment_is_of_one_language(void **state)
+static void locale_is_fixed(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
         ProcSpec spec = shell(SH("echo $LC_ALL $LANGUAGE $KEPT"));
@@ -337,19 +337,19 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(output_and_status),
                 cmocka_unit_test(silent_program),
-                cmocka_unit_test(arguments_are_no_shell_text),
-                cmocka_unit_test(much_output_on_both_ends),
+                cmocka_unit_test(arguments_are_not_shell_expanded),
+                cmocka_unit_test(large_stdout_and_stderr),
                 cmocka_unit_test(too_much_output),
                 cmocka_unit_test(missing_program),
                 cmocka_unit_test(killed_program),
-                cmocka_unit_test(deadline_ends_it),
-                cmocka_unit_test(who_ignores_sigterm_is_killed),
-                cmocka_unit_test(cancelled_in_between),
+                cmocka_unit_test(killed_at_the_deadline),
+                cmocka_unit_test(sigkill_after_ignored_sigterm),
+                cmocka_unit_test(cancelled_while_running),
                 cmocka_unit_test(lines_of_progress),
                 cmocka_unit_test(stdin_and_stdout_by_descriptor),
                 cmocka_unit_test(stdin_is_empty_by_default),
                 cmocka_unit_test(only_kept_descriptors_are_inherited),
-                cmocka_unit_test(environment_is_of_one_language),
+                cmocka_unit_test(locale_is_fixed),
                 cmocka_unit_test(signals_are_reset),
                 cmocka_unit_test(own_process_group),
                 cmocka_unit_test(grandchild_is_not_waited_for),

@@ -34,7 +34,7 @@ static void reads_as(const void *bytes, size_t len, unsigned flags, const char *
         textfile_deinit(&t);
 }
 
-static void ends_of_lines_and_marks(void **state)
+static void line_endings_and_boms(void **state)
 {
         static const Form forms[] = {
                 FORM("plain", "a 1\n\nb 2\n"),
@@ -63,7 +63,7 @@ static void ends_of_lines_and_marks(void **state)
         reads_as("\xef\xbb\xbf", 3, 0, "\n");
 }
 
-static void spaces_of_a_web_page_are_spaces(void **state)
+static void unicode_spaces(void **state)
 {
         static const char text[] = "dir: a\n\xc2\xa0 path\xc2\xa0/x\xc2\xa0\n";
 
@@ -72,7 +72,7 @@ static void spaces_of_a_web_page_are_spaces(void **state)
         reads_as(text, strlen(text), 0, "dir: a\n  path /x \n");
 }
 
-static void blanks_at_the_end_as_the_caller_wants(void **state)
+static void trailing_blanks_are_optional(void **state)
 {
         static const char text[] = "[client.a] \r\n\tkey = x\t \n  \n";
 
@@ -126,7 +126,7 @@ static void utf16_with_and_without_mark(void **state)
                  "b\n");
 }
 
-static void legacy_bytes_are_read_and_told(void **state)
+static void legacy_encoding_is_read_and_reported(void **state)
 {
         static const char text[] = "# B\xfcro, 5 \x80\nnfs: b\xc3\xbcro\n\x81\n";
         TextFile t;
@@ -141,7 +141,7 @@ static void legacy_bytes_are_read_and_told(void **state)
         textfile_deinit(&t);
 }
 
-static void lines_know_their_place(void **state)
+static void line_offsets(void **state)
 {
         static const char text[] = "\xef\xbb\xbf"
                                    "a \r\n\xfc\nlast";
@@ -160,7 +160,7 @@ static void lines_know_their_place(void **state)
         textfile_deinit(&t);
 }
 
-static void nul_bytes_are_told(void **state)
+static void nul_bytes_are_reported(void **state)
 {
         static const char binary[] = "\x7f"
                                      "ELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x03\0>\0\x01\0\0\0";
@@ -179,13 +179,13 @@ static void nul_bytes_are_told(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(ends_of_lines_and_marks),
-                cmocka_unit_test(blanks_at_the_end_as_the_caller_wants),
-                cmocka_unit_test(spaces_of_a_web_page_are_spaces),
+                cmocka_unit_test(line_endings_and_boms),
+                cmocka_unit_test(trailing_blanks_are_optional),
+                cmocka_unit_test(unicode_spaces),
                 cmocka_unit_test(utf16_with_and_without_mark),
-                cmocka_unit_test(legacy_bytes_are_read_and_told),
-                cmocka_unit_test(lines_know_their_place),
-                cmocka_unit_test(nul_bytes_are_told),
+                cmocka_unit_test(legacy_encoding_is_read_and_reported),
+                cmocka_unit_test(line_offsets),
+                cmocka_unit_test(nul_bytes_are_reported),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

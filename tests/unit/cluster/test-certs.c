@@ -109,7 +109,7 @@ static bool is_there(const char *dir, const char *name)
         return fs_exists(path) == 1;
 }
 
-static void nothing_there_is_missing(void **state)
+static void absent_certificate_is_reported(void **state)
 {
         Certs *c = NULL;
 
@@ -146,7 +146,7 @@ static void keys_are_for_root_and_not_shared(void **state)
 }
 
 /* The others know the key: it stays. */
-static void one_that_ends_soon_is_replaced(void **state)
+static void expiring_certificate_is_replaced(void **state)
 {
         AUTO(certs_freep) Certs *old = made(*state, "n1");
         AUTO(certs_freep) Certs *c = NULL;
@@ -363,10 +363,10 @@ static void authority_is_kept_while_the_previous_release_is_there(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                TEST(nothing_there_is_missing),
+                TEST(absent_certificate_is_reported),
                 TEST(all_nodes_have_one_authority),
                 TEST(keys_are_for_root_and_not_shared),
-                TEST(one_that_ends_soon_is_replaced),
+                TEST(expiring_certificate_is_replaced),
                 TEST(wrong_clock_replaces_nothing_for_long),
                 TEST(certificate_for_another_key_is_replaced),
                 TEST(certificate_of_another_authority_is_replaced),

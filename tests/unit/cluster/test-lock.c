@@ -191,7 +191,7 @@ static void age_dir(const char *path, int seconds)
         assert_int_equal(__real_utimensat(AT_FDCWD, path, ts, 0), 0);
 }
 
-static void free_one_is_had_and_given_back(void **state)
+static void acquire_and_release(void **state)
 {
         Fixture *f = *state;
         Request r = { 0 };
@@ -317,7 +317,7 @@ static void timeout_names_the_holder_on_this_node(void **state)
         assert_true(cluster_lock_is_held(a.lock));
 }
 
-static void timeout_tells_of_a_holder_elsewhere(void **state)
+static void timeout_reports_a_remote_holder(void **state)
 {
         Fixture *f = *state;
         Request a = { 0 }, b = { 0 };
@@ -332,7 +332,7 @@ static void timeout_tells_of_a_holder_elsewhere(void **state)
         assert_true(exists(f->dir));
 }
 
-static void released_elsewhere_is_had_soon(void **state)
+static void acquired_soon_after_remote_release(void **state)
 {
         Fixture *f = *state;
         Request a = { 0 }, b = { 0 };
@@ -405,7 +405,7 @@ static void on_a_cluster_file_system_expiry_is_asked_for(void **state)
         assert_true(n_zero_times >= 2);
 }
 
-static void lost_lock_is_noticed_and_the_new_ones_left(void **state)
+static void lost_lock_is_noticed_and_left_to_its_new_holder(void **state)
 {
         Fixture *f = *state;
         Request a = { 0 }, b = { 0 };
@@ -467,7 +467,7 @@ static void lost_quorum_takes_waiting_and_held_ones(void **state)
         assert_non_null(again.lock);
 }
 
-static void other_failures_are_told_with_their_reason(void **state)
+static void other_failures_report_their_reason(void **state)
 {
         Fixture *f = *state;
         Request r = { 0 };
@@ -495,7 +495,7 @@ static void a_waiter_may_leave(void **state)
         assert_int_equal(b.n_calls, 0);
 }
 
-static void one_that_failed_may_leave_before_it_is_told(void **state)
+static void failed_waiter_may_cancel_before_its_callback(void **state)
 {
         Fixture *f = *state;
         Request a = { 0 }, b = { 0 };
@@ -634,7 +634,7 @@ static void renewal_keeps_it_ours(void **state)
         lock_dir_deinit(&d);
 }
 
-static void stop_tells_all_who_wait(void **state)
+static void stop_notifies_all_waiters(void **state)
 {
         Fixture *f = *state;
         Request a = { 0 }, b = { 0 }, c = { 0 }, d = { 0 };
@@ -655,7 +655,7 @@ static void stop_tells_all_who_wait(void **state)
 
 /* --- where the file system may keep a caller waiting */
 
-static void in_the_background_it_is_the_same(void **state)
+static void same_behaviour_in_a_thread(void **state)
 {
         Fixture *f = *state;
         Request r[40] = { 0 }, other = { .release_at_once = true };
@@ -711,7 +711,7 @@ static void a_file_system_that_hangs_keeps_nobody_waiting(void **state)
 }
 
 /* As after SIGSTOP or a suspended machine: the loop did not run, the lock's life is over, whatever is in its place. */
-static void who_slept_too_long_commits_nothing(void **state)
+static void expired_holder_cannot_commit(void **state)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         Fixture *f = *state;
@@ -765,35 +765,35 @@ static void json_shows_holder_and_waiters(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                TEST(free_one_is_had_and_given_back),
+                TEST(acquire_and_release),
                 TEST(deadline_of_now_still_gets_a_free_one),
                 TEST(local_makes_no_directory),
                 TEST(waiters_are_served_in_order),
                 TEST(the_other_daemon_gets_its_turn),
                 TEST(hand_over_keeps_the_directory),
                 TEST(timeout_names_the_holder_on_this_node),
-                TEST(timeout_tells_of_a_holder_elsewhere),
-                TEST(released_elsewhere_is_had_soon),
+                TEST(timeout_reports_a_remote_holder),
+                TEST(acquired_soon_after_remote_release),
                 TEST(dead_holders_lock_is_taken_over),
                 TEST(living_holders_lock_is_not_taken_over),
                 TEST(expired_lock_with_something_in_it_stays),
                 TEST(on_a_cluster_file_system_expiry_is_asked_for),
-                TEST(lost_lock_is_noticed_and_the_new_ones_left),
+                TEST(lost_lock_is_noticed_and_left_to_its_new_holder),
                 TEST(no_quorum_fails_all_at_once),
                 TEST(lost_quorum_takes_waiting_and_held_ones),
-                TEST(other_failures_are_told_with_their_reason),
+                TEST(other_failures_report_their_reason),
                 TEST(a_waiter_may_leave),
-                TEST(one_that_failed_may_leave_before_it_is_told),
+                TEST(failed_waiter_may_cancel_before_its_callback),
                 TEST(bad_names_are_refused),
                 TEST(killed_daemons_lock_is_given_back_at_the_next_start),
                 TEST(killed_daemons_lock_is_given_back_after_a_reboot),
                 TEST(killed_daemons_lock_that_somebody_took_is_left),
                 TEST(broken_notes_are_dropped),
                 TEST(renewal_keeps_it_ours),
-                TEST(stop_tells_all_who_wait),
-                TEST(in_the_background_it_is_the_same),
+                TEST(stop_notifies_all_waiters),
+                TEST(same_behaviour_in_a_thread),
                 TEST(a_file_system_that_hangs_keeps_nobody_waiting),
-                TEST(who_slept_too_long_commits_nothing),
+                TEST(expired_holder_cannot_commit),
                 TEST(json_shows_holder_and_waiters),
         };
 

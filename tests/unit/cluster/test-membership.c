@@ -109,7 +109,7 @@ static void give_list(unsigned n)
         VEC_DEINIT(&list.nodes);
 }
 
-static void without_a_cluster_this_node_is_all(void **state)
+static void single_node_is_the_only_member(void **state)
 {
         Fixture *f = *state;
         size_t n = 0;
@@ -304,7 +304,7 @@ static void build_without_corosync_leaves_it_to_the_file_system(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                TEST(without_a_cluster_this_node_is_all),
+                TEST(single_node_is_the_only_member),
                 TEST(not_quorate_before_corosync_has_spoken),
                 TEST(members_are_sorted_and_known_by_name),
                 TEST(minority_says_how_many_it_reaches),

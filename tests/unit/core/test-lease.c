@@ -139,7 +139,7 @@ static void refusal_names_holder_and_time(void **state)
         assert_non_null(strstr(err.text, "2023-11-1"));
 }
 
-static void record_comes_back_as_it_was(void **state)
+static void record_round_trip(void **state)
 {
         Fixture *f = *state;
         Lease l = LEASE_INIT, back;
@@ -161,7 +161,7 @@ static void record_comes_back_as_it_was(void **state)
         assert_int_equal(lease_store(f->path, &l, FENCE_NONE, &f->err), 0);
 }
 
-static void bad_record_is_told_and_never_nobody(void **state)
+static void bad_record_is_an_error_not_a_free_lease(void **state)
 {
         static const char *const texts[] = {
                 "",
@@ -240,8 +240,8 @@ int main(void)
                 cmocka_unit_test(generations_differ),
                 cmocka_unit_test(take_over_needs_all_other_holders_dead),
                 cmocka_unit_test(refusal_names_holder_and_time),
-                T(record_comes_back_as_it_was),
-                T(bad_record_is_told_and_never_nobody),
+                T(record_round_trip),
+                T(bad_record_is_an_error_not_a_free_lease),
                 cmocka_unit_test(names_of_records),
                 T(local_lease_is_not_in_the_cluster),
         };

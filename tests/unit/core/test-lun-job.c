@@ -237,7 +237,7 @@ static void remove_in_order(void **state)
         assert_false(nodes[1].is_blocked || nodes[2].is_blocked);
 }
 
-static void remove_after_the_array(void **state)
+static void remove_already_unmapped(void **state)
 {
         (void) state;
         is_mapped = false;
@@ -294,7 +294,7 @@ static void remove_refused_by_checks(void **state)
 }
 
 /* A physical volume with --force; an open LUN without an active path, whose I/O hangs until the flush. */
-static void remove_in_spite_of(void **state)
+static void remove_forced_or_without_paths(void **state)
 {
         (void) state;
         nodes[1].extra = nodes[2].extra = ",\"vg\":\"vg1\"";
@@ -395,7 +395,7 @@ static void assert_removal_consistent(enum harm harm)
 }
 
 /* Whatever happens during a removal, the same command completes it. */
-static void remove_harmed_at_each_point(void **state)
+static void remove_with_a_fault_at_each_point(void **state)
 {
         (void) state;
         for (enum harm harm = STOP; harm < N_HARMS; harm++) {
@@ -508,7 +508,7 @@ static void scan_all_or_one(void **state)
 }
 
 /* The same for resize and scan. */
-static void others_harmed_at_each_point(void **state)
+static void resize_and_scan_with_a_fault_at_each_point(void **state)
 {
         static const begin_fn jobs[] = { lun_resize, lun_scan };
 
@@ -538,19 +538,19 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(remove_in_order, setup, nodes_teardown),
-                cmocka_unit_test_setup_teardown(remove_after_the_array, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(remove_already_unmapped, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_still_mapped, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_refused_by_checks, setup, nodes_teardown),
-                cmocka_unit_test_setup_teardown(remove_in_spite_of, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(remove_forced_or_without_paths, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_undone, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_after_the_flush, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_while_a_node_dies, setup, nodes_teardown),
-                cmocka_unit_test_setup_teardown(remove_harmed_at_each_point, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(remove_with_a_fault_at_each_point, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_resumed_by_storaged, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(resize_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(resize_refused, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(scan_all_or_one, setup, nodes_teardown),
-                cmocka_unit_test_setup_teardown(others_harmed_at_each_point, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(resize_and_scan_with_a_fault_at_each_point, setup, nodes_teardown),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

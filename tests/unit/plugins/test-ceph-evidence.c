@@ -61,7 +61,7 @@ static void judge(PoolEvidence e, const char *application)
         assert_true(strlen(e.because) > 0);
 }
 
-static void sure_is_what_nothing_contradicts(void **state)
+static void consistent_evidence_is_conclusive(void **state)
 {
         (void) state;
         judge((PoolEvidence) { .n_rbd = 3 }, "rbd");
@@ -121,7 +121,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(names_of_objects),
-                cmocka_unit_test(sure_is_what_nothing_contradicts),
+                cmocka_unit_test(consistent_evidence_is_conclusive),
                 cmocka_unit_test(all_else_is_left_to_the_administrator),
                 cmocka_unit_test(empty_pools_count_where_the_check_counts_them),
         };

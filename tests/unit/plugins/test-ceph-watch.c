@@ -31,7 +31,7 @@ static void wait_for_count(unsigned n)
         assert_int_equal(atomic_load(&n_slow), n);
 }
 
-static void what_lasts_is_helped_once(void **state)
+static void slow_call_triggers_callback_once(void **state)
 {
         uint64_t begun = ceph_now_ms();
         CephWatch w;
@@ -58,7 +58,7 @@ static void what_lasts_is_helped_once(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(what_lasts_is_helped_once),
+                cmocka_unit_test(slow_call_triggers_callback_once),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

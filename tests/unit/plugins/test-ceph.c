@@ -99,7 +99,7 @@ static void *greet(void *userdata)
 }
 
 /* One greets, one takes the connection and says nothing, one is not there. */
-static void only_who_greets_answers(void **state)
+static void monitor_must_send_a_banner(void **state)
 {
         unsigned lively, hung, gone;
         int a = listen_on(&lively), b = listen_on(&hung), c = listen_on(&gone);
@@ -354,7 +354,7 @@ static int read_text(void *userdata, void *to, size_t n)
         return 0;
 }
 
-static void records_there_and_back(void **state)
+static void records_round_trip(void **state)
 {
         const DiffRecord records[] = {
                 { .tag = DIFF_FROM, .name = "s1" },
@@ -378,7 +378,7 @@ static void records_there_and_back(void **state)
         }
 }
 
-static void records_that_lie(void **state)
+static void corrupt_records(void **state)
 {
         const DiffRecord behind = { .tag = DIFF_DATA, .offset = 1u << 20, .length = 1 };
         const DiffRecord wraps = { .tag = DIFF_ZERO, .offset = 8, .length = UINT64_MAX };
@@ -401,7 +401,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(monitors_in_every_form),
                 cmocka_unit_test(monitors_that_are_names_or_nonsense),
-                cmocka_unit_test(only_who_greets_answers),
+                cmocka_unit_test(monitor_must_send_a_banner),
                 cmocka_unit_test(first_document_counts),
                 cmocka_unit_test(answers_without_json_are_ignored),
                 cmocka_unit_test(header_of_a_clone),
@@ -412,8 +412,8 @@ int main(void)
                 cmocka_unit_test(key_of_a_user),
                 cmocka_unit_test(key_in_other_forms),
                 cmocka_unit_test(system_of_a_guest),
-                cmocka_unit_test(records_there_and_back),
-                cmocka_unit_test(records_that_lie),
+                cmocka_unit_test(records_round_trip),
+                cmocka_unit_test(corrupt_records),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

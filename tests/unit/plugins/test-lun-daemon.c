@@ -110,7 +110,7 @@ static void a_command_has_succeeded_if_the_answer_is_ok(void **state)
         }
 }
 
-static void at_rest_is_what_says_so_twice_running(void **state)
+static void idle_needs_two_answers_in_a_row(void **state)
 {
         static const char *const list[] = { "busy: True\n",
                                             "busy: False\n",
@@ -129,7 +129,7 @@ static void at_rest_is_what_says_so_twice_running(void **state)
         assert_int_equal(n_pauses, 6);
 }
 
-static void one_that_stays_busy_is_told_of(void **state)
+static void busy_daemon_is_reported(void **state)
 {
         static const char *const list[] = { "busy: True\n", "busy: False\n", "busy: True\n", "busy: False\n", NULL };
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -144,8 +144,8 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_command_has_succeeded_if_the_answer_is_ok),
-                cmocka_unit_test(at_rest_is_what_says_so_twice_running),
-                cmocka_unit_test(one_that_stays_busy_is_told_of),
+                cmocka_unit_test(idle_needs_two_answers_in_a_row),
+                cmocka_unit_test(busy_daemon_is_reported),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -180,7 +180,7 @@ static void the_name_is_the_one_that_udev_takes(void **state)
         }
 }
 
-static void another_lun_is_told_by_what_it_said_before(void **state)
+static void changed_lun_is_detected(void **state)
 {
         static const struct {
                 const char *now, *before, *wwid;
@@ -229,7 +229,7 @@ static void serial_is_trimmed_and_bounded(void **state)
         assert_int_equal(vpd_parse_serial(page, 3, serial, sizeof(serial)), -EINVAL);
 }
 
-static void kernel_words_become_multipaths(void **state)
+static void kernel_wwids_are_converted(void **state)
 {
         char wwid[64];
 
@@ -241,7 +241,7 @@ static void kernel_words_become_multipaths(void **state)
         assert_int_equal(vpd_wwid_from_sysfs("0123", wwid, sizeof(wwid)), -EINVAL);
 }
 
-static void wwids_never_climb(void **state)
+static void wwids_allow_no_path_traversal(void **state)
 {
         (void) state;
         assert_true(vpd_wwid_is_valid("36000000000000000000000000ab00001"));
@@ -276,7 +276,7 @@ static void maps_of_a_lab_node(void **state)
         assert_null(map_list_find_path(&l, "sdz", &m));
 }
 
-static void what_is_no_answer_is_refused(void **state)
+static void invalid_answer_is_refused(void **state)
 {
         static const char *const texts[] = { "",
                                              "timeout\n",
@@ -324,20 +324,13 @@ static void namespace_tells_its_size(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(group_is_read_from_a_real_pv),
-                cmocka_unit_test(disk_without_label_is_no_pv),
-                cmocka_unit_test(broken_metadata_keeps_the_pv),
-                cmocka_unit_test(naa_of_16_bytes_wins),
-                cmocka_unit_test(text_names_are_cleaned),
-                cmocka_unit_test(the_name_is_the_one_that_udev_takes),
-                cmocka_unit_test(another_lun_is_told_by_what_it_said_before),
-                cmocka_unit_test(cut_pages_are_read_as_far_as_they_go),
-                cmocka_unit_test(serial_is_trimmed_and_bounded),
-                cmocka_unit_test(kernel_words_become_multipaths),
-                cmocka_unit_test(wwids_never_climb),
-                cmocka_unit_test(maps_of_a_lab_node),
-                cmocka_unit_test(what_is_no_answer_is_refused),
-                cmocka_unit_test(namespace_tells_its_size),
+                cmocka_unit_test(group_is_read_from_a_real_pv),  cmocka_unit_test(disk_without_label_is_no_pv),
+                cmocka_unit_test(broken_metadata_keeps_the_pv),  cmocka_unit_test(naa_of_16_bytes_wins),
+                cmocka_unit_test(text_names_are_cleaned),        cmocka_unit_test(the_name_is_the_one_that_udev_takes),
+                cmocka_unit_test(changed_lun_is_detected),       cmocka_unit_test(cut_pages_are_read_as_far_as_they_go),
+                cmocka_unit_test(serial_is_trimmed_and_bounded), cmocka_unit_test(kernel_wwids_are_converted),
+                cmocka_unit_test(wwids_allow_no_path_traversal), cmocka_unit_test(maps_of_a_lab_node),
+                cmocka_unit_test(invalid_answer_is_refused),     cmocka_unit_test(namespace_tells_its_size),
         };
 
         return cmocka_run_group_tests_name("multipath/parsers", tests, NULL, NULL);

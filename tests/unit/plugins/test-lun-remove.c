@@ -154,7 +154,7 @@ static int run(int (*step)(Act *a), const char *text, const char *busy, struct s
         return r;
 }
 
-static void no_path_of_a_lun_in_use_goes(void **state)
+static void paths_of_a_used_lun_stay(void **state)
 {
         static const struct {
                 const char *lun, *claimed, *text;
@@ -180,7 +180,7 @@ static void no_path_of_a_lun_in_use_goes(void **state)
         }
 }
 
-static void what_nobody_uses_goes(void **state)
+static void unused_paths_are_deleted(void **state)
 {
         struct storaged_error err;
 
@@ -192,14 +192,14 @@ static void what_nobody_uses_goes(void **state)
 }
 
 /* Only of a disk that is gone or dead is it known that nobody has it. */
-static void a_disk_that_may_not_be_looked_at_is_not_free(void **state)
+static void inaccessible_disk_counts_as_used(void **state)
 {
         (void) state;
         assert_int_equal(claim_child(&(ClaimedDisk) { "there-is-no-such-disk" }, -1), 0);
         assert_int_equal(claim_child(&(ClaimedDisk) { "null/x" }, -1), -ENOTDIR);
 }
 
-static void where_nobody_could_look_it_is_not_gone(void **state)
+static void failed_scan_does_not_prove_absence(void **state)
 {
         struct storaged_error err;
 
@@ -211,10 +211,10 @@ static void where_nobody_could_look_it_is_not_gone(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(no_path_of_a_lun_in_use_goes),
-                cmocka_unit_test(what_nobody_uses_goes),
-                cmocka_unit_test(a_disk_that_may_not_be_looked_at_is_not_free),
-                cmocka_unit_test(where_nobody_could_look_it_is_not_gone),
+                cmocka_unit_test(paths_of_a_used_lun_stay),
+                cmocka_unit_test(unused_paths_are_deleted),
+                cmocka_unit_test(inaccessible_disk_counts_as_used),
+                cmocka_unit_test(failed_scan_does_not_prove_absence),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -217,7 +217,7 @@ static void a_number_above_255_is_looked_for_both_ways(void **state)
         free(list.items);
 }
 
-static void one_that_nobody_sees_is_named(void **state)
+static void unknown_target_is_reported(void **state)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         ScanList list;
@@ -258,7 +258,7 @@ static void write_log(void *handle, int level, const char *fmt, ...)
 }
 
 /* QEMU's disks with a serial number: udev adds words to their name that the disk does not say. */
-static void only_a_disk_that_says_something_else_is_replaced(void **state)
+static void only_a_changed_disk_is_replaced(void **state)
 {
         static const struct {
                 const char *now, *before;
@@ -294,8 +294,8 @@ int main(void)
                 cmocka_unit_test(a_target_is_found_under_either_name_and_once),
                 cmocka_unit_test(an_iscsi_target_is_found_in_any_case),
                 cmocka_unit_test(a_number_above_255_is_looked_for_both_ways),
-                cmocka_unit_test(one_that_nobody_sees_is_named),
-                cmocka_unit_test(only_a_disk_that_says_something_else_is_replaced),
+                cmocka_unit_test(unknown_target_is_reported),
+                cmocka_unit_test(only_a_changed_disk_is_replaced),
                 cmocka_unit_test(without_a_target_all_hosts_with_a_cable),
         };
 

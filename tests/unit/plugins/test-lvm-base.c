@@ -27,7 +27,7 @@ static void one_lun_has_many_names(void **state)
         assert_true(is_same_lun("35000c500a1b2c3d4", "0x5000C500A1B2C3D4"));
 }
 
-static void others_are_others(void **state)
+static void different_luns_do_not_match(void **state)
 {
         (void) state;
         assert_false(is_same_lun(LUN, "3600507680c80810c2000000000000002"));
@@ -36,7 +36,7 @@ static void others_are_others(void **state)
         assert_false(is_same_lun("", LUN));
 }
 
-static void what_names_no_lun_is_none(void **state)
+static void invalid_base_is_refused(void **state)
 {
         (void) state;
         assert_string_equal(base_wwid("san:" LUN), LUN);
@@ -50,8 +50,8 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(one_lun_has_many_names),
-                cmocka_unit_test(others_are_others),
-                cmocka_unit_test(what_names_no_lun_is_none),
+                cmocka_unit_test(different_luns_do_not_match),
+                cmocka_unit_test(invalid_base_is_refused),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

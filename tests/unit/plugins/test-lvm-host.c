@@ -77,7 +77,7 @@ static int end(void **state)
         return 0;
 }
 
-static void words_of_lvm_conf(void **state)
+static void lvm_conf_syntax(void **state)
 {
         HostLvm h;
 
@@ -100,7 +100,7 @@ static void words_of_lvm_conf(void **state)
 }
 
 /* As pve-manager appends it to lvm.conf when it is installed. */
-static void what_a_package_brings_is_no_decision(void **state)
+static void packaged_defaults_are_not_manual_settings(void **state)
 {
         static const char *const brought[] = {
                 "[\"r|/dev/zd.*|\",\"r|/dev/rbd.*|\"]",
@@ -122,7 +122,7 @@ static void what_a_package_brings_is_no_decision(void **state)
         assert_true(look("devices {\n global_filter=[\"r|/dev/zd.*|\",\"r|/dev/sdb.*|\"]\n}\n", NULL).has_filter);
 }
 
-static void what_was_set_up_goes_without_a_trace(void **state)
+static void undo_leaves_no_trace(void **state)
 {
         static const char mine[] = "local {\n\thost_id = 3\n}"; /* without an end of line */
         HostLvm h;
@@ -166,9 +166,9 @@ static void a_list_made_by_hand_stays(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(words_of_lvm_conf),
-                cmocka_unit_test(what_a_package_brings_is_no_decision),
-                cmocka_unit_test(what_was_set_up_goes_without_a_trace),
+                cmocka_unit_test(lvm_conf_syntax),
+                cmocka_unit_test(packaged_defaults_are_not_manual_settings),
+                cmocka_unit_test(undo_leaves_no_trace),
                 cmocka_unit_test(a_list_made_by_hand_stays),
         };
 

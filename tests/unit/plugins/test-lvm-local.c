@@ -61,7 +61,7 @@ static void a_missing_file_is_made(void **state)
         assert_true(l.has_kill);
 }
 
-static void what_is_there_stays(void **state)
+static void existing_settings_stay(void **state)
 {
         static const char own[] = "# mine\nlocal {\n\thost_id = 12\n}\nglobal { lvmlockctl_kill_command=\"/my/own\" }";
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -83,7 +83,7 @@ static void what_is_there_stays(void **state)
         assert_false(l.has_kill);
 }
 
-static void what_is_no_configuration_is_refused(void **state)
+static void invalid_file_is_refused(void **state)
 {
         static const char *const broken[] = { "local {", "local { host_id = 2001 }", "local { host_id = -1 }", "= 3" };
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -100,8 +100,8 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(a_missing_file_is_made, setup, teardown),
-                cmocka_unit_test_setup_teardown(what_is_there_stays, setup, teardown),
-                cmocka_unit_test_setup_teardown(what_is_no_configuration_is_refused, setup, teardown),
+                cmocka_unit_test_setup_teardown(existing_settings_stay, setup, teardown),
+                cmocka_unit_test_setup_teardown(invalid_file_is_refused, setup, teardown),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -28,7 +28,7 @@ static int load(void **state)
         return 0;
 }
 
-static void a_real_one_is_read(void **state)
+static void real_pv_is_read(void **state)
 {
         MdaLocation location = { 0 };
         MdaLabel label;
@@ -42,7 +42,7 @@ static void a_real_one_is_read(void **state)
         assert_true(location.offset >= 512 && location.size > 100);
 }
 
-static void what_is_no_pv_is_refused(void **state)
+static void non_pv_is_refused(void **state)
 {
         unsigned char zeroes[MDA_LABEL_BYTES] = { 0 };
         MdaLocation location = { 0 };
@@ -75,7 +75,7 @@ static void broken_labels_are_refused(void **state)
         assert_int_equal(mda_parse_label(pv, MDA_LABEL_BYTES, &label), -EBADMSG);
 }
 
-static void every_commit_shows(void **state)
+static void every_commit_is_detected(void **state)
 {
         MdaState a = { .label = { .n_areas = 1, .offset = { 4096 } } }, b;
 
@@ -106,10 +106,10 @@ static void what_cannot_be_read_is_an_error(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test_setup(a_real_one_is_read, load),
-                cmocka_unit_test_setup(what_is_no_pv_is_refused, load),
+                cmocka_unit_test_setup(real_pv_is_read, load),
+                cmocka_unit_test_setup(non_pv_is_refused, load),
                 cmocka_unit_test_setup(broken_labels_are_refused, load),
-                cmocka_unit_test_setup(every_commit_shows, load),
+                cmocka_unit_test_setup(every_commit_is_detected, load),
                 cmocka_unit_test_setup(what_cannot_be_read_is_an_error, load),
         };
 

@@ -141,7 +141,7 @@ static void table_is_complete(void **state)
         assert_int_equal(nfs_plugin.formats & STORAGED_FORMAT_SUBVOL, 0);
 }
 
-static void configuration_is_judged(void **state)
+static void configuration_is_validated(void **state)
 {
         static const struct {
                 const char *server, *export_path, *more, *param;
@@ -408,7 +408,7 @@ static void another_mount_at_the_path_is_refused(void **state)
 
 /* --- a server that fails */
 
-static void dead_server_is_told_and_comes_back(void **state)
+static void dead_server_is_reported_and_recovers(void **state)
 {
         const struct storaged_list_filter all = { .size = sizeof(all), .contents = STORAGED_CONTENT_ANY };
 
@@ -451,7 +451,7 @@ static void dead_server_is_told_and_comes_back(void **state)
 
 static const struct CMUnitTest pure_tests[] = {
         cmocka_unit_test(table_is_complete),
-        cmocka_unit_test(configuration_is_judged),
+        cmocka_unit_test(configuration_is_validated),
 };
 
 static const struct CMUnitTest server_tests[] = {
@@ -464,7 +464,7 @@ static const struct CMUnitTest server_tests[] = {
         cmocka_unit_test(activation_without_a_client_leaves_nothing),
         cmocka_unit_test(activation_names_an_absent_export),
         cmocka_unit_test(another_mount_at_the_path_is_refused),
-        cmocka_unit_test(dead_server_is_told_and_comes_back),
+        cmocka_unit_test(dead_server_is_reported_and_recovers),
 };
 
 int main(void)

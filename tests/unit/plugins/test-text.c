@@ -52,7 +52,7 @@ static void holds(const char *want)
                 assert_string_equal(text, want);
 }
 
-static void a_file_is_made_replaced_and_taken_away(void **state)
+static void create_replace_remove(void **state)
 {
         struct stat st;
 
@@ -69,7 +69,7 @@ static void a_file_is_made_replaced_and_taken_away(void **state)
         holds(NULL);
 }
 
-static void what_is_no_small_file_is_not_read(void **state)
+static void only_small_regular_files_are_read(void **state)
 {
         AUTO(freep) char *text = NULL;
 
@@ -105,8 +105,8 @@ static void a_failed_write_leaves_the_former_text(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test_setup_teardown(a_file_is_made_replaced_and_taken_away, setup, teardown),
-                cmocka_unit_test_setup_teardown(what_is_no_small_file_is_not_read, setup, teardown),
+                cmocka_unit_test_setup_teardown(create_replace_remove, setup, teardown),
+                cmocka_unit_test_setup_teardown(only_small_regular_files_are_read, setup, teardown),
                 cmocka_unit_test_setup_teardown(a_failed_write_leaves_the_former_text, setup, teardown),
         };
 

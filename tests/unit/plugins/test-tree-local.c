@@ -315,7 +315,7 @@ static void many_come_in_order(void **state)
         assert_int_equal(tree_list_many(tree, &many), 0);
 }
 
-static void many_pass_over_what_is_no_directory(void **state)
+static void many_skip_non_directories(void **state)
 {
         TreeMany many = make_many(see, NULL);
         Seen s = { 0 };
@@ -472,7 +472,7 @@ int main(void)
                 BOTH(listing),
                 BOTH(special_files_are_not_opened),
                 BOTH(many_come_in_order),
-                BOTH(many_pass_over_what_is_no_directory),
+                BOTH(many_skip_non_directories),
                 BOTH(many_lose_entries_while_read),
                 BOTH(many_end_with_the_first_failure),
                 BOTH(many_stop_when_told),

@@ -58,7 +58,7 @@ static void add_form(StrBuf *b, const char *form, const char *text)
         }
 }
 
-static void however_it_was_saved(void **state)
+static void any_encoding(void **state)
 {
         static const char *const forms[] = { "mark", "UTF-16LE", "UTF-16BE", "CR LF", "CR" };
         static const char text[] = "scsi0: st:100/vm-100-disk-0.raw,size=4G\nname: web\nscsi1: st:100/b.raw\n\n[old]\n"
@@ -79,7 +79,7 @@ static void however_it_was_saved(void **state)
 }
 
 /* Left out it would stay behind in a migration; a wrong guess fails, since there is no such volume. */
-static void a_disk_in_another_encoding_is_one(void **state)
+static void disk_line_in_another_encoding(void **state)
 {
         static const char text[] = "# B\xfcro\nscsi0: st:100/b\xfcro.raw\n";
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
@@ -90,7 +90,7 @@ static void a_disk_in_another_encoding_is_one(void **state)
         assert_string_equal(disks.items[0], "st:100/büro.raw");
 }
 
-static void no_text_has_no_disks(void **state)
+static void empty_text_has_no_disks(void **state)
 {
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
 
@@ -112,7 +112,7 @@ static void too_many_are_refused(void **state)
         assert_int_equal(guestconf_disks("sata0: st:one-more\n", 19, &disks), -E2BIG);
 }
 
-static void too_long_a_name_is_passed_over(void **state)
+static void overlong_name_is_skipped(void **state)
 {
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
@@ -130,11 +130,11 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(golden_files),
-                cmocka_unit_test(however_it_was_saved),
-                cmocka_unit_test(a_disk_in_another_encoding_is_one),
-                cmocka_unit_test(no_text_has_no_disks),
+                cmocka_unit_test(any_encoding),
+                cmocka_unit_test(disk_line_in_another_encoding),
+                cmocka_unit_test(empty_text_has_no_disks),
                 cmocka_unit_test(too_many_are_refused),
-                cmocka_unit_test(too_long_a_name_is_passed_over),
+                cmocka_unit_test(overlong_name_is_skipped),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

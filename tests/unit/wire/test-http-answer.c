@@ -68,7 +68,7 @@ static void answers_are_understood_in_any_pieces(void **state)
                 }
 }
 
-static void an_end_in_the_middle_is_no_end(void **state)
+static void truncated_answer_is_incomplete(void **state)
 {
         static const struct {
                 const char *text;
@@ -91,7 +91,7 @@ static void an_end_in_the_middle_is_no_end(void **state)
         }
 }
 
-static void what_has_two_meanings_is_refused(void **state)
+static void ambiguous_framing_is_refused(void **state)
 {
         static const char *const rows[] = {
                 "SSH-2.0-x\r\n\r\n",
@@ -114,7 +114,7 @@ static void what_has_two_meanings_is_refused(void **state)
         }
 }
 
-static void a_head_without_end_is_refused(void **state)
+static void endless_header_is_refused(void **state)
 {
         AUTO(http_answer_deinit) HttpAnswer a = HTTP_ANSWER_INIT;
         size_t used, len;
@@ -131,9 +131,9 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(answers_are_understood_in_any_pieces),
-                cmocka_unit_test(an_end_in_the_middle_is_no_end),
-                cmocka_unit_test(what_has_two_meanings_is_refused),
-                cmocka_unit_test(a_head_without_end_is_refused),
+                cmocka_unit_test(truncated_answer_is_incomplete),
+                cmocka_unit_test(ambiguous_framing_is_refused),
+                cmocka_unit_test(endless_header_is_refused),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

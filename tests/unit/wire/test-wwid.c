@@ -64,7 +64,7 @@ static void every_spelling_is_one_lun(void **state)
         assert_false(wwid_is_same("600a098000000000000000000000abcd", "3600a098000000000000000000000abce"));
 }
 
-static void what_is_no_lun_is_refused(void **state)
+static void invalid_wwid_is_refused(void **state)
 {
         static const char *const table[][2] = {
                 { "", "invalid WWID" },
@@ -93,7 +93,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(every_spelling_is_one_lun),
-                cmocka_unit_test(what_is_no_lun_is_refused),
+                cmocka_unit_test(invalid_wwid_is_refused),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
