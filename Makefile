@@ -14,7 +14,8 @@ HARDEN := -fstack-protector-strong -D_FORTIFY_SOURCE=2 -fPIC
 comma := ,
 SAN := $(if $(filter 1,$(ASAN)),-fsanitize=address$(comma)undefined -fno-omit-frame-pointer -U_FORTIFY_SOURCE)
 OPT ?= -O2
-VERSION := 0.2.0
+# The one place of the version is the first line of debian/changelog.
+VERSION := $(shell sed -n '1s/^storaged .\([0-9.]*\).*/\1/p' debian/changelog)
 CPPFLAGS_OURS := -D_GNU_SOURCE -DSTORAGED_VERSION='"$(VERSION)"' -Istoraged/include
 CFLAGS_OURS := -std=gnu17 $(OPT) -g $(WARN) $(HARDEN) $(SAN) -fvisibility=hidden -ffunction-sections -fdata-sections -MMD -MP
 LDFLAGS_OURS := -Wl,-z,relro,-z,now,--gc-sections,--as-needed $(SAN)
@@ -64,6 +65,7 @@ include $(wildcard plugins/*/plugin.mk)
 -include $(wildcard tests/*.mk docs/*.mk)
 -include clusterfs/clusterfs.mk
 include udev/udev.mk
+include dist/release.mk
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):[^#]*## /  \1\t/' | expand -t 20 | sort

@@ -11,8 +11,12 @@ $(B)/pvesm.1: docs/man/pvesm.1.in $(B)/pvesm
 $(B)/pvesm.bash-completion: $(B)/pvesm
 	$(Q)$(B)/pvesm --dump-completion > $@
 
+# Beside Proxmox VE it must neither run nor complete pvesm, which is another program there.
+$(B)/storagectl.bash-completion: $(B)/pvesm.bash-completion
+	$(Q)sed s/pvesm/storagectl/g $< > $@
+
 .PHONY: cli-docs
-cli-docs: $(B)/pvesm.1 $(B)/pvesm.bash-completion ## manual page and bash completion of pvesm
+cli-docs: $(B)/pvesm.1 $(B)/pvesm.bash-completion $(B)/storagectl.bash-completion ## manual page and bash completion of pvesm
 
 # More specific than the Makefile's rule for tests/unit, so it wins.
 $(B)/tests/unit/cli/%: tests/unit/cli/%.c $(B)/libcli.a $(B)/libstoraged.a
