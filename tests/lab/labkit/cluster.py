@@ -2,7 +2,7 @@
 """What runs on the nodes: SAN sessions, Corosync, the lock manager and lvmlockd; storaged."""
 import re
 
-from . import net, node, san
+from . import net, node, san, systemd
 from .state import wait_for
 
 
@@ -19,6 +19,9 @@ def start_node(lab, n):
     its token going round, and forms its membership again and again, which takes from the SAN in turn.
     """
     settings = lab.settings()
+    if settings.get("systemd"):  # such a node starts the units that were enabled on it
+        systemd.wait_booted(lab, n)
+        return
     if settings["luns"] or lab.is_running(san.SERVER):
         _script(lab, n, "san-up", *net.PORTALS)
         san.wait_paths(lab, n, san.PATHS, seconds=120)

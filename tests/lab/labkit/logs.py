@@ -9,6 +9,7 @@ from . import agent, cluster, node
 QUESTIONS = {
     "dmesg": "dmesg",
     "processes": "ps axo pid,ppid,stat,wchan:30,time,args",
+    "journal": "[ ! -d /run/systemd/system ] || journalctl --no-pager -n 2000",
     "mounts": "cat /proc/self/mounts",
     "multipath": "timeout 5 multipathd show maps topology; timeout 5 multipathd show paths; timeout 5 dmsetup table; timeout 5 dmsetup info -c",
     "iscsi": "timeout 5 iscsiadm -m session -P 1",

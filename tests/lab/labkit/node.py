@@ -48,14 +48,25 @@ def prepare(lab):
     os.truncate(image, GUEST_SECTORS * 512)
 
 
+def _root_arguments(lab, n):
+    """The shared root file system; or, with systemd, a disk that is copied at the node's first boot."""
+    settings = lab.settings()
+    if not settings.get("systemd"):
+        return ["rootfstype=hostfs", f"rootflags={settings['rootfs']}", "ro"]
+    disk = os.path.join(lab.dir, name(n) + ".img")
+    if not os.path.exists(disk):
+        run(["cp", "--sparse=always", os.path.join(settings["disks"], settings["systemd"] + ".img"), disk])
+    return [f"ubd0={disk}", "root=/dev/ubda", "rootfstype=ext4", "rw", f"disks={settings['disks']}"]
+
+
 def boot(lab, n):
     """Switches the node on; wait_ready() tells when it answers."""
     settings = lab.settings()
     uml_dir = os.path.join(lab.dir, "uml")  # UML keeps its sockets here; the path must be short
     shutil.rmtree(os.path.join(uml_dir, name(n)), ignore_errors=True)
     os.makedirs(uml_dir, exist_ok=True)
-    argv = ["linux.uml", f"mem={settings.get('memory', MEMORY)}", f"umid={name(n)}", f"uml_dir={uml_dir}/", "rootfstype=hostfs",
-            f"rootflags={settings['rootfs']}", "ro", "init=/lab/stage1", "con=null", "con0=null,fd:1", "ssl=null", "net.ifnames=0",
+    argv = ["linux.uml", f"mem={settings.get('memory', MEMORY)}", f"umid={name(n)}", f"uml_dir={uml_dir}/", *_root_arguments(lab, n),
+            "init=/lab/stage1", "con=null", "con0=null,fd:1", "ssl=null", "net.ifnames=0",
             # A watchdog's reset would otherwise make UML start itself anew in an endless loop.
             "noreboot", "loglevel=5", f"lab={lab.dir}", f"node={n}", f"nodes={settings['nodes']}", f"build={settings['build']}"]
     for b in net.BRIDGES:
@@ -72,7 +83,9 @@ def answers(lab, n, seconds=3):
         return False
 
 
-def wait_ready(lab, n, seconds=60):
+def wait_ready(lab, n, seconds=None):
+    seconds = seconds or (600 if lab.settings().get("systemd") else 60)
+
     def probe():
         if not is_up(lab, n):
             raise LabError(f"node {n} ended while it booted; see {console(lab, n)}")
