@@ -10,7 +10,10 @@
 #include <errno.h>
 #include <limits.h>
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
+
+#define INT64_SAFE_DIGITS 18
 
 bool json_is_utf8(const char *text, size_t len)
 {
@@ -68,20 +71,15 @@ static bool numbers_are_finite(json_object *o)
         }
 }
 
-int json_parse(const char *text, size_t len, json_object **ret)
+static int tokenize(const char *text, size_t len, int flags, json_object **ret)
 {
+        json_tokener *tokener = json_tokener_new_ex(JSON_DEPTH_MAX + 1); /* the innermost scalar counts as a level */
         AUTO_JSON *o = NULL;
-        json_tokener *tokener;
         enum json_tokener_error e;
 
-        while (len > 0 && strchr(" \t\r\n", text[len - 1]) && text[len - 1] != '\0')
-                len--;
-        if (len == 0 || len >= INT_MAX || !json_is_utf8(text, len) || !text_is_plausible(text, len))
-                return -EINVAL;
-        tokener = json_tokener_new_ex(JSON_DEPTH_MAX + 1); /* json-c counts the scalar inside as a level */
         if (!tokener)
                 return -ENOMEM;
-        json_tokener_set_flags(tokener, JSON_TOKENER_STRICT);
+        json_tokener_set_flags(tokener, flags);
         o = json_tokener_parse_ex(tokener, text, (int) len);
         e = json_tokener_get_error(tokener);
         if (e == json_tokener_continue) { /* a number at the end of the text is complete only with the NUL */
@@ -96,6 +94,51 @@ int json_parse(const char *text, size_t len, json_object **ret)
 
         *ret = TAKE(o);
         return 0;
+}
+
+/* Copies the text with '_' for each byte beyond ASCII, and with numbers cut to fit 64 bits. The syntax is unchanged. */
+static size_t simplify(const char *text, size_t len, char *ret)
+{
+        size_t n = 0, n_digits = 0;
+
+        for (size_t i = 0; i < len; i++) {
+                n_digits = text[i] >= '0' && text[i] <= '9' ? n_digits + 1 : 0;
+                if (n_digits <= INT64_SAFE_DIGITS)
+                        ret[n++] = (unsigned char) text[i] < 0x80 ? text[i] : '_';
+                else if (text[i] != '0') /* json-c refuses leading zeros only if the number is not 0 */
+                        ret[n - 1] = text[i];
+        }
+        return n;
+}
+
+/*
+ * The strict mode of json-c 0.18 refuses two kinds of valid JSON: it takes bytes beyond ASCII for control characters,
+ * and integers beyond 64 bits for syntax errors. So it checks a copy without these, and the lenient mode reads the
+ * text.
+ */
+static int tokenize_in_two_passes(const char *text, size_t len, json_object **ret)
+{
+        AUTO(freep) char *copy = malloc(len);
+        json_object *checked = NULL;
+        int r;
+
+        if (!copy)
+                return -ENOMEM;
+        r = tokenize(copy, simplify(text, len, copy), JSON_TOKENER_STRICT, &checked);
+        json_object_put(checked);
+        return r < 0 ? r : tokenize(text, len, 0, ret);
+}
+
+int json_parse(const char *text, size_t len, json_object **ret)
+{
+        int r;
+
+        while (len > 0 && strchr(" \t\r\n", text[len - 1]) && text[len - 1] != '\0')
+                len--;
+        if (len == 0 || len >= INT_MAX || !json_is_utf8(text, len) || !text_is_plausible(text, len))
+                return -EINVAL;
+        r = tokenize(text, len, JSON_TOKENER_STRICT, ret);
+        return r == -EINVAL ? tokenize_in_two_passes(text, len, ret) : r;
 }
 
 json_object *json_get(json_object *o, const char *key)

@@ -77,12 +77,31 @@ static void bad_texts(void **state)
                 "0x10",
                 "+1",
                 "\x01",
+                "[\"ä\",]",
+                "{\"ä\":\"ö\",}",
+                "[\"ä\",01]",
+                "[\"ä\",truE]",
+                "\"\\ä\"",
+                "[ä]",
+                "[18446744073709551616,]",
+                "00000000000000000000010",
         };
 
         (void) state;
         for (size_t i = 0; i < LENGTH(texts); i++)
                 if (parse(texts[i]) != -EINVAL)
                         fail_msg("taken: %s", texts[i]);
+}
+
+static void non_ascii_text_and_long_numbers_keep_their_values(void **state)
+{
+        static const char text[] = "{\"größe\":\"€ 😀 12345678901234567890123\",\"n\":18446744073709551614}";
+        AUTO_JSON *o = NULL;
+
+        (void) state;
+        assert_int_equal(json_parse(text, strlen(text), &o), 0);
+        assert_string_equal(json_text(o), text);
+        assert_int_equal(parse("[18446744073709551616,-9223372036854775809]"), 0);
 }
 
 static void text_need_not_be_terminated(void **state)
@@ -231,6 +250,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(good_texts),
                 cmocka_unit_test(bad_texts),
+                cmocka_unit_test(non_ascii_text_and_long_numbers_keep_their_values),
                 cmocka_unit_test(text_need_not_be_terminated),
                 cmocka_unit_test(members_by_type),
                 cmocka_unit_test(adding_members),
