@@ -46,6 +46,15 @@ static int load(MpathCmd *ret, struct storaged_error *err)
         return 0;
 }
 
+/* Since 0.9.8, the line "fail" precedes a reason such as "timeout". Older versions send the reason alone. */
+static void keep_only_reason(char *reply)
+{
+        size_t n = strlen("fail\n");
+
+        if (reply && strncmp(reply, "fail\n", n) == 0 && reply[n])
+                memmove(reply, reply + n, strlen(reply + n) + 1);
+}
+
 int daemon_ask(const char *command, unsigned timeout_ms, char **ret, struct storaged_error *err)
 {
         MpathCmd m = { 0 };
@@ -67,6 +76,7 @@ int daemon_ask(const char *command, unsigned timeout_ms, char **ret, struct stor
         if (r < 0)
                 return error_set(err, r, "multipathd did not answer '%s' within %u ms: %s", command, timeout_ms,
                                  strerror(-r));
+        keep_only_reason(*ret);
         return 0;
 }
 

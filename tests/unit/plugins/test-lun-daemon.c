@@ -94,6 +94,8 @@ static void a_command_has_succeeded_if_the_answer_is_ok(void **state)
                 { "fail\n", -EBUSY },
                 { "ok, but\n", -EBUSY },
                 { "timeout\n", -EAGAIN },
+                { "fail\ntimeout\n", -EAGAIN }, /* since multipath-tools 0.9.8 */
+                { "fail\nmap or partition in use\n", -EBUSY },
                 { "blocked", -EBUSY },
                 { "", -ETIMEDOUT },
         };
