@@ -51,6 +51,16 @@ static void file_path(const Act *a, const char *name, char ret[static PATH_MAX])
         (void) snprintf(ret, PATH_MAX, "%s%s", a->host->root, name);
 }
 
+static int run_multipath(Apply *p, const char *option, const char *name, struct storaged_proc_result *ret)
+{
+        const char *argv[] = { "multipath", option, name, NULL };
+        struct storaged_proc proc = {
+                .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = TOOL_DEADLINE_MS
+        };
+
+        return p->act->host->proc_run(p->act->host->handle, &proc, ret, p->act->err);
+}
+
 /* --- the node's own configuration */
 
 static int take_hand(void *userdata, const char *section, const char *key, const char *value)
@@ -240,12 +250,31 @@ static int parse_config(Apply *p)
         return 0;
 }
 
+/*
+ * Since 0.9.6, multipath ignores path_grouping_policy for arrays with ALUA unless detect_pgpolicy is off. That keyword
+ * can't be set for one LUN, and older versions reject it, so we look for it in multipath's own configuration dump.
+ */
+static int enforce_grouping_policy(Apply *p)
+{
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r;
+
+        if (!p->is_real || !cfg_has_key(&p->cfg, "path-grouping-policy"))
+                return 0;
+        r = run_multipath(p, "-t", NULL, &result);
+        p->cfg.disables_policy_detection = r >= 0 && result.out && strstr(result.out, "\tdetect_pgpolicy ");
+        free(result.out);
+        return r;
+}
+
 static int prepare(Apply *p)
 {
         size_t len = 0;
         FILE *f;
         int r = parse_config(p);
 
+        if (r >= 0)
+                r = enforce_grouping_policy(p);
         if (r < 0)
                 return r;
         read_hand(p);
@@ -262,16 +291,6 @@ static int prepare(Apply *p)
 }
 
 /* --- the drop-ins */
-
-static int run_multipath(Apply *p, const char *option, const char *name, struct storaged_proc_result *ret)
-{
-        const char *argv[] = { "multipath", option, name, NULL };
-        struct storaged_proc proc = {
-                .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = TOOL_DEADLINE_MS
-        };
-
-        return p->act->host->proc_run(p->act->host->handle, &proc, ret, p->act->err);
-}
 
 /* Has multipath check the whole configuration. Fails if it reports a problem in our files. */
 static int ask_verdict(Apply *p)

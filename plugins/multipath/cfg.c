@@ -226,6 +226,14 @@ static const char *cfg_find(const Cfg *c, const char *section, const char *key)
         return NULL;
 }
 
+bool cfg_has_key(const Cfg *c, const char *key)
+{
+        for (size_t i = 0; i < c->n_pairs; i++)
+                if (strcmp(c->pairs[i].key, key) == 0)
+                        return true;
+        return false;
+}
+
 const char *cfg_get_retry(const Cfg *c)
 {
         const char *own = cfg_find(c, "", "no-path-retry");
@@ -272,6 +280,8 @@ void cfg_each_default(const Cfg *c, void (*fn)(void *userdata, const char *key, 
                 put_value(c->pairs[i].key, c->pairs[i].value, value, sizeof(value));
                 fn(userdata, key, value);
         }
+        if (c->disables_policy_detection)
+                fn(userdata, "detect_pgpolicy", "no");
 }
 
 typedef struct Rendering {

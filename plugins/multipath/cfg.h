@@ -4,6 +4,7 @@
  * multipath.cfg of the cluster: a `defaults` section, and a `wwid` section for each LUN that may get a map. It is
  * parsed, checked, and rendered as a drop-in for multipathd.
  */
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -22,6 +23,7 @@ typedef struct Cfg {
         char (*wwids)[256];
         size_t n_wwids;
         int has_defaults;
+        bool disables_policy_detection; /* set by the caller: adds the default `detect_pgpolicy no` */
 } Cfg;
 
 void cfg_deinit(Cfg *c);
@@ -29,6 +31,8 @@ void cfg_deinit(Cfg *c);
 int cfg_parse(const char *text, size_t len, Cfg *ret, struct storaged_error *err);
 /* True if there are no settings, so no drop-in is needed. */
 int cfg_is_empty(const Cfg *c);
+/* True if any section sets this key. */
+bool cfg_has_key(const Cfg *c, const char *key);
 /* The default for no-path-retry: from this file, or built in. */
 const char *cfg_get_retry(const Cfg *c);
 /*

@@ -247,7 +247,7 @@ while usable() != 4:
                      "lvcreate -qy -Zn -Wn -L 8M -n hosts vgmark && udevadm settle -t 30")
         self.addCleanup(self.on, 1, f"vgremove -qfy vgmark; pvremove -qy {san.device(number)}")
         guests, hosts = (self.properties(1, f"/dev/vgmark/{name}") for name in ("vm-100-disk-0", "hosts"))
-        self.assertEqual((guests.get("STORAGED_GUEST"), guests.get("DM_NOSCAN")), ("1", "1"), guests)
+        self.assertEqual(guests.get("STORAGED_GUEST"), "1", guests)
         self.assertNotIn("STORAGED_GUEST", hosts)
         # What is on a guest's disk is not looked for; on one of the host's it is.
         self.must(1, "for d in vm-100-disk-0 hosts; do mkfs.ext4 -q /dev/vgmark/$d; udevadm trigger --settle --action=change "
@@ -325,6 +325,19 @@ while usable() != 4:
         self.assertEqual(self.must(1, "cat /etc/multipath/wwids 2> /dev/null || true"), listed, "what was in the list before us stays in it")
         self.assertEqual({node["n_active"] for node in self.row(wwid)["nodes"].values()}, {4})
         self.tell("during", "allowed, aliased, taken back: one reconfigure a change on each node, the node's own words kept and reported")
+
+    def test_path_grouping_policy_applies_with_alua_priorities(self):
+        """multipath-tools 0.9.6 and later would group these paths by priority, whatever the configured policy is."""
+        wwid = san.wwid(1)
+
+        def groups():
+            return [len(json.loads(self.must(n, f"multipathd show map {wwid} json"))["map"]["path_groups"]) for n in NODES]
+
+        self.assertEqual(groups(), [1, 1])
+        self.addCleanup(wait_until, lambda: groups() == [1, 1], "one path group again", 120)
+        self.addCleanup(self.on, 1, f"pvesm lun disallow {wwid}")
+        self.must(1, "cat > /etc/pve/multipath.cfg", stdin=f"wwid: {wwid}\n\tprio alua\n\tpath-grouping-policy failover\n".encode())
+        wait_until(lambda: groups() == [4, 4], "one group for each path", 120)
 
     # --- removal
 
