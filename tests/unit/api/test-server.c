@@ -3,6 +3,7 @@
 #include "api/server.h"
 
 #include <errno.h>
+#include <microhttpd.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -152,11 +153,31 @@ static void a_connection_takes_several_requests(void **state)
         }
 }
 
+/* libmicrohttpd 1.0 closes the connection before storaged sees the request. */
+static void expect_bad_request_line(const char *request, size_t len)
+{
+        AUTO(closep) int fd = -EBADF;
+        AUTO(freep) char *got = NULL;
+
+        if (MHD_VERSION < 0x01000000) {
+                expect(request, len, false, " 400 ", "NUL");
+                return;
+        }
+        fd = dial();
+        assert_int_equal(send(fd, request, len, 0), len);
+        got = answer(fd);
+        assert_non_null(got);
+        assert_string_equal(got, "");
+}
+
 static void nul_bytes_are_refused_wherever_they_are(void **state)
 {
+        static const char in_path[] = "GET /api2/json/version\0x HTTP/1.1\r\nHost: x\r\n\r\n",
+                          in_query[] = "GET /api2/json/storage?type=dir\0&x HTTP/1.1\r\nHost: x\r\n\r\n";
+
         (void) state;
-        EXPECT("GET /api2/json/version\0x HTTP/1.1\r\nHost: x\r\n\r\n", " 400 ", "NUL");
-        EXPECT("GET /api2/json/storage?type=dir\0&x HTTP/1.1\r\nHost: x\r\n\r\n", " 400 ", "NUL");
+        expect_bad_request_line(in_path, sizeof(in_path) - 1);
+        expect_bad_request_line(in_query, sizeof(in_query) - 1);
         EXPECT(GET("/api2/json/storage?type=%00"), " 400 ", "\"type\"");
         EXPECT("POST /api2/json/storage HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\ntype=\0", " 400 ", "\"type\"");
 }
