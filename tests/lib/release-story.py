@@ -111,7 +111,7 @@ def holders():
 
 def main():
     os.makedirs(OLD)
-    subprocess.run(["mount", "-t", "hostfs", "-o", sys.argv[1], "none", OLD], check=True)
+    subprocess.run(["busybox", "mount", "-t", "hostfs", "-o", sys.argv[1], "none", OLD], check=True)
     kept = ",".join("+" + word.removeprefix("CAP_").lower() for word in sys.argv[2:])
     p = upgrade(["setpriv", "--no-new-privs", f"--bounding-set=-all,{kept}"])
     holders()

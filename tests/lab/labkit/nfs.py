@@ -19,7 +19,8 @@ PORTMAPPER = "rpcbind"
 _READY = "NFS SERVER INITIALIZED"
 _CONFIG = """
 NFS_CORE_PARAM {{ Protocols = {protocols}; NFS_Port = 2049; MNT_Port = {mount_port}; Enable_NLM = false; Enable_RQUOTA = false;
-        Enable_UDP = false; Bind_addr = {address}; mount_path_pseudo = true; fsid_device = true; NSM_Use_Caller_Name = true; }}
+        Enable_UDP = false; Bind_addr = {address}; mount_path_pseudo = true; fsid_device = true; NSM_Use_Caller_Name = true;
+        allow_set_io_flusher_fail = true; }} # for Ganesha 6 without CAP_SYS_RESOURCE; 4.3 only warns about it
 NFS_KRB5 {{ Active_krb5 = false; }}
 NFSv4 {{ Graceless = false; Lease_Lifetime = 10; Grace_Period = 10; RecoveryBackend = fs; RecoveryRoot = {recovery};
         Only_Numeric_Owners = true; Minor_Versions = 0, 1, 2; }}
