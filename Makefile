@@ -137,13 +137,6 @@ $(B)/tests/unit/%: tests/unit/%.c $(B)/libstoraged.a $(B)/libplugincommon.a $(B)
 
 test-binaries: $(UNIT_BIN)
 
-build-fuzz/%: tests/fuzz/%.c $(LIB_SRC) $(PLUGIN_COMMON_SRC)
-	$(Q)mkdir -p $(@D)
-	$(if $(Q),@echo "  FUZZ    $@")
-	$(Q)clang $(CPPFLAGS_OURS) -Istoraged -Iplugins -std=gnu17 -O1 -g -w -fsanitize=fuzzer,address,undefined \
-	   -fno-sanitize-recover=undefined -ffunction-sections -fdata-sections -Wl,--gc-sections -o $@ $< \
-	   $(LIB_SRC) $(PLUGIN_COMMON_SRC) $(LIBS_STORAGED) -lmount -ldl
-
 check-layers: ## no upward include, no plugin that reaches into the daemon
 	$(Q)./tools/check-layers
 

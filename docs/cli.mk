@@ -26,9 +26,4 @@ $(B)/tests/unit/cli/%: tests/unit/cli/%.c $(B)/libcli.a $(B)/libstoraged.a
 	   $$(sed -n 's/.*__wrap_\([a-zA-Z0-9_]*\)(.*/-Wl,--wrap=\1/p' $< | sort -u) \
 	   -o $@ $< $(B)/libcli.a $(B)/libstoraged.a -lcmocka $(LIBS_PVESM)
 
-build-fuzz/fuzz-answer: tests/fuzz/fuzz-answer.c $(filter-out cli/main.c,$(CLI_SRC)) $(LIB_SRC)
-	$(Q)mkdir -p $(@D)
-	$(if $(Q),@echo "  FUZZ    $@")
-	$(Q)clang $(CPPFLAGS_OURS) -Istoraged -I. -std=gnu17 -O1 -g -w -fsanitize=fuzzer,address,undefined \
-	   -fno-sanitize-recover=undefined -ffunction-sections -fdata-sections -Wl,--gc-sections -o $@ $(filter %.c,$^) \
-	   $(LIBS_STORAGED) $(LIBS_PVESM)
+build-fuzz/fuzz-answer: $(CLI_LIB_OBJ:$(B)/%=build-fuzz/%)

@@ -6,14 +6,14 @@ FUZZ_OBJ := $(LIB_SRC:%.c=build-fuzz/obj/%.o) $(PLUGIN_COMMON_SRC:%.c=build-fuzz
 
 build-fuzz/obj/%.o: %.c
 	$(Q)mkdir -p $(@D)
-	$(Q)clang $(CPPFLAGS_OURS) -Istoraged -Iplugins $(FUZZ_FLAGS) -MMD -MP -c -o $@ $<
+	$(Q)clang $(CPPFLAGS_OURS) -Istoraged -Iplugins -I. $(FUZZ_FLAGS) -MMD -MP -c -o $@ $<
 
 build-fuzz/libfuzzed.a: $(FUZZ_OBJ)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
 build-fuzz/fuzz-%: tests/fuzz/fuzz-%.c build-fuzz/libfuzzed.a
 	$(if $(Q),@echo "  FUZZ    $@")
-	$(Q)clang $(CPPFLAGS_OURS) -Istoraged -Iplugins $(FUZZ_FLAGS) -fsanitize=fuzzer -Wl,--gc-sections -o $@ $< \
-	   build-fuzz/libfuzzed.a $(LIBS_STORAGED) $(LIBS_CEPH) -ldl
+	$(Q)clang $(CPPFLAGS_OURS) -Istoraged -Iplugins -I. $(FUZZ_FLAGS) -fsanitize=fuzzer -Wl,--gc-sections -o $@ $< \
+	   $(filter %.o,$^) build-fuzz/libfuzzed.a $(LIBS_STORAGED) $(LIBS_CEPH) -ldl
 
 -include $(shell find build-fuzz/obj -name '*.d' 2>/dev/null)
