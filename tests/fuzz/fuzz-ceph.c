@@ -84,10 +84,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 for (size_t i = 0; i < m.n; i++)
                         assert(m.items[i].n_addresses >= 1 && m.items[i].n_addresses <= 2);
         } else if (data[0] == 'j') {
-                AUTO(ceph_jsonp) json_object *o = ceph_mon_parse((const char *) data + 1, size - 1);
+                AUTO_JSON *o = ceph_mon_parse((const char *) data + 1, size - 1);
 
-                (void) ceph_json_uint(o, "pools.stats.stored");
-                (void) ceph_json_text(ceph_json_find(o, "name", "x"), "name");
+                (void) json_get_uint(json_get(o, "stats"), "stored", 0);
+                (void) json_get_string(ceph_json_find(o, "name", "x"), "name");
         } else if (data[0] == 'd') {
                 parse_difference(data + 1, size - 1);
         } else if (data[0] == 'w') {
