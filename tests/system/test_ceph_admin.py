@@ -276,8 +276,9 @@ class Degraded(Admin):
         self.mon("osd pool create", pool="kube")
         self.define("kubestore", "kube", "--auto-repair", "1")
         self.assertEqual(self.applications("kube"), [])
-        self.bare_pool("kube", "obj")
-        wait_until(lambda: self.applications("kube") == ["rbd"], "the application is enabled")
+        # Not bare_pool(): the repair may clear the check before this test has seen it.
+        self.python("io('kube').write_full('obj', b'x')")
+        wait_until(lambda: self.applications("kube") == ["rbd"], "the application is enabled", 60)
         def ended():
             return [t for t in self.d.get("/nodes/localhost/tasks") if t["type"] == "ceph-repair" and t.get("status") == "OK"]
         wait_until(ended, "the task has ended well")
