@@ -14,7 +14,7 @@ static const Param status_params[] = {
         { .name = "enabled", .type = PARAM_BOOLEAN, .text = "Only enabled storages." },
         { .name = "format", .type = PARAM_BOOLEAN, .text = "Include the image formats (json and yaml only)." },
         { .name = "storage", .complete = "storage", .text = "Only this storage." },
-        { .name = "target", .complete = "node", .text = "Only shared storages that this node has as well." },
+        { .name = "target", .complete = "node", .text = "Only shared storages that are also available on that node." },
         P_NODE_END,
 };
 
@@ -44,7 +44,7 @@ static const Param free_params[] = {
         { .name = "delay",
           .type = PARAM_INTEGER,
           .hint = "1 .. 30",
-          .text = "Seconds to wait for the end before it becomes a task." },
+          .text = "Seconds to wait for completion before returning a task id." },
         { .name = "storage",
           .flags = PARAM_LOCAL,
           .complete = "storage",
@@ -100,7 +100,7 @@ static const Param free_params[] = {
 #define P_FORCE                  \
         { .name = "force",       \
           .type = PARAM_BOOLEAN, \
-          .text = "Skip the proof that all nodes reach the same shared storage." }
+          .text = "Skip the check that all nodes reach the same shared storage." }
 
 static const Param add_params[] = {
         { .name = "type", .flags = POS, .complete = "type", .text = "Storage type: dir, nfs, lvm, rbd, ..." },

@@ -49,7 +49,7 @@ static const Param lun_remove_params[] = {
 #define P_PATHS                  \
         { .name = "paths",       \
           .type = PARAM_INTEGER, \
-          .text = "Paths that each node must have; default: as many as the best one." }
+          .text = "Paths that each node must have; default: the highest number on any node." }
 
 #define P_LOCKING                         \
         { .name = "locking",              \

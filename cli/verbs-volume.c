@@ -93,7 +93,7 @@ static const Param protect_params[] = {
         { .name = "protected",
           .type = PARAM_BOOLEAN,
           .flags = POS,
-          .text = "1 to protect the backup, 0 to end the protection." },
+          .text = "1 to protect the backup, 0 to remove the protection." },
         P_NODE_END,
 };
 

@@ -473,8 +473,8 @@ const struct storaged_action lvm_actions[] = {
         { "cut-off", "After the storage or its locks are lost: make all I/O of this node to the volume group fail.",
           SLOW, p_vg },
         { "forget", "Remove the stale device of a volume that another node removed or changed.", STORAGE, p_volume },
-        { "wipe", "Overwrite volumes with zeroes that were removed on this node with saferemove.",
-          STORAGE | STORAGED_ACTION_TASK, p_none },
+        { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
+          p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },
         { NULL, NULL, 0, p_none },
 };

@@ -162,8 +162,8 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
 
         if (r == 0 && !vg_is_shared(&l->state)) {
                 (void) snprintf(summary, sizeof(summary),
-                                "volume group %s is not shared: storaged's leases prevent that two nodes activate the "
-                                "same volume, but LVM's own commands are not prevented from it",
+                                "volume group %s is not shared: storaged's leases keep two nodes from activating the "
+                                "same volume, but LVM's own commands bypass them",
                                 l->vg);
                 f.code = "VG_NOT_SHARED";
                 f.severity = "info";

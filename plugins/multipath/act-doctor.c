@@ -86,7 +86,7 @@ int act_doctor(Act *a)
                 row(a, "error", "MULTIPATHD_DOWN", NULL, "install multipath-tools and start multipathd", error);
                 n_found++;
         }
-        (void) snprintf(text, sizeof(text), "%zu LUNs of a SAN, all paths are up", n_san);
+        (void) snprintf(text, sizeof(text), "%zu SAN LUNs, all paths are up", n_san);
         if (n_found == 0)
                 row(a, "ok", "LUNS", NULL, NULL, text);
         return 0;

@@ -105,7 +105,7 @@ const struct storaged_action multipath_actions[] = {
         { .name = "lun-resize-map",
           .summary = "Resize the map of a LUN to the size of its paths",
           .params = size_params },
-        { .name = "lun-block", .summary = "Prevent that a LUN gets a new map", .params = wwid_params },
+        { .name = "lun-block", .summary = "Prevent a LUN from getting a new map", .params = wwid_params },
         { .name = "lun-unblock", .summary = "Undo lun-block", .params = unblock_params },
         { .name = "lun-flush", .summary = "Flush and remove the map of a LUN", .params = flush_params },
         { .name = "lun-delete", .summary = "Delete all disks that are paths of a LUN", .params = wwid_params },

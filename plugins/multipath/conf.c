@@ -97,7 +97,7 @@ int conf_read(const char *text, size_t len, conf_fn fn, void *userdata, struct s
 
                 r.line += r.line == 0;
                 if (n >= sizeof(line) || memchr(at, '\0', n))
-                        return error_set(err, -EINVAL, "line %u: too long, or no text", r.line);
+                        return error_set(err, -EINVAL, "line %u: too long, or not text", r.line);
                 while (from < n && isspace((unsigned char) at[from]))
                         from++;
                 memcpy(line, at + from, n - from);

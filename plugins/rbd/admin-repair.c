@@ -105,7 +105,7 @@ static int repair_named(Admin *a, const PoolMap *m, const char *name, bool dry_r
                 if (word && strcmp(word, application) != 0)
                         return error_set_param(
                                 err, -EEXIST, "pool-name",
-                                "pool '%s' has the application '%s'; a pool that has one is never tagged anew", name,
+                                "pool '%s' has the application '%s'; a pool that has one is never retagged", name,
                                 application);
                 admin_log(a, "pool %s has the application '%s': nothing to repair", name, application);
                 return 0;

@@ -77,7 +77,7 @@ const Route cluster_routes[] = {
           .handler = list_storages },
         { "GET", "/cluster/conflicts", .permission = "/: Sys.Audit",
           .description = "Conflicts: files that this node's cluster file system has set aside, because the majority "
-                         "had others.",
+                         "had different versions.",
           .handler = list_conflicts },
         { "GET", "/cluster/doctor", .permission = "/: Sys.Audit",
           .description = "Problems of all nodes, and differences between them.", .handler = examine_cluster },

@@ -151,7 +151,7 @@ static const ParamSpec free_params[] = {
           .min = 1,
           .max = 30,
           .arg = "delay",
-          .description = "Wait up to this many seconds for the end before returning the task." },
+          .description = "Wait up to this many seconds for completion before returning the task." },
         SYNC_PARAM,
         { 0 },
 };
@@ -188,7 +188,7 @@ static const ParamSpec upload_params[] = {
           .flags = PARAM_REQUIRED,
           .max_length = 255,
           .arg = "filename",
-          .description = "The part with the file. Other characters than A-Z a-z 0-9 _ . - in its name are replaced." },
+          .description = "The part with the file. Characters other than A-Z a-z 0-9 _ . - in its name are replaced." },
         { .name = "checksum",
           .max_length = 128,
           .description = "Checksum of the file in hexadecimal digits; must come before the file." },

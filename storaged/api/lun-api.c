@@ -160,7 +160,7 @@ static void allow(Request *r)
 
 static const char *const transports[] = { "fc", "iscsi", "sas", "sata", "nvme", "virtio", "scsi", "usb", NULL };
 
-#define P_FRESH { .name = "fresh", .type = PARAM_BOOLEAN, .description = "Read the disks now, also their content." }
+#define P_FRESH { .name = "fresh", .type = PARAM_BOOLEAN, .description = "Rescan the disks and their content now." }
 
 static const ParamSpec list_params[] = {
         P_FRESH,
@@ -228,7 +228,7 @@ const Route lun_routes[] = {
         { "PUT", "/cluster/multipath/{wwid}", allow_params, .op = ALLOW, .permission = MODIFY_ALL,
           .description = "Allow all nodes to create a multipath map for this LUN.", .handler = allow },
         { "DELETE", "/cluster/multipath/{wwid}", no_params, .op = DISALLOW, .permission = MODIFY_ALL,
-          .description = "No longer allow it. An existing map stays until it is removed.", .handler = allow },
+          .description = "Disallow the LUN. An existing map stays until it is removed.", .handler = allow },
         { "GET", "/cluster/luns", cluster_params, .permission = AUDIT_ALL,
           .description = "Which node sees which LUN, over how many paths, and where the nodes disagree.",
           .handler = list_cluster },
@@ -237,7 +237,7 @@ const Route lun_routes[] = {
         { "POST", "/cluster/luns", scan_params, .permission = MODIFY_ALL,
           .description = "Scan for new LUNs on all nodes; returns a UPID.", .handler = scan },
         { "PUT", "/cluster/luns/{wwid}", no_params, .permission = MODIFY_ALL,
-          .description = "Adopt the size that it has on the array, on all nodes; returns a UPID.", .handler = resize },
+          .description = "Apply the LUN's new size on all nodes; returns a UPID.", .handler = resize },
         { "DELETE", "/cluster/luns/{wwid}", remove_params, .permission = MODIFY_ALL,
           .description = "Remove it from all nodes; after it was unmapped on the array, verify that it is gone. "
                          "Returns a UPID.",

@@ -120,7 +120,9 @@ static const ParamSpec status_params[] = {
           .type = PARAM_BOOLEAN,
           .description = "Also return the image formats that each storage supports." },
         { .name = "storage", .max_length = 255, .description = "Only this one." },
-        { .name = "target", .max_length = 63, .description = "Only shared storages that this node has, too." },
+        { .name = "target",
+          .max_length = 63,
+          .description = "Only shared storages that are also available on that node." },
         { 0 },
 };
 

@@ -55,7 +55,7 @@ static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
           .type = PARAM_INTEGER, \
           .min = 1,              \
           .max = 1024,           \
-          .description = "Paths that each node must have; by default as many as the node with the most." }
+          .description = "Paths that each node must have; default: the highest number on any node." }
 
 static const ParamSpec create_params[] = { P_VG, P_WWID, P_LOCKING, P_WIPE, P_PATHS, { 0 } };
 static const ParamSpec extend_params[] = { P_WWID, P_WIPE, P_PATHS, { 0 } };
@@ -66,15 +66,15 @@ static const ParamSpec convert_params[] = { P_LOCKING, { 0 } };
 
 const Route vg_routes[] = {
         { "POST", "/cluster/vgs", create_params, .op = VG_CREATE, .permission = ALLOCATE,
-          .description = "Makes a volume group on a LUN that all nodes see; a task.", .handler = run_vg },
+          .description = "Creates a volume group on a LUN that all nodes see; a task.", .handler = run_vg },
         { "GET", "/cluster/vgs/{vgname}", .permission = "/: Sys.Audit",
           .description = "A volume group, and its active volumes on each node.", .handler = get_vg },
         { "DELETE", "/cluster/vgs/{vgname}", .op = VG_DESTROY, .permission = ALLOCATE,
           .description = "Removes a volume group without volumes; a task.", .handler = run_vg },
         { "POST", "/cluster/vgs/{vgname}/extend", extend_params, .op = VG_EXTEND, .permission = ALLOCATE,
-          .description = "Adds a LUN to it; a task.", .handler = run_vg },
+          .description = "Adds a LUN to the volume group; a task.", .handler = run_vg },
         { "POST", "/cluster/vgs/{vgname}/reduce", reduce_params, .op = VG_REDUCE, .permission = ALLOCATE,
-          .description = "Removes a LUN from it; a task.", .handler = run_vg },
+          .description = "Removes a LUN from the volume group; a task.", .handler = run_vg },
         { "POST", "/cluster/vgs/{vgname}/convert", convert_params, .op = VG_CONVERT, .permission = ALLOCATE,
           .description = "Changes its lock type while none of its volumes is active; a task.", .handler = run_vg },
         { "POST", "/cluster/vgs/{vgname}/start", NULL, .op = VG_START, .permission = ALLOCATE,

@@ -108,7 +108,7 @@ static void on_stat(void *userdata, const Reply *reply, const struct storaged_er
                 resize_to(r, size);
         else
                 request_fail_status(r, 409, "size",
-                                    "the present size of the volume is unknown: give the new size without '+'");
+                                    "the current size of the volume is unknown: give the new size without '+'");
 }
 
 static void resize(Request *r)

@@ -16,4 +16,4 @@ void volume_handle_args(Request *r, enum volume_op op, const char *volname, json
 #define SYNC_PARAM               \
         { .name = "sync",        \
           .type = PARAM_BOOLEAN, \
-          .description = "Wait for the end and return the result, not the task." }
+          .description = "Wait for completion and return the result, not the task." }

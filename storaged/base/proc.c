@@ -393,16 +393,16 @@ static int error_of_verdict(const Run *run, struct storaged_error *err)
 
         switch (run->verdict) {
         case -ETIMEDOUT:
-                return error_set(err, -ETIMEDOUT, "%s was not done after %llu ms and has been ended%s%s", name,
+                return error_set(err, -ETIMEDOUT, "%s timed out after %llu ms and was terminated%s%s", name,
                                  (unsigned long long) run->spec->deadline_ms, *run->last_error ? "; it said: " : "",
                                  run->last_error);
         case -ECANCELED:
-                return error_set(err, -ECANCELED, "%s has been ended because the call was cancelled", name);
+                return error_set(err, -ECANCELED, "%s was terminated because the call was cancelled", name);
         case -EFBIG:
-                return error_set(err, -EFBIG, "%s printed more than %u bytes and has been ended", name,
+                return error_set(err, -EFBIG, "%s printed more than %u bytes and was terminated", name,
                                  PROC_OUTPUT_MAX);
         default:
-                return error_set(err, run->verdict, "%s has been ended: %s", name, strerror(-run->verdict));
+                return error_set(err, run->verdict, "%s was terminated: %s", name, strerror(-run->verdict));
         }
 }
 
@@ -417,10 +417,11 @@ static void run_deinit(Run *run)
 static int spec_check(const ProcSpec *spec, struct storaged_error *err)
 {
         if (!spec->argv || !spec->argv[0])
-                return error_set(err, -EINVAL, "no program to run was named");
+                return error_set(err, -EINVAL, "no program was given");
         for (const int *fd = spec->keep_fds; fd && *fd >= 0; fd++)
                 if (*fd < 3)
-                        return error_set(err, -EINVAL, "%s can't inherit descriptor %d beside its standard ones",
+                        return error_set(err, -EINVAL,
+                                         "%s can't inherit descriptor %d in addition to its standard ones",
                                          spec->argv[0], *fd);
         return 0;
 }

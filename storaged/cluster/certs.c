@@ -292,7 +292,7 @@ static int get_ca(X509Pair *ca, const Files *f, bool is_over, const Fence *fence
                 return r;
         r = x509_make_ca(ca);
         if (r < 0)
-                return tls_error(r, "can't make the cluster's certificate authority", err);
+                return tls_error(r, "can't create the cluster's certificate authority", err);
         r = write_key(f->ca_key, ca->key, fence, err);
         if (r >= 0)
                 r = write_cert(f->ca, ca->cert, fence, err);
@@ -308,13 +308,13 @@ static int make_own(X509Pair *own, const X509Pair *ca, const Files *f, const Cer
         if (!own->key) {
                 r = x509_make_key(&own->key);
                 if (r < 0)
-                        return tls_error(r, "can't make this node's key", err);
+                        return tls_error(r, "can't create this node's key", err);
                 r = write_key(p->key, own->key, FENCE_NONE, err);
                 if (r < 0)
                         return r;
         }
         r = x509_make_node(own, ca, p->node);
-        return r < 0 ? tls_error(r, "can't make this node's certificate", err)
+        return r < 0 ? tls_error(r, "can't create this node's certificate", err)
                      : write_cert(f->cert, own->cert, fence, err);
 }
 
@@ -337,7 +337,7 @@ int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *e
                 return r;
         r = fs_mkdir_p(f.nodes, 0700);
         if (r < 0)
-                return error_set(err, r, "can't make the directory %s: %s", f.nodes, fs_strerror(r));
+                return error_set(err, r, "can't create the directory %s: %s", f.nodes, fs_strerror(r));
         r = survey(&s, &f, p, err);
         if (r >= 0)
                 r = read_pair(p->key, f.cert, &own, err);

@@ -89,7 +89,7 @@ void lock_queue_tidy(LockQueue *q);
 void lock_queue_remove(LockQueue *q);
 /* 0 if the directory is still the one that was taken, and not expired. -ESTALE, -EROFS with `err`. */
 int lock_queue_check(const LockQueue *q, struct storaged_error *err);
-/* The same without a look at the file system. */
+/* The same without accessing the file system. */
 int lock_queue_check_known(const LockQueue *q, struct storaged_error *err);
 /* When the lock expires; CLOCK_BOOTTIME. */
 uint64_t lock_queue_get_end_usec(const LockQueue *q);

@@ -229,7 +229,7 @@ class Repair(Admin):
     def test_a_tagged_pool_is_never_retagged(self):
         self.bare_pool("theirs")
         self.mon("osd pool application enable", pool="theirs", app="rgw")
-        self.refused(self.ceph("repair", "theirs", "--application", "rbd", check=False), "never tagged anew", "rgw")
+        self.refused(self.ceph("repair", "theirs", "--application", "rbd", check=False), "never retagged", "rgw")
         self.assertIn("nothing to repair", self.ceph("repair", "theirs").out)
         self.assertEqual(self.applications("theirs"), ["rgw"])
 

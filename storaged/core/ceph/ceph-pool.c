@@ -76,7 +76,7 @@ static int destroy_pool(Job *j, const NewPool *p, const char *pool, const char *
                 args[action.n_args++] = (struct storaged_pair) { "client", client };
         r = job_act_here(j, &action, NULL, &err);
         if (r < 0)
-                job_log(j, "can't remove pool %s again: %s", pool, err.text);
+                job_log(j, "can't remove the new pool %s: %s", pool, err.text);
         return r;
 }
 
@@ -116,7 +116,7 @@ static int create(Job *j, void *data, json_object **ret, struct storaged_error *
         (void) fault_point("ceph.pool.made");
         r = define_storage(j, p, err);
         if (r < 0) {
-                job_log(j, "can't define storage %s, removing pool %s again: %s", p->storage, p->pool, err->text);
+                job_log(j, "can't define storage %s, removing the new pool %s: %s", p->storage, p->pool, err->text);
                 undo(j, p);
                 return r;
         }

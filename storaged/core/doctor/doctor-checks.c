@@ -53,10 +53,9 @@ static void check_certificate(Doctor *d)
         (void) membership_get_members(c->members, &n);
         if (links_get_certificate_end(c->links, &end) < 0) {
                 if (n > 1)
-                        doctor_row(
-                                d, "warning", "NO_CERTIFICATE", NULL,
-                                "wait for quorum; if it stays, see storaged's log",
-                                "this node has no certificate: it and the other nodes can't send each other requests");
+                        doctor_row(d, "warning", "NO_CERTIFICATE", NULL,
+                                   "wait for quorum; if the problem persists, see storaged's log",
+                                   "this node has no certificate: it can't exchange requests with other nodes");
                 return;
         }
         days = (end - (int64_t) time(NULL)) / DAY_S;

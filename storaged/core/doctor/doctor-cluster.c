@@ -149,7 +149,7 @@ static void take_proof(Doctor *d, const char *storage, json_object *rows, const 
                 else
                         doctor_row(d, "error", "IDENTITY_DIFFERS", storage,
                                    "compare the nodes: cabling, exports, host names, monitors", "%s",
-                                   reason ? reason : "reaches another storage than the other nodes");
+                                   reason ? reason : "reaches a different storage than the other nodes");
         }
         if (!err || n > 0)
                 return;

@@ -121,7 +121,7 @@ static int check_lock(void *userdata, const char *path, const char *name)
                 return r;
         found->n++;
         doctor_row(found->d, "warning", "STALE_LOCK", name,
-                   "the next change takes it over; if it stays, remove the directory",
+                   "the next change takes it over; if it persists, remove the directory",
                    "the lock '%s' was last renewed %ld s ago: its owner is gone", name, age);
         return 0;
 }

@@ -75,7 +75,7 @@ static int doctor_job(Job *j, void *data, json_object **ret, struct storaged_err
         d->run(d);
         doctor_take_answers(d);
         if (d->core->is_stopping)
-                return error_set(err, -ECANCELED, "doctor: storaged stops");
+                return error_set(err, -ECANCELED, "doctor: storaged is stopping");
         *err = d->err;
         *ret = json_object_get(d->rows);
         return err->code;

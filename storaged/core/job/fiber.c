@@ -164,7 +164,7 @@ void fiber_wake(Fiber *f)
                 return;
         r = sd_event_source_set_enabled(f->turn, SD_EVENT_ONESHOT);
         if (r < 0 && r != -ESTALE) /* the event loop has ended: fibers_run() follows */
-                (void) log_error_errno(r, "can't wake a job: it waits until storaged ends");
+                (void) log_error_errno(r, "can't wake a job: it waits until storaged stops");
 }
 
 void fiber_wait(void)

@@ -341,9 +341,8 @@ static int check_limits(const Core *c, const JobSpec *spec, struct storaged_erro
         if (c->is_stopping)
                 return error_set(err, -ECANCELED, "%s %s: storaged is stopping", spec->name, spec->id);
         if (c->n_jobs >= JOBS_MAX)
-                return error_set(err, -EAGAIN,
-                                 "%s %s: node '%s' runs %u jobs already, the most it can: try again later", spec->name,
-                                 spec->id, c->node, c->n_jobs);
+                return error_set(err, -EAGAIN, "%s %s: node '%s' has reached its limit of %u jobs: try again later",
+                                 spec->name, spec->id, c->node, c->n_jobs);
         return 0;
 }
 

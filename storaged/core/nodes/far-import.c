@@ -158,8 +158,8 @@ int far_import_wait(Job *j, const FarImport *f, char **ret_volid, struct storage
                 return error_set(err, r, "%s", why.text);
         if (r < 0)
                 return error_set(err, -EIO,
-                                 "node '%s' was lost while it imported '%s': %s; check there what became of it",
-                                 f->node, f->upid, why.text);
+                                 "node '%s' was lost while it imported '%s': %s; check the task on that node", f->node,
+                                 f->upid, why.text);
         end = json_get_string(status, "exitstatus");
         volid = json_get_string(status, "result");
         if (!str_eq(end, "OK") || !volid)

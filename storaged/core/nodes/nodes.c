@@ -73,8 +73,8 @@ int node_check_gone(const Core *c, const char *name, struct storaged_error *err)
         out_s = (now_usec() - m->gone_usec) / USEC_PER_SEC;
         if (out_s < c->gone_after_s)
                 return error_set_param(err, -EBUSY, "dead-node",
-                                       "node '%s' left the cluster %llu s ago, but it is certain that it was fenced "
-                                       "only after %u s: try again in %llu s",
+                                       "node '%s' left the cluster %llu s ago, but only counts as fenced after %u s: "
+                                       "try again in %llu s",
                                        name, (unsigned long long) out_s, c->gone_after_s,
                                        (unsigned long long) (c->gone_after_s - out_s));
         return NODE_E_GONE;

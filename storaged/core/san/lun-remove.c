@@ -10,9 +10,9 @@
  *   prove   every node scans where the LUN was and does not find it
  *
  * The journal names the next step and is written before that step. Steps may be repeated. After a crash the removal
- * resumes at the block, for a node that was rebooted since has lost its block and has its map back. Until all nodes
+ * resumes at the block, because a node that was rebooted since has lost its block and has its map back. Until all nodes
  * have flushed, a failure undoes everything. Later the removal can only be completed; a node that dies then is left
- * out, for it had no map and nothing to write.
+ * out, because it had no map and nothing to write.
  */
 #include <assert.h>
 #include <errno.h>
@@ -65,7 +65,7 @@ static int check_use(const char *node, json_object *lun, struct storaged_error *
                 return error_set(err, -EBUSY, "LUN %s is mounted on node %s at %s", wwid, node,
                                  first_of(lun, "mounts"));
         if (length_of(lun, "holders") > 0)
-                return error_set(err, -EBUSY, "LUN %s is in use on node %s by %s%s; deactivate what lies on it first",
+                return error_set(err, -EBUSY, "LUN %s is in use on node %s by %s%s; deactivate those devices first",
                                  wwid, node, first_of(lun, "holders"),
                                  length_of(lun, "holders") > 1 ? " and others" : "");
         /* Without an active path, whoever has it open is waiting for I/O. The flush ends that, and fails if it stays
@@ -105,7 +105,7 @@ static int check_content(const LunJob *l, json_object *lun, struct storaged_erro
         const char *vg = json_get_string(lun, "vg");
 
         if (length_of(lun, "storages") > 0)
-                return error_set(err, -EBUSY, "storage '%s' lies on LUN %s; remove the storage first",
+                return error_set(err, -EBUSY, "storage '%s' uses LUN %s; remove the storage first",
                                  first_of(lun, "storages"), l->wwid);
         if (vg && *vg && !l->force)
                 return error_set(err, -EBUSY,
@@ -231,7 +231,7 @@ static const NodeAnswer *find_failure(const Job *j, const LunJob *l, const Answe
 
 /*
  * A map may be open for a moment, and it takes some seconds until a silent node is known to be dead. Before all have
- * flushed a silent node ends the removal, for nobody knows what it does.
+ * flushed a silent node fails the removal, because its state is unknown.
  */
 static bool is_worth_a_retry(const LunJob *l, enum step step, int code)
 {
@@ -311,7 +311,7 @@ static int forget(Job *j, const LunJob *l, bool is_gone, struct storaged_error *
         job_undo(j);
         r = lun_journal_remove(job_get_core(j), l->wwid, job_get_lock(j), err);
         if (r >= 0 && lun_job_act(j, l, &a, &answers, &why) < 0)
-                job_log(j, "%s; the block there ends with the next reboot", why.text);
+                job_log(j, "%s; the LUN stays blocked on that node until it reboots", why.text);
         return r;
 }
 

@@ -62,7 +62,7 @@ static int rescan(Job *j, const LunJob *l, const StrList *nodes, uint64_t old, u
         if (size < old)
                 return error_set(err, -EINVAL,
                                  "LUN %s shrank from %" PRIu64 " to %" PRIu64
-                                 " bytes; no map was changed, for the data behind the new end would be lost",
+                                 " bytes; no map was changed, because data beyond the new end would be lost",
                                  l->wwid, old, size);
         *ret = size;
         return 0;

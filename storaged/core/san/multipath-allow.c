@@ -2,7 +2,7 @@
 /*
  * Adds one LUN to multipath.cfg, or removes it. The plugin checks the result before it is written: a file with a
  * mistake has to be corrected first. Afterwards each node is asked how it applied the file and whether it sees the LUN.
- * What they report are warnings, for the file is changed already.
+ * What they report are only warnings, because the file has already been changed.
  */
 #include <assert.h>
 #include <errno.h>

@@ -68,7 +68,7 @@ static void left(Activation *a)
         int r = fault_point("ticket.left");
 
         if (r < 0) {
-                (void) error_set(&err, r, "volume '%s': can't leave its lease: %s", a->volid, strerror(-r));
+                (void) error_set(&err, r, "volume '%s': can't release its lease: %s", a->volid, strerror(-r));
                 activation_fail(a, &err);
         } else if (lease_leave(&a->lease, activation_here(a))) {
                 activation_store_lease(a, tell_others);

@@ -237,7 +237,7 @@ static int prune_init(Prune *p, Core *c, const PruneCall *call, struct storaged_
                 rule = storage_config_get(s, "prune-backups");
         if (!rule)
                 return error_set_param(err, -EINVAL, "prune-backups",
-                                       "storage '%s' has no rule which backups to keep: give one, such as keep-last=3, "
+                                       "storage '%s' has no retention rule: give one, such as keep-last=3, "
                                        "or set the storage's prune-backups",
                                        call->storage);
         r = prune_rule_parse(rule, &p->rule, err);

@@ -62,9 +62,10 @@ int volume_use_check(Core *c, const char *storage, const char *volname, struct s
 {
         for (VolumeUse *u = c->uses; u; u = u->next)
                 if (str_eq(u->storage, storage) && str_eq(u->volname, volname))
-                        return error_set(err, -EBUSY,
-                                         "volume '%s:%s' is being read by a task (%s): wait for its end, or stop it",
-                                         storage, volname, u->what);
+                        return error_set(
+                                err, -EBUSY,
+                                "volume '%s:%s' is being read by a task (%s): wait for it to finish, or stop it",
+                                storage, volname, u->what);
         return 0;
 }
 
@@ -87,7 +88,7 @@ static void on_answers(void *userdata, const NodeAnswer *answers, size_t n)
         for (size_t i = 0; i < n && err.code == 0; i++)
                 if (answers[i].err.code < 0)
                         (void) error_set(&err, -EBUSY,
-                                         "volume '%s:%s' was not changed: node '%s' may still have devices of it: %s",
+                                         "volume '%s:%s' was not changed: node '%s' may still have devices for it: %s",
                                          j->storage, j->volname, answers[i].node, answers[i].err.text);
         if (err.code < 0)
                 volume_job_end(j, NULL, &err);

@@ -115,7 +115,7 @@ static int derive_name(Copy *copy, const Type *from, const Type *to, struct stor
         if (!(v.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR))) {
                 if (to->naming != from->naming)
                         return error_set(err, -EOPNOTSUPP,
-                                         "'%s' can only be copied to a storage of files, not to type '%s'", source,
+                                         "'%s' can only be copied to a file-based storage, not to type '%s'", source,
                                          to->name);
                 copy->target_volname = strdup(source);
                 return copy->target_volname ? 0 : error_set(err, -ENOMEM, "out of memory");
@@ -167,7 +167,7 @@ static int parse_target(Copy *copy, Core *c, struct storaged_error *err)
         if (r == NODE_E_OTHER && !(copy->node = strdup(node)))
                 return error_set(err, -ENOMEM, "out of memory");
         if (!target || !*target)
-                return error_set_param(err, -EINVAL, "target", "no target storage or volume was named");
+                return error_set_param(err, -EINVAL, "target", "no target storage or volume was given");
         if (strchr(target, ':')) {
                 r = volid_split(target, id, &volname, err);
                 if (r < 0) {

@@ -271,7 +271,7 @@ static void remove_refused_by_checks(void **state)
                   "node n2 can't tell whether it uses the LUN: busy" },
                 { "}],\"multipathd\":{\"kernel\":1,\"absent\":1,\"error\":\"no daemon\"},\"x\":[{",
                   "node n2 can't remove the map of LUN " WWID ": no daemon" },
-                { ",\"storages\":[\"ibm\"]", "storage 'ibm' lies on LUN", true },
+                { ",\"storages\":[\"ibm\"]", "storage 'ibm' uses LUN", true },
                 { ",\"vg\":\"vg1\"", "is a physical volume of volume group vg1", true },
                 { ",\"transport\":\"nvme\"", "is an NVMe namespace", true },
         };

@@ -172,7 +172,7 @@ static void refused_before_the_start(void **state)
         call = (PruneCall) { .storage = "s2" };
         play_run(begin);
         assert_int_equal(play->code, -EINVAL);
-        assert_non_null(strstr(play->text, "no rule"));
+        assert_non_null(strstr(play->text, "no retention rule"));
         play->n_replies = 0;
         call.storage = "s3";
         play_run(begin);

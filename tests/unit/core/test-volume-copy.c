@@ -210,7 +210,7 @@ static void iso_image_to_volume_group(void **state)
         source = "iso/a.iso";
         row = "{\"format\":\"raw\"}";
         target = "vg";
-        run("stat iso/a.iso\n", "can only be copied to a storage of files");
+        run("stat iso/a.iso\n", "can only be copied to a file-based storage");
 }
 
 static void invalid_targets(void **state)
