@@ -137,10 +137,10 @@ $(B)/tests/unit/%: tests/unit/%.c $(B)/libstoraged.a $(B)/libplugincommon.a $(B)
 
 test-binaries: $(UNIT_BIN)
 
-check-layers: ## no upward include, no plugin that reaches into the daemon
+check-layers: ## check that includes respect the layers
 	$(Q)./tools/check-layers
 
-clean: ## remove all that was built
+clean: ## remove all build output
 	rm -rf build build-asan build-fuzz build-clang
 
 -include $(shell find $(B)/obj $(B)/tests -name '*.d' 2>/dev/null)

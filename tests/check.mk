@@ -5,7 +5,7 @@ RUN_TESTS = STORAGED_MAKE="$(MAKE) ASAN=$(ASAN) SUFFIX=$(SUFFIX) CC=$(CC)" tests
 SECONDS ?= 60
 
 # With -j they are built side by side; the tests choose their own lanes.
-check-programs: all test-binaries contract-binaries asan-programs $(FUZZ_READY) ## what `make check` runs
+check-programs: all test-binaries contract-binaries asan-programs $(FUZZ_READY) ## build the programs that `make check` runs
 
 asan-programs:
 	$(Q)$(MAKE) --no-print-directory ASAN=1 SUFFIX= all
@@ -15,7 +15,7 @@ asan-programs:
 check: check-programs ## all tests; ends with `N passed, N failed, N skipped`
 	$(Q)$(RUN_TESTS) --asan build-asan unit contract abi system fault clusterfs fuzz layers lab
 
-check-fast: all test-binaries contract-binaries $(FUZZ_READY) ## the same without what is slow, and without the lab
+check-fast: all test-binaries contract-binaries $(FUZZ_READY) ## all tests except slow ones and the lab
 	$(Q)$(RUN_TESTS) --fast --fuzz-seconds 1 unit contract abi system fault clusterfs fuzz layers
 
 check-unit: all test-binaries ## unit tests
@@ -44,11 +44,11 @@ check-valgrind: all test-binaries ## unit tests and a daemon under valgrind
 fuzz: $(FUZZ_BIN) ## each fuzz target for SECONDS=60
 	$(Q)$(RUN_TESTS) --fuzz-seconds $(SECONDS) fuzz
 
-bench: all ## the speed figures: tables, $(B)/bench.json and $(B)/bench-clusterfs.json
+bench: all ## run the benchmarks; results also go to build/bench*.json
 	$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/bench/bench.py
 	$(if $(HAVE_CLUSTERFS),$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/clusterfs/bench.py)
 
-soak: all ## mixed requests for SECONDS=60 (memory, descriptors), then all stories at their full counts (hours)
+soak: all ## mixed requests for SECONDS=60 (memory, descriptors), then all tests at their full counts (hours)
 	$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/bench/soak.py $(SECONDS)
 	$(Q)$(MAKE) --no-print-directory soak-tests
 	$(Q)$(MAKE) --no-print-directory soak-asan
@@ -62,13 +62,13 @@ soak-asan: ## all system tests with address and undefined-behaviour sanitizer
 run-soak-asan:
 	$(Q)TEST_TIMEOUT=7200 $(RUN_TESTS) system
 
-soak-tests: all ## the daemon without a lab, at full counts: each kind of message, each step, killed and frozen
+soak-tests: all ## daemon tests at full counts, without the lab: kill and freeze at every message and step
 	$(Q)COUNT_SCALE=$(or $(COUNT_SCALE),1) TEST_TIMEOUT=7200 $(RUN_TESTS) system fault
 
 lint: ## formatting, static checks
 	$(Q)./tools/lint
 
-format: ## brings all C into the one form
+format: ## format all C files with clang-format
 	$(Q)git ls-files -co --exclude-standard '*.c' '*.h' ':!tools/cppcheck.h' | xargs clang-format-19 -i
 
 compile-commands: ## compile_commands.json for editors and clang-tidy
@@ -77,6 +77,6 @@ compile-commands: ## compile_commands.json for editors and clang-tidy
 demo: ## installs, builds, boots three kernels with a SAN, NFS and Ceph, shows storaged at work; leaves them running
 	$(Q)./tools/demo
 
-demo-one-machine: ## the story without a lab, under a private root; leaves nothing behind
+demo-one-machine: ## the demo without a lab, under a private root; cleans up afterwards
 	$(Q)./tools/demo-one-machine
 .PHONY: demo-one-machine

@@ -28,5 +28,5 @@ check-contract: contract-binaries $(B)/storaged-worker $(PLUGINS:%=$(B)/plugins/
 	$(Q)STORAGED_WORKER=$(B)/storaged-worker tests/contract/run $(CONTRACT_DIR)/test-contract \
 	   $(if $(PLUGIN),$(PLUGIN),$(PLUGINS:%=$(B)/plugins/%.so))
 
-check-abi: contract-binaries $(B)/storaged-worker ## plugins of an older contract, and broken ones
+check-abi: contract-binaries $(B)/storaged-worker ## load plugins built for an older ABI, and broken ones
 	$(Q)STORAGED_WORKER=$(B)/storaged-worker ABI_PLUGINS=$(CONTRACT_DIR) $(CONTRACT_DIR)/test-abi

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The daemon's side of a worker, blocking and strict: what the daemon would only log is a failed test here. */
+/* The daemon's side of the worker protocol, blocking and strict: anything the daemon would only log fails the test. */
 #include "harness.h"
 
 #include <errno.h>

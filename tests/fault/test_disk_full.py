@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""No space left: of a storage, and of the root with storage.cfg. A clear error, nothing left behind, and it works once there is room."""
+"""A full storage or root file system: a clear error, no leftovers, and success once there is space again."""
 import os
 import struct
 import sys

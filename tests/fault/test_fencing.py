@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Work that outlives its lock: a node is stopped (SIGSTOP) just before it commits, another one gets the lock when that has
-expired and works on, and then the first one goes on as if nothing had happened. It must change nothing.
+"""Work that outlives its lock: a node is stopped (SIGSTOP) just before it commits, another node takes the expired lock, and then the first one
+resumes. It must change nothing.
 """
 import os
 import signal

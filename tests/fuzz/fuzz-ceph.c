@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What comes from a Ceph cluster or names one: the first byte picks the parser. */
+/* Ceph's replies and monitor addresses; the first byte selects the parser. */
 #include <assert.h>
 #include <stdint.h>
 #include <stdlib.h>

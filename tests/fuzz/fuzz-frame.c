@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Frames of a broken peer. The input is a row of packets, each with a 16-bit length in front; all go through one
- * assembler. What it gives must be whole, and never longer than what was fed.
+ * Frames of a broken peer: a sequence of packets, each prefixed with a 16-bit length, goes through one assembler. Its
+ * output must be complete and no longer than its input.
  */
 #include <stdint.h>
 #include <stdlib.h>

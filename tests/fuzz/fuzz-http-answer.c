@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What another node answers, in pieces whose size the first byte says. */
+/* An HTTP response of another node, in chunks whose size is given by the first byte. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Any bytes as what a client sends: the first byte says as what. What is taken must keep its promises: no control
- * characters in checked values, no name twice, paths matched only by rows that exist.
+ * Arbitrary bytes from a client; the first byte selects the parser. Accepted input has no control characters in checked
+ * values and no duplicate names, and its path matches an existing route.
  */
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Any bytes as JSON, and as text to be written as JSON. What was taken must write and read back as itself; what the
- * writer makes of a text must always be JSON.
+ * Arbitrary bytes as JSON, and as a string to be written as JSON. Accepted input must survive a round trip, and the
+ * writer must always produce valid JSON.
  */
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What disks, multipathd and the kernel say: the first byte picks the parser. What is accepted must be what its header
- * promises: names that are names, strings that end.
+ * Output of disks, multipathd and the kernel; the first byte selects the parser. Accepted input must yield valid names
+ * and terminated strings.
  */
 #include <stdint.h>
 #include <stdlib.h>

@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(REPO, "tests", "lab"))
 from labkit import ceph  # noqa: E402
 from labkit.state import Lab, LabError  # noqa: E402
 
-SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the counts that issues name: `make soak-lab` has 1
+SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak-lab` has 1
 
 
 def scaled(count):

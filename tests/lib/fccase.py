@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A black-box test on the lab's Fibre Channel SAN, whose machines' kernels are not always up to it."""
+"""Base class for tests on the lab's Fibre Channel SAN, whose guest kernels sometimes crash."""
 import functools
 import os
 import re

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Images that lead QEMU to another file, each by another way. All of them name one file of the test's own directory."""
+"""Images that refer QEMU to another file, each in a different way. That file is in the test's own directory."""
 import ctypes
 import json
 import os

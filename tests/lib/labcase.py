@@ -14,12 +14,12 @@ from labkit import machine, node  # noqa: E402
 from labkit.state import Lab  # noqa: E402
 
 LAB = os.path.join(REPO, "tests", "lab", "lab")
-SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the counts that issues name: `make soak-lab` has 1
+SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak-lab` has 1
 LOST = 137  # of `timeout -s KILL`: the program was still in the kernel when its time was over
 
 
 def scaled(count):
-    """How often a test repeats what an issue wants `count` times."""
+    """The number of repetitions in this run; `count` is that of a soak run."""
     return max(1, round(count * SCALE))
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What scenarios about shared volume groups say often; the group and its storage are called ibm."""
+"""Helpers for scenarios on shared volume groups; the group and its storage are called ibm."""
 import concurrent.futures
 import contextlib
 import json

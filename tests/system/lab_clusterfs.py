@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Three kernels, clusterfs at /etc/pve of each: what node 1 adds node 3 has at once; a node that is cut off refuses at
-once, reads on and loses nothing; what it changed alone is kept and told; killed and frozen daemons are got over."""
+"""Three kernels with clusterfs at /etc/pve: changes replicate at once; an isolated node refuses writes, still reads and loses nothing;
+conflicts are kept and reported; the cluster recovers from killed and frozen daemons."""
 import concurrent.futures
 import json
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Each fault of the lab's SAN, nodes and networks bites and heals: before, during and after, seen from the nodes.
+"""Each fault of the lab's SAN, nodes and networks takes effect and can be cleared, as seen from the nodes.
 
 (NFS servers: lab_nfs_servers.py; Ceph: lab_ceph.py.) All on one lab; each test leaves it as it found it.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""LUNs by WWID on two nodes: found, watched, grown, taken away, and not mistaken for another.
+"""LUNs by WWID on two nodes: discovery, monitoring, resize, removal, and reused LUN numbers.
 
 The array is the lab's (iSCSI, four paths to each LUN); what is asserted is what pvesm and the API say.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Actions: what a plugin can do beside volumes is declared, offered, checked and run like the rest."""
+"""Plugin actions (operations other than those on volumes): declaration, listing, validation and execution."""
 import os
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))

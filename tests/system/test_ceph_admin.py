@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The administrator's side of Ceph, against a real cluster: health explained, POOL_APP_NOT_ENABLED repaired where it is sure
-and left alone where it is not, pools made and removed."""
+"""Ceph administration on a real cluster: health explanations, repair of POOL_APP_NOT_ENABLED only on conclusive evidence, creation and removal
+of pools."""
 import json
 import os
 import sys

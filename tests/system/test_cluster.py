@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Three nodes with real Corosync: who is there, what is refused without quorum, what one node does for another."""
+"""Three nodes with real Corosync: membership, loss of quorum, and forwarded requests."""
 import concurrent.futures
 import os
 import signal

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Three nodes and their shared storages: a change acted on everywhere, the proof that all reach the same, the doctor."""
+"""Three nodes with shared storages: changes apply everywhere, all nodes reach the same storage, the doctor."""
 import os
 import signal
 import sys

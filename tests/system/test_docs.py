@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What the pages of documentation name exists: tests, files, sections of pages."""
+"""Tests, files and sections that the documentation refers to exist."""
 import glob
 import os
 import re

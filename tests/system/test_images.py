@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""No image leads out of its storage: whatever its header names, nothing but the image itself is read."""
+"""An image can't give access to other files, whatever its header refers to."""
 import os
 import shutil
 import struct

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Leases where a real Corosync knows who is there: who is dead is not a matter of opinion."""
+"""Leases with a real Corosync, whose membership decides which node is dead."""
 import os
 import sys
 import time

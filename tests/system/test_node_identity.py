@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Who may ask a node, with real Corosync: a removed node may not, whatever it kept."""
+"""Authentication between nodes, with real Corosync: a removed node is refused, whatever keys it kept."""
 import contextlib
 import os
 import shutil

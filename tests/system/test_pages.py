@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""docs/operate.md has every code that `pvesm doctor`, `health` and `ceph health` can print; what it and develop.md tell to do works."""
+"""docs/operate.md lists every code of `pvesm doctor`, `health` and `ceph health`; its commands and those of develop.md work."""
 import glob
 import os
 import re

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Many at once: 200 allocations get 200 names and none fails; writers of storage.cfg do not lose each other's."""
+"""Concurrency: 200 allocations get 200 names and none fails; no update of storage.cfg is lost."""
 import concurrent.futures
 import os
 import re

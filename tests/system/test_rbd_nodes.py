@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Two nodes and one rbd storage: who may, fencing of who is gone, and a guest that moves."""
+"""Two nodes and one rbd storage: exclusive access, fencing of dead nodes, and live migration."""
 import contextlib
 import os
 import signal

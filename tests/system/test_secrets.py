@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Secrets of storages: one that was given is kept, whatever else the command says; a change that fails leaves the former one."""
+"""Secrets of storages are stored whatever the other options are; a failed change keeps the old secret."""
 import os
 import sys
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* base/fence: where the file system has no answer of its own, the directory is looked at just before the change. */
+/* base/fence: if the file system can't fence writes itself, the lock directory is checked just before the change. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

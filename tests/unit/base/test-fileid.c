@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Identity of directories: the same under renewal, another one after it was made anew; texts that are none. */
+/* Identity of directories: stable when touched, different when recreated; invalid text forms. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* base/fs: reading with a bound, replacing as a whole, also when writing fails half-way. */
+/* base/fs: reading with a size limit, and atomic replacement even if writing fails half-way. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

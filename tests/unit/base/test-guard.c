@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The guard: a file system that stops answering costs one bound, not one a call; what is left behind changes nothing.
- */
+/* The guard: a hung file system costs one timeout in total, not one per call; abandoned calls change nothing. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Work beside the loop: order, the loop goes on meanwhile, and the end with work done, waiting, or hanging. */
+/* Work in a thread: order, a responsive event loop, and shutdown with finished, queued or hung work. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

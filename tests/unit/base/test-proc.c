@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* base/proc: real programs, their output, their end, and what they get to see. */
+/* base/proc: output, exit status and environment of real programs. */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <stdarg.h>

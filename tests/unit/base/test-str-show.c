@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Foreign text in sentences: bounded, printable, never half a character. */
+/* Untrusted text in messages: limited in length, printable, never cut inside a character. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

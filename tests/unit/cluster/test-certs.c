@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Certificates of the cluster: made once, found again, replaced when they are of no use, told from foreign ones. */
+/* The cluster's certificates: creation, reuse, replacement of unusable ones, rejection of foreign ones. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

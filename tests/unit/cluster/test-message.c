@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The names of what nodes ask each other. */
+/* Names of the requests between nodes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* When a watch asks for help: once for what lasts, and again when the time has begun anew. */
+/* The watch calls back once for a slow call, and again after its timer was restarted. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>

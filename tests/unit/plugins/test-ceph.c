@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the Ceph plugins read: monitors' addresses, their JSON, an image's header; and who counts as answering. */
+/* Parsers of the Ceph plugins (monitor addresses, JSON, image headers), and probing of monitors. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>

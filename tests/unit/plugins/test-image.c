@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* qcow2 and vmdk headers from memory: sane ones, and each kind of lie. Real files are in test-dir. */
+/* qcow2 and vmdk headers in memory: valid ones, and each kind of corruption. Real files are in test-dir. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What multipathd says decides, not that it answered; and it is at rest only after it has said so twice running. */
+/* A command succeeds only if multipathd answers "ok"; multipathd is idle only after saying so twice in a row. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* No path goes while the kernel has a map of the LUN, while somebody uses it, or while multipathd can't be asked. */
+/* No path is deleted while the LUN has a map or is in use, or while multipathd is unreachable. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

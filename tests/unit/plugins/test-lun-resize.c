@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A map has followed its paths only if the kernel says so; that multipathd was not there to be told is a failure. */
+/* A map counts as resized only if the kernel confirms it; an unreachable multipathd is a failure. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

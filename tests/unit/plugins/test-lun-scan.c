@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where is looked for a LUN: at every place its target has been seen, under whatever name the kernel has it, and at no
- * other. */
+/* A scan covers exactly the addresses at which the target was seen, under any of its kernel names. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

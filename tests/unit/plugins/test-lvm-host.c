@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* How the host's LVM is configured, and that what storaged writes there goes again without a trace. */
+/* Reading the host's LVM configuration, and undoing storaged's changes to it without a trace. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

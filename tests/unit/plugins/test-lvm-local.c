@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* lvmlocal.conf: what is missing is appended, what is there stays to the byte, what is no configuration is refused. */
+/* lvmlocal.conf: missing settings are appended, existing bytes are kept, an invalid file is refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One LUN, however its WWID is written; what is no WWID is refused with what to write. */
+/* All spellings of a WWID name the same LUN; an invalid one is refused with a hint. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
