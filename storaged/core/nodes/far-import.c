@@ -58,12 +58,6 @@ static void stop_task(Job *j, const FarImport *f)
 
 /* --- its start */
 
-static void add_field(StrBuf *form, const char *key, const char *value)
-{
-        strbuf_addf(form, "%s%s=", form->len > 0 ? "&" : "", key);
-        everywhere_encode(form, value);
-}
-
 static int request(Job *j, FarImport *f, const char *token, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
@@ -75,13 +69,13 @@ static int request(Job *j, FarImport *f, const char *token, struct storaged_erro
         if (str_printf(&path, "/storage/%s/import", f->storage) < 0 ||
             str_printf(&from, "node://%s/%s", job_get_core(j)->node, token) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        add_field(&form, "volume", f->volname);
-        add_field(&form, "format", f->format);
-        add_field(&form, "from", from);
+        everywhere_add_param(&form, "volume", f->volname);
+        everywhere_add_param(&form, "format", f->format);
+        everywhere_add_param(&form, "from", from);
         if (f->with_snapshots)
-                add_field(&form, "with-snapshots", "1");
+                everywhere_add_param(&form, "with-snapshots", "1");
         if (f->allow_rename)
-                add_field(&form, "allow-rename", "1");
+                everywhere_add_param(&form, "allow-rename", "1");
         if (strbuf_error(&form) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = ask(j, f, "POST", path, form.data, &upid, &why);
