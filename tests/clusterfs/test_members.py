@@ -98,7 +98,7 @@ class Members(ClusterCase):
             c[2].start_fs()
             assert get(c[2].path("before")) == "1", "reads go on there"
             assert is_errno(lambda: put(c[2].path("no"), "no"), errno.EACCES)
-            wait_until("it says why", lambda: "says nothing" in c[2].log(), 60)
+            wait_until("it says why", lambda: "connections but does not answer" in c[2].log(), 60)
             assert get(c[2].path("before")) == "1"
         finally:
             c[2].corosync.p.send_signal(signal.SIGCONT)

@@ -95,7 +95,7 @@ class Enforced(Nodes):
         with open(self.access_file("n1"), "w", encoding="ascii") as f:
             f.write("xn1/another")
         r = self.take()
-        self.assertIn("come back", r.message)
+        self.assertIn("has returned", r.message)
         self.assertIn("'n1'", r.message)
         self.both({"n1": "exclusive"})
 

@@ -37,7 +37,7 @@ class Actions(DaemonTest):
         self.assertEqual(status["exitstatus"], "OK")
         self.assertEqual(status["result"], {"volumes": 3, "bytes": 3 << 20})
         log = [row["t"] for row in self.d.get(f"/nodes/localhost/tasks/{upid}/log")]
-        self.assertIn("volume vm-100-disk-1 can be read", log)
+        self.assertIn("volume vm-100-disk-1 is readable", log)
 
     def test_undeclared_input_never_reaches_the_plugin(self):
         ask = self.d.request

@@ -314,7 +314,7 @@ class OnClusterfs(Stories):
         r = node.d.request("GET", f"/nodes/{node.name}/storage")
         self.assertIn("not known yet", self.refused(r, 504).message)
         self.tell(f"started in {took:.1f} s: {r.message}")
-        self.assertIn("has not answered since storaged was started", node.d.pvesm("status", check=False).err)
+        self.assertIn("has not answered since storaged started", node.d.pvesm("status", check=False).err)
         self.assertEqual(node.d.request("GET", "/version").status, 200)
         yard = self.yard()
         self.assertLess(max(timed(lambda: node.d.request("POST", "/storage", {"type": "dir", "storage": "xx", "path": self.tmp}))[0]

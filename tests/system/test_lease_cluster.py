@@ -65,7 +65,7 @@ class Proof(ClusterTest):
 
         with self.subTest("it lives"):
             for more in ({"force": 1}, {"force": 1, "dead-node": "n3"}):
-                self.assertIn("not gone", self.refused(self.ask(n1, **more), 409).message)
+                self.assertIn("not dead", self.refused(self.ask(n1, **more), 409).message)
             self.assertEqual(self.holders(n1), ["n3"])
 
         with self.subTest("cut off: too early to know"):
