@@ -66,7 +66,10 @@ static void write_journal(int level, const LogContext *c, const char *file, int 
                 iov[n] = (struct iovec) { field[n], strlen(field[n]) };   \
                 n++;                                                      \
         } while (0)
-        FIELD("MESSAGE=%s", text);
+        if (c && (c->storage || c->task)) /* journalctl shows no fields by default */
+                FIELD("MESSAGE=%s [%s]", text, c->storage ? c->storage : c->task);
+        else
+                FIELD("MESSAGE=%s", text);
         FIELD("PRIORITY=%d", level);
         FIELD("SYSLOG_IDENTIFIER=%s", log_identifier);
         FIELD("CODE_FILE=%s", file);
