@@ -12,6 +12,7 @@
 
 #include "base/str.h"
 #include "host/capabilities.h"
+#include "host/pinned.h"
 
 /* The smallest struct that this ABI ever had: it ends with the last required operation. */
 #define PLUGIN_SIZE_MIN (offsetof(struct storaged_plugin, path) + sizeof(((struct storaged_plugin *) NULL)->path))
@@ -186,14 +187,16 @@ static int data_check(const char *path, const struct storaged_plugin *ops, struc
         return capabilities_check(path, ops->capabilities, err);
 }
 
-int plugin_load(const char *path, Plugin **ret, struct storaged_error *err)
+int plugin_load(const char *path, int fd, Plugin **ret, struct storaged_error *err)
 {
+        char buf[PINNED_PATH_MAX];
+        const char *file = pinned_get_path(fd, path, buf);
         AUTO(plugin_freep) Plugin *p = NULL;
         const struct storaged_plugin *(*entry)(void);
         void *dl;
         int r;
 
-        r = file_check(path, err);
+        r = file_check(file, err);
         if (r < 0)
                 return r;
         p = calloc(1, sizeof(*p));
@@ -202,7 +205,7 @@ int plugin_load(const char *path, Plugin **ret, struct storaged_error *err)
         p->path = strdup(path);
         if (!p->path)
                 return -ENOMEM;
-        dl = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+        dl = dlopen(file, RTLD_NOW | RTLD_LOCAL);
         if (!dl)
                 return error_set(err, -EINVAL, "plugin %s can't be loaded: %s", path, dlerror());
         entry = (const struct storaged_plugin *(*) (void) ) dlsym(dl, STORAGED_PLUGIN_SYMBOL);

@@ -15,9 +15,10 @@ typedef struct Plugin {
 
 /*
  * Loads the shared object at an absolute path; it is never unloaded. -EPROTONOSUPPORT: it was built for another version
- * of the plugin contract; -EINVAL: `err` says what is wrong with it; -EPERM: others can write the file.
+ * of the plugin contract; -EINVAL: `err` says what is wrong with it; -EPERM: others can write the file. `fd`: the file
+ * as the daemon found it (host/pinned.h), or -EBADF.
  */
-int plugin_load(const char *path, Plugin **ret, struct storaged_error *err);
+int plugin_load(const char *path, int fd, Plugin **ret, struct storaged_error *err);
 /* Frees the record. The code stays mapped, because libraries that came with it may have threads and exit handlers. */
 Plugin *plugin_free(Plugin *p);
 DEFINE_CLEANUP(Plugin *, plugin_free)

@@ -191,7 +191,8 @@ static int process_prepare(int socket)
                 return -errno;
         (void) setpgid(0, 0); /* fails if it leads a session: then it has its own group already */
         (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
-        (void) signal(SIGPIPE, SIG_IGN); /* the reader of an exported stream may close it */
+        (void) prctl(PR_SET_NAME, "storaged-worker"); /* a number, if it was started through /proc/self/fd */
+        (void) signal(SIGPIPE, SIG_IGN);              /* the reader of an exported stream may close it */
         /* Fixed, otherwise the allocator would keep the megabytes of a single long list forever. */
         (void) mallopt(M_MMAP_THRESHOLD, 256 * 1024);
         (void) mallopt(M_TRIM_THRESHOLD, 512 * 1024);
@@ -210,7 +211,7 @@ static int limit_powers(const char *capabilities, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't give up capabilities: %s", strerror(-r)) : 0;
 }
 
-static int worker_run(const char *plugin, int socket, int log_level, const char *capabilities)
+static int worker_run(const char *plugin, int plugin_fd, int socket, int log_level, const char *capabilities)
 {
         Worker w = { .socket = socket, .load_error = STORAGED_ERROR_INIT };
         int r = process_prepare(socket);
@@ -222,7 +223,8 @@ static int worker_run(const char *plugin, int socket, int log_level, const char 
         }
         r = limit_powers(capabilities, &w.load_error);
         if (r >= 0)
-                r = plugin_load(plugin, &w.plugin, &w.load_error);
+                r = plugin_load(plugin, plugin_fd, &w.plugin, &w.load_error);
+        closep(&plugin_fd);
         if (r < 0 && w.load_error.code == 0)
                 (void) error_set(&w.load_error, r, "plugin %s: %s", plugin, strerror(-r));
         services_init(&w.services, socket, log_level, w.plugin ? w.plugin->ops.naming : 0);
@@ -248,7 +250,7 @@ static int describe_run(const char *path)
         int r = limit_powers(DESCRIBE_CAPABILITIES, &err);
 
         if (r >= 0)
-                r = plugin_load(path, &p, &err);
+                r = plugin_load(path, -EBADF, &p, &err);
         if (r < 0) {
                 (void) fprintf(stderr, "storaged-worker: %s\n", err.text[0] ? err.text : strerror(-r));
                 return EXIT_FAILURE;
@@ -264,22 +266,26 @@ static int describe_run(const char *path)
 
 static int usage(void)
 {
-        (void) fprintf(stderr,
-                       "Usage: storaged-worker --plugin FILE --fd N [--log-level N] [--capabilities \"CAP_…\"]\n"
-                       "       storaged-worker --describe FILE\n"
-                       "FILE is the absolute path of a plugin. storaged starts the first form itself.\n");
+        (void) fprintf(stderr, "Usage: storaged-worker --plugin FILE --fd N [--plugin-fd N] [--log-level N] "
+                               "[--capabilities \"CAP_…\"]\n"
+                               "       storaged-worker --describe FILE\n"
+                               "FILE is the absolute path of a plugin. storaged starts the first form itself.\n");
         return 2;
 }
 
 int main(int argc, char **argv)
 {
         static const struct option options[] = {
-                { "plugin", required_argument, NULL, 'p' },       { "fd", required_argument, NULL, 'f' },
-                { "log-level", required_argument, NULL, 'l' },    { "describe", required_argument, NULL, 'd' },
-                { "capabilities", required_argument, NULL, 'c' }, { 0 },
+                { "plugin", required_argument, NULL, 'p' },
+                { "fd", required_argument, NULL, 'f' },
+                { "log-level", required_argument, NULL, 'l' },
+                { "describe", required_argument, NULL, 'd' },
+                { "capabilities", required_argument, NULL, 'c' },
+                { "plugin-fd", required_argument, NULL, 'P' },
+                { 0 },
         };
         const char *plugin = NULL, *describe = NULL, *capabilities = NULL;
-        uint64_t fd = UINT64_MAX, log_level = STORAGED_LOG_INFO;
+        uint64_t fd = UINT64_MAX, plugin_fd = UINT64_MAX, log_level = STORAGED_LOG_INFO;
         int c;
 
         while ((c = getopt_long(argc, argv, "", options, NULL)) != -1) {
@@ -293,6 +299,8 @@ int main(int argc, char **argv)
                         capabilities = optarg;
                 else if (c == 'f')
                         r = parse_u64(optarg, &fd);
+                else if (c == 'P')
+                        r = parse_u64(optarg, &plugin_fd);
                 else if (c == 'l')
                         r = parse_u64(optarg, &log_level);
                 else
@@ -302,5 +310,8 @@ int main(int argc, char **argv)
         }
         if (optind != argc || (describe ? plugin != NULL : !plugin || fd > INT_MAX) || log_level > 7)
                 return usage();
-        return describe ? describe_run(describe) : worker_run(plugin, (int) fd, (int) log_level, capabilities);
+        if (describe)
+                return describe_run(describe);
+        return worker_run(plugin, plugin_fd > INT_MAX ? -EBADF : (int) plugin_fd, (int) fd, (int) log_level,
+                          capabilities);
 }

@@ -21,9 +21,11 @@
 #include "base/clock.h"
 #include "base/str.h"
 #include "host/capabilities.h"
+#include "host/pinned.h"
 
 #define KILL_GRACE_USEC (2 * USEC_PER_SEC)
 #define WORKER_SOCKET_FD 3
+#define WORKER_PLUGIN_FD 4
 
 static void process_free(Process *p)
 {
@@ -104,28 +106,20 @@ static int on_child(sd_event_source *source, const siginfo_t *si, void *userdata
         return 0;
 }
 
-static char *find_capabilities(const WorkerPool *pool, const char *plugin_path)
+static const Powers *find_powers(const WorkerPool *pool, const char *plugin_path)
 {
         for (const Powers *i = pool->powers; i; i = i->next)
                 if (str_eq(i->plugin_path, plugin_path))
-                        return i->capabilities;
+                        return i;
         return NULL;
 }
 
 static int process_spawn(WorkerPool *pool, const char *plugin_path, int socket, pid_t *ret)
 {
-        char *capabilities = find_capabilities(pool, plugin_path);
-        char fd_arg[16], level_arg[] = "6";
-        char *argv[] = { pool->worker_path,
-                         (char *) "--plugin",
-                         (char *) plugin_path,
-                         (char *) "--fd",
-                         fd_arg,
-                         (char *) "--log-level",
-                         level_arg,
-                         capabilities ? (char *) "--capabilities" : NULL,
-                         capabilities,
-                         NULL };
+        const Powers *powers = find_powers(pool, plugin_path);
+        char fd_arg[16], plugin_fd_arg[32], program[PINNED_PATH_MAX];
+        const char *argv[11] = { pool->worker_path, "--plugin", plugin_path, "--fd", fd_arg, "--log-level", "6" };
+        size_t argc = 7;
         posix_spawn_file_actions_t actions;
         posix_spawnattr_t attr;
         sigset_t none, all;
@@ -144,11 +138,21 @@ static int process_spawn(WorkerPool *pool, const char *plugin_path, int socket, 
         }
         (void) posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
         (void) posix_spawn_file_actions_adddup2(&actions, socket, WORKER_SOCKET_FD);
+        if (powers && powers->plugin_fd >= 0) {
+                (void) posix_spawn_file_actions_adddup2(&actions, powers->plugin_fd, WORKER_PLUGIN_FD);
+                (void) snprintf(plugin_fd_arg, sizeof(plugin_fd_arg), "--plugin-fd=%d", WORKER_PLUGIN_FD);
+                argv[argc++] = plugin_fd_arg;
+        }
+        if (powers && powers->capabilities) {
+                argv[argc++] = "--capabilities";
+                argv[argc] = powers->capabilities;
+        }
         (void) posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
         (void) posix_spawnattr_setpgroup(&attr, 0);
         (void) posix_spawnattr_setsigmask(&attr, &none);
         (void) posix_spawnattr_setsigdefault(&attr, &all);
-        r = posix_spawn(ret, pool->worker_path, &actions, &attr, argv, environ);
+        r = posix_spawn(ret, pinned_get_path(pool->worker_fd, pool->worker_path, program), &actions, &attr,
+                        (char **) argv, environ);
         (void) posix_spawnattr_destroy(&attr);
         (void) posix_spawn_file_actions_destroy(&actions);
         return -r;
@@ -199,6 +203,7 @@ static Powers *powers_free(Powers *p)
 {
         if (!p)
                 return NULL;
+        closep(&p->plugin_fd);
         free(p->plugin_path);
         free(p->capabilities);
         free(p);
@@ -209,9 +214,13 @@ DEFINE_CLEANUP(Powers *, powers_free)
 int worker_pool_learn(WorkerPool *p, const char *plugin_path, json_object *description)
 {
         AUTO(powers_freep) Powers *powers = calloc(1, sizeof(*powers));
-        int r = powers ? capabilities_of(description, &powers->capabilities) : -ENOMEM;
+        int r;
 
-        if (r < 0 || !powers->capabilities)
+        if (!powers)
+                return -ENOMEM;
+        powers->plugin_fd = pinned_open(plugin_path);
+        r = capabilities_of(description, &powers->capabilities);
+        if (r < 0)
                 return r;
         powers->plugin_path = strdup(plugin_path);
         if (!powers->plugin_path)
@@ -229,6 +238,7 @@ int worker_pool_new(WorkerPool **ret, sd_event *event, const char *worker_path, 
                 return -ENOMEM;
         p->event = sd_event_ref(event);
         p->limits = *limits;
+        p->worker_fd = pinned_open(worker_path); /* a missing program is reported when it is started */
         p->worker_path = strdup(worker_path);
         if (!p->worker_path)
                 return -ENOMEM;
@@ -277,6 +287,7 @@ WorkerPool *worker_pool_free(WorkerPool *p)
                 p->powers = next;
         }
         (void) sd_event_unref(p->event);
+        closep(&p->worker_fd);
         free(p->worker_path);
         free(p);
         return NULL;

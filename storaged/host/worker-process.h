@@ -19,15 +19,18 @@ typedef struct Process {
         bool is_killed, is_abandoned;
 } Process;
 
-/* The capabilities of a plugin's workers. Plugins that declare none have no such record. */
+/* What a plugin's workers are started with. */
 typedef struct Powers {
         struct Powers *next;
-        char *plugin_path, *capabilities;
+        char *plugin_path;
+        char *capabilities; /* NULL: it declares none */
+        int plugin_fd;      /* host/pinned.h */
 } Powers;
 
 struct WorkerPool {
         sd_event *event;
         char *worker_path;
+        int worker_fd; /* host/pinned.h */
         WorkerLimits limits;
         Process *processes;
         Powers *powers;
