@@ -21,6 +21,7 @@
 #define LOG_LIMIT 5000u
 #define SPIN_USEC (100 * USEC_PER_MSEC)
 #define SPIN_PAUSE_MS 250
+#define RESTART_USEC (10 * USEC_PER_SEC)
 
 typedef struct Follow {
         Cli *cli;
@@ -83,6 +84,32 @@ static int get(Follow *f, const char *method, const char *tail, const StrBuf *pa
         return cli_try_call(f->cli, &rq, ret, err);
 }
 
+/* Storaged is stopping or not running, here or on the task's node. */
+static bool is_away(int r, const Answer *a)
+{
+        if (r < 0)
+                return r == -ENOENT || r == -ECONNREFUSED || r == -ECONNRESET || r == -EPROTO;
+        return a->status == 503 || a->status == 595;
+}
+
+/* The record of a task outlives a restart, so the next daemon can answer. */
+static int get_across_restart(Follow *f, const char *tail, const StrBuf *params, Answer *ret,
+                              struct storaged_error *err)
+{
+        struct pollfd p = { .fd = f->signal_fd, .events = POLLIN };
+        int r = get(f, "GET", tail, params, ret, err);
+        uint64_t end = now_usec() + RESTART_USEC;
+
+        while (is_away(r, ret) && now_usec() < end) {
+                answer_deinit(ret);
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+                if (poll(&p, 1, SPIN_PAUSE_MS) > 0)
+                        return -EINTR;
+                r = get(f, "GET", tail, params, ret, err);
+        }
+        return r;
+}
+
 static bool is_end_line(const char *s)
 {
         return str_eq(s, "TASK OK") || str_skip(s, "TASK ERROR: ") || str_skip(s, "TASK WARNINGS: ");
@@ -115,7 +142,7 @@ static int show_log(Follow *f)
                 int r;
 
                 strbuf_addf(&params, "start=%llu&limit=%u", (unsigned long long) f->n_lines, LOG_LIMIT);
-                r = get(f, "GET", "/log", &params, &a, &err);
+                r = get_across_restart(f, "/log", &params, &a, &err);
                 if (r == -EINTR)
                         return r;
                 if (r < 0 || a.status != 200 || !json_object_is_type(a.data, json_type_array))
@@ -158,7 +185,7 @@ static int next_status(Follow *f, Answer *ret)
         int r;
 
         strbuf_addf(&params, "wait=" WAIT_SECONDS "&seen=%llu", (unsigned long long) seen);
-        r = get(f, "GET", "/status", &params, ret, &err);
+        r = get_across_restart(f, "/status", &params, ret, &err);
         if (r == -EINTR)
                 return r;
         if (r < 0) {
