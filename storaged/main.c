@@ -16,6 +16,7 @@
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-event.h>
 
+#include "api/drain.h"
 #include "api/server.h"
 #include "base/clock.h"
 #include "base/fs.h"
@@ -41,8 +42,14 @@ typedef struct Arguments {
         const char *once_method, *once_path, *dump_plugin;
         bool dump_schema;
         int log_level;
+        unsigned stop_timeout_s; /* 0: stop at once */
         char plugin_dir[PATH_MAX], worker_path[PATH_MAX];
 } Arguments;
+
+typedef struct Stop {
+        uint64_t timeout_usec; /* 0: a signal ends the event loop at once */
+        bool is_requested;
+} Stop;
 
 static void usage(FILE *f)
 {
@@ -58,6 +65,7 @@ static void usage(FILE *f)
               "                       renewed; must be the same on all nodes (default 120)\n"
               "  --listen ADDRESS     for requests from other nodes (default: this node's address in the cluster)\n"
               "  --port N             for requests from other nodes; must be the same on all nodes (default 8016)\n"
+              "  --stop-timeout SECONDS  how long a stop waits for tasks and requests (default: not at all)\n"
               "  --log-level LEVEL    error, warning, info or debug\n"
               "  --once METHOD PATH   answer one request (body on stdin) and exit: prints the status, then JSON\n"
               "  --dump-plugin NAME   print the self-description of a plugin as JSON\n"
@@ -146,6 +154,7 @@ enum {
         OPT_LOCK_LIFE,
         OPT_LISTEN,
         OPT_PORT,
+        OPT_STOP_TIMEOUT,
         OPT_LOG_LEVEL,
         OPT_ONCE,
         OPT_DUMP_PLUGIN,
@@ -180,6 +189,8 @@ static int arguments_take(Arguments *a, int option, char **argv)
                 return 0;
         case OPT_PORT:
                 return parse_limit("port", optarg, 65535, &a->core.port);
+        case OPT_STOP_TIMEOUT:
+                return parse_limit("stop-timeout", optarg, LIMIT_MAX, &a->stop_timeout_s);
         case OPT_LOG_LEVEL:
                 return parse_level(optarg, &a->log_level);
         case OPT_ONCE:
@@ -217,6 +228,7 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
                 { "lock-life", required_argument, NULL, OPT_LOCK_LIFE },
                 { "listen", required_argument, NULL, OPT_LISTEN },
                 { "port", required_argument, NULL, OPT_PORT },
+                { "stop-timeout", required_argument, NULL, OPT_STOP_TIMEOUT },
                 { "log-level", required_argument, NULL, OPT_LOG_LEVEL },
                 { "once", required_argument, NULL, OPT_ONCE },
                 { "dump-plugin", required_argument, NULL, OPT_DUMP_PLUGIN },
@@ -301,7 +313,19 @@ static void wait_for_first_look(Core *core, sd_event *event)
                         return;
 }
 
-static int run_daemon(Core *core, sd_event *event)
+/* A second signal ends the wait for tasks. */
+static int on_signal(sd_event_source *source, const struct signalfd_siginfo *info, void *userdata)
+{
+        Stop *stop = userdata;
+
+        (void) info;
+        if (stop->is_requested || stop->timeout_usec == 0)
+                return sd_event_exit(sd_event_source_get_event(source), 0);
+        stop->is_requested = true;
+        return 0;
+}
+
+static int run_daemon(Core *core, sd_event *event, const Stop *stop)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(api_server_freep) ApiServer *server = NULL;
@@ -316,14 +340,21 @@ static int run_daemon(Core *core, sd_event *event)
         (void) sd_event_set_watchdog(event, true);
         log_info("ready on %s, node '%s'", core->paths.socket, core->node);
         (void) sd_notify(false, "READY=1\nSTATUS=serving");
-        r = sd_event_loop(event);
+        while (r >= 0 && !stop->is_requested && sd_event_get_state(event) != SD_EVENT_FINISHED)
+                r = sd_event_run(event, UINT64_MAX);
         (void) sd_notify(false, "STOPPING=1");
         log_info("stopping");
+        if (stop->is_requested)
+                drain_run(core, server, stop->timeout_usec);
+        /* The modules expect a finished loop when they are freed. */
+        if (sd_event_exit(event, 0) >= 0)
+                (void) sd_event_loop(event);
         return r;
 }
 
 static int run(const Arguments *a)
 {
+        Stop stop = { .timeout_usec = a->core.is_passive ? 0 : a->stop_timeout_s * USEC_PER_SEC };
         AUTO(sd_event_unrefp) sd_event *event = NULL;
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(daemon_freep) Core *core = NULL;
@@ -338,9 +369,9 @@ static int run(const Arguments *a)
         (void) signal(SIGPIPE, SIG_IGN);
         r = sd_event_default(&event);
         if (r >= 0)
-                r = sd_event_add_signal(event, NULL, SIGTERM, NULL, NULL);
+                r = sd_event_add_signal(event, NULL, SIGTERM, on_signal, &stop);
         if (r >= 0)
-                r = sd_event_add_signal(event, NULL, SIGINT, NULL, NULL);
+                r = sd_event_add_signal(event, NULL, SIGINT, on_signal, &stop);
         if (r < 0)
                 return log_error_errno(r, "can't make an event loop");
         r = daemon_new(&core, &a->core, event, &err);
@@ -359,7 +390,7 @@ static int run(const Arguments *a)
                 return dump_plugin(core, a->dump_plugin);
         if (a->once_method)
                 return run_once(core, a);
-        return run_daemon(core, event);
+        return run_daemon(core, event, &stop);
 }
 
 int main(int argc, char **argv)

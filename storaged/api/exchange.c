@@ -95,7 +95,7 @@ void exchange_close(Exchange *x)
                 exchange_resume(x);
 }
 
-static enum MHD_Result queue(struct MHD_Connection *connection, int status, char *body, size_t len, const char *allow)
+static enum MHD_Result queue(const Exchange *x, int status, char *body, size_t len, const char *allow)
 {
         struct MHD_Response *response;
         enum MHD_Result ok;
@@ -109,10 +109,12 @@ static enum MHD_Result queue(struct MHD_Connection *connection, int status, char
         ok = MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, JSON_TYPE);
         if (ok == MHD_YES)
                 ok = MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+        if (ok == MHD_YES && x->is_last)
+                ok = MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
         if (ok == MHD_YES && allow && allow[0])
                 ok = MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, allow);
         if (ok == MHD_YES)
-                ok = MHD_queue_response(connection, (unsigned) status, response);
+                ok = MHD_queue_response(x->connection, (unsigned) status, response);
         MHD_destroy_response(response);
         return ok;
 }
@@ -129,9 +131,9 @@ static enum MHD_Result exchange_queue(Exchange *x)
 
                 (void) error_set(&err, -EAGAIN, "storaged is stopping: try again when it runs");
                 body = request_error_body(r->format, 503, &err, &len);
-                return queue(x->connection, 503, body, len, NULL);
+                return queue(x, 503, body, len, NULL);
         }
-        return queue(x->connection, r->status, TAKE(r->body), r->body_len, r->status == 405 ? r->allow : NULL);
+        return queue(x, r->status, TAKE(r->body), r->body_len, r->status == 405 ? r->allow : NULL);
 }
 
 /* --- bodies */

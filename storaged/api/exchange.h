@@ -31,6 +31,7 @@ typedef struct Exchange {
         sd_event_source *sink_io; /* can be written to again; enabled while is_blocked */
         bool is_blocked;
         uint64_t discarded;                 /* bytes of a refused body */
+        bool is_last;                       /* the answer closes the connection */
         bool is_closing;                    /* the server is stopping: the answer is 503 */
         void (*on_resumed)(void *userdata); /* the library has to run */
         void *userdata;

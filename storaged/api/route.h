@@ -19,6 +19,7 @@ enum {
         ROUTE_UPLOAD = 1 << 1, /* the body is multipart/form-data with a file, which is spooled while it arrives */
         ROUTE_HERE = 1 << 2,   /* a parameter names a socket on this machine; needs a bridge if another node answers */
         ROUTE_SINK = 1 << 3,   /* the body is passed to whoever waits for {token}, while it arrives; for nodes only */
+        ROUTE_POLL = 1 << 4,   /* only waits for news, so it can be cut short and repeated */
 };
 
 typedef struct Route {

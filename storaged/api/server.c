@@ -37,6 +37,7 @@
 #define GATE_GRACE_USEC (100 * USEC_PER_MSEC)
 #define GATE_TOLD_USEC (600 * USEC_PER_SEC)
 #define GATE_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
+#define FIRST_REQUEST_USEC (3 * USEC_PER_SEC) /* how long a stop waits for a new connection to send it */
 #define SHUTDOWN_USEC (2 * USEC_PER_SEC)
 
 /* The answer to a request that was cut off. The library can't send it, as the request is not complete. */
@@ -50,6 +51,8 @@ typedef struct Link {
         struct MHD_Connection *connection;
         Peer *peer; /* NULL: unknown, so it is not authorized */
         Exchange *exchange;
+        uint64_t begun_usec; /* of the last request; before the first, of the connection */
+        bool has_asked;
         bool is_dismissed;
         uint64_t deadline_usec; /* at the gate: closed if it is not a node by then */
         bool is_late;
@@ -69,7 +72,7 @@ struct ApiServer {
         unsigned port;
         uint64_t told_usec; /* when a foreign address was last logged */
         bool has_ended;     /* some peer has stopped sending: check after each run */
-        bool is_closing;
+        bool is_quiesced, is_closing;
 };
 
 static void server_arm_now(void *userdata)
@@ -113,7 +116,8 @@ static Link *link_new(ApiServer *s, struct MHD_Connection *connection)
         if (!l)
                 return NULL;
         *l = (Link) { .server = s, .connection = connection, .next = s->links };
-        l->deadline_usec = now_usec() + GATE_PROOF_USEC;
+        l->begun_usec = now_usec();
+        l->deadline_usec = l->begun_usec + GATE_PROOF_USEC;
         if (l->next)
                 l->next->previous = l;
         s->links = l;
@@ -245,6 +249,9 @@ static void *on_target(void *userdata, const char *target, struct MHD_Connection
         } else {
                 x->user = l->peer ? peer_get_user(l->peer) : NULL;
         }
+        l->begun_usec = now_usec();
+        l->has_asked = true;
+        x->is_last = s->is_quiesced;
         x->is_closing = s->is_closing;
         x->on_resumed = server_arm_now;
         x->userdata = s;
@@ -443,6 +450,41 @@ int api_server_new(ApiServer **ret, Core *core, int listen_fd, struct storaged_e
         return 0;
 }
 
+/* --- stopping */
+
+void api_server_quiesce(ApiServer *s)
+{
+        if (s->is_quiesced)
+                return;
+        s->is_quiesced = true;
+        (void) MHD_quiesce_daemon(s->daemon); /* gives the listening socket back to us */
+        listener_close(&s->listener);
+        for (Link *l = s->links; l; l = l->next)
+                if (l->exchange)
+                        l->exchange->is_last = true;
+}
+
+static bool link_is_busy(const Link *l)
+{
+        const Request *r = l->exchange ? l->exchange->request : NULL;
+
+        if (l->is_dismissed)
+                return false;
+        if (!l->exchange)
+                return !l->has_asked && now_usec() < l->begun_usec + FIRST_REQUEST_USEC;
+        /* A task on another node continues without this one. */
+        return !(r && r->to_node && (r->route->flags & ROUTE_POLL));
+}
+
+unsigned api_server_count_requests(const ApiServer *s, uint64_t begun_usec)
+{
+        unsigned n = s->gate ? api_server_count_requests(s->gate, begun_usec) : 0;
+
+        for (const Link *l = s->links; l; l = l->next)
+                n += l->begun_usec <= begun_usec && link_is_busy(l);
+        return n;
+}
+
 static bool server_is_waiting(const ApiServer *s)
 {
         for (const Link *l = s->links; l; l = l->next)
@@ -475,7 +517,7 @@ ApiServer *api_server_free(ApiServer *s)
         (void) sd_event_source_disable_unref(s->io);
         s->timer = sd_event_source_disable_unref(s->timer);
         if (s->daemon) {
-                (void) MHD_quiesce_daemon(s->daemon); /* gives the listening socket back to us */
+                api_server_quiesce(s);
                 server_drain(s);
                 MHD_stop_daemon(s->daemon);
         }

@@ -19,6 +19,11 @@ int api_server_new(ApiServer **ret, Core *core, int listen_fd, struct storaged_e
 ApiServer *api_server_free(ApiServer *s);
 DEFINE_CLEANUP(ApiServer *, api_server_free)
 
+/* Accepts no more local callers. If the socket is systemd's, they wait in its queue. Other nodes are still served. */
+void api_server_quiesce(ApiServer *s);
+/* How many requests are under way that began at or before this time (CLOCK_MONOTONIC). */
+unsigned api_server_count_requests(const ApiServer *s, uint64_t begun_usec);
+
 /*
  * Runs one request without a socket, as root, and core's event loop until it is answered. `target` with or without
  * /api2/json. The caller frees *ret_body. Negative only if there is no answer.

@@ -198,7 +198,7 @@ class Reply:
 class Daemon:
     """A storaged under `root`; started when made, ready when the constructor returns."""
 
-    def __init__(self, root, args=(), env=None, wrapper=(), node=NODE, build=None, ready=True, deadline=DEADLINE):
+    def __init__(self, root, args=(), env=None, wrapper=(), node=NODE, build=None, ready=True, deadline=DEADLINE, pass_fds=()):
         self.root, self.node, self.build = root, node, build or BUILD
         self.socket = os.path.join(root, "run/storaged/api.sock")
         self.config = os.path.join(root, "etc/pve/storage.cfg")
@@ -215,7 +215,7 @@ class Daemon:
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 [*wrapper, os.path.join(self.build, "storaged"), "--root", root, "--node", node, *args],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent,
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent, pass_fds=pass_fds,
                 env=dict(self.env, NOTIFY_SOCKET=self.notify_path))
         if ready:
             self.wait_ready(deadline)

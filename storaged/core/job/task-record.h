@@ -20,7 +20,8 @@ struct Task {
         size_t log_size;
         bool is_log_cut; /* the limit was reached or the disk is full: no more lines */
         bool is_running, is_stopping, is_cancel_told;
-        char *exit_status; /* "OK" or the reason, once it is over */
+        char *exit_status;   /* "OK" or the reason, once it is over */
+        uint64_t begun_usec; /* CLOCK_MONOTONIC */
         int64_t end_time;
         uint64_t end_order; /* the finished tasks with the lowest numbers are removed first */
         uint64_t seq;
@@ -44,7 +45,8 @@ typedef struct TaskWait {
 
 struct TaskStore {
         sd_event *event;
-        char *dir; /* <lib>/tasks */
+        char *dir;     /* <lib>/tasks */
+        char *results; /* <run>/task-results.json; NULL until it was loaded */
         char *node;
         uint64_t pstart;
         uint32_t last_start;  /* when the last task began, in seconds */
@@ -71,6 +73,9 @@ void task_log_clean(char *line);
 
 /* Loads all records, closes those of interrupted tasks, and removes the oldest. */
 int task_store_load(TaskStore *s);
+/* Results are not in the logs: these hand them from one daemon to the next. */
+void task_results_load(TaskStore *s, const Paths *paths);
+void task_results_save(const TaskStore *s);
 /* Removes the finished tasks beyond TASK_KEEP, starting with the one that ended first. */
 void task_store_trim(TaskStore *s);
 /* Call this after every change: increases seq and wakes those who wait for news. */

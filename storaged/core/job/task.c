@@ -75,6 +75,7 @@ int task_store_new(TaskStore **ret, const Paths *paths, const char *node, sd_eve
         }
         if (r < 0)
                 return error_set(err, r, "can't open the task records in %s: %s", s->dir, strerror(-r));
+        task_results_load(s, paths);
         *ret = TAKE(s);
         return 0;
 }
@@ -118,14 +119,25 @@ TaskStore *task_store_free(TaskStore *s)
                 (void) task_wait_free(w);
                 fn(userdata);
         }
+        task_results_save(s);
         for (size_t i = 0; i < s->tasks.n; i++)
                 (void) task_record_free(s->tasks.items[i]);
         VEC_DEINIT(&s->tasks);
         (void) sd_event_unref(s->event);
         free(s->dir);
+        free(s->results);
         free(s->node);
         free(s);
         return NULL;
+}
+
+unsigned task_store_count_running(const TaskStore *s, uint64_t begun_usec)
+{
+        unsigned n = 0;
+
+        for (size_t i = 0; i < s->tasks.n; i++)
+                n += s->tasks.items[i]->is_running && s->tasks.items[i]->begun_usec <= begun_usec;
+        return n;
 }
 
 Task *task_store_find(const TaskStore *s, const char *upid)
@@ -189,6 +201,7 @@ int task_new(TaskStore *s, const char *type, const char *id, const char *user, T
         t->store = s;
         t->fd = -EBADF;
         t->seq = 1;
+        t->begun_usec = now_usec();
         t->is_running = true;
         r = fields_set(&t->fields, s->node, type, id, user);
         if (r >= 0)

@@ -39,6 +39,9 @@ void task_on_cancel(Task *t, void (*fn)(void *userdata), void *userdata);
 /* Ends the task. err NULL: OK; -ECANCELED: "received interrupt", as in Proxmox VE. Don't use `t` afterwards. */
 void task_finish(Task *t, const struct storaged_error *err);
 
+/* How many tasks run that began at or before this time (CLOCK_MONOTONIC). */
+unsigned task_store_count_running(const TaskStore *s, uint64_t begun_usec);
+
 /* For the API. All return new references, or -ENOENT (param "upid"): there is no such task. */
 typedef struct TaskFilter {
         const char *type, *user, *source; /* source: "active", "archive", "all" */

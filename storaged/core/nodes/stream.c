@@ -37,6 +37,7 @@ typedef struct Offer {
 struct Streams {
         Core *core;
         VEC(Offer *) offers;
+        unsigned n_sending;
 };
 
 void stream_make_token(char ret[static STREAM_TOKEN_SIZE])
@@ -149,9 +150,11 @@ int stream_offer(Core *c, const char *token, int fd)
 
 static void on_sent(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
 {
-        (void) userdata;
+        Streams *s = userdata;
+
         (void) body;
         (void) len;
+        s->n_sending--;
         /* The task reports the failure to the user; this is the reason. */
         if (err)
                 log_warning("a stream between nodes failed: %s", err->text);
@@ -168,11 +171,20 @@ int stream_send(Core *c, const char *node, const char *token, int fd, struct sto
                           .content_type = "application/octet-stream",
                           .has_body_fd = true,
                           .body_fd = fd };
+        int r;
 
         if (str_printf(&target, "/api2/json/nodes/%s/stream/%s", node, token) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         call.target = target;
-        return links_pass_on(c->links, &call, on_sent, NULL, err);
+        r = links_pass_on(c->links, &call, on_sent, c->streams, err);
+        if (r >= 0)
+                c->streams->n_sending++;
+        return r;
+}
+
+unsigned streams_count(const Streams *s)
+{
+        return s->n_sending + (unsigned) s->offers.n;
 }
 
 /* --- birth and end */

@@ -29,3 +29,5 @@ int stream_claim(Core *c, const char *token);
 int stream_send(Core *c, const char *node, const char *token, int fd, struct storaged_error *err);
 /* A connected pair: *ret_worker is blocking, for a worker; *ret_ours is not. */
 int stream_pair(int *ret_worker, int *ret_ours);
+/* Streams that this node sends or expects. One that it receives is a request. */
+unsigned streams_count(const Streams *s);
