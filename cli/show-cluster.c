@@ -199,3 +199,14 @@ void show_doctor(Cli *c, json_object *data)
         }
         (void) printf("\n%zu problem%s\n", n_problems, n_problems == 1 ? "" : "s");
 }
+
+void show_upgrade_check(Cli *c, json_object *data)
+{
+        size_t n = json_object_is_type(data, json_type_array) ? json_object_array_length(data) : 0;
+        bool has_problem = false;
+
+        show_doctor(c, data);
+        for (size_t i = 0; i < n; i++)
+                has_problem |= finding_is_problem(json_object_array_get_idx(data, i));
+        (void) puts(has_problem ? "Do not upgrade this node now." : "This node may be upgraded now.");
+}

@@ -5,5 +5,6 @@
 
 void show_cluster(Cli *c, json_object *data); /* {"cluster", "storages", "conflicts"} */
 void show_doctor(Cli *c, json_object *data);
+void show_upgrade_check(Cli *c, json_object *data);
 /* True for a warning or an error. */
 bool finding_is_problem(json_object *row);

@@ -38,6 +38,11 @@ static void examine_cluster(Request *r)
         doctor_run_all(r->core, request_on_reply, r);
 }
 
+static void check_upgrade(Request *r)
+{
+        doctor_run_upgrade(r->core, request_on_reply, r);
+}
+
 static void tell_clock(Request *r)
 {
         request_reply_take(r, doctor_clock_to_json());
@@ -81,6 +86,9 @@ const Route cluster_routes[] = {
           .handler = list_conflicts },
         { "GET", "/cluster/doctor", .permission = "/: Sys.Audit",
           .description = "Problems of all nodes, and differences between them.", .handler = examine_cluster },
+        { "GET", "/cluster/upgrade-check", .permission = "/: Sys.Audit",
+          .description = "Whether this node may restart its daemons now: not if there is a warning or an error.",
+          .handler = check_upgrade },
         { "GET", "/nodes/{node}/doctor", .permission = "/nodes/{node}: Sys.Audit",
           .description = "Problems of this node, and what to do.", .handler = examine_node },
         { "GET", "/nodes/{node}/clock", .permission = "/nodes/{node}: Sys.Audit",

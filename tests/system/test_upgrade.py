@@ -90,6 +90,7 @@ class Upgrade(ClusterfsTest):
         self.check_requests()
         self.check_locks()
         n1, n2, n3 = self.nodes
+        n3.d.pvesm("cluster", "upgrade-check")
         for source, target in ((n1, n2), (n2, n3), (n3, n1)):
             self.hand_over(source, target)
 

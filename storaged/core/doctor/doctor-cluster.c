@@ -26,8 +26,7 @@ static void next_row(Doctor *d, const char *node, const char *check)
         d->check = check;
 }
 
-/* GET on all nodes that are online. */
-static void ask_nodes(Job *j, const char *path, void (*here)(Core *c, void *here_data, reply_fn fn, void *userdata),
+void doctor_ask_nodes(Job *j, const char *path, void (*here)(Core *c, void *here_data, reply_fn fn, void *userdata),
                       Answers *ret)
 {
         struct storaged_error err = STORAGED_ERROR_INIT; /* each node's is in its answer */
@@ -51,13 +50,13 @@ static void examine_here(Core *c, void *here_data, reply_fn fn, void *userdata)
         doctor_run(c, fn, userdata);
 }
 
-static int examine_nodes(Job *j, void *data, struct storaged_error *err)
+int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
         Doctor *d = data;
 
         (void) err;
-        ask_nodes(j, "/doctor", examine_here, &answers);
+        doctor_ask_nodes(j, "/doctor", examine_here, &answers);
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
                 size_t n = json_object_is_type(a->data, json_type_array) ? json_object_array_length(a->data) : 0;
@@ -109,12 +108,12 @@ static int compare_clocks(Job *j, void *data, struct storaged_error *err)
         Doctor *d = data;
 
         (void) err;
-        ask_nodes(j, "/clock", clock_here, &answers);
+        doctor_ask_nodes(j, "/clock", clock_here, &answers);
         for (size_t i = 0; i < answers.n && answers.n > 1; i++) {
                 const NodeAnswer *a = &answers.items[i];
                 const char *version = json_get_string(a->data, "version");
 
-                if (!version) /* examine_nodes() reports that it did not answer */
+                if (!version) /* doctor_examine_nodes() reports that it did not answer */
                         continue;
                 compare_clock(d, a, asked_usec);
                 next_row(d, a->node, "version");
@@ -183,7 +182,7 @@ static void examine_cluster(Doctor *d)
         struct storaged_error err = STORAGED_ERROR_INIT;
 
         ask_storages(d);
-        (void) job_both(d->job, examine_nodes, compare_clocks, d, &err);
+        (void) job_both(d->job, doctor_examine_nodes, compare_clocks, d, &err);
 }
 
 void doctor_run_all(Core *c, reply_fn fn, void *userdata)

@@ -8,6 +8,7 @@
  */
 #include "base/vec.h"
 #include "core/job/job.h"
+#include "core/nodes/everywhere.h"
 
 #define DOCTOR_ROWS_MAX 64u /* of one kind; more would bury the rest */
 
@@ -54,6 +55,12 @@ void check_leases(Doctor *d);
 void check_tickets(Doctor *d);
 void check_luns(Doctor *d);
 
+/* doctor-cluster.c: GET on all nodes that are online. */
+void doctor_ask_nodes(Job *j, const char *path, void (*here)(Core *c, void *here_data, reply_fn fn, void *userdata),
+                      Answers *ret);
+/* Adds the rows of each node's own checks. A job_part whose data is the Doctor. */
+int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err);
+
 /* Runs `run` in a job and answers with its rows. */
 void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata);
 
@@ -62,6 +69,8 @@ void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata);
 void doctor_run(Core *c, reply_fn fn, void *userdata);
 /* The same of all nodes, and what only comparing them shows: clocks, versions, what their storages reach. */
 void doctor_run_all(Core *c, reply_fn fn, void *userdata);
+/* doctor-upgrade.c: such rows; with a warning or an error among them, no node should restart its daemons now. */
+void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata);
 /* locks-view.c: [{name, local?, node?, reason?, held_for?, age?, waiting}]; no node: another program holds the lock. */
 void locks_query(Core *c, reply_fn fn, void *userdata);
 /*
