@@ -208,9 +208,18 @@ class ClusterTest(DaemonTest):
             if self.together:
                 n.start_corosync()
 
-    def start_all(self, *args):
+    def wrong_clock(self, seconds):
+        """The environment for a storaged whose clock is wrong by that much. Another call also sets the clock of those that run."""
+        shim, offset = os.path.join(self.tmp, "clock.so"), os.path.join(self.tmp, "clock")
+        if not os.path.exists(shim):
+            run("cc", "-O2", "-shared", "-fPIC", "-o", shim, os.path.join(os.path.dirname(__file__), "clock.c"))
+        with open(offset, "w", encoding="ascii") as f:
+            f.write(str(int(seconds)))
+        return {"LD_PRELOAD": shim, "CLOCK_WRONG_BY": offset, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+
+    def start_all(self, *args, env=None):
         for n in self.nodes:
-            n.start(*args)
+            n.start(*args, env=env)
         for n in self.nodes:
             wait_until(lambda n=n: len(n.online()) == len(self.nodes) and n.quorate(), f"{n.name} sees all nodes")
         return self.nodes

@@ -78,12 +78,12 @@ class FsNode(Node):
 class ClusterfsTest(ClusterTest):
     node_class = FsNode
 
-    def start_all(self, *args):
+    def start_all(self, *args, env=None):
         for n in self.nodes:
             n.start_fs()
         for n in self.nodes:
             wait_until(n.is_writable, f"{n.name}: clusterfs is quorate", 60)
-        return super().start_all(*args)
+        return super().start_all(*args, env=env)
 
     def take_down(self):
         try:

@@ -11,7 +11,6 @@ import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-import cluster
 from cluster import CONF, NODE, ClusterTest, cluster_is_possible, timed
 from harness import IS_ASAN, main, run, wait_until
 from release import first_release
@@ -255,33 +254,24 @@ class Mishap(Identity):
 class Clock(Identity):
     """The hardware clock is wrong at boot, and right a moment later."""
 
-    def start_by(self, node, clock, days):
-        with open(clock, "w", encoding="ascii") as f:
-            f.write(str(days * 86400))
-        node.start(env={"LD_PRELOAD": self.shim, "CLOCK_WRONG_BY": clock})
-
     def test_wrong_clock_cuts_nobody_off(self):
-        self.shim = os.path.join(self.tmp, "clock.so")
-        run("cc", "-O2", "-shared", "-fPIC", "-o", self.shim, os.path.join(os.path.dirname(cluster.__file__), "clock.c"))
-        clock = os.path.join(self.tmp, "clock")
         n1, n2, n3 = self.nodes
         for days in (-800, 800, 20000):
             with self.subTest(f"wrong by {days} days, at the node's first start and later"):
                 if not n1.d:
-                    self.start_by(n3, clock, days)  # its certificate, and perhaps the authority, are made by this clock
+                    n3.start(env=self.wrong_clock(days * 86400))  # its certificate, and perhaps the authority, are made by this clock
                     n1.start()
                     n2.start()
                 else:
                     n3.d.stop()
-                    self.start_by(n3, clock, days)
+                    n3.start(env=self.wrong_clock(days * 86400))
                 self.all_reach_all()
                 year = time.gmtime(time.time() + days * 86400).tm_year
                 self.assertEqual(time.gmtime(n3.d.get("/nodes/n3/clock")["time"]).tm_year, year, "the clock of n3 is wrong")
                 made = n3.d.log.count("created a certificate")
                 with self.nobody_fails(*self.nodes):
                     time.sleep(1)
-                    with open(clock, "w", encoding="ascii") as f:
-                        f.write("0")
+                    self.wrong_clock(0)
                     time.sleep(1)
                 self.assertEqual(n3.d.log.count("created a certificate"), made)
 

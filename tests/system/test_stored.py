@@ -4,6 +4,7 @@
 leases, ticket, certificates, locks and journal are understood."""
 import os
 import sys
+import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -30,7 +31,9 @@ class Stored(ClusterfsTest):
                 f.truncate(MiB)
         for n in self.nodes:
             run("tar", "-xf", os.path.join(DATA, f"{n.name}.tar.xz"), "-C", n.root)
-        return super().start_all(*args)
+        # The nodes come back right after the power failure: by today's date, the ticket would have expired.
+        failed_at = os.path.getmtime(os.path.join(self.nodes[0].root, "var/lib/clusterfs/clusterfs.db-wal"))
+        return super().start_all(*args, env=self.wrong_clock(failed_at + 10 - time.time()))
 
     def holders(self, node, volume):
         return [(r["node"], r["exclusive"]) for r in node.d.get(f"/nodes/{node.name}/storage/pool/holders", volume=volume)]
