@@ -61,7 +61,7 @@ static int scan_hear(Scan *scan, int r, Names *l)
         while (r >= 0 && scan->keys && rados_omap_get_next(scan->keys, &key, &value, &n) == 0 && key) {
                 if (strlen(key) < sizeof(scan->after))
                         r = names_add(l, key + strlen(DIRECTORY_NAME));
-                (void) snprintf(scan->after, sizeof(scan->after), "%s", key);
+                (void) snprintf(scan->after, sizeof(scan->after), "%.*s", (int) sizeof(scan->after) - 1, key);
         }
         if (scan->keys)
                 rados_omap_get_end(TAKE(scan->keys));
