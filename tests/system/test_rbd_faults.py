@@ -367,7 +367,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         refused("has changed since snapshot 's1'", "--base", "s1")
         d.done(d.post(d.at("kube", "/rollback"), volume=copy, snapname="s1"))  # touched by that, but the same
         d.pvesm("import", copy, "rbd+size", one, "--base", "s1", "--snapshot", "s2")
-        refused("has snapshot 's2', which is newer than 's1'", "--base", "s1")
+        refused("has the snapshot 's2', which is newer than 's1'", "--base", "s1")
         d.pvesm("import", copy, "rbd+size", two, "--base", "s2", "--snapshot", "s3", "--with-snapshots", "1", "--delete-snapshot", "s1")
         d.pvesm("import", copy, "rbd+size", live, "--base", "s3")
         self.assertEqual(self.names(d, copy), ["s2", "s3"], "--delete-snapshot")

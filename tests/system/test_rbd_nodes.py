@@ -102,7 +102,7 @@ class Nodes(CephNodes):
         self.assertIn("ops", w.say("write -P 7 0 4096"))
         rows = [r for r in self.n1.get(self.n1.at("kube", "/holders"), volume=self.volid) if "client" in r["what"]]
         self.assertEqual([(r["node"], r["exclusive"], r["what"].split(":")[0]) for r in rows], [("n1", 1, "client 10.77.1.1")])
-        self.assertIn("of this node", self.deactivate_reason(self.n1))
+        self.assertIn("on this node", self.deactivate_reason(self.n1))
         w.quit()
         self.n1.post(self.n1.at("kube", "/deactivate"), volume=self.volid)
 
