@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * SQLite behind the tree. The main thread appends items to `pending`; db_flush() makes one transaction of them. With
- * --sync full, a thread commits it and raises an eventfd. With --sync normal a commit does not wait for the disk, and
+ * --sync full, a thread commits it and raises an eventfd. In the other modes a commit does not wait for the disk, and
  * handing it over would cost more than the commit itself, so the main thread commits at once. A checkpoint always waits
  * for the disk: the thread runs it, on a connection of its own, when nobody waits for a commit. Only the main thread
  * changes the reference counts of contents: items keep their references until db_finish().

@@ -2,7 +2,8 @@
 /*
  * From applied to answered: the database is written, acknowledgements are counted, and callers get their answers. A
  * change succeeds only when it is stored here and acknowledged by enough other nodes, in the order of applying. With
- * --sync normal, if there are other members, it succeeds when it is applied.
+ * --sync log it succeeds when it is stored here. With --sync normal, if there are other members, it succeeds when it is
+ * applied.
  */
 #include "clusterfs/engine-parts.h"
 
@@ -42,7 +43,7 @@ static uint64_t stored_index(const Engine *e)
  */
 static bool waits_for_store(const Engine *e)
 {
-        if (e->options.is_full || e->phase != PHASE_ACTIVE)
+        if (e->options.sync != SYNC_NORMAL || e->phase != PHASE_ACTIVE)
                 return true;
         for (size_t i = 0; i < e->peers.n; i++)
                 if (e->peers.items[i].is_admitted && e->peers.items[i].member.nodeid != engine_nodeid(e))
@@ -82,7 +83,7 @@ static bool is_acked(Engine *e, const Change *c)
 {
         uint64_t since;
 
-        if (e->phase == PHASE_LOCAL || !e->options.is_full)
+        if (e->phase == PHASE_LOCAL || e->options.sync != SYNC_FULL)
                 return true;
         if (e->phase != PHASE_ACTIVE) /* the next term decides, or the loss of quorum */
                 return false;
@@ -105,7 +106,7 @@ void engine_open(Engine *e)
 {
         if (e->is_open || e->phase != PHASE_ACTIVE)
                 return;
-        if (e->options.is_full && (stored_index(e) < e->term.start || !is_confirmed(e, e->term.start))) {
+        if (e->options.sync == SYNC_FULL && (stored_index(e) < e->term.start || !is_confirmed(e, e->term.start))) {
                 if (now_usec() - e->active_usec >= ACK_PATIENCE_USEC)
                         give_up_waiting(e, e->term.start);
                 else
@@ -125,7 +126,7 @@ void engine_forget_stored(Engine *e)
 }
 
 /*
- * Nobody waits for it (--sync normal), but a node that is cut off later must know what the others had: see
+ * Nobody waits for it (--sync log or normal), but a node that is cut off later must know what the others had: see
  * engine-term.c.
  */
 void engine_ack_later(Engine *e)
@@ -236,14 +237,15 @@ static void begin_batch(Engine *e)
 
 /*
  * Changes that nobody waits for are stored a moment later, together with others; if this node dies before that, it gets
- * them from other members. After a failure the timer retries, not every change.
+ * them from other members. --sync log stores them at once: if all daemons die, their writer may be the last to return.
+ * After a failure the timer retries, not every change.
  */
 static void flush_db(Engine *e)
 {
         do {
                 if (db_error(e->db) < 0 && e->phase != PHASE_LOCAL)
                         return;
-                if ((e->applied.first && waits_for_store(e)) || e->ack_owed)
+                if ((e->applied.first && waits_for_store(e)) || e->ack_owed || e->options.sync == SYNC_LOG)
                         begin_batch(e);
                 else if (db_n_pending(e->db) > 0)
                         engine_arm_retry(e, STORE_LATER_USEC);

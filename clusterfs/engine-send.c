@@ -60,7 +60,8 @@ void engine_send_change(Engine *e, Change *c)
                 make_void(c, c->is_fenced ? -ENOTTY : -ENOENT);
         c->sequence = ++e->sequence;
         strbuf_add(&copy, c->body.data, c->body.len);
-        if (engine_send(e, FRAME_CHANGE, e->options.is_full ? FRAME_FLAG_ACK : 0, c->sequence, &copy, false) < 0)
+        if (engine_send(e, FRAME_CHANGE, e->options.sync == SYNC_FULL ? FRAME_FLAG_ACK : 0, c->sequence, &copy, false) <
+            0)
                 log_error("out of memory: a change waits for the next configuration");
 }
 

@@ -24,7 +24,7 @@ static void lost_quorum(Engine *e)
         e->was_cut_off = true;
         change_list_fail(&e->sent, -EACCES);
         /* Applied here, but maybe unknown to the majority: if it is, it is kept as a conflict later. */
-        if (e->options.is_full)
+        if (e->options.sync == SYNC_FULL)
                 change_list_fail(&e->applied, -EACCES);
 }
 

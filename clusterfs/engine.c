@@ -225,7 +225,7 @@ int engine_new(sd_event *event, const EngineOptions *options, const EngineEvents
         e->sink = (TreeSink) { .put = sink_put, .drop = sink_drop, .changed = sink_changed, .userdata = e };
         if (!e->state_dir || !e->node)
                 return -ENOMEM;
-        r = db_open(e->state_dir, options->is_full, &e->db, err);
+        r = db_open(e->state_dir, options->sync == SYNC_FULL, &e->db, err);
         if (r == 0)
                 r = db_load(e->db, &e->tree, &e->history, err);
         if (r < 0)

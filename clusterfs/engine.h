@@ -18,11 +18,18 @@
 #include "clusterfs/op.h"
 #include "clusterfs/tree.h"
 
+/* Where a change is when it is acknowledged. Each node chooses for itself. */
+enum sync_mode {
+        SYNC_FULL,   /* on the disks of this node and of a majority */
+        SYNC_LOG,    /* in the write-ahead log of this node's database, without fsync */
+        SYNC_NORMAL, /* ordered, and applied in memory */
+};
+
 typedef struct EngineOptions {
         const char *state_dir; /* <dir>/clusterfs.db, <dir>/conflicts/ */
         const char *node;      /* our name */
         bool is_local;         /* no Corosync: one node, quorate */
-        bool is_full;          /* acknowledged = on disk here, and applied by a majority */
+        enum sync_mode sync;
         uint64_t max_bytes;
         uint64_t lock_usec;   /* age at which a lock may be dropped */
         uint64_t verify_usec; /* how often the first member makes all compare their trees */

@@ -36,7 +36,8 @@
 typedef struct Options {
         const char *mount, *state, *run, *corosync_conf;
         char node[65];
-        bool is_local, is_foreground, is_full, is_recovery, is_debug;
+        bool is_local, is_foreground, is_recovery, is_debug;
+        enum sync_mode sync;
         uint64_t max_mib, lock_seconds, verify_seconds;
         uint16_t wire_max, wire_min;
 } Options;
@@ -61,7 +62,8 @@ static const char usage[] =
         "  -l, --local           run on this node alone, without Corosync\n"
         "  -f, --foreground      don't become a daemon\n"
         "  -d, --debug           log more; .debug changes this at run time\n"
-        "  --sync full|normal    full (default): acknowledge a change when it is on disk and on a majority of nodes\n"
+        "  --sync MODE           acknowledge a change when it is on the disks of a majority (full, the default),\n"
+        "                        in this node's database without fsync (log), or in memory (normal)\n"
         "  --max-size MIB        maximum size of all files together (default 128)\n"
         "  --corosync-conf PATH  Corosync's own configuration file (default /etc/corosync/corosync.conf)\n"
         "  --lock-timeout SEC    after which a lock that was not renewed may be removed (default 120)\n"
@@ -129,9 +131,14 @@ static int parse_number(const char *s, uint64_t min, uint64_t max, uint64_t *ret
 
 static int parse_sync(const char *s, Options *o)
 {
-        if (!str_eq(s, "full") && !str_eq(s, "normal"))
+        if (str_eq(s, "full"))
+                o->sync = SYNC_FULL;
+        else if (str_eq(s, "log"))
+                o->sync = SYNC_LOG;
+        else if (str_eq(s, "normal"))
+                o->sync = SYNC_NORMAL;
+        else
                 return -EINVAL;
-        o->is_full = str_eq(s, "full");
         return 0;
 }
 
@@ -340,7 +347,7 @@ static int new_engine(Daemon *d, bool local, struct storaged_error *err)
         const EngineOptions options = { .state_dir = o->state,
                                         .node = o->node,
                                         .is_local = local,
-                                        .is_full = o->is_full,
+                                        .sync = o->sync,
                                         .max_bytes = o->max_mib << 20,
                                         .lock_usec = o->lock_seconds * USEC_PER_SEC,
                                         .verify_usec = o->verify_seconds * USEC_PER_SEC,
@@ -489,7 +496,7 @@ int main(int argc, char **argv)
                                   .state = "/var/lib/storaged/clusterfs",
                                   .run = "/run/clusterfs",
                                   .corosync_conf = "/etc/corosync/corosync.conf",
-                                  .is_full = true,
+                                  .sync = SYNC_FULL,
                                   .max_mib = TREE_SIZE_MAX_DEFAULT >> 20,
                                   .lock_seconds = ENGINE_LOCK_USEC / USEC_PER_SEC,
                                   .verify_seconds = ENGINE_VERIFY_USEC / USEC_PER_SEC,

@@ -124,7 +124,7 @@ class OneNode(unittest.TestCase):
             assert json.load(open(l.p(".vmlist")))["ids"]["100"]["node"] == "self"
 
     def test_kill_9_keeps_what_was_acknowledged(self):
-        for sync in ("full", "normal"):
+        for sync in ("full", "log", "normal"):
             with Local(("--local", "--sync", sync)) as l:
                 done = 0
                 end = time.monotonic() + 1

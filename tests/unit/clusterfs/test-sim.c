@@ -127,7 +127,7 @@ static void start(unsigned i, bool local)
         const EngineOptions options = { .state_dir = world.computers[i].dir,
                                         .node = name,
                                         .is_local = local,
-                                        .is_full = true,
+                                        .sync = SYNC_FULL,
                                         .max_bytes = TREE_SIZE_MAX_DEFAULT,
                                         .lock_usec = world.is_locking ? LOCK_LIFE : ENGINE_LOCK_USEC,
                                         .wire_max = world.computers[i].wire_max,
