@@ -166,6 +166,8 @@ static void sync_point(Engine *e)
                           "updated "
                           "(or they are)",
                           d.wire, e->options.wire_min, e->options.wire_max);
+                if (e->events.membership)
+                        e->events.membership(e->events.userdata);
                 return;
         }
         if (d.in_sync[self])

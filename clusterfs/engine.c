@@ -153,11 +153,19 @@ void engine_describe(const Engine *e, StrBuf *b)
                     (unsigned long long) e->tree->bytes, db_error(e->db) ? strerror(-db_error(e->db)) : "ok");
 }
 
+static void tell_touched(Engine *e, const Node *n)
+{
+        if (e->events.touched)
+                e->events.touched(e->events.userdata, n, e->current_writer);
+}
+
 static void sink_put(void *userdata, const Node *n, bool content)
 {
         Engine *e = userdata;
 
         db_put(e->db, n, content);
+        if (n->type == NODE_DIR) /* a new mtime does not reach sink_changed() */
+                tell_touched(e, n);
 }
 
 static void sink_drop(void *userdata, const Node *n)
@@ -168,6 +176,8 @@ static void sink_drop(void *userdata, const Node *n)
         db_drop(e->db, n);
         if (path)
                 db_removed(e->db, path, e->tree->version);
+        if (e->events.removing)
+                e->events.removing(e->events.userdata, n);
 }
 
 static void sink_changed(void *userdata, const Node *n)
@@ -175,6 +185,7 @@ static void sink_changed(void *userdata, const Node *n)
         Engine *e = userdata;
         AUTO(freep) char *path = node_path(n);
 
+        tell_touched(e, n);
         if (path && e->events.changed)
                 e->events.changed(e->events.userdata, path, e->tree->version.index, e->current_writer);
 }

@@ -42,6 +42,10 @@ typedef struct EngineOptions {
 typedef struct EngineEvents {
         /* `path` has changed, by `writer`; NULL: anything may have (a tree was taken from others). */
         void (*changed)(void *userdata, const char *path, uint64_t version, uint32_t writer);
+        /* `n` is new, has changed or is about to be removed. Called before anybody can learn of the change. */
+        void (*touched)(void *userdata, const Node *n, uint32_t writer);
+        /* `n` is about to be removed. */
+        void (*removing)(void *userdata, const Node *n);
         /* Everything ordered before this node's change number `sequence` has been applied; that change is next. */
         void (*ordered)(void *userdata, uint64_t sequence);
         /* Membership or quorum has changed. */

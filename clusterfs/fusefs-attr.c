@@ -66,6 +66,18 @@ static const Handle *written_by(const FuseFs *fs, uint64_t id, pid_t pid)
         return found && !has_own && caller_has_open(pid, id, true) ? found : NULL;
 }
 
+static bool has_open(const FuseFs *fs, pid_t pid, uint64_t id)
+{
+        bool is_open = false;
+
+        for (const Handle *h = fs->handles; h; h = h->next) {
+                if (h->ino == id && caller_is_same(h->pid, pid))
+                        return true;
+                is_open = is_open || h->ino == id;
+        }
+        return is_open && caller_has_open(pid, id, false); /* it inherited the descriptor */
+}
+
 void fusefs_fill_attr(FuseFs *fs, const Node *n, pid_t pid, struct stat *st)
 {
         uint64_t id = fusefs_id(fs, n);
@@ -99,6 +111,27 @@ void fusefs_fill_virtual(FuseFs *fs, enum status_item item, struct stat *st)
         strbuf_deinit(&b);
 }
 
+/* A removed file that is open, or that the caller has just looked up. The caller's own view counts first. */
+static int removed_attr(FuseFs *fs, uint64_t id, pid_t pid, struct stat *st)
+{
+        const Walk *w = walk_to(fs, pid, id);
+        const Handle *found = NULL;
+        bool is_writer;
+
+        for (const Handle *h = fs->handles; h; h = h->next)
+                if (h->ino == id && (!found || (found->pid != pid && h->pid == pid)))
+                        found = h;
+        is_writer = found && (found->work || handle_size(found) == 0) && has_open(fs, pid, id);
+        if (w && !is_writer && walk_recall(fs, w, st))
+                return 0;
+        if (!found)
+                return -ESTALE;
+        *st = (struct stat) {
+                .st_ino = id, .st_mode = S_IFREG | 0640, .st_gid = fs->gid, .st_size = (off_t) handle_size(found)
+        };
+        return 0;
+}
+
 int fusefs_attr(FuseFs *fs, uint64_t ino, pid_t pid, struct stat *st)
 {
         int item = status_of_ino(ino);
@@ -115,23 +148,19 @@ int fusefs_attr(FuseFs *fs, uint64_t ino, pid_t pid, struct stat *st)
         }
         if (draft_find(fs, ino) && draft_find(fs, ino)->ino == 0)
                 return draft_attr(fs, draft_find(fs, ino), st);
-        for (const Handle *h = fs->handles; h; h = h->next) /* removed, but open */
-                if (h->ino == ino) {
-                        memset(st, 0, sizeof(*st));
-                        st->st_ino = ino;
-                        st->st_mode = S_IFREG | 0640;
-                        st->st_gid = fs->gid;
-                        st->st_size = (off_t) handle_size(h);
-                        return 0;
-                }
-        return -ESTALE;
+        return removed_attr(fs, ino, pid, st);
+}
+
+static double attr_timeout(FuseFs *fs, uint64_t id)
+{
+        return !fusefs_node(fs, id) || is_being_written(fs, id) || listed_is_blocked(fs, id) ? 0 : ATTR_TIMEOUT;
 }
 
 void fusefs_fill_entry(FuseFs *fs, const Node *n, pid_t pid, struct fuse_entry_param *e)
 {
         memset(e, 0, sizeof(*e));
         e->ino = fusefs_id(fs, n);
-        e->attr_timeout = is_being_written(fs, e->ino) ? 0 : ATTR_TIMEOUT;
+        e->attr_timeout = attr_timeout(fs, e->ino);
         e->entry_timeout = n->type == NODE_DIR && !node_is_lock(n) ? ATTR_TIMEOUT : 0;
         fusefs_fill_attr(fs, n, pid, &e->attr);
 }
@@ -160,11 +189,11 @@ void fusefs_do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
                 return;
         }
         if (!n) {
-                (void) fuse_reply_err(req, dir ? ENOENT : ESTALE);
+                walk_reply_error(req, parent, dir ? -ENOENT : -ESTALE);
                 return;
         }
         if (n->type == NODE_FILE)
-                behind_looked_up(fs, fuse_req_ctx(req)->pid, n);
+                walk_found(fs, fuse_req_ctx(req)->pid, n);
         fusefs_fill_entry(fs, n, fuse_req_ctx(req)->pid, &e);
         (void) fuse_reply_entry(req, &e);
 }
@@ -175,15 +204,20 @@ void fusefs_do_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
         const Handle *h = fi ? (const Handle *) (uintptr_t) fi->fh : NULL;
         FuseFs *fs = fusefs_of(req);
         struct stat st;
-        int r = fusefs_attr(fs, ino, fuse_req_ctx(req)->pid, &st);
+        uint64_t id = listed_is_alias(ino) ? listed_resolve(fs, ino) : ino;
+        int r = id ? fusefs_attr(fs, id, fuse_req_ctx(req)->pid, &st) : -ESTALE;
 
         if (r < 0) {
-                (void) fuse_reply_err(req, -r);
+                walk_reply_error(req, ino, r);
                 return;
         }
-        if (h && (handle_is_ahead(h) || !fusefs_node(fs, ino)))
+        if (listed_is_blocked(fs, id)) {
+                listed_hold(req, id);
+                return;
+        }
+        if (h && (handle_is_ahead(h) || !fusefs_node(fs, id)))
                 st.st_size = (off_t) handle_size(h);
-        (void) fuse_reply_attr(req, &st, status_of_ino(ino) >= 0 || is_being_written(fs, ino) ? 0 : ATTR_TIMEOUT);
+        (void) fuse_reply_attr(req, &st, attr_timeout(fs, id));
 }
 
 void fusefs_do_readlink(fuse_req_t req, fuse_ino_t ino)
@@ -216,13 +250,14 @@ void fusefs_do_statfs(fuse_req_t req, fuse_ino_t ino)
 
 void fusefs_do_forget(fuse_req_t req, fuse_ino_t ino, uint64_t n)
 {
-        (void) ino, (void) n;
+        listed_forget(fusefs_of(req), ino, n);
         fuse_reply_none(req);
 }
 
 void fusefs_do_forget_multi(fuse_req_t req, size_t n, struct fuse_forget_data *list)
 {
-        (void) n, (void) list;
+        for (size_t i = 0; i < n; i++)
+                listed_forget(fusefs_of(req), list[i].ino, list[i].nlookup);
         fuse_reply_none(req);
 }
 
@@ -297,7 +332,7 @@ static void ask_lock(fuse_req_t req, FuseFs *fs, const Node *n)
         (void) (r < 0 ? fuse_reply_err(req, -r) : fuse_reply_attr(req, &st, 0));
 }
 
-static void set_time(fuse_req_t req, FuseFs *fs, const Node *n, const struct stat *attr, int to_set)
+static void set_time(fuse_req_t req, FuseFs *fs, uint64_t id, const Node *n, const struct stat *attr, int to_set)
 {
         bool is_now = (to_set & FUSE_SET_ATTR_MTIME_NOW) != 0;
         Op op = { .type = OP_UTIME, .ino = n->ino };
@@ -314,18 +349,20 @@ static void set_time(fuse_req_t req, FuseFs *fs, const Node *n, const struct sta
         }
         if (op.mtime == 0)
                 op.mtime = 1; /* on the wire 0 means "now"; one nanosecond makes no difference */
-        if (n->type == NODE_FILE && !engine_is_local(fs->engine)) {
-                behind_set_time(req, n, op.mtime);
+        /* The kernel does not say whether a path or a descriptor was used: a process that has it open means this file.
+         */
+        if (n->type == NODE_FILE && !engine_is_local(fs->engine) && !has_open(fs, fuse_req_ctx(req)->pid, id)) {
+                behind_set_time(req, id, op.mtime);
                 return;
         }
         q = request_new(req, REPLY_ATTR);
         if (!q)
                 return;
-        q->ino = fusefs_id(fs, n);
+        q->ino = id;
         request_submit(q, &op);
 }
 
-static void set_size(fuse_req_t req, FuseFs *fs, const Node *n, off_t size, Handle *h)
+static void set_size(fuse_req_t req, FuseFs *fs, uint64_t id, const Node *n, off_t size, Handle *h)
 {
         Op op = { .type = OP_TRUNCATE, .ino = n->ino, .size = (uint64_t) size };
         struct stat st;
@@ -340,17 +377,29 @@ static void set_size(fuse_req_t req, FuseFs *fs, const Node *n, off_t size, Hand
                 return;
         }
         if (!engine_is_local(fs->engine)) {
-                behind_truncate(req, n, (uint64_t) size);
+                behind_truncate(req, id, (uint64_t) size);
                 return;
         }
         q = request_new(req, REPLY_ATTR);
         if (!q)
                 return;
-        q->ino = fusefs_id(fs, n);
+        q->ino = id;
         request_submit(q, &op);
 }
 
-void fusefs_do_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set, struct fuse_file_info *fi)
+/* The file that has replaced `id`, if the caller has opened that instead or the kernel will not look it up again. */
+static const Node *successor(FuseFs *fs, pid_t pid, uint64_t id)
+{
+        const Walk *w = walk_to(fs, pid, id);
+        const Node *n = w && w->is_retry && !has_open(fs, pid, id) ? fusefs_named(fs, w->dir, w->name) : NULL;
+
+        for (const Handle *h = fs->handles; h && !w; h = h->next)
+                if (h->ino == id && h->new_ino && h->pid == pid)
+                        return behind_node(fs, h);
+        return n && n->type == NODE_FILE ? n : NULL;
+}
+
+static void set_attr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set, struct fuse_file_info *fi)
 {
         FuseFs *fs = fusefs_of(req);
         const Node *n = fusefs_node(fs, ino);
@@ -374,13 +423,25 @@ void fusefs_do_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to
                 set_removed(req, fs, ino, attr, to_set, h);
                 return;
         }
+        if (!n && !h)
+                n = successor(fs, fuse_req_ctx(req)->pid, ino);
         r = n ? check_owner_and_mode(fs, node_is_private(n), n->type, attr, to_set) : -ESTALE;
         if (r < 0)
-                (void) fuse_reply_err(req, -r);
+                walk_reply_error(req, ino, r);
         else if (to_set & FUSE_SET_ATTR_SIZE)
-                set_size(req, fs, n, attr->st_size, h);
+                set_size(req, fs, ino, n, attr->st_size, h);
         else if (to_set & (FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_MTIME_NOW))
-                set_time(req, fs, n, attr, to_set);
+                set_time(req, fs, ino, n, attr, to_set);
         else
                 fusefs_do_getattr(req, ino, fi);
+}
+
+void fusefs_do_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set, struct fuse_file_info *fi)
+{
+        uint64_t id = listed_is_alias(ino) ? listed_use(req, ino, false) : ino;
+
+        if (id)
+                set_attr(req, id, attr, to_set, fi);
+        else
+                walk_reply_error(req, ino, -ESTALE);
 }

@@ -13,16 +13,14 @@
  *
  * If the name refers to another file by then, the answer is ESTALE and the kernel looks the path up again. The same
  * happens to a file that was renamed between the kernel's lookup and its open(): open() does not say which name was
- * used, so the last lookups are remembered.
+ * used, so the last lookups are remembered (fusefs-walk.c). The kernel retries only once: the second time, the request
+ * goes to whichever file has the name.
  */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/str.h"
-#include "clusterfs/caller.h"
 #include "clusterfs/fusefs-parts.h"
 
 /* For a file that stays open this long, one message to settle which file the name referred to is worth its cost. */
@@ -34,40 +32,27 @@ static void by_the_file(Handle *h)
         h->name = NULL;
 }
 
-void behind_looked_up(FuseFs *fs, pid_t pid, const Node *n)
+/* The name by which a thread has reached a file. */
+typedef struct Origin {
+        uint64_t dir;
+        char *name; /* the caller's to free */
+        bool is_retry;
+} Origin;
+
+/* -ESTALE: the file has lost that name, and the kernel can still look it up again. */
+static int take_origin(FuseFs *fs, pid_t pid, uint64_t id, Origin *ret)
 {
-        Lookup *l = &fs->lookups[fs->next_lookup++ % LOOKUPS_MAX];
+        Walk *w = walk_to(fs, pid, id);
+        const Node *n = fusefs_node(fs, id);
 
-        l->pid = pid;
-        l->id = fusefs_id(fs, n);
-        l->dir = fusefs_id(fs, n->parent);
-        (void) snprintf(l->name, sizeof(l->name), "%s", n->name);
-}
-
-/* Each is valid for one open(): a file may be reopened through a descriptor, without a lookup. */
-static bool was_renamed(FuseFs *fs, pid_t pid, const Node *n)
-{
-        uint64_t id = fusefs_id(fs, n);
-        bool found = false, is_renamed = false;
-
-        for (unsigned i = 1; i <= LOOKUPS_MAX; i++) {
-                Lookup *l = &fs->lookups[(fs->next_lookup - i) % LOOKUPS_MAX];
-
-                if (l->id != id || l->pid != pid)
-                        continue;
-                if (!found)
-                        is_renamed = l->dir != fusefs_id(fs, n->parent) || !str_eq(l->name, n->name);
-                found = true;
-                l->id = 0;
-        }
-        return is_renamed;
-}
-
-static const Node *named(FuseFs *fs, uint64_t dir_id, const char *name)
-{
-        const Node *dir = fusefs_node(fs, dir_id);
-
-        return dir && dir->type == NODE_DIR ? tree_lookup(fusefs_tree(fs), dir, name, strlen(name)) : NULL;
+        if (w && (w->is_retry || (n && n == fusefs_named(fs, w->dir, w->name))))
+                *ret = (Origin) { w->dir, strdup(w->name), w->is_retry };
+        else if (n && !w)
+                *ret = (Origin) { fusefs_id(fs, n->parent), strdup(n->name), false };
+        else
+                return -ESTALE;
+        walk_end(w);
+        return ret->name ? 0 : -ENOMEM;
 }
 
 static int on_settle(sd_event_source *s, uint64_t usec, void *userdata)
@@ -101,17 +86,19 @@ static void settle_later(FuseFs *fs)
         (void) sd_event_source_set_enabled(fs->settle, SD_EVENT_ONESHOT);
 }
 
-int behind_note_name(FuseFs *fs, Handle *h, const Node *n)
+int behind_note_name(FuseFs *fs, Handle *h)
 {
+        Origin o;
+        int r;
+
         if (engine_is_local(fs->engine))
                 return 0;
-        if (was_renamed(fs, h->pid, n))
-                return -ESTALE;
-        h->name = strdup(n->name);
-        if (!h->name)
-                return -ENOMEM;
+        r = take_origin(fs, h->pid, h->ino, &o);
+        if (r < 0)
+                return r;
+        h->name = o.name;
+        h->dir = o.dir;
         h->is_put = h->is_truncated;
-        h->dir = fusefs_id(fs, n->parent);
         h->sequence = engine_sequence(fs->engine);
         settle_later(fs);
         return 0;
@@ -125,7 +112,7 @@ void fusefs_ordered(FuseFs *fs, uint64_t sequence)
 
                 if (!h->name || h->is_name_for_good || h->sequence >= sequence)
                         continue;
-                n = named(fs, h->dir, h->name);
+                n = fusefs_named(fs, h->dir, h->name);
                 if (n && fusefs_id(fs, n) == h->ino)
                         by_the_file(h);
                 else
@@ -178,7 +165,7 @@ void behind_published(Handle *h, const Node *n)
  */
 bool behind_again(FuseFs *fs, Handle *h)
 {
-        const Node *n = h->name ? named(fs, h->dir, h->name) : NULL;
+        const Node *n = h->name ? fusefs_named(fs, h->dir, h->name) : NULL;
 
         if (!h->name || h->is_put || (n ? n->type != NODE_FILE : !h->is_append) || !handle_take_back(h))
                 return false;
@@ -190,31 +177,31 @@ bool behind_again(FuseFs *fs, Handle *h)
 }
 
 /* Remembers the name by which the file was found. */
-static Request *request_behind(fuse_req_t req, const Node *n, enum reply reply)
+static Request *request_behind(fuse_req_t req, uint64_t id, enum reply reply)
 {
-        FuseFs *fs = fusefs_of(req);
+        Origin o;
         Request *q;
+        int r = take_origin(fusefs_of(req), fuse_req_ctx(req)->pid, id, &o);
 
-        if (was_renamed(fs, fuse_req_ctx(req)->pid, n)) {
-                (void) fuse_reply_err(req, ESTALE);
+        if (r < 0) {
+                walk_reply_error(req, id, r);
                 return NULL;
         }
         q = request_new(req, reply);
-        if (!q)
+        if (!q) {
+                free(o.name);
                 return NULL;
-        q->ino = fusefs_id(fs, n);
-        q->parent = fusefs_id(fs, n->parent);
-        q->name = strdup(n->name);
-        if (q->name)
-                return q;
-        (void) fuse_reply_err(req, ENOMEM);
-        free(q);
-        return NULL;
+        }
+        q->ino = id;
+        q->parent = o.dir;
+        q->name = o.name;
+        q->is_retry = o.is_retry;
+        return q;
 }
 
-void behind_open(fuse_req_t req, const Node *n, const struct fuse_file_info *fi)
+void behind_open(fuse_req_t req, uint64_t id, const struct fuse_file_info *fi)
 {
-        Request *q = request_behind(req, n, REPLY_OPEN);
+        Request *q = request_behind(req, id, REPLY_OPEN);
 
         if (!q)
                 return;
@@ -222,9 +209,9 @@ void behind_open(fuse_req_t req, const Node *n, const struct fuse_file_info *fi)
         request_order(q);
 }
 
-void behind_truncate(fuse_req_t req, const Node *n, uint64_t size)
+void behind_truncate(fuse_req_t req, uint64_t id, uint64_t size)
 {
-        Request *q = request_behind(req, n, REPLY_SIZE);
+        Request *q = request_behind(req, id, REPLY_SIZE);
 
         if (!q)
                 return;
@@ -232,44 +219,24 @@ void behind_truncate(fuse_req_t req, const Node *n, uint64_t size)
         request_order(q);
 }
 
-static bool has_open(const FuseFs *fs, pid_t pid, uint64_t id)
+void behind_set_time(fuse_req_t req, uint64_t id, int64_t mtime)
 {
-        bool is_open = false;
-
-        for (const Handle *h = fs->handles; h; h = h->next) {
-                if (h->ino == id && caller_is_same(h->pid, pid))
-                        return true;
-                is_open = is_open || h->ino == id;
-        }
-        return is_open && caller_has_open(pid, id, false); /* it inherited the descriptor */
-}
-
-/* The kernel does not say whether a path or a descriptor was used: a process that has the file open means that file. */
-void behind_set_time(fuse_req_t req, const Node *n, int64_t mtime)
-{
-        FuseFs *fs = fusefs_of(req);
-        bool is_open = has_open(fs, fuse_req_ctx(req)->pid, fusefs_id(fs, n));
-        Op op = { .type = OP_UTIME, .ino = n->ino, .mtime = mtime };
-        Request *q = is_open ? request_new(req, REPLY_ATTR) : request_behind(req, n, REPLY_TIME);
+        Request *q = request_behind(req, id, REPLY_TIME);
 
         if (!q)
                 return;
-        q->ino = fusefs_id(fs, n);
         q->mtime = mtime;
-        if (is_open)
-                request_submit(q, &op);
-        else
-                request_order(q);
+        request_order(q);
 }
 
-/* The file, if it still has the name by which it was found; otherwise the request has been answered. */
+/* The file if it still has its name, or on a retry its successor; otherwise the request has been answered. */
 static const Node *still_named(Request *q, int result)
 {
-        const Node *n = result == -ENOENT ? named(q->fs, q->parent, q->name) : NULL;
+        const Node *n = result == -ENOENT ? fusefs_named(q->fs, q->parent, q->name) : NULL;
 
-        if (n && n->type == NODE_FILE && fusefs_id(q->fs, n) == q->ino)
+        if (n && n->type == NODE_FILE && (q->is_retry || fusefs_id(q->fs, n) == q->ino))
                 return n;
-        (void) fuse_reply_err(q->req, result == -ENOENT ? ESTALE : -result);
+        walk_reply_error(q->req, q->ino, result == -ENOENT ? -ESTALE : result);
         return NULL;
 }
 
@@ -284,6 +251,10 @@ void behind_opened(Request *q, int result)
         if (!h) {
                 (void) fuse_reply_err(q->req, ENOMEM);
                 return;
+        }
+        if (fusefs_id(q->fs, n) != q->ino) {
+                h->new_ino = n->ino;
+                h->new_generation = n->generation;
         }
         h->is_append = (q->fi.flags & O_APPEND) != 0;
         fusefs_reply_open(q->req, q->fs, h, &q->fi, NULL);

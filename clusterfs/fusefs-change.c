@@ -51,11 +51,16 @@ void fusefs_set_truncated(Handle *h)
 void fusefs_reply_open(fuse_req_t req, FuseFs *fs, Handle *h, struct fuse_file_info *fi,
                        const struct fuse_entry_param *e)
 {
+        const Node *n = behind_node(fs, h);
         int r;
 
         fi->fh = (uint64_t) (uintptr_t) h;
         fi->direct_io = 1;
         fi->keep_cache = 0;
+        fi->noflush = !fusefs_is_writing(fi->flags);
+        if (n && fusefs_is_writing(fi->flags)) /* its writer will see another size than everybody else */
+                listed_invalidate(fs, n->ino);
+        walk_end(walk_to(fs, h->pid, h->ino));
         fusefs_add_handle(fs, h);
         r = e ? fuse_reply_create(req, e, fi) : fuse_reply_open(req, fi);
         if (r == -ENOENT) { /* the caller was interrupted: no release() will follow */
@@ -123,18 +128,24 @@ static void reply_draft(Request *q, int result)
                 return;
         }
         draft_is_made(fs, q->ino, n);
+        if (n->type == NODE_FILE)
+                walk_found(fs, fuse_req_ctx(q->req)->pid, n);
         fusefs_fill_entry(fs, n, 0, &e);
         (void) fuse_reply_entry(q->req, &e);
 }
 
-/* The kernel did not make this change itself: its attributes are out of date. */
-static void reply_ioctl(Request *q, uint64_t ino)
+/* `ino` is the successor of the file that the kernel asked about, if that was replaced. */
+static void reply_attr(Request *q, uint64_t ino)
 {
         const Node *n = tree_find(fusefs_tree(q->fs), ino);
+        struct stat st;
 
-        if (n)
-                (void) fuse_lowlevel_notify_inval_inode(q->fs->session, fusefs_id(q->fs, n), -1, 0);
-        (void) fuse_reply_ioctl(q->req, 0, NULL, 0);
+        if (fusefs_attr(q->fs, n ? fusefs_id(q->fs, n) : q->ino, fuse_req_ctx(q->req)->pid, &st) < 0) {
+                walk_reply_error(q->req, q->ino, -ESTALE);
+                return;
+        }
+        st.st_ino = q->ino;
+        (void) fuse_reply_attr(q->req, &st, 0);
 }
 
 static void on_published(Request *q, int result, uint64_t ino)
@@ -163,7 +174,6 @@ static void on_published(Request *q, int result, uint64_t ino)
 static void on_done(void *userdata, int result, uint64_t ino)
 {
         Request *q = userdata;
-        struct stat st;
 
         if (q->reply == REPLY_FLUSH) {
                 on_published(q, result, ino);
@@ -189,17 +199,15 @@ static void on_done(void *userdata, int result, uint64_t ino)
         if (q->reply == REPLY_CREATE)
                 reply_create(q, result);
         else if (result == -ENOENT && q->reply == REPLY_ATTR)
-                (void) fuse_reply_err(q->req, ESTALE); /* its name may refer to another file by now */
+                walk_reply_error(q->req, q->ino, -ESTALE); /* its name may refer to another file by now */
         else if (result < 0 || q->reply == REPLY_ERROR)
                 (void) fuse_reply_err(q->req, -result);
         else if (q->reply == REPLY_IOCTL)
-                reply_ioctl(q, ino);
+                (void) fuse_reply_ioctl(q->req, 0, NULL, 0);
         else if (q->reply == REPLY_ENTRY)
                 reply_entry(q, ino);
-        else if (fusefs_attr(q->fs, q->ino, fuse_req_ctx(q->req)->pid, &st) < 0)
-                (void) fuse_reply_err(q->req, ESTALE);
         else
-                (void) fuse_reply_attr(q->req, &st, 0);
+                reply_attr(q, ino);
         request_free(q);
 }
 

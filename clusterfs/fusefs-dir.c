@@ -75,27 +75,49 @@ void fusefs_do_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
                 dir_free(d);
 }
 
-/* The directory as it was when it was opened: no name twice, none missing. */
-void fusefs_do_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
+/* How many entries from `first` on fit into `size` bytes. */
+static size_t count_fitting(fuse_req_t req, const DirHandle *d, size_t first, size_t size)
 {
-        const DirHandle *d = (DirHandle *) (uintptr_t) fi->fh;
-        AUTO(freep) char *buffer = malloc(size);
-        size_t used = 0;
+        size_t i, used = 0;
 
-        (void) ino;
-        for (size_t i = (size_t) offset; buffer && i < d->entries.n; i++) {
-                const DirEntry *e = &d->entries.items[i];
-                struct stat st = { .st_ino = e->ino, .st_mode = e->type };
-                size_t n = fuse_add_direntry(req, buffer + used, size - used, e->name, &st, (off_t) i + 1);
-
-                if (n > size - used)
+        for (i = first; i < d->entries.n; i++) {
+                used += fuse_add_direntry_plus(req, NULL, 0, d->entries.items[i].name, NULL, 0);
+                if (used > size)
                         break;
-                used += n;
         }
-        if (buffer)
-                (void) fuse_reply_buf(req, buffer, used);
-        else
+        return i - first;
+}
+
+/* The directory as it was when it was opened: no name twice, none missing. Attributes are current. */
+void fusefs_do_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
+{
+        FuseFs *fs = fusefs_of(req);
+        const DirHandle *d = (DirHandle *) (uintptr_t) fi->fh;
+        size_t first = (size_t) offset, n = count_fitting(req, d, first, size), used = 0;
+        AUTO(freep) ListedEntry *listed = calloc(n + 1, sizeof(*listed));
+        AUTO(freep) char *buffer = malloc(size);
+
+        if (!buffer || !listed) {
                 (void) fuse_reply_err(req, ENOMEM);
+                return;
+        }
+        for (size_t i = 0; i < n; i++)
+                listed[i].node = fusefs_named(fs, ino, d->entries.items[first + i].name);
+        listed_add(fs, listed, n);
+        for (size_t i = 0; i < n; i++) {
+                const DirEntry *e = &d->entries.items[first + i];
+                struct fuse_entry_param p = { .ino = listed[i].alias,
+                                              .attr = { .st_ino = e->ino, .st_mode = e->type },
+                                              .attr_timeout = LISTED_TIMEOUT,
+                                              .entry_timeout = LISTED_TIMEOUT };
+
+                if (listed[i].alias)
+                        fusefs_fill_attr(fs, listed[i].node, 0, &p.attr);
+                used += fuse_add_direntry_plus(req, buffer + used, size - used, e->name, &p, (off_t) (first + i + 1));
+        }
+        if (fuse_reply_buf(req, buffer, used) < 0)
+                for (size_t i = 0; i < n; i++)
+                        listed_forget(fs, listed[i].alias, 1);
 }
 
 void fusefs_do_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)

@@ -133,14 +133,6 @@ static Draft *draft_new(FuseFs *fs, uint64_t dir, const char *name)
         return d;
 }
 
-static bool is_open(const FuseFs *fs, const Draft *d)
-{
-        for (const Handle *h = fs->handles; h; h = h->next)
-                if (h->ino == d->id)
-                        return true;
-        return false;
-}
-
 /* The next one. */
 static Draft *draft_free(Draft *d)
 {
@@ -160,12 +152,13 @@ void draft_release(FuseFs *fs, uint64_t id)
                 Draft *d = *at;
 
                 if (d->id == id || d->is_closed)
-                        d->is_closed = !is_open(fs, d);
+                        d->is_closed = !fusefs_is_open(fs, d->id);
                 n_closed += d->is_closed;
                 if (!d->is_closed || (d->ino && n_closed <= CLOSED_MAX)) {
                         at = &d->next;
                         continue;
                 }
+                listed_invalidate(fs, d->ino); /* st_ino changes */
                 *at = draft_free(d);
         }
 }

@@ -39,38 +39,64 @@ static bool may_open_at_once(const FuseFs *fs, int flags)
         return (flags & O_ACCMODE) == O_WRONLY && engine_wire(fs->engine) >= OP_NAMED_VERSION;
 }
 
-void fusefs_do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+bool fusefs_is_writing(int flags)
+{
+        return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC);
+}
+
+/*
+ * A reader gets the file that it looked up, even if that has been removed since. A writer is sent back to look up its
+ * successor while the kernel still allows it.
+ */
+static Content *content_to_open(FuseFs *fs, pid_t pid, uint64_t id, bool writes)
+{
+        const Node *n = fusefs_node(fs, id);
+        const Walk *w = n ? NULL : walk_to(fs, pid, id);
+        struct stat st;
+
+        if (n)
+                return n->content;
+        return w && (!writes || w->is_retry) ? walk_recall(fs, w, &st) : NULL;
+}
+
+/* 0: the request has been answered, or will be. */
+static int open_file(fuse_req_t req, FuseFs *fs, uint64_t id, struct fuse_file_info *fi)
 {
         AUTO(handle_unrefp) Handle *h = NULL;
-        FuseFs *fs = fusefs_of(req);
-        bool writes = (fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC);
-        int item = status_of_ino(ino), r = 0;
-        const Node *n;
+        bool writes = fusefs_is_writing(fi->flags);
+        Content *content = content_to_open(fs, fuse_req_ctx(req)->pid, id, writes);
+        int r = !content ? -ESTALE : writes ? engine_can_write(fs->engine) : 0;
+
+        if (r < 0)
+                return r;
+        if (!may_open_at_once(fs, fi->flags)) {
+                behind_open(req, id, fi);
+                return 0;
+        }
+        h = handle_new(id, content, fuse_req_ctx(req)->pid);
+        if (!h)
+                return -ENOMEM;
+        h->is_append = (fi->flags & O_APPEND) != 0;
+        if (fi->flags & O_TRUNC)
+                fusefs_set_truncated(h);
+        r = writes ? behind_note_name(fs, h) : 0;
+        if (r == 0)
+                fusefs_reply_open(req, fs, TAKE(h), fi, NULL);
+        return r;
+}
+
+void fusefs_do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+        uint64_t id = listed_is_alias(ino) ? listed_use(req, ino, true) : ino;
+        int item = status_of_ino(id), r;
 
         if (item >= 0) {
-                open_virtual(req, fs, (enum status_item) item, fi);
+                open_virtual(req, fusefs_of(req), (enum status_item) item, fi);
                 return;
         }
-        n = fusefs_node(fs, ino);
-        if (!n || n->type != NODE_FILE)
-                r = n ? -EISDIR : -ESTALE;
-        else if (writes)
-                r = engine_can_write(fs->engine);
-        if (r == 0 && !may_open_at_once(fs, fi->flags)) {
-                behind_open(req, n, fi);
-                return;
-        }
-        h = r == 0 ? handle_new(ino, n->content, fuse_req_ctx(req)->pid) : NULL;
-        if (h) {
-                h->is_append = (fi->flags & O_APPEND) != 0;
-                if (fi->flags & O_TRUNC)
-                        fusefs_set_truncated(h);
-                r = writes ? behind_note_name(fs, h, n) : 0;
-        }
-        if (!h || r < 0)
-                (void) fuse_reply_err(req, r ? -r : ENOMEM);
-        else
-                fusefs_reply_open(req, fs, TAKE(h), fi, NULL);
+        r = id ? open_file(req, fusefs_of(req), id, fi) : -ESTALE;
+        if (r < 0)
+                walk_reply_error(req, ino, r);
 }
 
 void fusefs_do_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
@@ -219,7 +245,8 @@ void fusefs_do_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
         Handle *h = (Handle *) (uintptr_t) fi->fh;
 
-        if (handle_has_changes(h) && is_for_later(h, fuse_req_ctx(req)->pid, ino))
+        (void) ino;
+        if (handle_has_changes(h) && is_for_later(h, fuse_req_ctx(req)->pid, h->ino))
                 (void) fuse_reply_err(req, 0);
         else
                 fusefs_publish(fusefs_of(req), req, h, 0);

@@ -22,14 +22,27 @@ struct Draft {
         bool is_closed; /* kept only because the kernel still knows its id */
 };
 
-#define LOOKUPS_MAX 64u
+/* The last file that a thread has looked up: see fusefs-walk.c. */
+typedef struct Walk Walk;
 
-/* What a process was told about a file: see fusefs-behind.c. */
-typedef struct Lookup {
+struct Walk {
+        Walk *next;
         pid_t pid;
-        uint64_t id, dir;
+        bool is_retry;    /* it got ESTALE and has opened nothing since: the kernel may not try again */
+        uint64_t id, dir; /* id 0: none */
+        uint64_t refused; /* the id for which it got ESTALE, until its next lookup */
+        uint64_t usec;
+        Content *removed; /* with `attr`: the last version, if the file has been removed since */
+        struct stat attr;
         char name[OP_NAME_MAX + 1];
-} Lookup;
+};
+
+typedef struct Listed Listed;
+
+typedef struct ListedEntry {
+        const Node *node; /* NULL: not in the tree */
+        uint64_t alias;   /* 0: the kernel gets only the name */
+} ListedEntry;
 
 struct FuseFs {
         Engine *engine;
@@ -42,8 +55,8 @@ struct FuseFs {
         Draft *drafts;
         uint64_t last_draft;
         sd_event_source *settle; /* see fusefs-behind.c */
-        Lookup lookups[LOOKUPS_MAX];
-        unsigned next_lookup;
+        Walk *walks;
+        Listed *listed;
         gid_t gid;
         bool is_mounted;
 };
@@ -71,13 +84,15 @@ typedef struct Request {
         Handle *handle; /* of a flush */
         struct fuse_file_info fi;
         char *name;
+        bool is_retry; /* as in Walk */
 } Request;
 
 /*
  * How long the kernel may cache attributes and directories, in seconds: from a lookup to the open() that follows it.
- * Names of files and locks are not cached. clusterfs(8) promises that a change of another node is seen within 50 ms.
+ * Names of files are cached only from listings (fusefs-listed.c), names of locks never.
  */
 #define ATTR_TIMEOUT 0.02
+#define LISTED_TIMEOUT 1
 
 /* fusefs.c */
 /*
@@ -87,6 +102,10 @@ typedef struct Request {
 uint64_t fusefs_id(FuseFs *fs, const Node *n);
 /* NULL: there is no such object, or no longer. */
 const Node *fusefs_node(FuseFs *fs, uint64_t id);
+const Node *fusefs_named(FuseFs *fs, uint64_t dir_id, const char *name);
+bool fusefs_is_open(const FuseFs *fs, uint64_t id);
+/* Makes the kernel drop cached attributes; never blocks. -ENOENT: it does not know the id. */
+int fusefs_invalidate(FuseFs *fs, uint64_t id);
 FuseFs *fusefs_of(fuse_req_t req);
 const Tree *fusefs_tree(FuseFs *fs);
 int64_t fusefs_now(void);
@@ -135,14 +154,44 @@ void drafts_free(FuseFs *fs);
 bool draft_create(fuse_req_t req, FuseFs *fs, uint64_t dir, const char *name, struct fuse_file_info *fi);
 void draft_make(fuse_req_t req, FuseFs *fs, const Draft *d);
 
+/* fusefs-walk.c */
+/* Call this when a lookup finds a file. */
+void walk_found(FuseFs *fs, pid_t pid, const Node *n);
+Walk *walk_of(FuseFs *fs, pid_t pid);
+/* NULL unless `id` is what the thread has looked up last. */
+Walk *walk_to(FuseFs *fs, pid_t pid, uint64_t id);
+/* Content (borrowed) and attributes for an id that has become invalid since the lookup; NULL: unknown. */
+Content *walk_recall(FuseFs *fs, const Walk *w, struct stat *ret);
+/* A lookup counts for one open(): a file may be reopened through a descriptor, without a lookup. Accepts NULL. */
+void walk_end(Walk *w);
+/* Answers a request for `id` with -errno, and notes an ESTALE. */
+void walk_reply_error(fuse_req_t req, uint64_t id, int error);
+void walks_free(FuseFs *fs);
+
+/* fusefs-listed.c */
+int listed_init(FuseFs *fs);
+void listed_deinit(FuseFs *fs);
+bool listed_is_alias(uint64_t id);
+/* Sets the aliases for one answer to READDIRPLUS. Each is a reference that listed_forget() gives back. */
+void listed_add(FuseFs *fs, ListedEntry *entries, size_t n);
+void listed_forget(FuseFs *fs, uint64_t id, uint64_t n_lookups);
+/* The file's own id, to read its attributes; 0: answer ESTALE. */
+uint64_t listed_resolve(FuseFs *fs, uint64_t id);
+/* The same, to open it or to set attributes. */
+uint64_t listed_use(fuse_req_t req, uint64_t id, bool to_open);
+/* `ino`: the file's number in the tree. */
+void listed_invalidate(FuseFs *fs, uint64_t ino);
+void listed_invalidate_all(FuseFs *fs);
+/* While this is true, the directory's attributes must not be cached, and a GETATTR goes to listed_hold(). */
+bool listed_is_blocked(const FuseFs *fs, uint64_t dir);
+void listed_hold(fuse_req_t req, uint64_t dir);
+
 /* fusefs-behind.c */
-/* Call this when the kernel is told of a file, by a name with which it may then open it. */
-void behind_looked_up(FuseFs *fs, pid_t pid, const Node *n);
 /*
- * Call this when `n` is opened for writing, after fusefs_set_truncated(). -ESTALE: it no longer has the name by which
- * it was looked up.
+ * Call this when a file is opened for writing, after fusefs_set_truncated(). -ESTALE: it no longer has the name by
+ * which it was looked up.
  */
-int behind_note_name(FuseFs *fs, Handle *h, const Node *n);
+int behind_note_name(FuseFs *fs, Handle *h);
 /*
  * Addresses a WRITE to the name by which the handle was opened; `n`: behind_node(). 1, or -ESTALE: its directory is
  * gone.
@@ -158,14 +207,16 @@ bool behind_again(FuseFs *fs, Handle *h);
  * Opens a file for writing, truncates it or sets its time (ns) once this node knows what the others were told before;
  * answers.
  */
-void behind_open(fuse_req_t req, const Node *n, const struct fuse_file_info *fi);
-void behind_truncate(fuse_req_t req, const Node *n, uint64_t size);
-void behind_set_time(fuse_req_t req, const Node *n, int64_t mtime);
-/* Their second halves. True: `q` was submitted again. */
+void behind_open(fuse_req_t req, uint64_t id, const struct fuse_file_info *fi);
+void behind_truncate(fuse_req_t req, uint64_t id, uint64_t size);
+void behind_set_time(fuse_req_t req, uint64_t id, int64_t mtime);
+/* The second halves of opening, truncating and setting the time. True: `q` was submitted again. */
 void behind_opened(Request *q, int result);
 bool behind_changed(Request *q, int result);
 
 /* fusefs-file.c */
+/* `flags`: those of open(). */
+bool fusefs_is_writing(int flags);
 /* Publishes what was written; `req` NULL: nobody waits. `written`: the result of a write(); 0: it is not a write. */
 void fusefs_publish(FuseFs *fs, fuse_req_t req, Handle *h, size_t written);
 void fusefs_reply_published(fuse_req_t req, int result, size_t written);
@@ -181,6 +232,6 @@ void fusefs_do_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 
 /* fusefs-dir.c */
 void fusefs_do_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
-void fusefs_do_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi);
+void fusefs_do_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi);
 void fusefs_do_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void fusefs_do_fsyncdir(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi);

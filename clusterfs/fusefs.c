@@ -3,8 +3,8 @@
  * FUSE on the event loop. Reads are answered at once; a change becomes an Op, and its request waits for the engine.
  * File contents are not cached by the kernel (direct I/O): the next call sees what another node changed, and every
  * handle reads the version it opened. The kernel knows objects by their number in the tree, which is never reused
- * within a history. For a number that is gone the answer is ESTALE; the kernel then looks the path up again, so an
- * open() that races with a rename opens the old or the new file and never fails.
+ * within a history. For a number that is gone the answer is ESTALE; the kernel then looks the path up again. An
+ * open() that races with a rename opens the old or the new file and never fails: see fusefs-walk.c.
  *
  * What is written through a handle is published when it is flushed, as one change. A file opened with O_TRUNC is not
  * emptied for others before that. A shell causes an extra flush by closing a spare descriptor; it is recognised because
@@ -63,6 +63,40 @@ const Node *fusefs_node(FuseFs *fs, uint64_t id)
         return n && plain_id(n) == id ? n : NULL;
 }
 
+const Node *fusefs_named(FuseFs *fs, uint64_t dir_id, const char *name)
+{
+        const Node *dir = fusefs_node(fs, dir_id);
+
+        return dir && dir->type == NODE_DIR ? tree_lookup(fusefs_tree(fs), dir, name, strlen(name)) : NULL;
+}
+
+bool fusefs_is_open(const FuseFs *fs, uint64_t id)
+{
+        for (const Handle *h = fs->handles; h; h = h->next)
+                if (h->ino == id)
+                        return true;
+        return false;
+}
+
+int fusefs_invalidate(FuseFs *fs, uint64_t id)
+{
+        /* A negative offset leaves the page cache alone, where the kernel could wait for a read that waits for us. */
+        return fuse_lowlevel_notify_inval_inode(fs->session, id, -1, 0);
+}
+
+void fusefs_touched(FuseFs *fs, const Node *n, uint32_t writer)
+{
+        listed_invalidate(fs, n->ino);
+        /* The kernel keeps track of the directories that it changes itself, and looks a lock up each time. */
+        if (n->type == NODE_FILE || (writer != engine_nodeid(fs->engine) && !node_is_lock(n)))
+                (void) fusefs_invalidate(fs, fusefs_id(fs, n));
+}
+
+void fusefs_all_changed(FuseFs *fs)
+{
+        listed_invalidate_all(fs);
+}
+
 int64_t fusefs_now(void)
 {
         struct timespec ts;
@@ -75,7 +109,7 @@ static void do_init(void *userdata, struct fuse_conn_info *conn)
 {
         (void) userdata;
         conn->want &= ~(unsigned) (FUSE_CAP_SPLICE_READ | FUSE_CAP_SPLICE_WRITE | FUSE_CAP_SPLICE_MOVE |
-                                   FUSE_CAP_READDIRPLUS | FUSE_CAP_WRITEBACK_CACHE);
+                                   FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_WRITEBACK_CACHE);
         conn->want |= conn->capable & FUSE_CAP_ATOMIC_O_TRUNC;
         conn->max_write = MAX_WRITE;
 }
@@ -103,7 +137,7 @@ static const struct fuse_lowlevel_ops operations = {
         .release = fusefs_do_release,
         .fsync = fusefs_do_fsync,
         .opendir = fusefs_do_opendir,
-        .readdir = fusefs_do_readdir,
+        .readdirplus = fusefs_do_readdirplus,
         .releasedir = fusefs_do_releasedir,
         .fsyncdir = fusefs_do_fsyncdir,
         .statfs = fusefs_do_statfs,
@@ -179,7 +213,9 @@ int fusefs_new(sd_event *event, const char *dir, Engine *engine, Status *status,
         fs->status = status;
         fs->event = sd_event_ref(event);
         fs->gid = g ? g->gr_gid : 0;
-        r = prepare_dir(dir, err);
+        r = listed_init(fs);
+        if (r == 0)
+                r = prepare_dir(dir, err);
         if (r == 0)
                 r = session_mount(fs, dir, err);
         if (r == 0)
@@ -196,6 +232,8 @@ FuseFs *fusefs_free(FuseFs *fs)
                 return NULL;
         fs->io = sd_event_source_disable_unref(fs->io);
         fs->settle = sd_event_source_disable_unref(fs->settle);
+        listed_deinit(fs);
+        walks_free(fs);
         if (fs->session) {
                 if (fs->is_mounted)
                         fuse_session_unmount(fs->session);

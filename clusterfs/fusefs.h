@@ -16,7 +16,11 @@ typedef struct FuseFs FuseFs;
  */
 int fusefs_new(sd_event *event, const char *dir, Engine *engine, Status *status, FuseFs **ret,
                struct storaged_error *err);
-/* Call this from the engine's event of the same name. */
+/* Attributes of all files may have changed: another tree was taken, or quorum came or went. */
+void fusefs_all_changed(FuseFs *f);
+/* Call these from the engine's events of the same names. */
+void fusefs_touched(FuseFs *f, const Node *n, uint32_t writer);
+void fusefs_removing(FuseFs *f, const Node *n);
 void fusefs_ordered(FuseFs *f, uint64_t sequence);
 /* Unmounts. */
 FuseFs *fusefs_free(FuseFs *f);

@@ -305,11 +305,29 @@ static void on_changed(void *userdata, const char *path, uint64_t version, uint3
 {
         Daemon *d = userdata;
 
+        if (d->fs && !path)
+                fusefs_all_changed(d->fs);
         status_changed(&d->status, path);
         notify_changed(d->notify, path, version);
         if (d->engine && (!path || str_eq(path, "corosync.conf")))
                 handover_check(&d->handover, engine_tree(d->engine),
                                path && (engine_is_local(d->engine) || writer == engine_nodeid(d->engine)));
+}
+
+static void on_touched(void *userdata, const Node *n, uint32_t writer)
+{
+        Daemon *d = userdata;
+
+        if (d->fs)
+                fusefs_touched(d->fs, n, writer);
+}
+
+static void on_removing(void *userdata, const Node *n)
+{
+        Daemon *d = userdata;
+
+        if (d->fs)
+                fusefs_removing(d->fs, n);
 }
 
 static void on_ordered(void *userdata, uint64_t sequence)
@@ -328,6 +346,8 @@ static void on_membership(void *userdata)
         status_membership(&d->status);
         if (!d->engine)
                 return;
+        if (d->fs)
+                fusefs_all_changed(d->fs);
         engine_describe(d->engine, &b);
         (void) sd_notifyf(false, "STATUS=%s", b.data ? b.data : "");
         strbuf_deinit(&b);
@@ -353,9 +373,12 @@ static int new_engine(Daemon *d, bool local, struct storaged_error *err)
                                         .verify_usec = o->verify_seconds * USEC_PER_SEC,
                                         .wire_max = o->wire_max,
                                         .wire_min = o->wire_min };
-        const EngineEvents events = {
-                .changed = on_changed, .ordered = on_ordered, .membership = on_membership, .userdata = d
-        };
+        const EngineEvents events = { .changed = on_changed,
+                                      .touched = on_touched,
+                                      .removing = on_removing,
+                                      .ordered = on_ordered,
+                                      .membership = on_membership,
+                                      .userdata = d };
 
         return engine_new(d->event, &options, &events, &d->engine, err);
 }

@@ -8,6 +8,7 @@ tried some times; what must hold in each is that a write that succeeded is what 
 is nowhere else.
 """
 import errno
+import itertools
 import os
 import signal
 import sys
@@ -22,6 +23,7 @@ from harness import main
 
 ROUNDS = scaled(12, 6)
 BUSY = 8  # others who ask n3 meanwhile: they keep its daemon with the kernel's requests for a moment
+IS_LISTED = itertools.cycle((False, True))  # whether the kernel of n3 has cached the name
 
 
 def replace(node, name):
@@ -58,6 +60,8 @@ class Behind(ClusterCase):
         ahead, behind = self.c[0], self.c[2]
         put(ahead.path(name), "first")
         wait_until("it is there", lambda: os.path.exists(behind.path(name)) and get(behind.path(name)) == "first")
+        if next(IS_LISTED):
+            os.listdir(behind.path())
         done, failed = threading.Event(), []
 
         def call():
