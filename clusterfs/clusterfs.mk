@@ -46,16 +46,16 @@ CLUSTERFS_UNIT := $(patsubst tests/unit/%.c,$(B)/tests/unit/%,$(wildcard tests/u
 check-clusterfs: $(B)/clusterfs $(CLUSTERFS_UNIT) ## the cluster file system alone: unit tests, one node, three nodes
 	$(Q)$(RUN_TESTS) $(CLUSTERFS_UNIT) clusterfs
 
-bench-clusterfs: $(B)/clusterfs ## its speed on one and on three nodes
+bench-clusterfs: $(B)/clusterfs ## speed of clusterfs on one and three nodes; PMXCFS=PROGRAM compares it with pmxcfs
 	$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/clusterfs/bench.py
 
-clusterfs-posix: $(B)/clusterfs ## what file operations do on it, on a plain directory, on pmxcfs: docs/clusterfs-posix.md
+clusterfs-posix: $(B)/clusterfs ## compare file operations on clusterfs, a plain directory and pmxcfs: docs/clusterfs-posix.md
 	$(Q)STORAGED_BUILD=$(B) unshare -m /usr/bin/python3 tests/clusterfs/posix_table.py > docs/clusterfs-posix.md.new
 	$(Q)mv docs/clusterfs-posix.md.new docs/clusterfs-posix.md
 
 .PHONY: soak-clusterfs
 soak-clusterfs: all test-binaries ## the tests of the cluster file system at full counts
-	$(Q)echo "clusterfs at COUNT_SCALE=$(or $(COUNT_SCALE),1) of the counts that the issues name"
+	$(Q)echo "clusterfs at COUNT_SCALE=$(or $(COUNT_SCALE),1) of the full counts"
 	$(Q)COUNT_SCALE=$(or $(COUNT_SCALE),1) TEST_TIMEOUT=7200 $(RUN_TESTS) --jobs 1 $(B)/tests/unit/clusterfs/test-sim \
 	   $(wildcard tests/clusterfs/test_*.py)
 

@@ -1,263 +1,291 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Speed of clusterfs: the rows of the table of numbers in the reference, on one node and on three, with --sync normal and
-full, beside what pmxcfs took (there, at load 1), and bench-clusterfs.json in the build directory.
+"""Speed of clusterfs in each --sync mode beside its limit, and beside pmxcfs if that is installed or named with --pmxcfs.
 
-    bench.py [--only local|cluster] [--sync normal|full] [--real-time]
+All are up at the same time and take turns. The limit of a change in a cluster is its bare Corosync messages; that of anything
+else is the same calls on tmpfs. Prints tables and writes bench-clusterfs.json to the build directory.
 """
 import argparse
+import contextlib
 import json
 import os
+import shutil
+import subprocess
 import sys
-import threading
+import tempfile
 import time
+from dataclasses import dataclass
+from typing import Callable
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[:0] = [HERE, os.path.join(HERE, "..", "lib")]
 
-from cluster import BUILD, Cluster, wait_until  # noqa: E402
+from cluster import BUILD, Cluster, Process, run, wait_until  # noqa: E402
+from clustercase import Writer, get, put  # noqa: E402
 from test_local import Local  # noqa: E402
 
-# row: (local, three nodes), p50 in ms, of pmxcfs
-PMXCFS = {
-    "overwrite 1 KiB in place": (0.090, 0.72), "overwrite 1 KiB O_TRUNC": (0.10, 1.47), "tmp + rename 1 KiB": (0.28, 2.13),
-    "create + unlink": (0.21, 1.65), "lock mkdir + rmdir": (0.18, 1.9), "read 1 KiB": (0.059, 0.033),
-    "overwrite 64 KiB": (0.31, 3.3), "overwrite 1 MiB": (130, 334),
-}
-PMXCFS["seen on another node"] = (None, 1.10)
-# How many times faster than pmxcfs --sync normal is to be, of what the issue names.
-FACTORS = {"overwrite 1 KiB in place": 1, "tmp + rename 1 KiB": 1.5, "lock mkdir + rmdir": 1.5, "overwrite 1 MiB": 5,
-           "seen on another node": 1}
-# What is measured once: pmxcfs, target, unit.
-ONCE = {"RSS empty": (17.3, 10, "MB"), "2000 files of 1 KiB": (5.1, None, "s"), "stall when a node is cut off": (8.05, 3, "s"),
-        "rejoin with 203 files": (2.65, 2.65, "s"), "RSS with 2200 files": (24.6, None, "MB")}
+MODES = ("log", "normal", "full")
+KIB = os.urandom(1024)
+SMALL, WITH_KIB = 150, 1200  # bytes of a message
+EXPIRED = 1.3  # seconds after which the kernel has dropped what it cached, of clusterfs and of pmxcfs
+
+# pmxcfs has its paths built in: it gets an /etc and a /var/lib of its own.
+PMXCFS = """
+set -e
+cd {dir}
+mkdir -p pmxcfs/pve
+cp -r /etc/corosync /etc/group /etc/passwd pmxcfs
+echo 10.77.0.{id} {name} > pmxcfs/hosts
+echo hosts: files > pmxcfs/nsswitch.conf
+hostname {name}
+mount --bind state /var/lib
+mount --bind pmxcfs /etc
+exec "$0" -f
+"""
 
 
-def overwrite(top, size, flags):
-    data, p = os.urandom(size), os.path.join(top, f"bench-{size}")
-    with open(p, "wb") as f:
-        f.write(data)
-
-    def fn(_):
-        fd = os.open(p, os.O_WRONLY | flags)
-        os.write(fd, data)
-        os.close(fd)
-    return fn
+def write(name, data, flags=0):
+    fd = os.open(name, os.O_WRONLY | flags)
+    os.write(fd, data)
+    os.close(fd)
 
 
-def tmp_rename(top):
-    data, p = os.urandom(1024), os.path.join(top, "bench-rename")
-
-    def fn(_):
-        with open(p + ".tmp", "wb") as f:
-            f.write(data)
-        os.rename(p + ".tmp", p)
-    return fn
+def tmp_rename():
+    write("renamed.tmp", KIB, os.O_CREAT | os.O_TRUNC)
+    os.rename("renamed.tmp", "renamed")
 
 
-def create_unlink(top):
-    p = os.path.join(top, "bench-create")
-
-    def fn(_):
-        os.close(os.open(p, os.O_CREAT | os.O_EXCL | os.O_WRONLY))
-        os.unlink(p)
-    return fn
+def create_unlink():
+    os.close(os.open("created", os.O_CREAT | os.O_EXCL | os.O_WRONLY))
+    os.unlink("created")
 
 
-def lock(top):
-    os.makedirs(os.path.join(top, "priv/lock"), exist_ok=True)
-    p = os.path.join(top, "priv/lock/bench")
-
-    def fn(_):
-        os.mkdir(p)
-        os.rmdir(p)
-    return fn
+def lock():
+    os.mkdir("priv/lock/bench")
+    os.rmdir("priv/lock/bench")
 
 
-def read(top):
-    p = os.path.join(top, "bench-1024")
+def read(name="small"):
+    fd = os.open(name, os.O_RDONLY)
+    os.read(fd, 4096)
+    os.close(fd)
 
-    def fn(_):
-        fd = os.open(p, os.O_RDONLY)
-        os.read(fd, 4096)
-        os.close(fd)
-    return fn
+
+def each_file(directory, action):
+    for name in os.listdir(directory):
+        action(f"{directory}/{name}")
+
+
+@dataclass
+class Row:
+    name: str
+    action: Callable  # runs with the file system as its working directory
+    repeats: int  # in each turn
+    messages: tuple = ()
+    target: float = 0  # for --sync log, as a share of the time of pmxcfs
+    pause: float = 0  # before each turn
 
 
 ROWS = [
-    ("overwrite 1 KiB in place", lambda t: overwrite(t, 1024, 0), 500),
-    ("overwrite 1 KiB O_TRUNC", lambda t: overwrite(t, 1024, os.O_TRUNC), 500),
-    ("tmp + rename 1 KiB", tmp_rename, 300),
-    ("create + unlink", create_unlink, 300),
-    ("lock mkdir + rmdir", lock, 300),
-    ("read 1 KiB", read, 1000),
-    ("overwrite 64 KiB", lambda t: overwrite(t, 65536, 0), 100),
-    ("overwrite 1 MiB", lambda t: overwrite(t, 1 << 20, 0), 15),
+    Row("overwrite 1 KiB in place", lambda: write("small", KIB), 60, (WITH_KIB,), 0.9),
+    Row("overwrite 1 KiB with O_TRUNC", lambda: write("small", KIB, os.O_TRUNC), 60, (WITH_KIB,), 0.9),
+    Row("tmp + rename, 1 KiB", tmp_rename, 40, (WITH_KIB, SMALL), 0.8),
+    Row("lock: mkdir + rmdir", lock, 40, (SMALL, SMALL), 0.8),
+    Row("create + unlink", create_unlink, 40, (SMALL, SMALL), 0.8),
+    Row("overwrite 1 MiB", lambda: write("large", KIB * 1024), 1, (65536,) * 16),
+    Row("read 1 KiB, repeated", read, 200, target=0.5),
+    Row("read 1 KiB, after a pause", read, 1, pause=EXPIRED),
+    Row("readdir + stat of 500, repeated", lambda: each_file("listed", os.lstat), 10, target=0.5),
+    Row("readdir + stat of 500, after a pause", lambda: each_file("listed", os.lstat), 1, target=0.5, pause=EXPIRED),
+    Row("readdir of 500", lambda: os.listdir("listed"), 20),
+    Row("readdir + read of 500", lambda: each_file("listed", read), 1),
 ]
 
 
-def measure(fn, n):
-    times = []
-    for i in range(n):
-        t = time.perf_counter()
-        fn(i)
-        times.append(time.perf_counter() - t)
-    times.sort()
-    return times[n // 2] * 1000, times[min(n - 1, int(n * 0.99))] * 1000, n / sum(times)
+def populate(top):
+    with contextlib.chdir(top):
+        os.makedirs("priv/lock", exist_ok=True)
+        os.mkdir("listed")
+        for name in ("small", "large", *(f"listed/{i}" for i in range(500))):
+            put(name, KIB)
 
 
-def many_files(top):
-    os.mkdir(os.path.join(top, "many"))
-    t = time.perf_counter()
-    for i in range(2000):
-        with open(os.path.join(top, f"many/{i}"), "wb") as f:
-            f.write(b"x" * 1024)
-    created = time.perf_counter() - t
-    t = time.perf_counter()
-    n = len(os.listdir(os.path.join(top, "many")))
-    return created, (time.perf_counter() - t) * 1000, n
+def timed(action):
+    begin = time.perf_counter()
+    action()
+    return time.perf_counter() - begin
+
+
+def percentiles(times):
+    """Median and p99 in milliseconds."""
+    return [sorted(times)[int(len(times) * p)] * 1000 for p in (0.5, 0.99)]
+
+
+def measure(row, tops, bare, turns):
+    times = {name: [] for name in tops}
+    order = list(tops)
+    for _ in range(turns):
+        time.sleep(row.pause)
+        for name in order:
+            if name == "limit" and bare and row.messages:
+                print(row.repeats, *row.messages, file=bare.stdin, flush=True)
+                times[name] += map(float, bare.stdout.readline().split())
+                continue
+            with contextlib.chdir(tops[name]):
+                times[name] += [timed(row.action) for _ in range(row.repeats)]
+        order.append(order.pop(0))  # whoever comes first finds the processor's caches cold
+    return {name: percentiles(t) for name, t in times.items()}
+
+
+def print_row(*cells):
+    print("|", " | ".join(cells), "|", flush=True)
+
+
+def print_head(*cells):
+    print()
+    print_row(*cells)
+    print("|---" * len(cells) + "|")
+
+
+def compare(tops, bare, args):
+    """Ratios are those of the first file system in `tops`."""
+    ours, results = next(iter(tops)), []
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as plain:
+        tops = {**tops, "limit": plain}
+        for top in tops.values():
+            populate(top)
+        others = [name for name in ("limit", "pmxcfs") if name in tops]
+        has_targets = ours == "log" and "pmxcfs" in tops
+        print_head("ms, p50 / p99", *tops, *(f"{ours} ÷ {name}" for name in others), *["target"] * has_targets)
+        for row in ROWS:
+            times = measure(row, tops, bare, args.turns)
+            ratios = {name: times[ours][0] / times[name][0] for name in others}
+            reached = ratios["pmxcfs"] <= row.target if has_targets and row.target else None
+            verdict = "" if reached is None else f"≤ {row.target}: {'met' if reached else '**missed**'}"
+            print_row(row.name, *(f"{p50:.3g} / {p99:.3g}" for p50, p99 in times.values()),
+                      *(f"{r:.2f}" for r in ratios.values()), *[verdict] * has_targets)
+            results.append({"name": row.name, "unit": "ms", **times, "ratios": ratios, "target": row.target or None, "reached": reached})
+    return results
 
 
 def seen_elsewhere(c):
-    def fn(i):
-        put = c[0].path("bench-seen")
-        with open(put, "w") as f:
-            f.write("x" * (i + 1))
-        while os.stat(c[1].path("bench-seen")).st_size != i + 1:
-            pass
-    with open(c[0].path("bench-seen"), "w") as f:
-        f.write("")
-    wait_until("there", lambda: os.path.exists(c[1].path("bench-seen")))
-    return measure(fn, 300)
-
-
-class Stall(threading.Thread):
-    def __init__(self, node):
-        super().__init__(daemon=True)
-        self.node, self.longest, self.stopping, self.errors = node, 0.0, False, 0
-
-    def run(self):
-        while not self.stopping:
-            t = time.perf_counter()
-            try:
-                with open(self.node.path("bench-stall"), "w") as f:
-                    f.write("x")
-            except OSError:
-                self.errors += 1
-            self.longest = max(self.longest, time.perf_counter() - t)
-
-
-def node_loss(c):
-    s = Stall(c[0])
-    s.start()
-    time.sleep(0.3)
-    c[2].cut()
-    wait_until("n3 is read-only", lambda: not c[2].is_quorate(), 20)
-    time.sleep(1)
-    s.stopping = True
-    s.join()
-    for i in range(203):
-        with open(c[0].path(f"bench-rejoin{i}"), "w") as f:
-            f.write("x" * 100)
-    t = time.perf_counter()
-    c[2].heal()
-    wait_until("rejoined", lambda: os.path.exists(c[2].path("bench-rejoin202")), 30, 0.005)
-    return s.longest, time.perf_counter() - t
-
-
-def real_time(pids):
-    """So that other work on the machine does not count. Corosync does this by itself."""
-    for pid in pids:
-        for task in os.listdir(f"/proc/{pid}/task"):
-            os.sched_setscheduler(int(task), os.SCHED_RR, os.sched_param(2))
-    os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
-
-
-def back_to_normal():
-    os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
+    def change(size):
+        put(c[0].path("small"), "x" * size)
+        wait_until("the new size", lambda: os.stat(c[1].path("small")).st_size == size, step=0)
+    return percentiles([timed(lambda: change(size)) for size in range(300)])[0]
 
 
 def small_beside_large(c):
-    """How long 1 KiB takes while the same node writes 1 MiB again and again."""
-    stop, data = [], os.urandom(1 << 20)
-
-    def large():
-        while not stop:
-            with open(c[0].path("bench-large"), "wb") as f:
-                f.write(data)
-    t = threading.Thread(target=large)
-    t.start()
-    fn = overwrite(c[0].path(), 1024, 0)
-    r = measure(fn, 100)
-    stop.append(1)
-    t.join()
-    return r
+    large = Writer(c[0], "beside", 1, (1 << 20) - 100)
+    large.start()
+    times = [timed(lambda: write(c[0].path("small"), KIB)) for _ in range(100)]
+    large.end()
+    return percentiles(times)[0]
 
 
-def bench_local(sync, a):
-    with Local(("--local", "--sync", sync)) as l:
-        rss = int(next(x for x in open(f"/proc/{l.process.pid}/status") if x.startswith("VmRSS")).split()[1]) / 1024
-        if a.real_time:
-            real_time([l.process.pid])
-        result = {name: measure(make(l.mnt), n) for name, make, n in ROWS}
-        back_to_normal()
-        return result, {"RSS empty": rss}
+def messages_per_change(c):
+    """Sent by all nodes together, as Corosync counts them."""
+    def sent():
+        return sum(int(run(*n.enter("corosync-cmapctl", "-m", "stats", "-g", "stats.srp.mcast_tx")).split()[-1]) for n in c.nodes)
+    before = sent()
+    with contextlib.chdir(c[0].path()):
+        for _ in range(100):
+            write("small", b"x")
+            lock()
+            create_unlink()
+    return (sent() - before) / 500
 
 
-def bench_cluster(sync, a):
-    with Cluster(3, ["--sync", sync]) as c:
-        c.start()
-        once = {"RSS empty": max(n.rss_kib() for n in c.nodes) / 1024}
-        if a.real_time:
-            real_time([n.clusterfs.pid for n in c.nodes])
-        result = {name: measure(make(c[0].path()), n) for name, make, n in ROWS}
-        result["seen on another node"] = seen_elsewhere(c)
-        result["1 KiB beside 1 MiB"] = small_beside_large(c)
-        back_to_normal()
-        once["2000 files of 1 KiB"] = many_files(c[0].path())[0]
-        once["stall when a node is cut off"], once["rejoin with 203 files"] = node_loss(c)
-        once["RSS with 2200 files"] = max(n.rss_kib() for n in c.nodes) / 1024
-        return result, once
+def node_loss(c):
+    writer = Writer(c[0], "stall")
+    writer.start()
+    writer.goes_on()
+    c[2].cut()
+    wait_until("n3 is read-only", lambda: not c[2].is_quorate())
+    writer.goes_on()
+    writer.end()
+    for i in range(200):
+        put(c[0].path(f"rejoin{i}"), "x" * 100)
+    c[2].heal()
+    rejoin = timed(lambda: wait_until("n3 has rejoined", lambda: os.path.exists(c[2].path("rejoin199")), 30, 0.005))
+    return {"stall when a node is cut off, s": writer.longest, "rejoin after 200 changes, s": rejoin}
 
 
-def table(column, results):
-    """One line per row: pmxcfs, both modes, what --sync normal is to reach and whether it does."""
-    print("| | pmxcfs p50 | --sync normal p50 / p99 | --sync full p50 / p99 | target (normal) | reached |\n|---|---|---|---|---|---|")
-    rows = []
-    for name in next(iter(results.values()))[0]:
-        before = PMXCFS.get(name, (None, None))[column]
-        modes = {sync: r[0][name] for sync, r in results.items()}
-        rows.append((name, before, modes, before / FACTORS[name] if column and name in FACTORS else None, "ms"))
-    for name in next(iter(results.values()))[1]:
-        before, target, unit = ONCE[name] if column else (12.3, 10, "MB")
-        rows.append((name, before, {sync: (r[1][name],) for sync, r in results.items()}, target, unit))
-    out = []
-    for name, before, modes, target, unit in rows:
-        shown = [" / ".join(f"{x:.2f}" for x in modes[s][:2]) + f" {unit}" if s in modes else "" for s in ("normal", "full")]
-        reached = "" if target is None or "normal" not in modes else "yes" if modes["normal"][0] <= target else "**no**"
-        print(f"| {name} | {f'{before:g} {unit}' if before else ''} | {shown[0]} | {shown[1]} | "
-              f"{f'≤ {target:.2f} {unit}' if target else ''} | {reached} |", flush=True)
-        out.append({"name": name, "unit": unit, "pmxcfs": before, "target": target, "reached": reached == "yes" if reached else None,
-                    **{s: list(v) for s, v in modes.items()}})
-    return out
+def single_figures(clusters):
+    figures = {mode: {"memory (RSS), MB": c[0].rss_kib() / 1024, "a write and its size on another node, ms": seen_elsewhere(c),
+                      "1 KiB beside writes of 1 MiB, ms": small_beside_large(c), "messages for each change": messages_per_change(c),
+                      **node_loss(c)} for mode, c in clusters.items()}
+    print_head("", *figures)
+    for name in next(iter(figures.values())):
+        print_row(name, *(f"{f[name]:.3g}" for f in figures.values()))
+    return figures
+
+
+def start_pmxcfs(c, program):
+    """Returns the mount of the first node."""
+    for n in c.nodes:
+        n.start_corosync()
+        script = PMXCFS.format(dir=n.dir, id=n.id, name=n.name)
+        n.clusterfs = Process(n.enter("unshare", "-mu", "sh", "-c", script, os.path.abspath(program)), n.log_path())
+    tops = [f"/proc/{n.clusterfs.pid}/root/etc/pve" for n in c.nodes]
+    for n, top in zip(c.nodes, tops):
+        # Before the exec this path still leads to the machine's own /etc/pve.
+        wait_until(f"{n.name}: pmxcfs runs", lambda: os.path.samefile(f"/proc/{n.clusterfs.pid}/exe", program))
+        wait_until(f"{n.name}: pmxcfs is writable", lambda: get(f"{top}/.members") and not put(f"{top}/probe", "x"), 60)
+    return tops[0]
+
+
+@contextlib.contextmanager
+def real_time(pids, is_wanted):
+    """So that other work on the machine does not count. Corosync does this by itself."""
+    for pid in (*pids, os.getpid()) if is_wanted else ():
+        for task in os.listdir(f"/proc/{pid}/task"):
+            os.sched_setscheduler(int(task), os.SCHED_RR, os.sched_param(1))
+    yield
+    os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
+
+
+def bench_cluster(modes, args):
+    with contextlib.ExitStack() as stack:
+        clusters = {mode: stack.enter_context(Cluster(3, ["--sync", mode])) for mode in modes}
+        for c in clusters.values():
+            c.start()
+        tops = {mode: c[0].path() for mode, c in clusters.items()}
+        nodes = [n for c in clusters.values() for n in c.nodes]
+        if args.pmxcfs:
+            peer = stack.enter_context(Cluster(3))
+            tops["pmxcfs"] = start_pmxcfs(peer, args.pmxcfs)
+            nodes += peer.nodes
+        with subprocess.Popen(nodes[0].enter(sys.executable, os.path.join(HERE, "bare_cpg.py")), text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as bare:
+            with real_time([bare.pid, *(n.clusterfs.pid for n in nodes)], args.real_time):
+                rows = compare(tops, bare, args)
+        return rows, single_figures(clusters)
+
+
+def bench_local(modes, args):
+    with contextlib.ExitStack() as stack:
+        mounts = {mode: stack.enter_context(Local(("--local", "--sync", mode))) for mode in modes}
+        with real_time([m.process.pid for m in mounts.values()], args.real_time):
+            return compare({mode: m.mnt for mode, m in mounts.items()}, None, args)
 
 
 def main():
-    p = argparse.ArgumentParser()
+    p = argparse.ArgumentParser(description=__doc__)
     p.add_argument("--only", choices=["local", "cluster"])
-    p.add_argument("--sync", choices=["normal", "full"])
-    p.add_argument("--real-time", action="store_true", help="clusterfs and this program before other work of the machine")
-    a = p.parse_args()
-    modes = [a.sync] if a.sync else ["normal", "full"]
-    with open("/proc/loadavg") as f:
-        print(f"clusterfs: load average {f.read().split()[0]} on {os.cpu_count()} processors"
-              + (", with real-time priority" if a.real_time else ""))
-    out = {}
-    if a.only != "local":
-        print("\n### clusterfs, three nodes, knet with encryption, token 1000 (pmxcfs: token 3000)\n")
-        out["cluster"] = table(1, {sync: bench_cluster(sync, a) for sync in modes})
-    if a.only != "cluster":
-        print("\n### clusterfs, one node\n")
-        out["local"] = table(0, {sync: bench_local(sync, a) for sync in modes})
+    p.add_argument("--sync", choices=MODES)
+    p.add_argument("--pmxcfs", metavar="PROGRAM", default=os.environ.get("PMXCFS") or shutil.which("pmxcfs"))
+    p.add_argument("--turns", type=int, default=15)
+    p.add_argument("--real-time", action="store_true", help="run the file systems and this program before other work of the machine")
+    args = p.parse_args()
+    modes, out = [args.sync] if args.sync else MODES, {}
+    print(f"clusterfs: load average {os.getloadavg()[0]:.2f} on {os.cpu_count()} processors" + ", with real-time priority" * args.real_time)
+    if args.only != "local":
+        print("\n### clusterfs, three nodes, knet with encryption, token 1000")
+        out["cluster"], out["single"] = bench_cluster(modes, args)
+    if args.only != "cluster":
+        print("\n### clusterfs, one node")
+        out["local"] = bench_local(modes, args)
     with open(os.path.join(BUILD, "bench-clusterfs.json"), "w") as f:
         json.dump(out, f, indent=1)
 

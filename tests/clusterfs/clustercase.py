@@ -13,7 +13,7 @@ import unittest
 from cluster import Cluster, is_errno, wait_until
 from harness import KEPT
 
-SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the counts that issues name: `make soak` has 1
+SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak` has 1
 
 
 def scaled(count, least=1):
