@@ -180,15 +180,7 @@ void daemon_freshen(Core *c)
 
 unsigned daemon_count_unknown(const Core *c)
 {
-        unsigned n = membership_is_settled(c->members) ? 0 : 1;
-
-        for (size_t i = 0; i < c->config->n_storages; i++) {
-                const StorageConfig *s = c->config->storages[i];
-
-                n += storage_config_is_usable_on(s, c->node) &&
-                     storage_get_status((Core *) c, s)->state == STORAGE_UNKNOWN;
-        }
-        return n;
+        return !membership_is_settled(c->members) + storage_table_count_unknown(c->storages);
 }
 
 /* --- start and end */

@@ -101,10 +101,7 @@ bool storage_config_is_usable_on(const StorageConfig *s, const char *node)
 
 const StorageConfig *config_find(const Config *c, const char *id)
 {
-        for (size_t i = 0; i < c->n_storages; i++)
-                if (str_eq(c->storages[i]->id, id))
-                        return c->storages[i];
-        return NULL;
+        return strmap_get(&c->by_id, id);
 }
 
 char *content_mask_to_text(uint32_t contents)
@@ -602,6 +599,8 @@ int config_parse(const Schema *schema, const char *text, size_t len, Config **re
                 r = drop_duplicates(c, &f);
         if (r == 0)
                 r = ensure_local(c, schema, &f);
+        for (size_t i = 0; r == 0 && i < c->n_storages; i++)
+                strmap_add(&c->by_id, &c->storages[i]->by_id, c->storages[i]->id, c->storages[i]);
         if (r == 0)
                 r = config_text_take(c, schema, &t, text, &f);
         if (r == 0) {
@@ -628,6 +627,7 @@ Config *config_free(Config *c)
         for (size_t i = 0; i < c->n_storages; i++)
                 storage_config_free(c->storages[i]);
         free(c->storages);
+        strmap_deinit(&c->by_id);
         for (size_t i = 0; i < c->n_warnings; i++)
                 free(c->warnings[i].text);
         free(c->warnings);

@@ -13,6 +13,7 @@
 
 #include "base/digest.h"
 #include "base/str.h"
+#include "base/strmap.h"
 #include "core/config/schema.h"
 #include "wire/section.h"
 
@@ -36,11 +37,13 @@ typedef struct StorageConfig {
         bool is_disabled, is_shared;
         bool is_implied; /* `local` with its built-in definition: the file has none, or (`line` is set) a different one
                           */
+        StrMapEntry by_id;
 } StorageConfig;
 
 typedef struct Config {
         StorageConfig **storages; /* as in the file; an implied `local` comes first */
         size_t n_storages;
+        StrMap by_id;
         SectionWarning *warnings;
         size_t n_warnings;
         char digest[DIGEST_SHA1_HEX];

@@ -12,7 +12,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/vec.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
@@ -21,51 +20,27 @@
 
 #define SETTLE_USEC (2 * USEC_PER_SEC) /* time for connections and storages to come up */
 
-typedef struct Proof {
-        char *storage;
-        json_object *rows;
-} Proof;
-
 struct Proofs {
-        VEC(Proof) items;
+        json_object *rows; /* by storage */
         sd_event_source *timer;
         bool is_together; /* with others, and quorate */
         bool is_running;
 };
 
-static Proof *proofs_find(const Proofs *p, const char *storage)
-{
-        for (size_t i = 0; i < p->items.n; i++)
-                if (str_eq(p->items.items[i].storage, storage))
-                        return &p->items.items[i];
-        return NULL;
-}
-
 void proof_set(Core *c, const char *storage, json_object *rows)
 {
-        Proof *known = c->proofs ? proofs_find(c->proofs, storage) : NULL;
-        Proof next;
-
-        if (!c->proofs || (!known && !rows))
+        if (!c->proofs)
                 return;
-        if (known) {
-                json_object_put(known->rows);
-                known->rows = json_object_get(rows);
-                return;
-        }
-        next.storage = strdup(storage);
-        next.rows = json_object_get(rows);
-        if (!next.storage || VEC_PUSH(&c->proofs->items, next) < 0) {
-                free(next.storage);
-                json_object_put(next.rows); /* it is only shown less */
-        }
+        if (rows)
+                (void) json_add(c->proofs->rows, storage, json_object_get(rows)); /* if it fails, status omits it */
+        else
+                json_object_object_del(c->proofs->rows, storage);
 }
 
 int proof_add_to_row(const Core *c, const char *storage, json_object *row)
 {
         const char *state = NULL, *reason = NULL;
-        const Proof *known = c->proofs ? proofs_find(c->proofs, storage) : NULL;
-        json_object *rows = known ? known->rows : NULL;
+        json_object *rows = c->proofs ? json_get(c->proofs->rows, storage) : NULL;
         int r;
 
         for (size_t i = 0; rows && i < json_object_array_length(rows); i++) {
@@ -162,6 +137,9 @@ int proofs_new(Proofs **ret, Core *c)
 
         if (!p)
                 return -ENOMEM;
+        p->rows = json_object_new_object();
+        if (!p->rows)
+                return -ENOMEM;
         r = sd_event_add_time(c->event, &p->timer, CLOCK_MONOTONIC, 0, 100 * USEC_PER_MSEC, on_settled, c);
         if (r >= 0)
                 r = sd_event_source_set_enabled(p->timer, SD_EVENT_OFF);
@@ -176,11 +154,7 @@ Proofs *proofs_free(Proofs *p)
         if (!p)
                 return NULL;
         (void) sd_event_source_disable_unref(p->timer);
-        for (size_t i = 0; i < p->items.n; i++) {
-                free(p->items.items[i].storage);
-                json_object_put(p->items.items[i].rows);
-        }
-        VEC_DEINIT(&p->items);
+        json_object_put(p->rows);
         free(p);
         return NULL;
 }

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/strmap.h"
 #include "base/vec.h"
 #include "core/storage/storage-queue.h"
 #include "wire/json.h"
@@ -34,6 +35,7 @@ typedef struct Waiter {
 typedef struct StorageRuntime {
         StorageTable *table;
         char *id;
+        StrMapEntry by_id;
         const Type *type;
         json_object *start; /* arguments of the worker's start; other ones make it another storage */
         Worker *worker;
@@ -57,6 +59,8 @@ struct StorageTable {
         Core *core;
         VEC(StorageRuntime *) retired;
         VEC(StorageRuntime *) items;
+        StrMap by_id; /* the items */
+        unsigned n_unknown;
 };
 
 static void runtime_advance(StorageRuntime *rt);
@@ -72,10 +76,12 @@ const char *storage_state_to_string(enum storage_state state)
 
 static StorageRuntime *runtime_find(StorageTable *t, const char *id)
 {
-        for (size_t i = 0; t && i < t->items.n; i++)
-                if (str_eq(t->items.items[i]->id, id))
-                        return t->items.items[i];
-        return NULL;
+        return t ? strmap_get(&t->by_id, id) : NULL;
+}
+
+unsigned storage_table_count_unknown(const StorageTable *t)
+{
+        return t ? t->n_unknown : 0;
 }
 
 /* --- the state */
@@ -91,6 +97,7 @@ static void runtime_set_state(StorageRuntime *rt, enum storage_state state, cons
                 return;
         log_full(state == STORAGE_ACTIVE ? LOG_INFO : LOG_WARNING, 0, &context, "is %s%s%s",
                  storage_state_to_string(state), s->reason[0] ? ": " : "", s->reason);
+        rt->table->n_unknown -= s->state == STORAGE_UNKNOWN;
         s->state = state;
         s->since_usec = s->checked_usec;
         if (state != STORAGE_ACTIVE)
@@ -470,6 +477,7 @@ static void runtime_free(StorageRuntime *rt, const char *why)
         rt->timer = sd_event_source_disable_unref(rt->timer);
         rt->burial = sd_event_source_disable_unref(rt->burial);
         queue_fail(&rt->queue, &err); /* a running refresh is one of them and answers those who wait */
+        rt->table->n_unknown -= rt->status.state == STORAGE_UNKNOWN;
         VEC_DEINIT(&rt->waiters);
         json_object_put(rt->start);
         free(rt->id);
@@ -549,6 +557,8 @@ static int runtime_new(StorageTable *t, const StorageConfig *s, json_object *sta
                 free(rt);
                 return -ENOMEM;
         }
+        strmap_add(&t->by_id, &rt->by_id, rt->id, rt);
+        t->n_unknown++;
         rt->start = json_object_get(start);
         runtime_refresh(rt);
         return 0;
@@ -580,7 +590,7 @@ StorageTable *storage_table_free(StorageTable *t)
 {
         if (!t)
                 return NULL;
-        /* Take it out of the table first: a callback may ask for the storage again. */
+        strmap_deinit(&t->by_id); /* first, because a callback may ask for a storage again */
         while (t->items.n > 0)
                 runtime_free(t->items.items[--t->items.n], "storaged stops");
         while (t->retired.n > 0)
@@ -599,6 +609,7 @@ void storage_table_sync(StorageTable *t)
                 if (runtime_is_current(t, rt))
                         continue;
                 VEC_REMOVE(&t->items, i);
+                strmap_remove(&t->by_id, &rt->by_id);
                 runtime_retire(rt);
         }
         for (size_t i = 0; i < t->core->config->n_storages; i++) {

@@ -48,6 +48,8 @@ DEFINE_CLEANUP(StorageTable *, storage_table_free)
 
 /* After a change of the configuration: retires storages that are gone or have changed, and starts with new ones. */
 void storage_table_sync(StorageTable *t);
+/* How many storages have not reported a state yet. */
+unsigned storage_table_count_unknown(const StorageTable *t);
 
 /*
  * Queues a call for the storage's own worker. Fails at once while the storage is unresponsive; `done` is not called
