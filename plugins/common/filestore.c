@@ -244,7 +244,7 @@ int filestore_status(void *self, struct storaged_status *ret, struct storaged_er
 {
         FileStore *fs = self;
         TreeSpace space;
-        int r = store_reach(fs, FILESTORE_CONTROL, err);
+        int r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_ROOT_ONLY, err);
 
         if (r < 0)
                 return r;

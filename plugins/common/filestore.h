@@ -20,7 +20,8 @@ typedef struct ImageCache ImageCache;
 enum FileStorePlane {
         FILESTORE_CONTROL = 1 << 0,
         FILESTORE_DATA = 1 << 1,
-        FILESTORE_CHANGE = 1 << 2, /* with CONTROL: files are going to be created, renamed or removed there */
+        FILESTORE_CHANGE = 1 << 2,    /* with CONTROL: files are going to be created, renamed or removed there */
+        FILESTORE_ROOT_ONLY = 1 << 3, /* with CONTROL: nothing below the root is needed */
 };
 
 /* The differences between the types. */
@@ -49,7 +50,6 @@ struct FileStore {
         bool is_creating_subdirs, is_creating_base; /* create-subdirs, create-base-path */
         ImageCache *cache;
         char tmp_prefix[160]; /* of our temporaries: node, pid, start time */
-        unsigned tmp_seq;
         unsigned n_leftovers; /* removed at the last activation */
 };
 

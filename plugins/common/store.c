@@ -92,15 +92,23 @@ static int process_start(const char *pid, uint64_t *ret)
         return 0;
 }
 
+/* Belongs to the process, not to a storage: one that is started here again must not repeat a temporary's name. */
+static struct {
+        pid_t pid;
+        uint64_t start;
+        unsigned n_temporaries;
+} process;
+
 int store_tmp_init(FileStore *fs)
 {
-        uint64_t start;
-        int r = process_start("self", &start), n;
+        pid_t pid = getpid();
+        int r = pid == process.pid ? 0 : process_start("self", &process.start), n;
 
         if (r < 0)
                 return r;
+        process.pid = pid;
         n = snprintf(fs->tmp_prefix, sizeof(fs->tmp_prefix), "%s%s~%ld-%" PRIu64 "-", TMP_MARK, fs->host->node,
-                     (long) getpid(), start);
+                     (long) pid, process.start);
         return n < 0 || (size_t) n >= sizeof(fs->tmp_prefix) ? -ENAMETOOLONG : 0;
 }
 
@@ -108,8 +116,8 @@ int store_tmp_name(FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX
 {
         const char *slash = strrchr(rel, '/');
         int n_dir = slash ? (int) (slash - rel + 1) : 0;
-        int n = snprintf(ret, TREE_PATH_MAX, "%.*s%s%u-%.*s", n_dir, rel, fs->tmp_prefix, fs->tmp_seq++, TMP_NAME_PART,
-                         rel + n_dir);
+        int n = snprintf(ret, TREE_PATH_MAX, "%.*s%s%u-%.*s", n_dir, rel, fs->tmp_prefix, process.n_temporaries++,
+                         TMP_NAME_PART, rel + n_dir);
 
         return n < 0 || n >= TREE_PATH_MAX ? error_set(err, -ENAMETOOLONG, "path of %s is too long", rel) : 0;
 }

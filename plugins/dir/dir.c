@@ -83,14 +83,13 @@ static int follow_links(FileStore *fs, struct storaged_error *err)
 }
 
 /* Opens the directory, and again if the path now leads to another one. */
-static int dir_reach(FileStore *fs, unsigned planes, struct storaged_error *err)
+static int open_root(FileStore *fs, struct storaged_error *err)
 {
         Dir *d = (Dir *) fs;
         struct statx x;
         uint64_t dev;
         int r = check_mounted(d, err);
 
-        (void) planes; /* the same tree is used for both */
         if (r < 0)
                 return r;
         if (statx(AT_FDCWD, fs->path, 0, STATX_TYPE | STATX_INO, &x) < 0)
@@ -98,7 +97,7 @@ static int dir_reach(FileStore *fs, unsigned planes, struct storaged_error *err)
                                  fs->path, strerror(errno));
         dev = makedev(x.stx_dev_major, x.stx_dev_minor);
         if (fs->control && d->root_dev == dev && d->root_ino == x.stx_ino)
-                return follow_links(fs, err);
+                return 0;
         fs->control = fs->data = tree_free(fs->control);
         r = tree_local_new(fs->path, &fs->control);
         if (r < 0)
@@ -107,7 +106,15 @@ static int dir_reach(FileStore *fs, unsigned planes, struct storaged_error *err)
         fs->data = fs->control;
         d->root_dev = dev;
         d->root_ino = x.stx_ino;
-        return follow_links(fs, err);
+        return 0;
+}
+
+/* The same tree is used for control and data. */
+static int dir_reach(FileStore *fs, unsigned planes, struct storaged_error *err)
+{
+        int r = open_root(fs, err);
+
+        return r < 0 || (planes & FILESTORE_ROOT_ONLY) ? r : follow_links(fs, err);
 }
 
 static const FileStoreKind dir_kind = {
@@ -262,6 +269,7 @@ static struct storaged_plugin dir_plugin = {
         .name = "dir",
         .version = "1.0",
         .summary = "A directory of the node's file system",
+        .flags = STORAGED_PLUGIN_POOLED,
         .naming = STORAGED_NAMING_FILE,
         .sharing = STORAGED_SHARED_FLAG,
         .contents = STORAGED_CONTENT_ANY | STORAGED_CONTENT_NONE,

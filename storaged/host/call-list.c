@@ -107,14 +107,14 @@ static int row_error(Call *c, int r)
         return r;
 }
 
-/* The last list, with the stamp by which the plugin can tell that it is still valid. A worker has only one storage. */
+/* The last list, with the stamp by which the plugin can tell that it is still valid. */
 static struct {
         uint64_t stamp; /* 0: there is none */
         char *filter, *rows;
         size_t len;
 } last;
 
-static void last_forget(void)
+void call_forget_list(void)
 {
         free(last.filter);
         free(last.rows);
@@ -124,13 +124,13 @@ static void last_forget(void)
 /* Keeps the list, unless it would take too much of the worker's memory. */
 static void last_keep(uint64_t stamp, const char *filter, const char *rows, size_t len)
 {
-        last_forget();
+        call_forget_list();
         if (stamp == 0 || len > LAST_BYTES_MAX)
                 return;
         last.filter = strdup(filter);
         last.rows = malloc(len);
         if (!last.filter || !last.rows) {
-                last_forget();
+                call_forget_list();
                 return;
         }
         memcpy(last.rows, rows, len);

@@ -72,6 +72,36 @@ int call_status(Call *c)
         return 0;
 }
 
+static int survey_one(const Call *c, json_object *start)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the daemon asks this storage again, alone */
+        AUTO(args_config_deinit) ArgsConfig config = { 0 };
+        Call one = { .ops = c->ops, .reply = c->reply, .err = &ignored };
+        int r = args_config(start, &config, &ignored);
+
+        if (r >= 0)
+                r = c->ops->start(c->target->host, &config.config, &one.self, &ignored);
+        if (r < 0)
+                return r;
+        r = call_status(&one);
+        c->ops->stop(one.self);
+        return r;
+}
+
+int call_survey(Call *c)
+{
+        if (!(c->ops->flags & STORAGED_PLUGIN_POOLED))
+                return error_set(c->err, -EOPNOTSUPP, "type %s does not support survey", c->ops->name);
+        if (c->target->storage || !json_object_is_type(c->args, json_type_array))
+                return error_set(c->err, -EINVAL, "survey needs an array of storages, and a worker without a storage");
+        jsonw_array_begin(c->reply);
+        for (size_t i = 0; i < json_object_array_length(c->args); i++)
+                if (survey_one(c, json_object_array_get_idx(c->args, i)) < 0)
+                        jsonw_raw(c->reply, "null", 4);
+        jsonw_array_end(c->reply);
+        return 0;
+}
+
 static int finding_row(void *userdata, const struct storaged_finding *f)
 {
         StrBuf *b = userdata;

@@ -53,6 +53,7 @@ int call_scan(Call *c);
 int call_activate(Call *c);
 int call_deactivate(Call *c);
 int call_status(Call *c);
+int call_survey(Call *c);
 int call_health(Call *c);
 int call_repair(Call *c);
 int call_identify(Call *c);

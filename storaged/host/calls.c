@@ -41,6 +41,7 @@ static const struct {
         { CALL(activate, activate_storage), true },
         { CALL(deactivate, deactivate_storage), true },
         { CALL(status, status), true },
+        { CALL(survey, status), false },
         { CALL(health, health), true },
         { CALL(repair, repair), true },
         { CALL(list, list), true },

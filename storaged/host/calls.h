@@ -24,3 +24,5 @@ typedef struct CallTarget {
  */
 int call_run(const CallTarget *target, const char *op, json_object *args, int fd, StrBuf *reply,
              struct storaged_error *err);
+/* Drops the cached result of `list`. Call it before the worker serves another storage. */
+void call_forget_list(void);

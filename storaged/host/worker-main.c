@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged-worker: the process that runs a plugin's blocking code for one storage. It loads one plugin, answers one
- * call after the other on its socket, and ends when the socket is closed. It holds no state that matters: if it dies,
- * the daemon starts another one. Invariant: every call gets exactly one FRAME_REPLY or FRAME_ERROR (the first call
- * FRAME_READY), and nothing follows under its number.
+ * storaged-worker: the process that runs a plugin's blocking code for one storage at a time. It loads one plugin,
+ * answers one call after the other on its socket, and ends when the socket is closed. It holds no state that matters:
+ * if it dies, the daemon starts another one. Invariant: every call gets exactly one FRAME_REPLY or FRAME_ERROR (`start`
+ * and `switch` FRAME_READY), and nothing follows under its number.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -93,12 +93,24 @@ static int start_storage(Worker *w, json_object *args, struct storaged_error *er
         return r;
 }
 
+static void stop_storage(Worker *w)
+{
+        if (w->is_started)
+                w->plugin->ops.stop(TAKE(w->self));
+        w->is_started = false;
+        args_config_deinit(&w->config);
+        w->config = (ArgsConfig) { 0 };
+        (void) json_object_put(TAKE(w->start_args));
+        call_forget_list();
+}
+
 static int worker_start(Worker *w, uint32_t call, json_object *args)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         int r;
 
+        stop_storage(w);
         r = services_set_place(&w->services, json_get_string(args, "node"), json_get_string(args, "root"),
                                json_get_string(args, "run_dir"));
         if (r >= 0 && json_get(args, "storage"))
@@ -150,6 +162,8 @@ static int worker_handle(Worker *w, const Frame *f)
                 (void) error_set(&err, -EINVAL, "the first call must be start, not %.64s", op);
                 return worker_refuse(w, f->call, -EINVAL, &err);
         }
+        if (str_eq(op, "switch") && (w->plugin->ops.flags & STORAGED_PLUGIN_POOLED))
+                return worker_start(w, f->call, json_get(body, "args"));
         return worker_call(w, f->call, op, json_get(body, "args"), f->fd);
 }
 
@@ -233,10 +247,7 @@ static int worker_run(const char *plugin, int plugin_fd, int socket, int log_lev
                 services_log(&w.services, STORAGED_LOG_ERROR, "the connection to storaged is broken: %s", strerror(-r));
                 w.result = EXIT_FAILURE;
         }
-        if (w.is_started)
-                w.plugin->ops.stop(w.self);
-        args_config_deinit(&w.config);
-        (void) json_object_put(w.start_args);
+        stop_storage(&w);
         services_deinit(&w.services);
         (void) plugin_free(w.plugin);
         return w.result;

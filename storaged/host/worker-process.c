@@ -98,6 +98,8 @@ static int on_child(sd_event_source *source, const siginfo_t *si, void *userdata
         if (p->worker)
                 worker_drain(p->worker); /* it may have replied before it ended */
         w = p->worker;                   /* the reply may have made its owner free the worker */
+        if (p->pool->on_end)
+                p->pool->on_end(p->pool->on_end_userdata);
         process_free(p);
         if (w)
                 worker_on_exit(w, &how);
@@ -308,29 +310,49 @@ WorkerLimits worker_pool_get_limits(const WorkerPool *p)
         return p->limits;
 }
 
+void worker_pool_watch(WorkerPool *p, void (*fn)(void *userdata), void *userdata)
+{
+        p->on_end = fn;
+        p->on_end_userdata = userdata;
+}
+
 /* --- limits */
 
 /*
  * The storages' own workers can't use the last quarter of the limit, so that definitions can be changed and tasks run.
  */
-static unsigned limit_for(const WorkerPool *p, const WorkerSpec *spec)
+static unsigned limit_for(const WorkerPool *p, bool is_lasting)
 {
         unsigned max = p->limits.max_workers, kept = max >= 4 ? max / 4 : max > 1;
 
-        return spec->is_lasting ? max - kept : max;
+        return is_lasting ? max - kept : max;
+}
+
+bool worker_pool_has_room(const WorkerPool *p)
+{
+        return worker_pool_count(p) < limit_for(p, true);
+}
+
+bool worker_pool_will_have_room(const WorkerPool *p)
+{
+        unsigned n = 0;
+
+        for (const Process *i = p->processes; i; i = i->next)
+                n += i->worker && !i->is_killed;
+        return n < limit_for(p, true);
 }
 
 int worker_pool_check_limits(const WorkerPool *p, const WorkerSpec *spec, struct storaged_error *err)
 {
         const char *label = spec->label;
 
-        if (p->n_abandoned >= p->limits.max_abandoned)
+        if (p->n_abandoned >= p->limits.max_abandoned && !spec->is_essential)
                 return error_set(
                         err, -EAGAIN,
                         "%s: can't start a worker, because %u workers hang in the kernel (limit %u): find the dead "
                         "storage with 'pvesm status', or raise --max-abandoned",
                         label, p->n_abandoned, p->limits.max_abandoned);
-        if (worker_pool_count(p) >= limit_for(p, spec))
+        if (worker_pool_count(p) >= limit_for(p, spec->is_lasting))
                 return error_set(
                         err, -EAGAIN,
                         "%s: can't start a worker, because %u are running (limit %u%s): wait for tasks to end, or "

@@ -35,6 +35,8 @@ struct WorkerPool {
         Process *processes;
         Powers *powers;
         unsigned n_processes, n_abandoned;
+        void (*on_end)(void *userdata);
+        void *on_end_userdata;
 };
 
 /* Starts a process, which the pool then owns. When it ends, `owner` is told, unless it was freed before. */

@@ -23,6 +23,7 @@
 
 #define CALL_SIZE_MAX (128u << 10) /* fits the socket's buffer, so that sending never blocks */
 #define START_TIMEOUT_USEC (10 * USEC_PER_SEC)
+#define REASSIGN_TIMEOUT_USEC (1 * USEC_PER_SEC)
 #define LOG_LEVEL_INFO 6
 
 struct Worker {
@@ -35,7 +36,7 @@ struct Worker {
         worker_gone_fn gone;
         worker_log_fn log;
         void *userdata;
-        bool is_ready, is_gone, is_cancelled;
+        bool is_ready, is_gone, is_cancelled, is_reassigning;
 
         /* the running call */
         bool has_call;
@@ -78,7 +79,7 @@ static void worker_end(Worker *w, const struct storaged_error *why, const struct
 {
         worker_gone_fn gone = w->gone;
         void *userdata = w->userdata;
-        worker_done_fn done = w->has_call ? w->done : NULL;
+        worker_done_fn done = w->has_call && !w->is_reassigning ? w->done : NULL;
         void *call_userdata = w->call_userdata;
 
         if (w->is_gone)
@@ -185,6 +186,7 @@ static void on_ready(Worker *w)
         if (w->is_ready)
                 return;
         w->is_ready = true;
+        w->is_reassigning = false;
         (void) sd_event_source_set_enabled(w->deadline, SD_EVENT_OFF);
         if (w->has_call)
                 call_send(w);
@@ -259,6 +261,7 @@ static bool worker_handle(Worker *w, const Frame *f)
                 on_ask(w, f);
                 return true;
         case FRAME_ERROR:
+                w->is_reassigning = false; /* the error comes from the new storage */
                 if (error_from_frame(f, w->label, &err)) {
                         struct storaged_error end = STORAGED_ERROR_INIT;
 
@@ -356,7 +359,7 @@ static int worker_launch(Worker *w, const WorkerSpec *spec)
         return 0;
 }
 
-static int worker_begin(Worker *w, const WorkerSpec *spec)
+static int send_start(Worker *w, const WorkerSpec *spec)
 {
         AUTO_JSON *call = json_object_new_object();
         const char *text;
@@ -364,21 +367,26 @@ static int worker_begin(Worker *w, const WorkerSpec *spec)
 
         if (!call)
                 return -ENOMEM;
-        r = json_add_string(call, "op", "start");
+        r = json_add_string(call, "op", w->is_reassigning ? "switch" : "start");
         if (r >= 0)
                 r = json_add(call, "args", json_object_get(spec->start));
         if (r < 0)
                 return r;
+        text = json_text(call);
+        return text ? frame_send(w->fd, FRAME_CALL, 0, text, strlen(text), -1) : -ENOMEM;
+}
+
+static int worker_begin(Worker *w, const WorkerSpec *spec)
+{
+        int r;
+
         r = sd_event_add_time_relative(w->pool->event, &w->deadline, CLOCK_MONOTONIC, START_TIMEOUT_USEC, 0,
                                        on_deadline, w);
         if (r < 0)
                 return r;
         w->since_usec = now_usec();
         r = worker_launch(w, spec);
-        if (r < 0)
-                return r;
-        text = json_text(call);
-        return text ? frame_send(w->fd, FRAME_CALL, 0, text, strlen(text), -1) : -ENOMEM;
+        return r < 0 ? r : send_start(w, spec);
 }
 
 int worker_new(WorkerPool *p, const WorkerSpec *spec, Worker **ret, struct storaged_error *err)
@@ -406,6 +414,32 @@ int worker_new(WorkerPool *p, const WorkerSpec *spec, Worker **ret, struct stora
 
         *ret = TAKE(w);
         return 0;
+}
+
+int worker_reassign(Worker *w, const WorkerSpec *spec)
+{
+        char *label;
+
+        if (!worker_is_idle(w) || !w->is_ready)
+                return -EBUSY;
+        label = strdup(spec->label);
+        if (!label)
+                return -ENOMEM;
+        free(w->label);
+        w->label = label;
+        w->gone = spec->gone;
+        w->log = spec->log;
+        w->userdata = spec->userdata;
+        w->is_ready = false;
+        w->is_reassigning = true;
+        w->since_usec = now_usec();
+        deadline_arm(w, REASSIGN_TIMEOUT_USEC);
+        return send_start(w, spec);
+}
+
+bool worker_is_reassigning(const Worker *w)
+{
+        return w->is_reassigning;
 }
 
 Worker *worker_free(Worker *w)
@@ -504,6 +538,11 @@ void worker_cancel(Worker *w, uint64_t grace_usec)
 bool worker_is_idle(const Worker *w)
 {
         return !w->has_call && !w->is_gone;
+}
+
+uint64_t worker_get_busy_usec(const Worker *w)
+{
+        return w->is_reassigning || (w->is_ready && w->has_call) ? now_usec() - w->since_usec : 0;
 }
 
 int worker_get_pid(const Worker *w)

@@ -28,6 +28,12 @@ DEFINE_CLEANUP(WorkerPool *, worker_pool_free)
 unsigned worker_pool_count(const WorkerPool *p);
 unsigned worker_pool_count_abandoned(const WorkerPool *p);
 WorkerLimits worker_pool_get_limits(const WorkerPool *p);
+/* Whether the limit on running workers allows another lasting one. */
+bool worker_pool_has_room(const WorkerPool *p);
+/* The same, once the processes that were told to end are gone. */
+bool worker_pool_will_have_room(const WorkerPool *p);
+/* Calls `fn` whenever a process has ended. It must not start or free workers. NULL: no more calls. */
+void worker_pool_watch(WorkerPool *p, void (*fn)(void *userdata), void *userdata);
 /* From now on, workers of this plugin keep only the capabilities that its self-description declares. */
 int worker_pool_learn(WorkerPool *p, const char *plugin_path, json_object *description);
 
@@ -60,6 +66,7 @@ typedef struct WorkerSpec {
         const char *plugin_path;
         const char *label;  /* for logs and errors: the storage's id, or the type */
         bool is_lasting;    /* serves a storage permanently: a share of the limits is reserved for tasks and checks */
+        bool is_essential;  /* starts even if too many others hang in the kernel */
         json_object *start; /* args of "start" (docs/protocol.md); borrowed */
         worker_gone_fn gone;
         worker_log_fn log;
@@ -70,6 +77,16 @@ typedef struct WorkerSpec {
 
 /* -EAGAIN with `err`: a limit is reached. */
 int worker_new(WorkerPool *p, const WorkerSpec *spec, Worker **ret, struct storaged_error *err);
+/*
+ * Passes an idle worker of a STORAGED_PLUGIN_POOLED plugin to another owner and storage. Calls no callback. If it
+ * fails, free the worker.
+ */
+int worker_reassign(Worker *w, const WorkerSpec *spec);
+/*
+ * True until the worker has confirmed that. If it is lost meanwhile, the new storage is not to blame: `gone` is called,
+ * but not the `done` of a call, which was never sent and can be repeated elsewhere.
+ */
+bool worker_is_reassigning(const Worker *w);
 /* Kills the worker if a call is running, else closes its socket. Calls no callback. NULL is fine. */
 Worker *worker_free(Worker *w);
 DEFINE_CLEANUP(Worker *, worker_free)
@@ -93,4 +110,6 @@ int worker_call(Worker *w, const WorkerCall *call, struct storaged_error *err);
 /* Asks the running call to stop at its next progress point. Kills its process group if it has not after grace_usec. */
 void worker_cancel(Worker *w, uint64_t grace_usec);
 bool worker_is_idle(const Worker *w);
+/* For how long an answer has been outstanding; 0 if none is, or while the process starts. */
+uint64_t worker_get_busy_usec(const Worker *w);
 int worker_get_pid(const Worker *w);

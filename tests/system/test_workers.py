@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Workers die, hang and crash: that call fails, clearly; everything else goes on."""
+import concurrent.futures
+import contextlib
 import os
 import signal
 import statistics
@@ -8,7 +10,7 @@ import sys
 import threading
 import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import DEADLINE, DaemonTest, main, slow, start_time, wait_until
+from harness import DEADLINE, DaemonTest, main, start_time, wait_until
 
 FAILED = tuple(range(400, 600))
 
@@ -146,44 +148,36 @@ class Crash(DaemonTest):
 
 class Limits(DaemonTest):
     daemon_args = ("--max-workers", "4")
+    daemon_env = {"STORAGED_FAULTS": "dir.alloc.created=stop"}
+
+    def before_start(self):
+        self.write_config("".join(f"dir: s{i}\n\tpath {self.root}/stores/s{i}\n\n" for i in range(8)))
+
+    def stopped(self):
+        def state(pid):
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/stat", encoding="ascii") as f:
+                return f.read().rpartition(")")[2].split()[0]
+        return [pid for pid in self.d.workers() if state(pid) == "T"]
 
     def test_too_many_workers_is_said(self):
-        """Eight storages, four workers, of which some are kept for tasks: some storages work, the others say why not."""
-        def until_done(method, path, params):  # workers that have only just been let go still count
-            wait_until(lambda: self.d.request(method, path, params).status == 200, f"{method} {path}")
+        """Eight storages, four workers, of which one is kept for tasks: a call is refused only while three are busy."""
         for i in range(8):
-            until_done("POST", "/storage", {"type": "dir", "storage": f"s{i}", "path": f"{self.root}/stores/s{i}", "disable": 1})
-        for i in range(8):
-            self.d.request("PUT", f"/storage/s{i}", {"disable": 0})
-
-        def ask_all():
-            answers = [self.d.request("GET", self.d.at(f"s{i}", "/content")) for i in range(8)]
-            return answers if [r for r in answers if r.status == 200] else None
-        refused = [r for r in wait_until(ask_all, "some of them work") if r.status != 200]
-        self.assertTrue(refused)
-        counts = self.d.get("/nodes/n1/workers")
-        self.assertEqual((counts["max_workers"], counts["abandoned"]), (int(self.daemon_args[1]), 0))
-        self.assertLessEqual(counts["running"], counts["max_workers"])
-        self.assertEqual(refused[0].status, 503)
-        self.assertRegex(refused[0].message, r"worker.*\b4\b")
-        self.assertLessEqual(len(self.d.workers()), 4)
-        self.assertEqual(len(self.d.get("/nodes/n1/storage")), 9, "status names them all")
-
-
-class ManyWorkers(DaemonTest):
-    @slow()
-    def test_hundred_storages_hundred_workers_and_one_hangs(self):
-        for i in range(40):
-            self.d.add_dir(f"s{i}")
-        for i in range(40):
-            self.d.content(f"s{i}")
-        pids = self.d.workers()
-        os.kill(pids[len(pids) // 2], signal.SIGSTOP)
-        def states():
-            return [r["state"] for r in self.d.get("/nodes/n1/storage") if r["storage"] != "local"]
-        wait_until(lambda: states().count("unresponsive") == 1, "one is unresponsive", 15)
-        self.assertEqual(states().count("active"), 39)
-        wait_until(lambda: states().count("active") == 40, "all are back", 60)
+            self.assertEqual(self.d.volids(f"s{i}"), [])
+        with concurrent.futures.ThreadPoolExecutor(3) as clients:
+            calls = [clients.submit(self.d.alloc, f"s{i}") for i in range(3)]
+            wait_until(lambda: len(self.stopped()) == 3, "three workers are busy")
+            refused = self.refused(self.d.request("GET", self.d.at("s7", "/content")), 503)
+            self.assertRegex(refused.message, r"worker.*\b4\b")
+            counts = self.d.get("/nodes/n1/workers")
+            self.assertEqual((counts["max_workers"], counts["abandoned"]), (4, 0))
+            self.assertLessEqual(counts["running"], 4)
+            self.assertLessEqual(len(self.d.workers()), 4)
+            self.assertEqual(len(self.d.get("/nodes/n1/storage")), 9, "status names them all")
+            for pid in self.stopped():
+                os.kill(pid, signal.SIGCONT)
+            for call in calls:
+                call.result()
+        self.assertEqual(self.d.volids("s7"), [])
 
 
 if __name__ == "__main__":

@@ -303,6 +303,7 @@ int type_new_plugin(Type **ret, const Schema *s, const char *path, json_object *
         t->version = text ? text : "";
         t->has_plugin = true;
         t->is_probed = json_get_bool(d, "probed", false);
+        t->is_pooled = json_get_bool(d, "pooled", false);
         r = read_masks(t, path, d, err);
         if (r == 0)
                 r = read_properties((TypeEntry *) t, s, path, d, err);

@@ -18,6 +18,7 @@
 #define FRESH_USEC (200 * USEC_PER_MSEC)        /* newer figures are used as they are */
 #define GRACE_KNOWN_USEC (8 * USEC_PER_MSEC)    /* for storages with a known state */
 #define GRACE_UNKNOWN_USEC (45 * USEC_PER_MSEC) /* for storages that were never asked */
+#define GRACE_EACH_USEC UINT64_C(50)            /* added for each storage that is asked */
 
 typedef struct StatusQuery {
         Core *core;
@@ -229,7 +230,7 @@ void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userda
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         StatusQuery *q = calloc(1, sizeof(*q));
-        bool any_unknown;
+        uint64_t grace;
 
         if (!q) {
                 (void) error_set(&err, -ENOMEM, "status: out of memory");
@@ -247,15 +248,15 @@ void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userda
                 return;
         }
         q->n_pending = 1; /* held until all are asked */
-        any_unknown = query_refresh(q);
+        grace = query_refresh(q) ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC;
         q->n_pending--;
         if (q->n_pending == 0) {
                 query_answer(q);
                 query_unref(q);
                 return;
         }
-        if (sd_event_add_time_relative(c->event, &q->timer, CLOCK_MONOTONIC,
-                                       any_unknown ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC, 1, on_grace_over, q) < 0) {
+        if (sd_event_add_time_relative(c->event, &q->timer, CLOCK_MONOTONIC, grace + q->n_pending * GRACE_EACH_USEC, 1,
+                                       on_grace_over, q) < 0) {
                 query_answer(q);
                 query_unref(q);
         }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The storages in use on this node. Each has a worker, which is started when it is first needed and again after it has
- * died, and a queue of calls, which the worker gets one by one. The state is refreshed on demand; and by a timer if the
+ * The storages in use on this node. Each has a queue of calls, and borrows a worker (host/lender.h) that gets them
+ * one by one. The state is refreshed on demand; and by a timer if the
  * type is probed, because a dead server does not report itself, or if the storage was not well and may have recovered.
  *
  * Invariants: a call's `done` is called exactly once. While a storage is unresponsive, its calls fail at once. A worker
@@ -16,6 +16,7 @@
 #include "base/strmap.h"
 #include "base/vec.h"
 #include "core/storage/storage-queue.h"
+#include "core/storage/survey.h"
 #include "wire/json.h"
 
 #define ACTIVATE_TIMEOUT_USEC (30 * USEC_PER_SEC)
@@ -38,11 +39,13 @@ typedef struct StorageRuntime {
         StrMapEntry by_id;
         const Type *type;
         json_object *start; /* arguments of the worker's start; other ones make it another storage */
-        Worker *worker;
+        Borrower borrower;
+        SurveyEntry survey;
         Queue queue;
         bool is_calling, is_activated, is_refreshing;
         bool is_retired; /* its definition is gone or has changed: ends after the calls that were begun */
         bool is_closing;
+        bool has_hung;        /* a call has timed out, and the storage has not been active since */
         bool is_repair_tried; /* since the health check was raised */
         StorageStatus status;
         sd_event_source *timer;                          /* the next refresh */
@@ -57,6 +60,8 @@ typedef struct StorageRuntime {
 
 struct StorageTable {
         Core *core;
+        Lender *lender;
+        Survey *surveys;
         VEC(StorageRuntime *) retired;
         VEC(StorageRuntime *) items;
         StrMap by_id; /* the items */
@@ -66,6 +71,7 @@ struct StorageTable {
 static void runtime_advance(StorageRuntime *rt);
 static void runtime_refresh(StorageRuntime *rt);
 static void runtime_bury(StorageRuntime *rt);
+static void on_status(void *userdata, const char *body, size_t len, const struct storaged_error *err);
 
 const char *storage_state_to_string(enum storage_state state)
 {
@@ -141,6 +147,7 @@ static void refresh_end(StorageRuntime *rt)
         rt->is_refreshing = false;
         if (rt->status.state == STORAGE_ACTIVE) {
                 rt->pause_usec = 0;
+                rt->has_hung = false;
                 if (rt->type->is_probed)
                         runtime_look_again(rt, PROBE_INTERVAL_USEC);
         } else {
@@ -173,11 +180,17 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
         uint64_t now = now_usec();
 
         log_full(LOG_WARNING, 0, &context, "%s", why->text);
+        if (worker_is_reassigning(w)) { /* it has not touched this storage: try another one */
+                borrower_drop(&rt->borrower);
+                rt->is_calling = false;
+                runtime_advance(rt);
+                return;
+        }
         (void) snprintf(rt->why_gone, sizeof(rt->why_gone), "%s", why->text);
-        (void) worker_free(w);
-        rt->worker = NULL;
+        borrower_drop(&rt->borrower);
         rt->is_calling = rt->is_activated = false;
         if (why->code == -ETIMEDOUT) {
+                rt->has_hung = true;
                 runtime_set_state(rt, STORAGE_UNRESPONSIVE, why->text);
                 rt->pause_usec = next_pause(rt->pause_usec, PAUSE_MAX_USEC);
                 rt->retry_usec = now + rt->pause_usec;
@@ -190,25 +203,41 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
                 rt->last_crash_usec = now;
 }
 
-static int runtime_start_worker(StorageRuntime *rt, struct storaged_error *err)
+static void on_served(void *userdata, const struct storaged_error *err)
 {
-        uint64_t now = now_usec();
-        WorkerSpec spec = { .plugin_path = rt->type->plugin_path,
-                            .label = rt->id,
-                            .is_lasting = true,
-                            .start = rt->start,
-                            .gone = on_gone,
-                            .log = on_log,
-                            .userdata = rt };
+        StorageRuntime *rt = userdata;
 
-        if (rt->worker)
-                return 0;
-        if (now < rt->retry_usec)
+        if (err)
+                queue_fail(&rt->queue, err);
+        runtime_advance(rt);
+}
+
+static void on_evicted(void *userdata)
+{
+        StorageRuntime *rt = userdata;
+
+        if (rt->type->is_pooled)
+                return;
+        rt->is_activated = false;
+        if (rt->type->is_probed) /* each probe would now end another storage's worker */
+                runtime_look_again(rt, PAUSE_MAX_USEC);
+}
+
+/* Returns as borrower_acquire(). */
+static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
+{
+        bool is_only_refresh = rt->queue.head->call.done == on_status && !rt->queue.head->next;
+        unsigned flags = is_only_refresh ? 0 : BORROW_URGENT;
+        uint64_t now = now_usec();
+
+        if (rt->has_hung)
+                flags |= BORROW_SUSPECT;
+        if (!rt->borrower.worker && now < rt->retry_usec)
                 return error_set(
                         err, -EAGAIN,
                         "storage '%s': its worker has died repeatedly and is restarted in %.1f s; last reason: %s",
                         rt->id, (double) (rt->retry_usec - now) / USEC_PER_SEC, rt->why_gone);
-        return worker_new(rt->table->core->workers, &spec, &rt->worker, err);
+        return borrower_acquire(&rt->borrower, rt->table->lender, flags, err);
 }
 
 static void on_call_done(void *userdata, const char *body, size_t len, const struct storaged_error *err)
@@ -283,44 +312,29 @@ static void runtime_advance(StorageRuntime *rt)
                                     .progress = on_call_progress,
                                     .ask = on_call_ask,
                                     .userdata = rt };
+                int r = runtime_get_worker(rt, &err);
 
+                if (r == BORROWER_E_WAITING)
+                        return;
                 if (activate)
                         call = (WorkerCall) { .op = "activate",
                                               .fd = -1,
                                               .timeout_usec = ACTIVATE_TIMEOUT_USEC,
                                               .done = on_activated,
                                               .userdata = rt };
-                if (runtime_start_worker(rt, &err) >= 0 && worker_call(rt->worker, &call, &err) >= 0) {
+                if (r >= 0 && worker_call(rt->borrower.worker, &call, &err) >= 0) {
                         rt->is_calling = true;
                         return;
                 }
                 queued_finish(queue_pop(&rt->queue), NULL, 0, &err);
         }
+        if (!rt->is_calling)
+                borrower_rest(&rt->borrower);
         if (rt->is_retired && !rt->queue.head)
                 runtime_bury(rt);
 }
 
 /* --- refreshing the state */
-
-static int status_decode(const char *body, size_t len, StorageStatus *ret, bool *ret_active, char *ret_reason,
-                         size_t size)
-{
-        AUTO_JSON *o = NULL;
-        const char *text;
-        int r = json_parse(body, len, &o);
-
-        if (r < 0)
-                return r;
-        ret->total_bytes = json_get_uint(o, "total", 0);
-        ret->avail_bytes = json_get_uint(o, "avail", 0);
-        ret->used_bytes = json_get_uint(o, "used", 0);
-        text = json_get_string(o, "reason");
-        (void) snprintf(ret_reason, size, "%s", text ? text : "");
-        text = json_get_string(o, "repairs");
-        (void) snprintf(ret->repairs, sizeof(ret->repairs), "%s", text ? text : "");
-        *ret_active = json_get_int(o, "active", 0) != 0;
-        return 0;
-}
 
 static bool runtime_submit_refresh(StorageRuntime *rt, bool needs_activation);
 
@@ -335,11 +349,22 @@ static void runtime_repair(StorageRuntime *rt)
         rt->is_repair_tried = is_raised;
 }
 
+static void runtime_set_active(StorageRuntime *rt, json_object *status)
+{
+        const char *repairs = json_get_string(status, "repairs");
+
+        rt->status.total_bytes = json_get_uint(status, "total", 0);
+        rt->status.avail_bytes = json_get_uint(status, "avail", 0);
+        rt->status.used_bytes = json_get_uint(status, "used", 0);
+        (void) snprintf(rt->status.repairs, sizeof(rt->status.repairs), "%s", repairs ? repairs : "");
+        runtime_set_state(rt, STORAGE_ACTIVE, json_get_string(status, "reason"));
+        runtime_repair(rt);
+}
+
 static void on_status(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
         StorageRuntime *rt = userdata;
-        char reason[STORAGED_ERROR_TEXT];
-        bool active;
+        AUTO_JSON *status = NULL;
 
         if (rt->is_retired || (err && rt->is_closing)) {
                 /* this says nothing about the storage */
@@ -348,18 +373,17 @@ static void on_status(void *userdata, const char *body, size_t len, const struct
                               err->code == -ENETUNREACH || err->code == -EHOSTDOWN;
 
                 runtime_set_state(rt, silent ? STORAGE_UNRESPONSIVE : STORAGE_INACTIVE, err->text);
-        } else if (status_decode(body, len, &rt->status, &active, reason, sizeof(reason)) < 0) {
+        } else if (json_parse(body, len, &status) < 0) {
                 runtime_set_state(rt, STORAGE_INACTIVE, "its worker sent an invalid status");
-        } else if (active) {
-                runtime_set_state(rt, STORAGE_ACTIVE, reason);
-                runtime_repair(rt);
+        } else if (json_get_int(status, "active", 0)) {
+                runtime_set_active(rt, status);
         } else {
                 /* It can be reached but is not activated: activate it, unless that has just failed. */
                 if (rt->type->is_probed && !rt->is_activated && now_usec() >= rt->activation_usec &&
                     runtime_submit_refresh(rt, true))
                         return;
                 if (rt->activation_pause_usec == 0 || rt->status.state != STORAGE_INACTIVE)
-                        runtime_set_state(rt, STORAGE_INACTIVE, reason);
+                        runtime_set_state(rt, STORAGE_INACTIVE, json_get_string(status, "reason"));
                 rt->status.checked_usec = now_usec();
                 rt->is_activated = false;
         }
@@ -384,13 +408,43 @@ static bool runtime_submit_refresh(StorageRuntime *rt, bool needs_activation)
         return true;
 }
 
+static void runtime_refresh_alone(StorageRuntime *rt)
+{
+        if (!runtime_submit_refresh(rt, !rt->type->is_probed))
+                refresh_end(rt);
+}
+
+static void on_surveyed(void *userdata, json_object *status)
+{
+        StorageRuntime *rt = userdata;
+
+        if (!json_get_int(status, "active", 0)) {
+                runtime_refresh_alone(rt);
+                return;
+        }
+        runtime_set_active(rt, status);
+        refresh_end(rt);
+}
+
 static void runtime_refresh(StorageRuntime *rt)
 {
+        StorageTable *t = rt->table;
+        bool can_survey = rt->type->is_pooled && rt->is_activated && rt->status.state == STORAGE_ACTIVE &&
+                          !rt->borrower.worker && !rt->queue.head;
+
         if (rt->is_refreshing)
                 return;
         rt->is_refreshing = true;
-        if (!runtime_submit_refresh(rt, !rt->type->is_probed))
-                refresh_end(rt);
+        if (!can_survey || !survey_add(survey_get(&t->surveys, t->core, t->lender, rt->type), &rt->survey))
+                runtime_refresh_alone(rt);
+}
+
+static void runtime_enqueue(StorageRuntime *rt, Queued *q)
+{
+        queue_push(&rt->queue, q);
+        if (survey_cancel(&rt->survey)) /* its answer could arrive after this call has made it obsolete */
+                runtime_refresh_alone(rt);
+        runtime_advance(rt);
 }
 
 void storage_refresh(Core *c, const StorageConfig *s, void (*fn)(void *userdata), void *userdata)
@@ -438,8 +492,7 @@ void storage_clean_up(Core *c, const char *id)
 
         if (!q)
                 return;
-        queue_push(&rt->queue, q);
-        runtime_advance(rt);
+        runtime_enqueue(rt, q);
 }
 
 int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, struct storaged_error *err)
@@ -449,7 +502,7 @@ int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, str
 
         if (!rt)
                 return error_set(err, -ENOENT, "storage '%s' is not in use on node '%s'", s->id, c->node);
-        if (call->is_pure && (rt->is_calling || rt->status.state == STORAGE_UNRESPONSIVE))
+        if (call->is_pure && (rt->queue.head || rt->is_refreshing || rt->status.state == STORAGE_UNRESPONSIVE))
                 return oneshot_run(c, s->type, s, call, NULL, err);
         if (rt->status.state == STORAGE_UNRESPONSIVE)
                 return error_set(err, -ETIMEDOUT, "storage '%s' has been unresponsive for %.0f s: %s", s->id,
@@ -459,8 +512,7 @@ int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, str
                 return error_set(err, -ENOMEM, "storage '%s': out of memory", s->id);
         if (s->type->is_probed && q->call.needs_activation && !rt->is_activated)
                 rt->activation_usec = 0; /* a user wants it: don't wait for the next retry */
-        queue_push(&rt->queue, q);
-        runtime_advance(rt);
+        runtime_enqueue(rt, q);
         return 0;
 }
 
@@ -473,10 +525,12 @@ static void runtime_free(StorageRuntime *rt, const char *why)
         (void) error_set(&err, -ECANCELED, "storage '%s': %s", rt->id, why);
         rt->is_closing = true;
         rt->is_calling = true; /* no further call is begun */
-        rt->worker = worker_free(rt->worker);
+        borrower_drop(&rt->borrower);
         rt->timer = sd_event_source_disable_unref(rt->timer);
         rt->burial = sd_event_source_disable_unref(rt->burial);
         queue_fail(&rt->queue, &err); /* a running refresh is one of them and answers those who wait */
+        if (survey_cancel(&rt->survey))
+                refresh_end(rt);
         rt->table->n_unknown -= rt->status.state == STORAGE_UNKNOWN;
         VEC_DEINIT(&rt->waiters);
         json_object_put(rt->start);
@@ -560,6 +614,15 @@ static int runtime_new(StorageTable *t, const StorageConfig *s, json_object *sta
         strmap_add(&t->by_id, &rt->by_id, rt->id, rt);
         t->n_unknown++;
         rt->start = json_object_get(start);
+        rt->survey = (SurveyEntry) { .start = start, .done = on_surveyed, .userdata = rt };
+        rt->borrower = (Borrower) { .is_pooled = s->type->is_pooled, .served = on_served, .evicted = on_evicted };
+        rt->borrower.spec = (WorkerSpec) { .plugin_path = s->type->plugin_path,
+                                           .label = rt->id,
+                                           .is_lasting = true,
+                                           .start = start,
+                                           .gone = on_gone,
+                                           .log = on_log,
+                                           .userdata = rt };
         runtime_refresh(rt);
         return 0;
 }
@@ -577,12 +640,13 @@ static bool runtime_is_current(StorageTable *t, const StorageRuntime *rt)
 
 int storage_table_new(StorageTable **ret, Core *c)
 {
-        StorageTable *t = calloc(1, sizeof(*t));
+        AUTO(storage_table_freep) StorageTable *t = calloc(1, sizeof(*t));
+        int r = t ? lender_new(&t->lender, c->workers, c->event) : -ENOMEM;
 
-        if (!t)
-                return -ENOMEM;
+        if (r < 0)
+                return r;
         t->core = c;
-        *ret = t;
+        *ret = TAKE(t);
         return 0;
 }
 
@@ -595,6 +659,8 @@ StorageTable *storage_table_free(StorageTable *t)
                 runtime_free(t->items.items[--t->items.n], "storaged stops");
         while (t->retired.n > 0)
                 runtime_free(t->retired.items[--t->retired.n], "storaged stops");
+        survey_free_all(&t->surveys);
+        (void) lender_free(t->lender);
         VEC_DEINIT(&t->items);
         VEC_DEINIT(&t->retired);
         free(t);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The storages in use on this node: each has a worker, a queue of calls, and a known state. A storage that does not
+ * The storages in use on this node: each has a queue of calls for a worker, and a known state. A storage that does not
  * answer fails its own calls at once and affects no others.
  */
 #include "core/core.h"

@@ -184,6 +184,12 @@ enum storaged_plugin_flags {
          * they ask the server by other means.
          */
         STORAGED_PLUGIN_PROBED = 1 << 0,
+        /*
+         * Storages of this type take turns in a few workers: between any two calls the host may `stop` one storage and
+         * `start` another in the same process. So both must be cheap, `stop` must release everything, and all
+         * operations must work after an activate_storage that ran with another `self`, or in another process.
+         */
+        STORAGED_PLUGIN_POOLED = 1 << 1,
 };
 
 /* Callbacks that receive rows. If one returns non-zero, stop and return that value. */

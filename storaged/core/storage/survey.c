@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A survey is only a shortcut, and never reports a failure: if a call fails or is late, we can't tell which storage is
+ * to blame. Then every entry is handed back, to be asked alone with a deadline of its own, and no new ones are accepted
+ * until that call has ended.
+ */
+#include "core/storage/survey.h"
+
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "wire/json.h"
+
+#define BATCH_MAX 64
+#define LATE_USEC (100 * USEC_PER_MSEC)
+#define TIMEOUT_USEC (1 * USEC_PER_SEC)
+
+struct Survey {
+        Survey *next;
+        const Type *type;
+        Lender *lender;
+        Borrower borrower;
+        TAILQ_HEAD(, SurveyEntry) entries; /* those of the running call come first */
+        sd_event_source *soon, *late;
+        bool is_running, is_held_up;
+};
+
+bool survey_cancel(SurveyEntry *e)
+{
+        if (!e->survey)
+                return false;
+        TAILQ_REMOVE(&e->survey->entries, e, link);
+        e->survey = NULL;
+        return true;
+}
+
+static void entry_finish(SurveyEntry *e, json_object *status)
+{
+        (void) survey_cancel(e);
+        e->done(e->userdata, status);
+}
+
+static void hand_back(Survey *s)
+{
+        s->is_held_up = true;
+        while (!TAILQ_EMPTY(&s->entries))
+                entry_finish(TAILQ_FIRST(&s->entries), NULL);
+}
+
+static void survey_end(Survey *s)
+{
+        hand_back(s);
+        s->is_running = s->is_held_up = false;
+        (void) sd_event_source_set_enabled(s->late, SD_EVENT_OFF);
+        borrower_rest(&s->borrower);
+}
+
+static void survey_advance(Survey *s);
+
+static void on_reply(void *userdata, const char *body, size_t len, const struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+        Survey *s = userdata;
+        SurveyEntry *e;
+
+        if (err || json_parse(body, len, &rows) < 0 || !json_object_is_type(rows, json_type_array)) {
+                survey_end(s);
+                return;
+        }
+        while ((e = TAILQ_FIRST(&s->entries)) && e->index >= 0)
+                entry_finish(e, json_object_array_get_idx(rows, (size_t) e->index));
+        survey_advance(s);
+}
+
+static int send_batch(Survey *s, struct storaged_error *err)
+{
+        AUTO_JSON *starts = json_object_new_array();
+        WorkerCall call = {
+                .op = "survey", .args = starts, .fd = -1, .timeout_usec = TIMEOUT_USEC, .done = on_reply, .userdata = s
+        };
+        int n = 0;
+
+        for (SurveyEntry *e = TAILQ_FIRST(&s->entries); e && n < BATCH_MAX; e = TAILQ_NEXT(e, link)) {
+                if (json_push(starts, json_object_get(e->start)) < 0)
+                        return -ENOMEM;
+                e->index = n++;
+        }
+        return worker_call(s->borrower.worker, &call, err);
+}
+
+static void survey_advance(Survey *s)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        int r;
+
+        if (TAILQ_EMPTY(&s->entries)) {
+                survey_end(s);
+                return;
+        }
+        (void) sd_event_source_set_time_relative(s->late, LATE_USEC);
+        (void) sd_event_source_set_enabled(s->late, SD_EVENT_ONESHOT);
+        r = borrower_acquire(&s->borrower, s->lender, BORROW_URGENT, &ignored);
+        if (r == 0)
+                r = send_batch(s, &ignored);
+        if (r < 0)
+                survey_end(s);
+}
+
+static int on_soon(sd_event_source *source, void *userdata)
+{
+        (void) source;
+        survey_advance(userdata);
+        return 0;
+}
+
+static int on_late(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        (void) source;
+        (void) usec;
+        hand_back(userdata);
+        return 0;
+}
+
+static void on_served(void *userdata, const struct storaged_error *err)
+{
+        if (err)
+                survey_end(userdata);
+        else
+                survey_advance(userdata);
+}
+
+static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
+{
+        bool is_unanswered = worker_is_reassigning(w);
+        Survey *s = userdata;
+
+        log_warning("%s", why->text);
+        borrower_drop(&s->borrower);
+        if (is_unanswered)
+                survey_end(s);
+}
+
+bool survey_add(Survey *s, SurveyEntry *e)
+{
+        if (!s || s->is_held_up)
+                return false;
+        /* Deferred, so that the caller can add the other storages first. */
+        if (!s->is_running && sd_event_source_set_enabled(s->soon, SD_EVENT_ONESHOT) < 0)
+                return false;
+        s->is_running = true;
+        e->survey = s;
+        e->index = -1;
+        TAILQ_INSERT_TAIL(&s->entries, e, link);
+        return true;
+}
+
+void survey_free_all(Survey **list)
+{
+        while (*list) {
+                Survey *s = *list;
+
+                *list = s->next;
+                borrower_drop(&s->borrower);
+                json_object_put(s->borrower.spec.start);
+                (void) sd_event_source_disable_unref(s->soon);
+                (void) sd_event_source_disable_unref(s->late);
+                free(s);
+        }
+}
+
+Survey *survey_get(Survey **list, Core *c, Lender *lender, const Type *type)
+{
+        Survey *s;
+
+        for (s = *list; s; s = s->next)
+                if (s->type == type)
+                        return s;
+        s = malloc(sizeof(*s));
+        if (!s)
+                return NULL;
+        *s = (Survey) { .type = type, .lender = lender, .borrower = { .is_pooled = true, .served = on_served } };
+        s->borrower.spec = (WorkerSpec) { .plugin_path = type->plugin_path,
+                                          .label = type->name,
+                                          .is_lasting = true,
+                                          .start = storage_start_args(c, NULL),
+                                          .gone = on_gone,
+                                          .userdata = s };
+        TAILQ_INIT(&s->entries);
+        if (!s->borrower.spec.start || sd_event_add_defer(c->event, &s->soon, on_soon, s) < 0 ||
+            sd_event_add_time(c->event, &s->late, CLOCK_MONOTONIC, UINT64_MAX, USEC_PER_MSEC, on_late, s) < 0) {
+                survey_free_all(&s);
+                return NULL;
+        }
+        s->next = *list;
+        *list = s;
+        return s;
+}

@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Who gets which worker (docs/decisions/0042). The storages of a pooled plugin take turns in POOL_SIZE workers. A
+ * worker whose call takes long stops counting, so another is started in its place: a storage that hangs keeps its
+ * process, and nobody queues behind it. Other plugins get a process for each storage. At the limit on workers, an idle
+ * one is ended to make room.
+ *
+ * Invariants: a borrower has a worker exactly while it is on a `busy` or `idle` list. Only idle workers are taken away.
+ * `served` is called from the event loop only.
+ */
+#include "host/lender.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/str.h"
+
+#define POOL_SIZE 8u
+#define STALL_USEC (20 * USEC_PER_MSEC)
+#define RECHECK_USEC (5 * USEC_PER_MSEC)
+#define WAIT_MAX_USEC (5 * USEC_PER_SEC) /* in a queue that does not move */
+
+/* The borrowers of one plugin. */
+struct LenderGroup {
+        LenderGroup *next;
+        Lender *lender;
+        const char *plugin_path;
+        bool is_pooled;
+        BorrowerList urgent, background; /* waiting */
+        BorrowerList busy, idle;         /* the first idle one loses its worker first */
+        unsigned n_idle;
+        uint64_t served_usec;
+};
+
+struct Lender {
+        WorkerPool *pool;
+        LenderGroup *groups;
+        sd_event_source *soon, *recheck;
+};
+
+/* `list` NULL: only takes it off its list. */
+static void move_to(Borrower *b, BorrowerList *list)
+{
+        LenderGroup *g = b->group;
+
+        if (b->list)
+                TAILQ_REMOVE(b->list, b, link);
+        g->n_idle -= b->list == &g->idle;
+        g->n_idle += list == &g->idle;
+        b->list = list;
+        b->since_usec = now_usec();
+        if (list == &g->idle && !(b->flags & BORROW_URGENT))
+                TAILQ_INSERT_HEAD(list, b, link);
+        else if (list)
+                TAILQ_INSERT_TAIL(list, b, link);
+}
+
+static Worker *evict(Borrower *b)
+{
+        Worker *w = TAKE(b->worker);
+
+        move_to(b, NULL);
+        if (b->evicted)
+                b->evicted(b->spec.userdata);
+        return w;
+}
+
+static bool has_waiters(const LenderGroup *g)
+{
+        return !TAILQ_EMPTY(&g->urgent) || !TAILQ_EMPTY(&g->background);
+}
+
+static bool has_surplus(const LenderGroup *g)
+{
+        return g->is_pooled && g->n_idle > POOL_SIZE;
+}
+
+static bool has_work(const Lender *l)
+{
+        for (const LenderGroup *g = l->groups; g; g = g->next)
+                if (has_waiters(g) || has_surplus(g))
+                        return true;
+        return false;
+}
+
+static void schedule(void *userdata)
+{
+        Lender *l = userdata;
+
+        if (has_work(l))
+                (void) sd_event_source_set_enabled(l->soon, SD_EVENT_ONESHOT); /* fails only after the loop's end */
+}
+
+/* Workers that are idle, or can be expected to be so in a moment. */
+static unsigned count_responsive(const LenderGroup *g)
+{
+        unsigned n = g->n_idle;
+
+        for (const Borrower *b = TAILQ_FIRST(&g->busy); b; b = TAILQ_NEXT(b, link))
+                n += !(b->flags & BORROW_SUSPECT) && worker_get_busy_usec(b->worker) < STALL_USEC;
+        return n;
+}
+
+static void make_room(Lender *l)
+{
+        while (!worker_pool_will_have_room(l->pool)) {
+                Borrower *oldest = NULL;
+
+                for (LenderGroup *g = l->groups; g; g = g->next) {
+                        Borrower *b = TAILQ_FIRST(&g->idle);
+
+                        if (b && (!oldest || b->since_usec < oldest->since_usec))
+                                oldest = b;
+                }
+                if (!oldest)
+                        return;
+                (void) worker_free(evict(oldest));
+        }
+}
+
+static bool take_over_idle(Borrower *b)
+{
+        while (!b->worker && !TAILQ_EMPTY(&b->group->idle)) {
+                b->worker = evict(TAILQ_FIRST(&b->group->idle));
+                if (worker_reassign(b->worker, &b->spec) < 0)
+                        b->worker = worker_free(b->worker);
+        }
+        return b->worker;
+}
+
+static bool is_overdue(const Borrower *b)
+{
+        uint64_t now = now_usec();
+
+        return b->list && now - b->since_usec > WAIT_MAX_USEC && now - b->group->served_usec > WAIT_MAX_USEC;
+}
+
+static int find_worker(Borrower *b, struct storaged_error *err)
+{
+        Lender *l = b->group->lender;
+        bool shares = b->is_pooled && !(b->flags & BORROW_SUSPECT);
+        bool is_complete = shares && count_responsive(b->group) >= POOL_SIZE;
+
+        if (is_complete || !worker_pool_has_room(l->pool)) {
+                if (shares && take_over_idle(b))
+                        return 0;
+                if (!is_complete)
+                        make_room(l);
+                if (!is_overdue(b))
+                        return BORROWER_E_WAITING;
+        }
+        b->spec.is_essential = shares; /* storages that hang may have taken all shared workers with them */
+        return worker_new(l->pool, &b->spec, &b->worker, err); /* at the limit, this names it */
+}
+
+static int try_serve(Borrower *b, struct storaged_error *err)
+{
+        int r = find_worker(b, err);
+
+        if (r == 0)
+                b->group->served_usec = now_usec();
+        if (r != BORROWER_E_WAITING)
+                move_to(b, r == 0 ? &b->group->busy : NULL);
+        return r;
+}
+
+static void serve_list(BorrowerList *waiting)
+{
+        while (!TAILQ_EMPTY(waiting)) {
+                struct storaged_error err = STORAGED_ERROR_INIT;
+                Borrower *b = TAILQ_FIRST(waiting);
+                int r = try_serve(b, &err);
+
+                if (r == BORROWER_E_WAITING)
+                        return;
+                b->served(b->spec.userdata, r < 0 ? &err : NULL);
+        }
+}
+
+static int on_soon(sd_event_source *source, void *userdata)
+{
+        Lender *l = userdata;
+
+        (void) source;
+        for (LenderGroup *g = l->groups; g; g = g->next)
+                serve_list(&g->urgent);
+        for (LenderGroup *g = l->groups; g; g = g->next) {
+                serve_list(&g->background);
+                while (has_surplus(g))
+                        (void) worker_free(evict(TAILQ_FIRST(&g->idle)));
+        }
+        /* No event tells us that a call has stalled. */
+        (void) sd_event_source_set_time_relative(l->recheck, RECHECK_USEC);
+        (void) sd_event_source_set_enabled(l->recheck, has_work(l) ? SD_EVENT_ONESHOT : SD_EVENT_OFF);
+        return 0;
+}
+
+static int on_recheck(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        (void) usec;
+        return on_soon(source, userdata);
+}
+
+static LenderGroup *group_for(Lender *l, const Borrower *b)
+{
+        LenderGroup *g;
+
+        for (g = l->groups; g; g = g->next)
+                if (str_eq(g->plugin_path, b->spec.plugin_path))
+                        return g;
+        g = malloc(sizeof(*g));
+        if (!g)
+                return NULL;
+        *g = (LenderGroup) {
+                .next = l->groups, .lender = l, .plugin_path = b->spec.plugin_path, .is_pooled = b->is_pooled
+        };
+        TAILQ_INIT(&g->urgent);
+        TAILQ_INIT(&g->background);
+        TAILQ_INIT(&g->busy);
+        TAILQ_INIT(&g->idle);
+        l->groups = g;
+        return g;
+}
+
+int borrower_acquire(Borrower *b, Lender *l, unsigned flags, struct storaged_error *err)
+{
+        LenderGroup *g = b->group ? b->group : group_for(l, b);
+        BorrowerList *queue;
+        int r;
+
+        if (!g)
+                return error_set(err, -ENOMEM, "%s: out of memory", b->spec.label);
+        b->group = g;
+        b->flags = flags | (b->list ? b->flags & BORROW_URGENT : 0);
+        if (b->worker) {
+                move_to(b, &g->busy);
+                return 0;
+        }
+        r = has_waiters(g) ? BORROWER_E_WAITING : try_serve(b, err);
+        queue = b->flags & BORROW_URGENT ? &g->urgent : &g->background;
+        if (r == BORROWER_E_WAITING && b->list != queue) {
+                move_to(b, queue);
+                schedule(l);
+        }
+        return r;
+}
+
+void borrower_rest(Borrower *b)
+{
+        if (!b->list)
+                return;
+        move_to(b, b->worker ? &b->group->idle : NULL);
+        schedule(b->group->lender);
+}
+
+void borrower_drop(Borrower *b)
+{
+        b->worker = worker_free(b->worker);
+        borrower_rest(b);
+}
+
+int lender_new(Lender **ret, WorkerPool *pool, sd_event *event)
+{
+        Lender *l = calloc(1, sizeof(*l));
+        int r;
+
+        if (!l)
+                return -ENOMEM;
+        l->pool = pool;
+        r = sd_event_add_defer(event, &l->soon, on_soon, l);
+        if (r >= 0)
+                r = sd_event_add_time(event, &l->recheck, CLOCK_MONOTONIC, UINT64_MAX, USEC_PER_MSEC, on_recheck, l);
+        if (r < 0) {
+                (void) lender_free(l);
+                return r;
+        }
+        worker_pool_watch(pool, schedule, l);
+        *ret = l;
+        return 0;
+}
+
+Lender *lender_free(Lender *l)
+{
+        if (!l)
+                return NULL;
+        worker_pool_watch(l->pool, NULL, NULL);
+        while (l->groups) {
+                LenderGroup *g = l->groups;
+
+                l->groups = g->next;
+                free(g);
+        }
+        (void) sd_event_source_disable_unref(l->soon);
+        (void) sd_event_source_disable_unref(l->recheck);
+        free(l);
+        return NULL;
+}

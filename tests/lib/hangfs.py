@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A FUSE file system with one empty directory, which hangs on request. It speaks the protocol of fuse(4).
+
+While it hangs, it reads requests but does not answer them. The kernel can't withdraw a request that was read, so
+the caller stays in state D even after SIGKILL, as on a disk that has stopped answering.
+"""
+import ctypes
+import errno
+import os
+import select
+import stat
+import struct
+import threading
+
+LOOKUP, FORGET, GETATTR, STATFS, INIT, OPENDIR, READDIR, RELEASEDIR = 1, 2, 3, 17, 26, 27, 28, 29
+INTERRUPT, BATCH_FORGET = 36, 42
+MNT_DETACH = 2
+REPLIES = {
+    INIT: struct.pack("IIIIHHI", 7, 22, 0, 0, 0, 0, 4096),
+    GETATTR: struct.pack("16xQ52xII20x", 1, stat.S_IFDIR | 0o755, 2),  # inode, mode, links; never cached
+    STATFS: struct.pack("QQQ16xIII28x", 1000, 500, 500, 4096, 255, 4096),
+    OPENDIR: bytes(16),
+    READDIR: b"",
+    RELEASEDIR: b"",
+}
+
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+class HangFs:
+    def __init__(self, path: str) -> None:
+        os.makedirs(path)
+        self.path = path
+        self.fd = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
+        options = f"fd={self.fd},rootmode=40000,user_id=0,group_id=0"
+        if libc.mount(b"hangfs", path.encode(), b"fuse", 0, options.encode()) != 0:
+            raise OSError(ctypes.get_errno(), f"can't mount {path}")
+        self.lock = threading.Lock()
+        self.is_hanging = False
+        self.held: list[bytes] = []
+        self.end = os.eventfd(0)
+        self.thread = threading.Thread(target=self.serve, daemon=True)
+        self.thread.start()
+
+    def serve(self) -> None:
+        while self.end not in select.select([self.fd, self.end], [], [])[0]:
+            try:
+                op, unique = struct.unpack_from("4xIQ", os.read(self.fd, 65536))
+            except BlockingIOError:
+                continue  # withdrawn
+            if op in (FORGET, BATCH_FORGET, INTERRUPT):
+                continue
+            error = 0 if op in REPLIES else errno.ENOENT if op == LOOKUP else errno.EROFS
+            body = REPLIES.get(op, b"")
+            reply = struct.pack("IiQ", 16 + len(body), -error, unique) + body
+            with self.lock:
+                if self.is_hanging:
+                    self.held.append(reply)
+                else:
+                    os.write(self.fd, reply)
+
+    def hang(self) -> None:
+        self.is_hanging = True
+
+    def resume(self) -> None:
+        with self.lock:
+            self.is_hanging = False
+            while self.held:
+                os.write(self.fd, self.held.pop())
+
+    def close(self) -> None:
+        os.eventfd_write(self.end, 1)
+        self.thread.join()
+        os.close(self.end)
+        os.close(self.fd)  # fails all requests that still wait
+        libc.umount2(self.path.encode(), MNT_DETACH)
