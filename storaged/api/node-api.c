@@ -62,6 +62,7 @@ static void list_status(Request *r)
                 .storage = request_get(r, "storage"),
                 .only_enabled = params_get_bool(&r->params, "enabled", false),
                 .with_formats = params_get_bool(&r->params, "format", false),
+                .as_text = true,
                 .target = target,
         };
 

@@ -11,6 +11,7 @@
 #include <limits.h>
 #include <math.h>
 #include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 
 #define INT64_SAFE_DIGITS 18
@@ -347,4 +348,29 @@ void jsonw_raw(StrBuf *b, const char *text, size_t len)
 {
         separate(b);
         strbuf_add(b, text, len);
+}
+
+void jsonw_add_string(StrBuf *b, const char *key, const char *value)
+{
+        if (!value)
+                return;
+        jsonw_key(b, key);
+        jsonw_string(b, value);
+}
+
+void jsonw_add_uint(StrBuf *b, const char *key, uint64_t value)
+{
+        jsonw_key(b, key);
+        jsonw_uint(b, value);
+}
+
+void jsonw_add_double(StrBuf *b, const char *key, double value)
+{
+        char text[32];
+
+        (void) snprintf(text, sizeof(text), "%.17g", value);
+        jsonw_key(b, key);
+        strbuf_adds(b, text);
+        if (!strpbrk(text, ".e")) /* like json-c, so that it is read back as a double */
+                strbuf_adds(b, ".0");
 }

@@ -55,3 +55,7 @@ void jsonw_string(StrBuf *b, const char *s);
 void jsonw_uint(StrBuf *b, uint64_t v);
 void jsonw_int(StrBuf *b, int64_t v);
 void jsonw_raw(StrBuf *b, const char *text, size_t len); /* one value that is JSON already */
+/* A key with its value. A NULL string adds nothing; a double must be finite. */
+void jsonw_add_string(StrBuf *b, const char *key, const char *value);
+void jsonw_add_uint(StrBuf *b, const char *key, uint64_t value);
+void jsonw_add_double(StrBuf *b, const char *key, double value);

@@ -37,11 +37,10 @@ void proof_set(Core *c, const char *storage, json_object *rows)
                 json_object_object_del(c->proofs->rows, storage);
 }
 
-int proof_add_to_row(const Core *c, const char *storage, json_object *row)
+void proof_add_to_row(const Core *c, const char *storage, StrBuf *row)
 {
         const char *state = NULL, *reason = NULL;
         json_object *rows = c->proofs ? json_get(c->proofs->rows, storage) : NULL;
-        int r;
 
         for (size_t i = 0; rows && i < json_object_array_length(rows); i++) {
                 json_object *one = json_object_array_get_idx(rows, i);
@@ -54,8 +53,8 @@ int proof_add_to_row(const Core *c, const char *storage, json_object *row)
                 state = str_eq(word, "unreachable") ? "unproved" : word;
                 reason = json_get_string(one, "reason");
         }
-        r = json_add_string(row, "identity", state);
-        return r < 0 ? r : json_add_string(row, "identity_reason", reason);
+        jsonw_add_string(row, "identity", state);
+        jsonw_add_string(row, "identity_reason", reason);
 }
 
 /* --- after joining */

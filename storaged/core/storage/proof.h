@@ -3,6 +3,8 @@
 /* The last result of the check that all nodes reach the same storage, and the check when a node joins. */
 #include "core/core.h"
 
+#include "base/str.h"
+
 typedef struct Proofs Proofs;
 
 int proofs_new(Proofs **ret, Core *c);
@@ -14,6 +16,6 @@ void proof_set(Core *c, const char *storage, json_object *rows);
 /*
  * Adds "identity" ("same", "differs", "unproved") and, unless it is the same, "identity_reason" to a row of the status.
  */
-int proof_add_to_row(const Core *c, const char *storage, json_object *row);
+void proof_add_to_row(const Core *c, const char *storage, StrBuf *row);
 /* Members or quorum have changed: if this node has just joined the others, it will check its storages. */
 void proof_members_changed(Core *c);

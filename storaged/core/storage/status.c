@@ -55,24 +55,20 @@ static bool storage_is_wanted(const StatusQuery *q, const StorageConfig *s)
         return true;
 }
 
-static int add_formats(json_object *row, const StorageConfig *s)
+static void add_formats(StrBuf *row, const StorageConfig *s)
 {
-        json_object *formats = json_object_new_object(), *supported = json_object_new_array();
-        uint32_t dflt = s->type->default_format;
         const char *configured = storage_config_get(s, "format");
-        int r = 0;
 
+        jsonw_key(row, "formats");
+        jsonw_object_begin(row);
+        jsonw_key(row, "supported");
+        jsonw_array_begin(row);
         for (uint32_t bit = 1; bit <= STORAGED_FORMAT_SUBVOL; bit <<= 1)
                 if (s->type->formats & bit)
-                        (void) json_object_array_add(supported, json_object_new_string(format_to_string(bit)));
-        r = json_add(formats, "supported", supported);
-        if (r >= 0)
-                r = json_add_string(formats, "default", configured ? configured : format_to_string(dflt));
-        if (r < 0) {
-                json_object_put(formats);
-                return r;
-        }
-        return json_add(row, "formats", formats);
+                        jsonw_string(row, format_to_string(bit));
+        jsonw_array_end(row);
+        jsonw_add_string(row, "default", configured ? configured : format_to_string(s->type->default_format));
+        jsonw_object_end(row);
 }
 
 /* Reasons are sentences that begin with the storage's name; the row has that name already. */
@@ -87,13 +83,12 @@ static const char *reason_without_name(const char *reason, const char *id)
 }
 
 /* The state, its reason, and, if it is active, the figures. */
-static int add_state(json_object *row, Core *c, const StorageConfig *s)
+static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
 {
         const StorageStatus *known = storage_get_status(c, s);
         bool asked = storage_config_is_usable_on(s, c->node), active = asked && known->state == STORAGE_ACTIVE;
         const char *word = storage_state_to_string(known->state), *reason = known->reason;
         char unsupported[STORAGED_ERROR_TEXT];
-        int r;
 
         if (!s->type || !s->type->has_plugin) {
                 (void) snprintf(unsupported, sizeof(unsupported), "no plugin for type '%s' is installed", s->type_name);
@@ -109,75 +104,82 @@ static int add_state(json_object *row, Core *c, const StorageConfig *s)
         }
         if (active && *known->reason)
                 word = "degraded";
-        r = json_add_int(row, "active", active);
-        if (r >= 0)
-                r = json_add_string(row, "state", word);
-        if (r >= 0 && reason && *reason)
-                r = json_add_string(row, "reason", reason_without_name(reason, s->id));
-        if (r >= 0)
-                r = json_add_uint(row, "total", active ? known->total_bytes : 0);
-        if (r >= 0)
-                r = json_add_uint(row, "used", active ? known->used_bytes : 0);
-        if (r >= 0)
-                r = json_add_uint(row, "avail", active ? known->avail_bytes : 0);
-        if (r >= 0 && active && known->total_bytes > 0)
-                r = json_add(row, "used_fraction",
-                             json_object_new_double((double) known->used_bytes / (double) known->total_bytes));
-        if (r >= 0)
-                r = proof_add_to_row(c, s->id, row);
-        if (r >= 0 && asked && known->checked_usec)
-                r = json_add(row, "age",
-                             json_object_new_double((double) (now_usec() - known->checked_usec) / USEC_PER_SEC));
-        return r;
+        jsonw_add_uint(row, "active", active);
+        jsonw_add_string(row, "state", word);
+        if (reason && *reason)
+                jsonw_add_string(row, "reason", reason_without_name(reason, s->id));
+        jsonw_add_uint(row, "total", active ? known->total_bytes : 0);
+        jsonw_add_uint(row, "used", active ? known->used_bytes : 0);
+        jsonw_add_uint(row, "avail", active ? known->avail_bytes : 0);
+        if (active && known->total_bytes > 0)
+                jsonw_add_double(row, "used_fraction", (double) known->used_bytes / (double) known->total_bytes);
+        proof_add_to_row(c, s->id, row);
+        if (asked && known->checked_usec)
+                jsonw_add_double(row, "age", (double) (now_usec() - known->checked_usec) / USEC_PER_SEC);
 }
 
-static int add_row(json_object *rows, const StatusQuery *q, const StorageConfig *s)
+static int add_row(StrBuf *b, const StatusQuery *q, const StorageConfig *s)
 {
-        AUTO_JSON *row = json_object_new_object();
         AUTO(freep) char *contents = content_mask_to_text(s->contents);
-        int r;
 
-        if (!row || !contents)
+        if (!contents)
                 return -ENOMEM;
-        r = json_add_string(row, "storage", s->id);
-        if (r >= 0)
-                r = json_add_string(row, "type", s->type_name);
-        if (r >= 0)
-                r = json_add_string(row, "content", contents);
-        if (r >= 0)
-                r = json_add_int(row, "enabled", storage_config_is_enabled_on(s, q->core->node)); /* as in Proxmox VE */
-        if (r >= 0)
-                r = json_add_int(row, "shared", s->is_shared);
-        if (r >= 0)
-                r = add_state(row, q->core, s);
-        if (r >= 0 && q->filter.with_formats && s->type)
-                r = add_formats(row, s);
-        return r < 0 ? r : json_push(rows, TAKE(row));
+        jsonw_object_begin(b);
+        jsonw_add_string(b, "storage", s->id);
+        jsonw_add_string(b, "type", s->type_name);
+        jsonw_add_string(b, "content", contents);
+        jsonw_add_uint(b, "enabled", storage_config_is_enabled_on(s, q->core->node)); /* as in Proxmox VE */
+        jsonw_add_uint(b, "shared", s->is_shared);
+        add_state(b, q->core, s);
+        if (q->filter.with_formats && s->type)
+                add_formats(b, s);
+        jsonw_object_end(b);
+        return 0;
 }
 
-static int compare_rows(const void *a, const void *b)
+static int compare_ids(const void *a, const void *b)
 {
-        return strcmp(json_get_string(*(json_object *const *) a, "storage"),
-                      json_get_string(*(json_object *const *) b, "storage"));
+        return strcmp((*(const StorageConfig *const *) a)->id, (*(const StorageConfig *const *) b)->id);
+}
+
+static int add_rows(StrBuf *b, const StatusQuery *q)
+{
+        const Config *config = q->core->config;
+        AUTO(freep) const StorageConfig **wanted = calloc(config->n_storages + 1, sizeof(*wanted));
+        size_t n = 0;
+        int r = 0;
+
+        if (!wanted)
+                return -ENOMEM;
+        for (size_t i = 0; i < config->n_storages; i++)
+                if (storage_is_wanted(q, config->storages[i]))
+                        wanted[n++] = config->storages[i];
+        qsort(wanted, n, sizeof(*wanted), compare_ids);
+        jsonw_array_begin(b);
+        for (size_t i = 0; i < n && r >= 0; i++)
+                r = add_row(b, q, wanted[i]);
+        jsonw_array_end(b);
+        return r < 0 ? r : strbuf_error(b);
 }
 
 static void query_answer(StatusQuery *q)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *rows = json_object_new_array();
-        Reply reply = { .data = rows };
-        int r = rows ? 0 : -ENOMEM;
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO_JSON *rows = NULL;
+        int r = add_rows(&text, q);
+        Reply reply = { .raw = text.data, .raw_len = text.len };
 
         q->is_answered = true;
-        for (size_t i = 0; i < q->core->config->n_storages && r >= 0; i++)
-                if (storage_is_wanted(q, q->core->config->storages[i]))
-                        r = add_row(rows, q, q->core->config->storages[i]);
+        if (r >= 0 && !q->filter.as_text) {
+                r = json_parse(text.data, text.len, &rows);
+                reply = (Reply) { .data = rows };
+        }
         if (r < 0) {
                 (void) error_set(&err, r, "status: out of memory");
                 q->fn(q->userdata, NULL, &err);
                 return;
         }
-        json_object_array_sort(rows, compare_rows);
         q->fn(q->userdata, &reply, NULL);
 }
 

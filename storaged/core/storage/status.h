@@ -8,6 +8,7 @@ typedef struct StatusFilter {
         const char *storage; /* NULL: all */
         bool only_enabled;
         bool with_formats;
+        bool as_text;       /* reply with `raw` instead of `data`: much faster for many storages */
         const char *target; /* only storages that this node shares with that one; NULL: all */
 } StatusFilter;
 
