@@ -155,22 +155,19 @@ static int finish_call(Cli *c, int r, Answer *a, const struct storaged_error *er
         return CLI_OK;
 }
 
-int cli_call(Cli *c, const char *method, const char *path, const StrBuf *params, Answer *ret)
+int cli_request(Cli *c, const Request *rq, Answer *ret)
 {
-        const Request rq = { .method = method, .path = path, .params = params };
         struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = cli_try_call(c, &rq, ret, &err);
+        int r = cli_try_call(c, rq, ret, &err);
 
         return finish_call(c, r, ret, &err);
 }
 
-int cli_call_text(Cli *c, const char *path, const StrBuf *params, Answer *ret)
+int cli_call(Cli *c, const char *method, const char *path, const StrBuf *params, Answer *ret)
 {
-        const Request rq = { .method = "GET", .path = path, .params = params, .wants_text = true };
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = cli_try_call(c, &rq, ret, &err);
+        const Request rq = { .method = method, .path = path, .params = params };
 
-        return finish_call(c, r, ret, &err);
+        return cli_request(c, &rq, ret);
 }
 
 int cli_call_upload(Cli *c, const char *path, const Upload *upload, Answer *ret)

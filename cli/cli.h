@@ -32,8 +32,8 @@ int cli_main(int argc, char **argv);
 
 /* One request. 0 with *ret if it succeeds, else an exit code after an error message. `params` may be NULL. */
 int cli_call(Cli *c, const char *method, const char *path, const StrBuf *params, Answer *ret);
-/* The same for answers with many rows: the answer is unparsed text if it succeeds. */
-int cli_call_text(Cli *c, const char *path, const StrBuf *params, Answer *ret);
+/* The same for any request. */
+int cli_request(Cli *c, const Request *rq, Answer *ret);
 int cli_call_upload(Cli *c, const char *path, const Upload *upload, Answer *ret);
 /* The same without error messages: a negative errno with `err` if there is no answer; *ret may have any status. */
 int cli_try_call(Cli *c, const Request *rq, Answer *ret, struct storaged_error *err);

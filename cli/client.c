@@ -21,7 +21,7 @@ struct Client {
         json_tokener *tokener;
         json_object *body;
         int parse_error;
-        bool wants_text;
+        const Request *request; /* the one that is running */
         StrBuf text;
 };
 
@@ -160,17 +160,20 @@ static void on_data(void *userdata, const char *data, size_t len)
 {
         Client *c = userdata;
 
-        if (c->wants_text)
-                strbuf_add(&c->text, data, len);
-        else
+        if (!c->request->wants_text) {
                 client_parse(c, data, len);
+                return;
+        }
+        strbuf_add(&c->text, data, len);
+        if (c->request->consume)
+                c->request->consume(c->request->userdata, &c->text);
 }
 
 static int take_answer(Client *c, int status, Answer *ret, struct storaged_error *err)
 {
         Answer a = { .status = status };
 
-        if (c->wants_text && a.status == 200) {
+        if (c->request->wants_text && a.status == 200) {
                 a.text_len = c->text.len;
                 a.text = strbuf_take(&c->text);
                 if (!a.text)
@@ -178,7 +181,7 @@ static int take_answer(Client *c, int status, Answer *ret, struct storaged_error
                 *ret = a;
                 return 0;
         }
-        if (c->wants_text)
+        if (c->request->wants_text)
                 client_parse(c, c->text.data, c->text.len);
         if (c->parse_error || !c->body)
                 return error_set(err, -EPROTO,
@@ -253,7 +256,7 @@ int client_call(Client *c, const Request *rq, Answer *ret, struct storaged_error
         json_tokener_reset(c->tokener);
         (void) json_object_put(TAKE(c->body));
         c->parse_error = 0;
-        c->wants_text = rq->wants_text;
+        c->request = rq;
         strbuf_deinit(&c->text);
         return client_perform(c, rq, target, ret, err);
 }

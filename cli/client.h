@@ -20,6 +20,9 @@ typedef struct Request {
         const StrBuf *params; /* from client_add_param(): becomes the query or the body; or NULL */
         const Upload *upload; /* or NULL */
         bool wants_text;      /* don't parse the body of a successful answer */
+        /* With wants_text: sees the body whenever it has grown, and may remove parts of it; or NULL. */
+        void (*consume)(void *userdata, StrBuf *body);
+        void *userdata;
 } Request;
 
 typedef struct Answer {

@@ -85,18 +85,25 @@ int run_list(Cli *c)
         AUTO(strbuf_deinit) StrBuf params = STRBUF_INIT;
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         AUTO_JSON *data = NULL;
-        Span rows;
+        AUTO(volumes_deinit) Volumes volumes = { 0 };
         int r = cli_build(c, &path, &params);
+        Request rq = { .method = "GET",
+                       .path = path.data,
+                       .params = &params,
+                       .wants_text = true,
+                       .consume = c->format == OUTPUT_TEXT ? volumes_consume : NULL,
+                       .userdata = &volumes };
+        Span rows;
 
         if (r == 0)
-                r = cli_call_text(c, path.data, &params, &a);
+                r = cli_request(c, &rq, &a);
         if (r != 0)
                 return r;
         rows = span_member((Span) { a.text, a.text_len }, "data");
         if (c->format != OUTPUT_TEXT && rows.p)
                 rows = span_value(rows.p, rows.len);
         if (rows.p && c->format == OUTPUT_TEXT) {
-                r = volumes_print(stdout, rows);
+                r = volumes_print(&volumes, stdout, rows);
         } else if (rows.p && c->format == OUTPUT_JSON) {
                 (void) fwrite(rows.p, 1, rows.len, stdout);
                 (void) fputc('\n', stdout);

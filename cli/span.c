@@ -50,7 +50,7 @@ static bool ends_word(unsigned char c)
         return c <= ' ' || c == ',' || c == '}' || c == ']' || c == ':' || c == '"';
 }
 
-static const char *skip_value(const char *p, const char *end)
+static inline const char *skip_value(const char *p, const char *end)
 {
         const char *start = p;
 
@@ -73,7 +73,7 @@ Span span_value(const char *text, size_t len)
 }
 
 /* Finds the next item of an object or array. 1 with its start; 0 at the closing bracket, with *at after it; -EINVAL. */
-static int enter_next(Span s, char open, char close, size_t *at, const char **ret)
+static inline int enter_next(Span s, char open, char close, size_t *at, const char **ret)
 {
         const char *end, *p;
 
@@ -107,7 +107,7 @@ int span_next_element(Span array, size_t *at, Span *ret)
 }
 
 /* Reads the key at `p` and returns the start of its value, or NULL. */
-static const char *read_key(const char *p, const char *end, Span *ret)
+static inline const char *read_key(const char *p, const char *end, Span *ret)
 {
         const char *q = *p == '"' ? skip_string(p, end) : NULL;
 

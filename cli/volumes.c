@@ -1,35 +1,38 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The rows are read in place and formatted into one buffer, without a tree and without an allocation for each row, so
- * that a list of ten thousand volumes takes only milliseconds. json-c only decodes strings with escapes.
+ * Rows are read and formatted while the answer arrives, without a tree and without an allocation for each row. Printing
+ * has to wait for the last one, which may widen a column. json-c only decodes strings with escapes.
  */
 #include "cli/volumes.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
-#include "base/str.h"
-#include "base/vec.h"
 #include "cli/output.h"
 #include "wire/json.h"
+
+#define WRITE_SIZE (32u << 10)
 
 typedef struct Volume {
         Span volid, format, content; /* ready to be printed */
         Span size;                   /* digits; SPAN_NONE: unknown */
         Span vmid;                   /* digits; SPAN_NONE: no owner */
         bool is_approximate;
-        size_t place;
 } Volume;
 
-typedef struct Volumes {
-        VEC(Volume) list;
-        StrList aside; /* strings that had to be decoded or escaped */
-} Volumes;
+/* A row of the table, without the padding after the volume id and before the size. */
+typedef struct Line {
+        size_t at;                                     /* in Volumes.text */
+        uint32_t volid_end, size_start, size_end, end; /* relative to that */
+        uint32_t volid_width, format_len;
+} Line;
 
-static void volumes_deinit(Volumes *v)
+void volumes_deinit(Volumes *v)
 {
-        VEC_DEINIT(&v->list);
+        VEC_DEINIT(&v->lines);
+        strbuf_deinit(&v->text);
         strlist_deinit(&v->aside);
 }
 
@@ -93,65 +96,6 @@ static int read_member(Volumes *v, Volume *row, Span key, Span value)
         return 0;
 }
 
-/* One volume. *ret_len: length of its text. */
-static int read_row(Volumes *v, Span object, size_t *ret_len)
-{
-        Volume row = { .place = v->list.n };
-        Span key, value;
-        size_t at = 0;
-        int r;
-
-        while ((r = span_next_member(object, &at, &key, &value)) > 0) {
-                r = read_member(v, &row, key, value);
-                if (r < 0)
-                        return r;
-        }
-        if (r < 0)
-                return r;
-        *ret_len = at;
-        return VEC_PUSH(&v->list, row);
-}
-
-static int volumes_read(Volumes *v, Span rows)
-{
-        size_t at = 0, len = 0;
-        Span object;
-        int r;
-
-        while ((r = span_next_element(rows, &at, &object)) > 0) {
-                r = read_row(v, object, &len);
-                if (r < 0)
-                        return r;
-                span_move(rows, &at, object, len);
-        }
-        return r;
-}
-
-/* First the volumes with an owner, in their order; then the others by format. */
-static int by_owner_and_format(const void *a, const void *b)
-{
-        const Volume *x = a, *y = b;
-        size_t n = x->format.len < y->format.len ? x->format.len : y->format.len;
-        int r = 0;
-
-        if (!x->vmid.p != !y->vmid.p)
-                return !x->vmid.p ? 1 : -1;
-        if (!x->vmid.p) {
-                r = n > 0 ? memcmp(x->format.p, y->format.p, n) : 0;
-                if (r == 0)
-                        r = (x->format.len > y->format.len) - (x->format.len < y->format.len);
-        }
-        return r != 0 ? r : (x->place > y->place) - (x->place < y->place);
-}
-
-static bool is_sorted(const Volumes *v)
-{
-        for (size_t i = 1; i < v->list.n; i++)
-                if (by_owner_and_format(&v->list.items[i - 1], &v->list.items[i]) > 0)
-                        return false;
-        return true;
-}
-
 static size_t width_of(Span s)
 {
         size_t n = 0;
@@ -180,44 +124,120 @@ static void add_left(StrBuf *b, Span s, size_t width)
         strbuf_addc(b, ' ');
 }
 
-static void add_row(StrBuf *b, const Volume *v, size_t volid_width, size_t size_width)
+/* Formats all that does not depend on other rows. */
+static Line line_make(StrBuf *b, const Volume *row)
 {
-        bool shows_tilde = v->size.p && v->is_approximate;
-        Span size = v->size.p ? v->size : (Span) { "-", 1 };
+        Span size = row->size.p ? row->size : (Span) { "-", 1 };
+        Line l = { .at = b->len,
+                   .volid_width = (uint32_t) width_of(row->volid),
+                   .volid_end = (uint32_t) row->volid.len,
+                   .format_len = (uint32_t) row->format.len };
 
-        add_left(b, v->volid, volid_width);
-        add_left(b, v->format, 7);
-        add_left(b, v->content, 9);
-        add_padding(b, size_width, size.len + shows_tilde);
-        if (shows_tilde)
+        strbuf_add(b, row->volid.p, row->volid.len);
+        add_left(b, row->format, 7);
+        add_left(b, row->content, 9);
+        l.size_start = (uint32_t) (b->len - l.at);
+        if (row->size.p && row->is_approximate)
                 strbuf_addc(b, '~');
         strbuf_add(b, size.p, size.len);
-        if (v->vmid.p) {
+        l.size_end = (uint32_t) (b->len - l.at);
+        if (row->vmid.p) {
                 strbuf_addc(b, ' ');
-                strbuf_add(b, v->vmid.p, v->vmid.len);
+                strbuf_add(b, row->vmid.p, row->vmid.len);
         }
+        l.end = (uint32_t) (b->len - l.at);
+        return l;
+}
+
+static int volumes_add(Volumes *v, const Volume *row)
+{
+        Line l = line_make(&v->text, row);
+
+        v->volid_width = MAX(v->volid_width, l.volid_width);
+        v->size_digits = MAX(v->size_digits, row->size.p ? row->size.len : 1);
+        v->any_approximate |= row->is_approximate;
+        return VEC_PUSH(&v->lines, l);
+}
+
+/* Returns as span_next_element(), and moves *at past the row. */
+static int next_row(Volumes *v, Span rows, size_t *at, Volume *ret)
+{
+        Span object, key, value;
+        size_t len = 0;
+        int r = span_next_element(rows, at, &object);
+
+        if (r <= 0)
+                return r;
+        *ret = (Volume) { 0 };
+        while ((r = span_next_member(object, &len, &key, &value)) > 0) {
+                r = read_member(v, ret, key, value);
+                if (r < 0)
+                        return r;
+        }
+        if (r < 0)
+                return r;
+        span_move(rows, at, object, len);
+        return 1;
+}
+
+void volumes_consume(void *volumes, StrBuf *body)
+{
+        Span rows = body->data ? span_member((Span) { body->data, body->len }, "data") : SPAN_NONE;
+        size_t at = 0, taken = 0;
+        Volume row;
+
+        /* A row goes together with its comma, so another one must follow. */
+        while (next_row(volumes, rows, &at, &row) > 0 && str_skip(rows.p + at, ",{") && volumes_add(volumes, &row) >= 0)
+                taken = at;
+        if (taken > 0)
+                strbuf_remove(body, (size_t) (rows.p - body->data) + 1, taken);
+}
+
+static bool has_owner(const Line *l)
+{
+        return l->end > l->size_end;
+}
+
+/* First the volumes with an owner, in their order; then the others by format. */
+static int by_owner_and_format(const void *a, const void *b, void *userdata)
+{
+        const char *text = userdata;
+        const Line *x = a, *y = b;
+        int r = 0;
+
+        if (has_owner(x) != has_owner(y))
+                return has_owner(x) ? -1 : 1;
+        if (!has_owner(x)) {
+                r = memcmp(text + x->at + x->volid_end, text + y->at + y->volid_end, MIN(x->format_len, y->format_len));
+                if (r == 0)
+                        r = (x->format_len > y->format_len) - (x->format_len < y->format_len);
+        }
+        return r != 0 ? r : (x->at > y->at) - (x->at < y->at);
+}
+
+static bool is_sorted(const Volumes *v)
+{
+        for (size_t i = 1; i < v->lines.n; i++)
+                if (by_owner_and_format(&v->lines.items[i - 1], &v->lines.items[i], v->text.data) > 0)
+                        return false;
+        return true;
+}
+
+/* The column of sizes gets one more character if one of them has a ~. */
+static void add_line(StrBuf *b, const Volumes *v, const Line *l)
+{
+        const char *text = v->text.data + l->at;
+
+        strbuf_add(b, text, l->volid_end);
+        add_padding(b, v->volid_width, l->volid_width);
+        strbuf_addc(b, ' ');
+        strbuf_add(b, text + l->volid_end, l->size_start - l->volid_end);
+        add_padding(b, v->size_digits + v->any_approximate, l->size_end - l->size_start);
+        strbuf_add(b, text + l->size_start, l->end - l->size_start);
         strbuf_addc(b, '\n');
 }
 
-/* The widths of two columns. The sizes get one more character if one of them has a ~. */
-static void measure(const Volumes *v, size_t *ret_volid, size_t *ret_size)
-{
-        bool any_approximate = false;
-        size_t digits = v->list.n > 0;
-
-        *ret_volid = 0;
-        for (size_t i = 0; i < v->list.n; i++) {
-                const Volume *row = &v->list.items[i];
-                size_t n = width_of(row->volid);
-
-                *ret_volid = n > *ret_volid ? n : *ret_volid;
-                digits = row->size.len > digits ? row->size.len : digits;
-                any_approximate |= row->is_approximate;
-        }
-        *ret_size = digits + any_approximate;
-}
-
-int volumes_print(FILE *f, Span rows)
+int volumes_print(Volumes *v, FILE *f, Span rows)
 {
         static const Volume titles = {
                 .volid = { "Volid", 5 },
@@ -226,19 +246,29 @@ int volumes_print(FILE *f, Span rows)
                 .size = { "Size", 4 },
                 .vmid = { "VMID", 4 },
         };
-        AUTO(volumes_deinit) Volumes v = { .aside = STRLIST_INIT };
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        size_t volid_width, size_width;
-        int r = volumes_read(&v, rows);
+        Line header = line_make(&v->text, &titles);
+        size_t at = 0;
+        Volume row;
+        int r;
 
+        while ((r = next_row(v, rows, &at, &row)) > 0)
+                if (volumes_add(v, &row) < 0)
+                        return -ENOMEM;
+        if (r >= 0)
+                r = strbuf_error(&v->text);
         if (r < 0)
                 return r;
-        if (!is_sorted(&v))
-                qsort(v.list.items, v.list.n, sizeof(*v.list.items), by_owner_and_format);
-        measure(&v, &volid_width, &size_width);
-        add_row(&b, &titles, volid_width, size_width);
-        for (size_t i = 0; i < v.list.n; i++)
-                add_row(&b, &v.list.items[i], volid_width, size_width);
+        if (!is_sorted(v))
+                qsort_r(v->lines.items, v->lines.n, sizeof(*v->lines.items), by_owner_and_format, v->text.data);
+        add_line(&b, v, &header);
+        for (size_t i = 0; i < v->lines.n; i++) {
+                if (b.len >= WRITE_SIZE) {
+                        (void) fwrite(b.data, 1, b.len, f);
+                        strbuf_remove(&b, 0, b.len);
+                }
+                add_line(&b, v, &v->lines.items[i]);
+        }
         if (strbuf_error(&b) < 0)
                 return -ENOMEM;
         (void) fwrite(b.data, 1, b.len, f);

@@ -3,7 +3,24 @@
 /* The table of `pvesm list`, made from the text of the answer. */
 #include <stdio.h>
 
+#include "base/str.h"
+#include "base/vec.h"
 #include "cli/span.h"
 
-/* `rows` begins with the JSON array of volumes. -EINVAL if it does not, -ENOMEM. */
-int volumes_print(FILE *f, Span rows);
+/* The rows that have been read. Zeroed is empty. */
+typedef struct Volumes {
+        VEC(struct Line) lines;
+        StrBuf text;   /* of the lines */
+        StrList aside; /* strings that had to be decoded or escaped */
+        size_t volid_width, size_digits;
+        bool any_approximate;
+} Volumes;
+
+void volumes_deinit(Volumes *v);
+/*
+ * For Request.consume: moves rows from the start of an answer to the Volumes. What remains is the same answer with
+ * fewer rows; whatever is incomplete or invalid stays in it.
+ */
+void volumes_consume(void *volumes, StrBuf *body);
+/* Adds `rows`, which begins with a JSON array of volumes, and prints all. -EINVAL if it does not, -ENOMEM. */
+int volumes_print(Volumes *v, FILE *f, Span rows);

@@ -103,7 +103,7 @@ void strbuf_deinit(StrBuf *b)
         *b = STRBUF_INIT;
 }
 
-static bool strbuf_reserve(StrBuf *b, size_t more)
+bool strbuf_reserve(StrBuf *b, size_t more)
 {
         size_t want, size = b->size ? b->size : 256;
         char *p;
@@ -128,24 +128,12 @@ fail:
         return false;
 }
 
-void strbuf_add(StrBuf *b, const void *data, size_t len)
+void strbuf_remove(StrBuf *b, size_t at, size_t len)
 {
-        if (!strbuf_reserve(b, len))
+        if (len == 0)
                 return;
-        if (len > 0)
-                memcpy(b->data + b->len, data, len);
-        b->len += len;
-        b->data[b->len] = '\0';
-}
-
-void strbuf_adds(StrBuf *b, const char *s)
-{
-        strbuf_add(b, s, strlen(s));
-}
-
-void strbuf_addc(StrBuf *b, char c)
-{
-        strbuf_add(b, &c, 1);
+        memmove(b->data + at, b->data + at + len, b->len - at - len + 1);
+        b->len -= len;
 }
 
 void strbuf_addf(StrBuf *b, const char *fmt, ...)

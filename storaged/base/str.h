@@ -46,9 +46,32 @@ typedef struct StrBuf {
 #define STRBUF_INIT (StrBuf){ 0 }
 
 void strbuf_deinit(StrBuf *b);
-void strbuf_add(StrBuf *b, const void *data, size_t len);
-void strbuf_adds(StrBuf *b, const char *s);
-void strbuf_addc(StrBuf *b, char c);
+/* Makes room for `more` bytes and the NUL. False after a failure. */
+bool strbuf_reserve(StrBuf *b, size_t more);
+
+/* Inline, because long lists are made of hundreds of thousands of tiny additions. */
+static inline void strbuf_add(StrBuf *b, const void *data, size_t len)
+{
+        if ((b->error || len >= b->size - b->len) && !strbuf_reserve(b, len))
+                return;
+        if (len > 0)
+                memcpy(b->data + b->len, data, len);
+        b->len += len;
+        b->data[b->len] = '\0';
+}
+
+static inline void strbuf_adds(StrBuf *b, const char *s)
+{
+        strbuf_add(b, s, strlen(s));
+}
+
+static inline void strbuf_addc(StrBuf *b, char c)
+{
+        strbuf_add(b, &c, 1);
+}
+
+/* The range must lie within the text. */
+void strbuf_remove(StrBuf *b, size_t at, size_t len);
 void strbuf_addf(StrBuf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 int strbuf_error(const StrBuf *b);
 /* The text, "" if empty; the caller frees it; NULL after an error. The buffer is empty afterwards. */

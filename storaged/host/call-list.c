@@ -138,7 +138,7 @@ static void last_keep(uint64_t stamp, const char *filter, const char *rows, size
         last.stamp = stamp;
 }
 
-static int list_all(Call *c)
+static int list_all(Call *c, rows_flush_fn flush)
 {
         AUTO(list_filter_deinit) ListFilter f = { 0 };
         AUTO(listing_deinit) Listing l = { .storage = c->target->storage };
@@ -150,7 +150,7 @@ static int list_all(Call *c)
         r = c->ops->list(c->self, &f.filter, list_row, &l, c->err);
         if (r < 0)
                 return row_error(c, r);
-        return rows_write(&l.rows, c->reply);
+        return rows_write(&l.rows, c->reply, flush, c->target->flush_userdata);
 }
 
 int call_list(Call *c)
@@ -166,7 +166,7 @@ int call_list(Call *c)
                 jsonw_raw(c->reply, last.rows, last.len);
                 return strbuf_error(c->reply);
         }
-        r = list_all(c);
+        r = list_all(c, stamp != 0 ? NULL : c->target->flush); /* a list that is kept must stay whole */
         if (r >= 0 && stamp != 0 && filter && strbuf_error(c->reply) >= 0)
                 last_keep(stamp, filter, c->reply->data + before, c->reply->len - before);
         return r;

@@ -7,6 +7,7 @@
 #include <storaged/plugin.h>
 
 #include "base/str.h"
+#include "host/rows.h"
 #include "wire/json.h"
 
 /* The plugin that the calls go to. */
@@ -15,6 +16,8 @@ typedef struct CallTarget {
         const struct storaged_host *host;
         void *self;          /* NULL before start, or if the plugin needs none */
         const char *storage; /* id; NULL: the worker has no storage, so only check_config, scan and some actions work */
+        rows_flush_fn flush; /* sends the start of a long list while the rest is written; or NULL */
+        void *flush_userdata;
 } CallTarget;
 
 /*

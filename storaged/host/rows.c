@@ -12,7 +12,7 @@
 #include "wire/volname.h"
 
 /* Keys are passed as JSON, with comma and colon, so that ten thousand rows need not escape the same words. */
-static void add_text(StrBuf *b, const char *key, const char *value)
+static inline void add_text(StrBuf *b, const char *key, const char *value)
 {
         if (!value)
                 return;
@@ -20,7 +20,7 @@ static void add_text(StrBuf *b, const char *key, const char *value)
         jsonw_string(b, value);
 }
 
-static void add_uint(StrBuf *b, const char *key, uint64_t value)
+static inline void add_uint(StrBuf *b, const char *key, uint64_t value)
 {
         strbuf_adds(b, key);
         jsonw_uint(b, value);
@@ -134,7 +134,7 @@ static void sort_rows(const char *names, Row *rows, size_t n, Row *spare)
         memcpy(rows + at, spare + left, (n_left - left) * sizeof(*rows));
 }
 
-int rows_write(Rows *r, StrBuf *b)
+int rows_write(Rows *r, StrBuf *b, rows_flush_fn flush, void *userdata)
 {
         if (r->rows.n > 1) {
                 Row *spare = reallocarray(NULL, r->rows.n / 2, sizeof(*spare));
@@ -145,8 +145,14 @@ int rows_write(Rows *r, StrBuf *b)
                 free(spare);
         }
         jsonw_array_begin(b);
-        for (size_t i = 0; i < r->rows.n; i++)
+        for (size_t i = 0; i < r->rows.n; i++) {
+                int k;
+
                 jsonw_raw(b, r->json.data + r->rows.items[i].json, r->rows.items[i].json_len);
+                k = flush ? flush(userdata, b) : 0;
+                if (k < 0)
+                        return k;
+        }
         jsonw_array_end(b);
         return strbuf_error(b);
 }

@@ -24,5 +24,8 @@ typedef struct Rows {
 void rows_deinit(Rows *r);
 /* 0 or -ENOMEM. */
 int rows_add(Rows *r, const char *storage, const struct storaged_volume *volume);
-/* Writes all rows as an array, sorted by name without regard to case. 0 or -ENOMEM. */
-int rows_write(Rows *r, StrBuf *b);
+/* May send and remove the start of `b`, but leaves at least one byte. 0 or -errno. */
+typedef int (*rows_flush_fn)(void *userdata, StrBuf *b);
+/* Writes all rows as an array, sorted by name without regard to case. Calls `flush` (or NULL) after each. 0 or -errno.
+ */
+int rows_write(Rows *r, StrBuf *b, rows_flush_fn flush, void *userdata);

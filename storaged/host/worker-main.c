@@ -122,6 +122,18 @@ static int worker_start(Worker *w, uint32_t call, json_object *args)
         return worker_send(w, FRAME_READY, call, &b);
 }
 
+static int flush_reply(void *userdata, StrBuf *reply)
+{
+        const Worker *w = userdata;
+        int r = 0;
+
+        while (r >= 0 && reply->len > FRAME_PIECE_MAX) {
+                r = frame_send_piece(w->socket, FRAME_REPLY, w->services.call, reply->data);
+                strbuf_remove(reply, 0, FRAME_PIECE_MAX);
+        }
+        return r;
+}
+
 static int worker_call(Worker *w, uint32_t call, const char *op, json_object *args, int fd)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -131,6 +143,8 @@ static int worker_call(Worker *w, uint32_t call, const char *op, json_object *ar
                 .host = &w->services.host,
                 .self = w->self,
                 .storage = w->is_started ? w->config.config.storage : NULL,
+                .flush = flush_reply,
+                .flush_userdata = w,
         };
         int r = call_run(&target, op, args, fd, &reply, &err);
 

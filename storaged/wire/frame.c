@@ -117,6 +117,20 @@ static int send_packet(int socket, const FrameHeader *h, const char *piece, int 
         return n < 0 ? -errno : 0;
 }
 
+int frame_send_piece(int socket, uint8_t type, uint32_t call, const char *piece)
+{
+        FrameHeader h = {
+                .magic = FRAME_MAGIC,
+                .version = FRAME_VERSION,
+                .type = type,
+                .flags = FRAME_MORE,
+                .call = call,
+                .length = FRAME_PIECE_MAX,
+        };
+
+        return send_packet(socket, &h, piece, -1);
+}
+
 int frame_send(int socket, uint8_t type, uint32_t call, const void *body, size_t len, int fd)
 {
         const char *p = body;

@@ -81,6 +81,8 @@ int frame_assembler_feed(FrameAssembler *a, const void *packet, size_t len, int 
 
 /* Sends a message in as many packets as it needs. Never returns -EAGAIN on a blocking socket. fd -1: none. */
 int frame_send(int socket, uint8_t type, uint32_t call, const void *body, size_t len, int fd);
+/* Sends FRAME_PIECE_MAX bytes of a message. Only more such pieces may follow, then the rest by frame_send(). */
+int frame_send_piece(int socket, uint8_t type, uint32_t call, const char *piece);
 /*
  * Receives one packet into `buf`, which must have room for a header and FRAME_PIECE_MAX. Returns the number of bytes, 0
  * at the end, or -errno. *ret_fd: the descriptor that came with it, or -EBADF.

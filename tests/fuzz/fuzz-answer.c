@@ -13,23 +13,43 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+/* The table, or "" if the answer is refused. `step` 0: all at once; else it arrives in pieces of that size. */
+static char *table_of(const char *text, size_t size, size_t step)
+{
+        AUTO(volumes_deinit) Volumes v = { 0 };
+        AUTO(strbuf_deinit) StrBuf body = STRBUF_INIT;
+        Span answer = { text, size };
+        char *table = NULL;
+        size_t len;
+        FILE *f = open_memstream(&table, &len);
+
+        for (size_t at = 0; step > 0 && at < size; at += step) {
+                strbuf_add(&body, text + at, size - at < step ? size - at : step);
+                volumes_consume(&v, &body);
+                answer = (Span) { body.data, body.len };
+        }
+        (void) volumes_print(&v, f, span_member(answer, "data"));
+        (void) fclose(f);
+        return table;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         char *text = malloc(size ? size : 1); /* of its exact size, so that a step too far is seen */
-        static FILE *sink;
         Span rows;
 
         if (!text)
                 return 0;
         memcpy(text, data, size);
-        if (!sink)
-                sink = fopen("/dev/null", "we");
         rows = span_member((Span) { text, size }, "data");
         if (rows.p) {
+                AUTO(freep) char *whole = table_of(text, size, 0), *pieces = table_of(text, size, size / 7 + 1);
+
                 (void) span_value(rows.p, rows.len);
-                (void) volumes_print(sink, rows);
+                if (!str_eq(whole, pieces))
+                        abort();
         }
         (void) once_parse(text, size, &a, &err);
         free(text);

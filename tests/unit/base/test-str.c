@@ -79,11 +79,12 @@ static void buffer_formats_more_than_it_holds(void **state)
 
 static void buffer_keeps_its_first_failure(void **state)
 {
+        volatile size_t huge = SIZE_MAX / 2; /* the compiler would reject a constant */
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         (void) state;
         strbuf_adds(&b, "before");
-        strbuf_add(&b, "", SIZE_MAX / 2); /* refused before a byte is read */
+        strbuf_add(&b, "", huge); /* refused before a byte is read */
         assert_int_equal(strbuf_error(&b), -ENOMEM);
         strbuf_adds(&b, "after");
         assert_int_equal(b.len, 6);

@@ -120,13 +120,27 @@ static void table_cells_stay_on_one_line(void **state)
                        "abcdef    1 x\n");
 }
 
+/* Whole, and as an answer that arrives in pieces of any size. */
 static void volumes_are(const char *rows, const char *expected)
 {
-        Printed p;
+        size_t len = strlen(rows);
 
-        printed_begin(&p);
-        assert_int_equal(volumes_print(p.f, (Span) { rows, strlen(rows) }), 0);
-        printed_is(&p, expected);
+        for (size_t step = 1; step <= len; step++) {
+                AUTO(volumes_deinit) Volumes v = { 0 };
+                AUTO(strbuf_deinit) StrBuf body = STRBUF_INIT;
+                Printed p;
+
+                strbuf_adds(&body, "{\"data\":");
+                for (size_t at = 0; at < len; at += step) {
+                        volumes_consume(&v, &body);
+                        strbuf_add(&body, rows + at, len - at < step ? len - at : step);
+                }
+                if (step == 1)
+                        assert_null(strstr(body.data, "},{\"volid"));
+                printed_begin(&p);
+                assert_int_equal(volumes_print(&v, p.f, span_member((Span) { body.data, body.len }, "data")), 0);
+                printed_is(&p, expected);
+        }
 }
 
 static void volumes_with_an_owner_come_first(void **state)
@@ -193,10 +207,11 @@ static void broken_lists_are_refused(void **state)
 
         (void) state;
         for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+                AUTO(volumes_deinit) Volumes v = { 0 };
                 Printed p;
 
                 printed_begin(&p);
-                if (volumes_print(p.f, (Span) { texts[i], strlen(texts[i]) }) != -EINVAL)
+                if (volumes_print(&v, p.f, (Span) { texts[i], strlen(texts[i]) }) != -EINVAL)
                         fail_msg("%s", texts[i]);
                 printed_is(&p, "");
         }

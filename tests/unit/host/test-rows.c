@@ -33,7 +33,7 @@ static json_object *written(Rows *rows)
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         json_object *o = NULL;
 
-        assert_int_equal(rows_write(rows, &b), 0);
+        assert_int_equal(rows_write(rows, &b, NULL, NULL), 0);
         assert_int_equal(json_parse(b.data, b.len, &o), 0);
         return o;
 }
