@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#define SMALL_DIR_MAX 200u /* entries */
+
 static void attr_from_statx(const struct statx *x, TreeAttr *ret)
 {
         *ret = (TreeAttr) {
@@ -100,10 +102,16 @@ int tree_local_list(Tree *t, const char *dir, unsigned flags, TreeEntryFn fn, vo
         int base = tree_local_base(t, &dir);
         int r = tree_local_dir_open(&d, t, base, dir);
 
-        while (r >= 0) {
+        for (size_t n = 0; r >= 0; n++) {
                 TreeAttr attr, *wanted = flags & TREE_NAMES_ONLY ? NULL : &attr;
                 const char *name;
 
+                if (wanted && n == SMALL_DIR_MAX) {
+                        int error;
+
+                        r = tree_local_dir_finish(&d, fn, userdata, &error);
+                        return r != 0 ? r : error;
+                }
                 r = tree_local_dir_next(&d, &name, wanted);
                 if (r <= 0)
                         break;

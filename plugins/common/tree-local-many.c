@@ -18,16 +18,14 @@
 #include <assert.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <sched.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
 
-#define THREADS_MAX 4u /* including the caller */
+#include "common/helpers.h"
+
 #define SLOTS_MAX 32u
 #define ROWS_SIZE ((size_t) 16 * 1024)
 #define DIRS_PER_THREAD 4u /* for fewer a thread doesn't pay */
-#define STACK_SIZE ((size_t) 256 * 1024)
 
 /* An entry in a slot; the next one follows the name, aligned. */
 typedef struct Row {
@@ -105,6 +103,13 @@ static void slot_read(Reading *rd, Slot *s, size_t index)
                 tree_local_dir_close(&s->dir);
 }
 
+static int give_entry(void *userdata, const char *name, const TreeAttr *attr)
+{
+        TreeMany *many = userdata;
+
+        return many->fn(many->userdata, many->n_listed, name, attr);
+}
+
 /* Passes the directory's entries to the caller's function; non-zero stops the listing. */
 static int slot_give(TreeMany *many, Slot *s)
 {
@@ -116,16 +121,8 @@ static int slot_give(TreeMany *many, Slot *s)
                 r = many->fn(many->userdata, many->n_listed, row->name, &row->attr);
                 at += ROW_ALIGN(offsetof(Row, name) + strlen(row->name) + 1);
         }
-        while (r == 0 && s->is_partial) {
-                const char *name;
-                TreeAttr attr;
-                int k = tree_local_dir_next(&s->dir, &name, &attr);
-
-                s->is_partial = k > 0;
-                s->error = k < 0 ? k : 0;
-                if (k > 0)
-                        r = many->fn(many->userdata, many->n_listed, name, &attr);
-        }
+        if (r == 0 && s->is_partial)
+                r = tree_local_dir_finish(&s->dir, give_entry, many, &s->error);
         if (r == 0 && s->error && !tree_is_no_directory(s->error))
                 r = s->error;
         return r;
@@ -198,52 +195,17 @@ static int give_all(Reading *rd)
         return r;
 }
 
-/* The number of useful helper threads. */
-static unsigned count_helpers(size_t n_dirs)
-{
-        cpu_set_t cpus;
-        size_t n = THREADS_MAX; /* more processors than fit into a cpu_set_t */
-
-        if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0)
-                n = (size_t) CPU_COUNT(&cpus);
-        if (n > THREADS_MAX)
-                n = THREADS_MAX;
-        if (n > n_dirs / DIRS_PER_THREAD)
-                n = n_dirs / DIRS_PER_THREAD;
-        return n > 1 ? (unsigned) n - 1 : 0;
-}
-
-/* Starts helpers with all signals blocked; works with fewer if some can't be started. */
-static unsigned start_helpers(Reading *rd, unsigned n, pthread_t ret[static THREADS_MAX])
-{
-        pthread_attr_t attr;
-        sigset_t all, old;
-        unsigned k = 0;
-
-        if (n == 0 || pthread_attr_init(&attr) != 0)
-                return 0;
-        (void) pthread_attr_setstacksize(&attr, STACK_SIZE); /* on failure the default remains */
-        (void) sigfillset(&all);
-        (void) pthread_sigmask(SIG_SETMASK, &all, &old);
-        while (k < n && pthread_create(&ret[k], &attr, helper_main, rd) == 0)
-                k++;
-        (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
-        (void) pthread_attr_destroy(&attr);
-        return k;
-}
-
 static int read_all(Reading *rd, unsigned n_helpers)
 {
-        pthread_t helpers[THREADS_MAX];
+        Helpers helpers;
         int r;
 
         (void) pthread_mutex_init(&rd->lock, NULL); /* these three cannot fail on Linux */
         (void) pthread_cond_init(&rd->has_room, NULL);
         (void) pthread_cond_init(&rd->is_read, NULL);
-        n_helpers = start_helpers(rd, n_helpers, helpers);
+        helpers_start(&helpers, n_helpers, helper_main, rd);
         r = give_all(rd);
-        for (unsigned i = 0; i < n_helpers; i++)
-                (void) pthread_join(helpers[i], NULL);
+        helpers_join(&helpers);
         (void) pthread_cond_destroy(&rd->is_read);
         (void) pthread_cond_destroy(&rd->has_room);
         (void) pthread_mutex_destroy(&rd->lock);
@@ -253,7 +215,7 @@ static int read_all(Reading *rd, unsigned n_helpers)
 int tree_local_list_many(Tree *t, TreeMany *many)
 {
         AUTO(closep) int fd = -EBADF;
-        unsigned n_helpers = count_helpers(many->n);
+        unsigned n_helpers = helpers_count(many->n / DIRS_PER_THREAD);
         Reading rd = { .tree = t, .many = many, .n_slots = n_helpers ? SLOTS_MAX : 1 };
         int r;
 

@@ -38,6 +38,11 @@ void tree_local_dir_close(LocalDir *d);
  * until the next call.
  */
 int tree_local_dir_next(LocalDir *d, const char **ret_name, TreeAttr *ret_attr);
+/*
+ * Passes the remaining entries of a large directory to `fn`, in order and on the calling thread. Returns 0, or the
+ * non-zero result of `fn` that stopped it. *ret_error: 0, or why the directory could not be read to its end.
+ */
+int tree_local_dir_finish(LocalDir *d, TreeEntryFn fn, void *userdata, int *ret_error);
 
 /* Operations that list directories. */
 int tree_local_list(Tree *t, const char *dir, unsigned flags, TreeEntryFn fn, void *userdata);

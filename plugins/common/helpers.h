@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Threads that help with one call, and are joined before it returns. */
+#include <pthread.h>
+#include <stddef.h>
+
+#define HELPERS_MAX 3u
+
+typedef struct Helpers {
+        pthread_t threads[HELPERS_MAX];
+        unsigned n;
+} Helpers;
+
+/* The number of useful helpers for work that is worth `n_threads`, including the caller. */
+unsigned helpers_count(size_t n_threads);
+/* Starts them with all signals blocked. The caller must cope if fewer, or none, can be started. */
+void helpers_start(Helpers *h, unsigned n, void *(*fn)(void *), void *userdata);
+void helpers_join(Helpers *h);
