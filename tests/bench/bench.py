@@ -5,6 +5,7 @@
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory noquorum allocs migrate lvm
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
+A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
 """
 import argparse
 import http.client
@@ -24,6 +25,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import BUILD, REPO, Daemon, GiB, UnixConnection, wait_until
 
 PVESM = os.path.join(BUILD, "pvesm")
+LIMIT = os.path.join(BUILD, "tests/bench/limit")
+PAUSE = 0.25  # longer than storaged reuses the figures of a status
 rows = []
 
 
@@ -40,7 +43,7 @@ def record(name, unit, values, target=None, at_least=False, digits=2):
     sign = ("≥" if at_least else "≤") if target is not None else ""
     shown = f"{sign} {target:g} {unit}" if target is not None else ""
     verdict = {True: "met", False: "MISSED", None: ""}[met]
-    print(f"{name:<46} {shown:>14} {median:>10.{digits}f} {p(values, 0.99):>10.{digits}f} {len(values):>6}  {verdict}", flush=True)
+    print(f"{name:<54} {shown:>14} {median:>10.{digits}f} {p(values, 0.99):>10.{digits}f} {len(values):>6}  {verdict}", flush=True)
 
 
 class Bench:
@@ -63,16 +66,29 @@ class Bench:
     def runs(self, n):
         return max(5, n // 10) if self.quick else n
 
-    def command(self, d, *args):
+    def command(self, d, *args, program=PVESM):
         """Milliseconds from exec to exit."""
-        argv = [PVESM, *args]
+        argv = [program, *args]
         begun = time.perf_counter()
-        pid = os.posix_spawn(PVESM, argv, d.env, file_actions=self.quiet)
+        pid = os.posix_spawn(program, argv, d.env, file_actions=self.quiet)
         _, status = os.waitpid(pid, 0)
         took = (time.perf_counter() - begun) * 1000
         if status != 0:
-            raise AssertionError(f"pvesm {' '.join(args)}: status {status}")
+            raise AssertionError(f"{' '.join(argv)}: status {status}")
         return took
+
+    def beside_limit(self, name, d, args, limit, runs, target=None, ratio=None, pause=0):
+        """Records a command, its limit and their ratio; returns the command's median."""
+        ours, bare = [], []
+        for _ in range(runs):
+            time.sleep(pause / 2)
+            bare.append(self.command(d, *limit, program=LIMIT))
+            time.sleep(pause / 2)
+            ours.append(self.command(d, *args))
+        record(name, "ms", ours, target)
+        record(f"{name}: {'C loop' if limit else 'empty program'}", "ms", bare)
+        record(f"{name}: ratio", "", [a / b for a, b in zip(ours, bare)], ratio)
+        return statistics.median(ours)
 
     def __enter__(self):
         null = os.open("/dev/null", os.O_RDWR)
@@ -95,6 +111,7 @@ class Bench:
                            ("status --output-format json", ("status", "--output-format", "json"))):
             self.command(d, *args)
             record(f"pvesm {name}", "ms", [self.command(d, *args) for _ in range(n)], 10)
+        self.beside_limit("pvesm status, 1 storage", d, ("status",), (), self.runs(40), 10, pause=PAUSE)
         times = []
         for i in range(n):
             vols.append(f"st:{100 + i // 500}/vm-{100 + i // 500}-x{i}.raw")
@@ -106,34 +123,47 @@ class Bench:
                                    for i in range(self.runs(100))], 10)
         d.stop()
 
-    def storages(self):
-        d = self.daemon("".join(f"dir: s{i}\n\tpath %ROOT%/s{i}\n\n" for i in range(100)))
-        wait_until(lambda: all(r["active"] for r in d.get("/nodes/n1/storage") if r["storage"] != "local"), "all are active", 60)
-        record("pvesm status, 100 storages", "ms", [self.command(d, "status") for _ in range(self.runs(300))], 15)
-        record("RSS storaged, 100 storages", "MB", [self.rss(d.pid)], 12)
-        d.stop()
-
-    def fill(self, top, n, write):
+    def many(self, n, target=None, memory=None):
+        d = self.daemon("".join(f"dir: s{i}\n\tpath %ROOT%/all/s{i}\n\n" for i in range(n)))
+        wait_until(lambda: all(r["active"] for r in d.get("/nodes/n1/storage")), "all are active", 120, PAUSE)
         for i in range(n):
-            folder = f"{top}/images/{100 + i // 20}"
-            if i % 20 == 0:
-                os.makedirs(folder)
-            write(folder, 100 + i // 20, i % 20)
+            d.content(f"s{i}")
+        name = f"pvesm status, {n} storages"
+        median = self.beside_limit(name, d, ("status",), ("status", d.root + "/all"), self.runs(40), target, pause=PAUSE)
+        fresh = []  # a status that gives up waiting would be fast, too
+        for _ in range(self.runs(10)):
+            time.sleep(2 * PAUSE)
+            fresh.append(100 * statistics.mean(r["age"] < 2 * PAUSE for r in d.get("/nodes/n1/storage")))
+        record(f"{name}: fresh rows", "%", fresh, 100, at_least=True)
+        record(f"PSS storaged and workers, {n} storages", "MB", [sum(map(self.pss, [d.pid, *d.workers()]))], memory)
+        d.stop()
+        return median / n
 
-    def listing(self, kind, write, first_target, after_target):
+    def storages(self):
+        self.many(100, 15, 12)
+        each = self.many(1000, 60)
+        record("status, time per storage, 5000 / 1000", "", [self.many(5000) / each], 1.2)
+
+    def fill(self, top, n, write, each):
+        for i in range(n):
+            folder = f"{top}/images/{100 + i // each}"
+            if i % each == 0:
+                os.makedirs(folder)
+            write(folder, 100 + i // each, i % each)
+
+    def listing(self, kind, write, first_target, after_target, each=20):
         n = 10000
         d = self.daemon("dir: st\n\tpath %ROOT%/st\n\tcontent images\n\n")
-        self.fill(d.root + "/st", n, write)
-        first, after = [], []
+        self.fill(d.root + "/st", n, write, each)
+        first = []
         for _ in range(self.runs(30)):
             d.stop()
             d = Daemon(d.root)
             first.append(self.command(d, "list", "st"))
-            after += [self.command(d, "list", "st") for _ in range(10)]
         rows_seen = len(d.content("st"))
         assert rows_seen == n, rows_seen
         record(f"pvesm list, {n} {kind}, first", "ms", first, first_target, digits=1)
-        record(f"pvesm list, {n} {kind}, after", "ms", after, after_target, digits=1)
+        self.beside_limit(f"pvesm list, {n} {kind}", d, ("list", "st"), ("list", d.root + "/st/images"), self.runs(200), after_target, 1.3)
         record(f"RSS worker, {n} {kind}", "MB", [max(self.rss(w) for w in d.workers())], 12)
         record(f"RSS storaged, after lists of {n} {kind}", "MB", [self.rss(d.pid)], 12)
         d.stop()
@@ -144,6 +174,7 @@ class Bench:
             with open(f"{folder}/vm-{vmid}-disk-{n}.raw", "wb") as f:
                 f.truncate(GiB)
         self.listing("raw", write, 150, 40)
+        self.listing("raw, one guest", write, 150, None, each=10000)
 
     def qcow2(self):
         # A version 3 header as qemu-img writes it, without a process each.
@@ -183,6 +214,11 @@ class Bench:
     def rss(pid):
         with open(f"/proc/{pid}/status", encoding="ascii") as f:
             return int(re.search(r"VmRSS:\s+(\d+)", f.read()).group(1)) / 1024
+
+    @staticmethod
+    def pss(pid):
+        with open(f"/proc/{pid}/smaps_rollup", encoding="ascii") as f:
+            return int(re.search(r"Pss:\s+(\d+)", f.read()).group(1)) / 1024
 
     def memory(self):
         d = self.daemon("dir: st\n\tpath %ROOT%/st\n\n")
@@ -224,7 +260,6 @@ class Bench:
         if failed or len(d.volids("st")) != len(times):
             print(f"!! {failed} allocs failed, {len(times)} were answered well, {len(d.volids('st'))} volumes are there")
         d.stop()
-
 
     def migrate(self):
         """Two nodes, one cluster directory: prepare on the source, activate on the target, commit on both."""
@@ -307,7 +342,7 @@ def main():
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))
     args = a.parse_args()
-    print(f"{'':<46} {'target':>14} {'p50':>10} {'p99':>10} {'runs':>6}")
+    print(f"{'':<54} {'target':>14} {'p50':>10} {'p99':>10} {'runs':>6}")
     with Bench(args.quick) as b:
         for name in args.names or names:
             getattr(b, name)()
