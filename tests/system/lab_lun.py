@@ -331,7 +331,8 @@ while usable() != 4:
         wwid = san.wwid(1)
 
         def groups():
-            return [len(json.loads(self.must(n, f"multipathd show map {wwid} json"))["map"]["path_groups"]) for n in NODES]
+            """In the kernel's table, each group begins with its selector. multipathd may not answer while it reconfigures."""
+            return [self.must(n, f"dmsetup table {wwid}").split().count("round-robin") for n in NODES]
 
         self.assertEqual(groups(), [1, 1])
         self.addCleanup(wait_until, lambda: groups() == [1, 1], "one path group again", 120)
