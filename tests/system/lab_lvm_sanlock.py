@@ -22,8 +22,9 @@ OTHER = os.path.basename(san.device(2))
 BOTH = (1, 2)
 HIS_OWN = 7  # node 2's number, which its administrator chose
 # With the watchdog, and a lvmlockd that can be told to adopt. The nodes' lvmlocal.conf are as on a new machine.
+# nowayout=0: wdmd 3.9 stops the watchdog while it is unused, which this kernel forbids by default.
 LOCKS = """p=$(pidof lvmlockd sanlock); kill $p; for i in $p; do while kill -0 $i 2> /dev/null; do sleep 0.1; done; done
-modprobe softdog soft_margin=60 && wdmd -G sanlock && sanlock daemon -U sanlock -G sanlock -w 1 -h 1
+modprobe softdog soft_margin=60 nowayout=0 && wdmd -G sanlock && sanlock daemon -U sanlock -G sanlock -w 1 -h 1
 rm -f /etc/lvm/lvmlocal.conf
 until sanlock client status > /dev/null 2>&1; do sleep 0.1; done
 """
