@@ -411,6 +411,6 @@ int cli_main(int argc, char **argv)
         if (n_help > 0)
                 return close_stdout(run_words(&c, help, n_help));
         if (r < 0)
-                return cli_error("ERROR: %s; see `pvesm help`", err.text);
+                return cli_error("ERROR: %s; see `%s help`", err.text, verb_program());
         return close_stdout(run_words(&c, argv + 1 + first, argc - 1 - first));
 }

@@ -167,7 +167,7 @@ static int on_signal(Follow *f)
         }
         progress_clear(&f->progress);
         if (f->n_signals > 1 || (leaves && f->n_signals > 0)) {
-                (void) cli_error("not waiting for the task; its state: pvesm task status '%s'", f->upid);
+                (void) cli_error("not waiting for the task; its state: %s task status '%s'", verb_program(), f->upid);
                 return 1;
         }
         (void) fputs("stopping the task; press ^C again to exit without waiting\n", stderr);
@@ -190,7 +190,7 @@ static int next_status(Follow *f, Answer *ret)
                 return r;
         if (r < 0) {
                 progress_clear(&f->progress);
-                return cli_error("%s; the state of the task: pvesm task status '%s'", err.text, f->upid);
+                return cli_error("%s; the state of the task: %s task status '%s'", err.text, verb_program(), f->upid);
         }
         if (ret->status != 200) {
                 progress_clear(&f->progress);

@@ -26,7 +26,7 @@ static const struct {
         { "Transfer", "export, import, upload" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Access", "activate, deactivate, holders" },
-        { "General", "doctor, schema, apiinfo, help" },
+        { "General", "doctor, schema, apiinfo, version, help" },
 };
 
 /* Those of several words, by the first one. */
@@ -81,7 +81,7 @@ static void print_row(FILE *f, const char *left, const char *text, size_t len)
 
 static void print_overview(FILE *f)
 {
-        (void) fputs("USAGE: pvesm <COMMAND> [ARGS] [OPTIONS]\n\n", f);
+        (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
         for (size_t i = 0; i < N(subjects); i++)
                 (void) fprintf(f, "%-*s%s\n", NAME_COLUMN, subjects[i].name, subjects[i].commands);
         (void) fputc('\n', f);
@@ -90,9 +90,10 @@ static void print_overview(FILE *f)
 
                 (void) fprintf(f, "%*s%s\n", NAME_COLUMN - n, "", groups[i].text);
         }
-        (void) fputs("\n`pvesm help NAME` explains a command or lists a group (volumes, scan, ...).\n"
-                     "`pvesm help --verbose` explains all commands.\n",
-                     f);
+        (void) fprintf(f,
+                       "\n`%s help NAME` explains a command or lists a group (volumes, scan, ...).\n"
+                       "`%s help --verbose` explains all commands.\n",
+                       verb_program(), verb_program());
 }
 
 /* --- groups */
@@ -106,14 +107,14 @@ static void print_summary(FILE *f, const Verb *v)
 
         if (options)
                 *options = '\0';
-        print_row(f, usage ? str_skip(usage, "pvesm ") : v->name, v->text,
+        print_row(f, usage ? usage + strlen(verb_program()) + 1 : v->name, v->text,
                   end ? (size_t) (end - v->text) : strlen(v->text) - 1);
 }
 
 /* The commands whose names begin with the words of `group`. */
 static void print_group(FILE *f, const char *group)
 {
-        (void) fprintf(f, "USAGE: pvesm %s <COMMAND> [ARGS] [OPTIONS]\n\n", group);
+        (void) fprintf(f, "USAGE: %s %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program(), group);
         VERB_EACH (v) {
                 const char *rest = str_skip(v->name, group);
 
@@ -128,7 +129,7 @@ static bool print_subject(FILE *f, const char *word)
         for (size_t i = 0; i < N(subjects); i++) {
                 if (!*word || strncasecmp(subjects[i].name, word, strlen(word)) != 0)
                         continue;
-                (void) fputs("USAGE: pvesm <COMMAND> [ARGS] [OPTIONS]\n\n", f);
+                (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
                 VERB_EACH (v)
                         if (verb_list_has(subjects[i].commands, v->name, strlen(v->name)))
                                 print_summary(f, v);
@@ -226,7 +227,7 @@ static void print_types(json_object *types, const char *name, bool is_verbose)
                 print_properties(type);
                 return;
         }
-        (void) puts("\n  Types; `pvesm help add TYPE` shows the properties of one:");
+        (void) printf("\n  Types; `%s help add TYPE` shows the properties of one:\n", verb_program());
         for (size_t i = 0; i < json_object_array_length(types); i++) {
                 json_object *t = json_object_array_get_idx(types, i);
                 const char *id = json_get_string(t, "type"), *summary = json_get_string(t, "summary");
@@ -283,6 +284,7 @@ void help_refuse(int answer, const char *const *words, size_t n_words, size_t n_
         size_t len = 0;
         const char *nearest = n_used < n_words ? verb_suggest(group, words[n_used], &len) : NULL;
 
+        strbuf_adds(&typed, verb_program());
         for (size_t i = 0; i < n_words && i <= n_used; i++) {
                 strbuf_addc(&typed, ' ');
                 output_escape(&typed, words[i], false);
@@ -291,15 +293,15 @@ void help_refuse(int answer, const char *const *words, size_t n_words, size_t n_
                 (void) fputs("ERROR: no command specified\n", stderr);
                 print_overview(stderr);
         } else if (answer == VERB_E_AMBIGUOUS) {
-                (void) fprintf(stderr, "ERROR: ambiguous command 'pvesm%s': %s\n", typed.data, names->data);
+                (void) fprintf(stderr, "ERROR: ambiguous command '%s': %s\n", typed.data, names->data);
         } else if (answer == VERB_E_GROUP && n_words == n_used) {
-                (void) fprintf(stderr, "ERROR: incomplete command 'pvesm%s'\n", typed.data);
+                (void) fprintf(stderr, "ERROR: incomplete command '%s'\n", typed.data);
                 print_group(stderr, group);
         } else if (nearest) {
-                (void) fprintf(stderr, "ERROR: unknown command 'pvesm%s'; did you mean 'pvesm %.*s'?\n", typed.data,
-                               (int) len, nearest);
+                (void) fprintf(stderr, "ERROR: unknown command '%s'; did you mean '%s %.*s'?\n", typed.data,
+                               verb_program(), (int) len, nearest);
         } else {
-                (void) fprintf(stderr, "ERROR: unknown command 'pvesm%s'; see `pvesm help%s%s`\n", typed.data,
+                (void) fprintf(stderr, "ERROR: unknown command '%s'; see `%s help%s%s`\n", typed.data, verb_program(),
                                *group ? " " : "", group);
         }
 }

@@ -217,6 +217,14 @@ void show_backups(Cli *c, json_object *data)
 
 /* --- lines */
 
+void show_version(Cli *c, json_object *data)
+{
+        const char *version = json_get_string(data, "version");
+
+        (void) c;
+        (void) printf("storaged %s\n", version ? version : "unknown");
+}
+
 void show_apiinfo(Cli *c, json_object *data)
 {
         (void) c;

@@ -3,6 +3,7 @@
 /* Answers as text: `show` in the table of commands. */
 #include "cli/cli.h"
 
+void show_version(Cli *c, json_object *data);
 void show_apiinfo(Cli *c, json_object *data);
 void show_backups(Cli *c, json_object *data);
 void show_ceph_health(Cli *c, json_object *data);

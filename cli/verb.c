@@ -5,6 +5,7 @@
  */
 #include "cli/verb.h"
 
+#include <errno.h>
 #include <string.h>
 
 #define WORD_MAX 32 /* longer ones are nobody's typing errors */
@@ -66,7 +67,7 @@ static const char *find_word(const char *prefix, size_t len, const char *word, S
                     strncmp(v->name + len, m.word, m.len) == 0)
                         return v->name + len;
         VERB_EACH (v)
-                if (strncmp(v->name, prefix, len) == 0 && !(v->flags & VERB_ALIAS))
+                if (strncmp(v->name, prefix, len) == 0 && !(v->flags & (VERB_ALIAS | VERB_EXACT)))
                         match_one(&m, v->name + len, word_len(v->name + len), v->flags & VERB_PVE);
         return match_end(&m, ret_answer);
 }
@@ -188,11 +189,16 @@ bool verb_has_options(const Verb *v)
         return verb_prints_data(v);
 }
 
+const char *verb_program(void)
+{
+        return str_eq(program_invocation_short_name, "storagectl") ? "storagectl" : "pvesm";
+}
+
 char *verb_usage(const Verb *v)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
-        strbuf_addf(&b, "pvesm %s", v->name);
+        strbuf_addf(&b, "%s %s", verb_program(), v->name);
         for (const Param *p = v->params; p && p->name; p++) {
                 if (p->flags & PARAM_POSITIONAL)
                         strbuf_addf(&b, p->flags & PARAM_OPTIONAL ? " [<%s>]" : " <%s>", p->name);

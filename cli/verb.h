@@ -49,6 +49,7 @@ enum verb_flags {
         VERB_OFFLINE = 1 << 3, /* also works without a running daemon */
         VERB_SYNC = 1 << 4,    /* asks for the result instead of a task */
         VERB_DATA = 1 << 5,    /* prints data although it has no `show` */
+        VERB_EXACT = 1 << 6,   /* has no prefixes, which it would take from an older command */
 };
 
 typedef struct Verb {
@@ -86,6 +87,9 @@ const char *verb_suggest(const char *group, const char *word, size_t *ret_len);
 /* True if `name` (of `len` bytes) is in a list such as "scan, set". */
 bool verb_list_has(const char *list, const char *name, size_t len);
 const Param *verb_find_param(const Verb *v, const char *name);
+/* The name for usage and hints: "storagectl" if we were called so, otherwise "pvesm". */
+const char *verb_program(void);
+
 /* "pvesm alloc <storage> <vmid> <filename> <size> [OPTIONS]"; the caller's to free; NULL if out of memory. */
 char *verb_usage(const Verb *v);
 /* True if the usage line needs [OPTIONS]. */

@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Debian packages for tests. Each function returns a directory of them, and builds it if it is out of date."""
+import contextlib
 import fcntl
 import glob
 import os
 import shutil
 import subprocess
+import tempfile
+import time
 import unittest
 
-from harness import BUILD, REPO
+from harness import BUILD, REPO, run
 
 # Without debug packages and compression, which take most of the time.
 QUICK = {"DEB_BUILD_OPTIONS": "noautodbgsym", "DPKG_DEB_COMPRESSOR_LEVEL": "0"}
@@ -48,3 +51,22 @@ def first():
     """The first release, as version 0.1.0."""
     out = os.path.join(BUILD, "deb-first")
     return _build(out, ["tests/upgrade/first-packages", out], PACKAGING + ["tests/upgrade/first-*"])
+
+
+def version():
+    return run("dpkg-parsechangelog", "-S", "Version", cwd=REPO).out.strip()
+
+
+@contextlib.contextmanager
+def signing_key():
+    """An environment with a new GnuPG key, whose name is in KEY."""
+    with tempfile.TemporaryDirectory() as home:
+        env = dict(os.environ, GNUPGHOME=home, KEY="repository-test")
+        try:
+            # Dated back, because a lab node's clock may be behind the host's.
+            with open(os.path.join(home, "gpg.conf"), "w", encoding="ascii") as f:
+                f.write(f"faked-system-time {int(time.time()) - 3600}!\n")
+            run("gpg", "--batch", "--passphrase", "", "--quick-generate-key", env["KEY"], "ed25519", env=env)
+            yield env
+        finally:
+            run("gpgconf", "--kill", "gpg-agent", env=env)

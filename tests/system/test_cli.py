@@ -8,7 +8,8 @@ import struct
 import subprocess
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import DaemonTest, MiB, main, qemu_img_info, qemu_reads, qemu_write, run
+import debs  # noqa: E402
+from harness import BUILD, DaemonTest, MiB, main, qemu_img_info, qemu_reads, qemu_write, run
 
 
 class Verbs(DaemonTest):
@@ -173,6 +174,13 @@ class Verbs(DaemonTest):
         self.assertIn("pvesm list", r.err, "the usage line comes along")
         self.cli_refused(self.d.pvesm("list", "st", "--vmid", "abc", check=False), 2, "vmid")
         self.cli_refused(self.d.pvesm("list", "st", "--content", check=False), 2, "content")
+
+    def test_versions_agree(self):
+        version = debs.version()
+        self.assertEqual(run(os.path.join(BUILD, "storaged"), "--version").out, f"storaged {version}\n")
+        self.assertEqual(self.d.pvesm("version").out, f"storaged {version}\n")
+        answer = self.d.get("/version")
+        self.assertEqual((answer["version"], answer["release"]), (version, version.rpartition(".")[0]))
 
     def test_apiinfo_and_help(self):
         self.assertEqual(self.d.pvesm("apiinfo").out, "APIVER 15\nAPIAGE 6\n")

@@ -40,6 +40,7 @@ static void words_find_rows(void **state)
                 { "i", NULL, "import", 0 },          /* not our info */
                 { "inf", NULL, "info", 0 },
                 { "t", NULL, "", VERB_E_AMBIGUOUS }, /* task, template */
+                { "v", "show", "vg show", 0 },       /* not version, which came later */
                 { "ta", "li", "task list", 0 },
                 { "task", "l", "", VERB_E_AMBIGUOUS }, /* list, log */
                 { "p", NULL, "", VERB_E_AMBIGUOUS },
