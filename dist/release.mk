@@ -1,6 +1,7 @@
 # What a release consists of: packages, an apt repository, a source tarball, a bill of materials (docs/install.md).
 DEBS ?= build/deb
 TARBALL := $(B)/storaged-$(VERSION).tar.gz
+SBOM := $(B)/storaged-$(VERSION).spdx
 
 $(patsubst %.c,$(B)/obj/%.o,$(shell grep -rl --include='*.c' STORAGED_VERSION storaged cli clusterfs)): debian/changelog
 
@@ -17,3 +18,10 @@ dist: ## source tarball of the last commit, in build/
 	$(Q)git diff --quiet HEAD || echo "warning: uncommitted changes are not in the tarball" >&2
 	$(Q)mkdir -p $(B) && git archive --prefix=storaged-$(VERSION)/ -o $(TARBALL) HEAD
 	$(Q)echo $(TARBALL)
+
+# reuse takes the licence of files without an SPDX tag from .reuse/dep5, which has the format of debian/copyright.
+sbom: dist ## SPDX bill of materials of that tarball, in build/
+	$(Q)command -v reuse > /dev/null || { echo "make sbom needs the package reuse" >&2; exit 1; }
+	$(Q)set -e; work=$$(mktemp -d); trap 'rm -rf $$work' EXIT; tar -C $$work -xf $(TARBALL); cd $$work/storaged-$(VERSION); \
+	   install -D -m 0644 debian/copyright .reuse/dep5; reuse spdx -o "$(abspath $(SBOM))"
+	$(Q)echo $(SBOM)

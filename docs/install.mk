@@ -28,7 +28,7 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	for u in storaged $(if $(HAVE_CLUSTERFS),clusterfs); do \
 	   sed 's|@sbindir@|$(prefix)/sbin|' dist/$$u.service > $(DESTDIR)$(unitdir)/$$u.service && \
 	   chmod 0644 $(DESTDIR)$(unitdir)/$$u.service || exit 1; done
-	$(foreach u,$(wildcard dist/*.socket),install -m 0644 $(u) $(DESTDIR)$(unitdir))
+	install -m 0644 dist/storaged.socket $(DESTDIR)$(unitdir)
 	install -D -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/storagectl.1
 	install -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/pvesm.1
 	install -D -m 0644 $(B)/pvesm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvesm
@@ -37,5 +37,5 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	$(foreach p,$(INSTALLED_PLUGINS),install -D -m 0644 plugins/$(p)/$(p).7 $(DESTDIR)$(mandir)/man7/storaged-$(p).7 &&) true
 	$(if $(MAN7),install -D -m 0644 -t $(DESTDIR)$(mandir)/man7 $(MAN7))
 	$(if $(MAN8),install -D -m 0644 -t $(DESTDIR)$(mandir)/man8 $(MAN8))
-	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged docs/*.md docs/overview.svg
+	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged NEWS docs/*.md docs/overview.svg
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/decisions docs/decisions/*.md

@@ -1,5 +1,5 @@
 # The helper of the rules, and where both go.
-udevdir ?= /lib/udev
+udevdir ?= /usr/lib/udev
 
 all: $(B)/storaged-wwid
 $(B)/storaged-wwid: udev/storaged-wwid.c
