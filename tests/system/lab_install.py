@@ -1,0 +1,262 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The packages on nodes that boot systemd. The commands are taken from the README and from docs/install.md."""
+import json
+import os
+import re
+import shlex
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import debs
+from harness import REPO, main, run, wait_until
+from labcase import LabCase, Writer, only_soak, wrong_blocks
+from labkit import cluster, net, node, systemd
+
+DEBS = "/share/build/deb"
+VOLUME = "fast:100/vm-100-disk-0.raw"
+IMAGE = "/srv/fast/images/100/vm-100-disk-0.raw"
+SLOW = 1800
+
+
+def blocks(section, page="docs/install.md"):
+    """The code blocks of a section."""
+    with open(os.path.join(REPO, page), encoding="utf-8") as f:
+        text = f.read().split(f"\n## {section}\n")[1].split("\n## ")[0]
+    return re.findall(r"^```\w*\n(.*?)^```", text, re.M | re.S)
+
+
+class InstallCase(LabCase):
+    """Each class is one story: its steps build on each other."""
+    KIND = "in"
+    UP = ("--systemd", "fresh", "--nodes", "1", "--luns", "0")
+
+    def setUp(self):
+        systemd.share(self.lab, debs.current(), "build/deb")
+
+    def steps(self, *steps):
+        for step in steps:
+            step()
+            self.tell("ok", step.__name__.replace("_", " "))
+
+    def sh(self, script, n=1, cwd=DEBS):
+        return self.must(n, f"cd {cwd} && DEBIAN_FRONTEND=noninteractive bash -ec {shlex.quote(script)} 2>&1", timeout=SLOW)
+
+    def refused(self, script):
+        status, text = self.on(1, f"cd {DEBS} && {script} 2>&1", timeout=SLOW)
+        self.assertNotEqual(status, 0, text)
+        return text
+
+    def data(self, command, n=1):
+        return json.loads(self.sh(f"storagectl {command} --output-format json", n))
+
+    def unit(self, name, key):
+        return self.sh(f"systemctl show --value -p {key} {name}")
+
+    def installed(self):
+        return set(re.findall(r"^installed (.*)$", self.sh("dpkg-query -W -f '${db:Status-Status} ${Package}\\n'"), re.M))
+
+    def wait_active(self, storage, n=1):
+        wait_until(lambda: self.data(f"status --storage {storage}", n)[0]["active"], f"{storage} is active on node {n}", 600, 0.5)
+
+    def volumes(self, storage, n=1):
+        self.wait_active(storage, n)
+        return sorted(v["volid"] for v in self.data(f"list {storage}", n))
+
+
+class OneNode(InstallCase):
+    def test_from_installation_to_removal(self):
+        self.steps(self.first_commands, self.volumes_under_the_limits_of_the_unit, self.restart_and_crash, self.power_cut,
+                   self.plugin_from_a_signed_repository, self.upgrade_under_a_writer, self.removal)
+
+    def first_commands(self):
+        readme = blocks("Start", "README.md")[1]
+        self.assertIn(blocks("One node")[0], readme)
+        self.assertNotIn("qemu-utils", self.installed())
+        self.assertIn(f"successfully created '{VOLUME}'", self.sh(readme, cwd="/share"))
+        self.assertNotIn("librados2", self.installed())
+        self.sh("pvesm doctor")
+
+    def volumes_under_the_limits_of_the_unit(self):
+        status = self.sh(f"cat /proc/{self.unit('storaged', 'MainPID')}/status")
+        self.assertIn("NoNewPrivs:\t1\nSeccomp:\t2", status)
+        self.sh("""v=fast:101/vm-101-disk-0.qcow2
+                   pvesm alloc fast 101 '' 4M --format qcow2
+                   qemu-io -c 'write -P 7 0 1M' $(pvesm path $v)
+                   pvesm snapshot $v before
+                   qemu-io -c 'write -P 8 0 1M' $(pvesm path $v)
+                   pvesm rollback $v before
+                   pvesm export $v raw+size /tmp/stream
+                   pvesm import fast:102/vm-102-disk-0.raw raw+size /tmp/stream
+                   qemu-io -f raw -c 'read -P 7 0 1M' /srv/fast/images/102/vm-102-disk-0.raw
+                   pvesm free $v
+                   pvesm free fast:102/vm-102-disk-0.raw""")
+
+    def restart_and_crash(self):
+        for command in ("restart", "kill --signal KILL --kill-whom main"):
+            before = self.unit("storaged", "MainPID")
+            self.sh(f"systemctl {command} storaged")
+            wait_until(lambda: self.unit("storaged", "MainPID") not in ("0", before), "a new daemon", 300, 0.2)
+            self.assertEqual(self.volumes("fast"), [VOLUME])
+
+    def power_cut(self):
+        """What storaged acknowledged after the last sync must be there."""
+        self.sh("sync; pvesm add dir late --path /srv/late --content images; pvesm alloc late 103 '' 1G")
+        node.power_cut(self.lab, 1)
+        self.fault("boot", 1)
+        self.assertEqual(self.unit("storaged", "ActiveState"), "active")
+        self.assertEqual(self.volumes("late"), ["late:103/vm-103-disk-0.raw"])
+        self.assertEqual(self.data("list late")[0]["size"], 1 << 30)
+
+    def plugin_from_a_signed_repository(self):
+        def has_nfs():
+            return next(t["plugin"] for t in self.data("schema")["types"] if t["type"] == "nfs")
+
+        make, use = blocks("An apt repository")
+        with debs.signing_key() as env:
+            run("sh", "-c", make.replace("/srv/apt", self.lab.share + "/apt"), env=dict(env, DEBS=debs.current()), cwd=REPO, timeout=SLOW)
+        self.assertFalse(has_nfs())
+        self.sh("ln -s /share/apt /srv/apt\n" + use)
+        self.assertTrue(has_nfs())
+
+    def upgrade_under_a_writer(self):
+        """dpkg runs the same scripts for the same version as for a newer one."""
+        daemon, socket = self.unit("storaged", "InvocationID"), self.unit("storaged.socket", "InvocationID")
+        self.sh(f"pvesm activate {VOLUME}; mkfifo /run/guest")
+        self.sh(f"systemd-run --unit guest sh -c 'exec 3<> {IMAGE}; printf before >&3; cat /run/guest >&3'")
+        self.sh("apt-get install -y --reinstall storaged storaged-nfs")
+        self.assertNotEqual(self.unit("storaged", "InvocationID"), daemon)
+        self.assertEqual(self.unit("storaged.socket", "InvocationID"), socket)
+        self.assertEqual(self.volumes("fast"), [VOLUME])
+        self.assertEqual(self.unit("guest", "ActiveState"), "active")
+        self.sh("printf ,after > /run/guest")
+
+    def removal(self):
+        config = self.sh("cat /etc/pve/storage.cfg")
+        self.sh(blocks("Upgrade and removal")[0])
+        self.refused("pgrep storaged")
+        self.assertEqual(self.sh("systemctl list-units --no-legend 'storaged*'"), "")
+        self.assertEqual(self.sh("find /etc/systemd /usr/sbin /usr/lib /var/lib -maxdepth 4 -name '*storaged*' -o -name pvesm"), "")
+        self.assertEqual(self.sh("cat /etc/pve/storage.cfg"), config)
+        self.assertEqual(self.sh(f"head -c 12 {IMAGE}"), "before,after")
+
+
+@only_soak("boots another node")
+class OverMakeInstall(InstallCase):
+    UP = ("--systemd", "full", "--nodes", "1", "--luns", "0")
+
+    def test_packages_replace_a_running_first_release(self):
+        old = systemd.share(self.lab, debs.first(), "old")
+        self.sh(f"""for deb in {old}/*.deb; do dpkg-deb --fsys-tarfile $deb | tar -C / -x --keep-directory-symlink --exclude=./etc; done
+                    mkdir -p /etc/libvirt/hooks/qemu.d
+                    ln -s /usr/lib/storaged/hooks/libvirt-qemu /etc/libvirt/hooks/qemu.d/storaged
+                    systemctl enable --now storaged
+                    pvesm add dir fast --path /srv/fast --content images
+                    pvesm alloc fast 100 '' 1M""")
+        self.assertEqual(self.data("apiinfo")["version"], "0.1.0")
+        writer = Writer(self.lab, 1, IMAGE)
+        systemd.install(self.lab, 1, DEBS, "storaged", "storaged-pvesm")
+        last = writer.end()
+        self.assertEqual(self.data("version")["version"], debs.version())
+        self.sh(blocks("Beside libvirt")[0])
+        self.sh("test ! -L /etc/libvirt/hooks/qemu.d/storaged && test -z \"$(dpkg --verify storaged-libvirt)\"")
+        hook = "echo invalid | /etc/libvirt/hooks/qemu.d/storaged guest prepare begin -"
+        self.assertIn("storaged: guest", self.refused(hook))
+        self.sh("dpkg --remove storaged-libvirt; " + hook)
+
+        systemd.power_off(self.lab, 1)
+        self.fault("boot", 1)
+        self.assertEqual(self.volumes("fast"), [VOLUME])
+        self.assertEqual(wrong_blocks(node.execute(self.lab, 1, f"cat {IMAGE}")[1], last), [])
+
+
+@only_soak("installs Ceph's libraries")
+class BesideProxmox(InstallCase):
+    """Debian does not have Proxmox VE. Three stand-ins have the names, relations and files of its packages that ours could collide with."""
+    UP = OverMakeInstall.UP
+    THEIRS = {"libpve-storage-perl": ("usr/sbin/pvesm usr/share/man/man1/pvesm.1.gz usr/share/bash-completion/completions/pvesm", ""),
+              "pve-cluster": ("usr/bin/pmxcfs", ""),
+              "pve-qemu-kvm": ("usr/bin/qemu-img", "Provides: qemu-utils\nConflicts: qemu-utils\nReplaces: qemu-utils\n")}
+
+    def stand_in(self, name, files, relations):
+        control = f"Package: {name}\nVersion: 9\nArchitecture: all\nMaintainer: nobody\nDescription: stand-in\n{relations}"
+        with tempfile.TemporaryDirectory() as tree:
+            for path in ["DEBIAN/control", *files.split()]:
+                run("install", "-D", "-m", "644", "/dev/stdin", os.path.join(tree, path), stdin=control.encode())
+            run("dpkg-deb", "--build", tree, self.lab.share)
+
+    def test_nothing_of_proxmox_is_taken_away(self):
+        for name, (files, relations) in self.THEIRS.items():
+            self.stand_in(name, files, relations)
+        self.sh("dpkg --install /share/*.deb")
+        before = self.installed()
+        self.sh(blocks("Beside Proxmox VE")[0])
+        served = {t["type"] for t in self.data("schema")["types"] if t["plugin"]}
+        self.assertLessEqual({"dir", "nfs", "lvm", "lvmthin", "rbd", "cephfs"}, served)
+        self.sh("apt-get install -y ./storaged-clusterfs_*.deb; systemctl start clusterfs")
+        self.assertEqual(self.unit("clusterfs", "ActiveState"), "inactive")
+        self.assertIn("use storagectl", self.refused("apt-get install -y ./storaged-pvesm_*.deb"))
+        self.sh(blocks("Upgrade and removal")[0])
+        self.assertLessEqual(before, self.installed())
+        self.assertEqual(self.sh("dpkg --verify " + " ".join(self.THEIRS)), "")
+
+
+@only_soak("installs Corosync, LVM and the SAN's daemons on three nodes")
+class ThreeNodes(InstallCase):
+    UP = ("--systemd", "fresh", "--nodes", "3", "--luns", "1", "--size", "10240", "--nfs")
+
+    def test_cluster_with_nfs_and_san(self):
+        self.steps(self.cluster_with_nfs, self.volume_group, self.reboot, self.upgrade_leaves_the_cluster_alone, self.removal)
+
+    def everywhere(self, script):
+        cluster.on_all((1, 2, 3), lambda n: self.sh(script, n))
+
+    def cluster_with_nfs(self):
+        install, config, corosync, start, check, storage = blocks("Three nodes from nothing")
+        self.everywhere(install)
+        self.assertEqual(self.unit("clusterfs", "UnitFileState"), "disabled")
+        # The lab has other addresses, slower nodes, and a shared folder in place of ssh.
+        config = config.replace("10.0.0.", "10.77.1.").replace("token: 1000", "token: 20000")
+        keygen, _scp, restart, _quorum = corosync.splitlines()
+        self.sh(keygen + "\ncp /etc/corosync/authkey /share/")
+        self.everywhere(f"cp /share/authkey /etc/corosync/; echo {shlex.quote(config)} > /etc/corosync/corosync.conf; {restart}")
+        cluster.wait_quorum(self.lab, 1, True, [1, 2, 3], 600)
+        self.everywhere(start)
+        wait_until(lambda: self.on(1, "pvesm doctor --all", timeout=SLOW)[0] == 0, "the nodes reach each other", 600, 1)
+        self.sh(check)
+        self.sh(storage.replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
+        self.sh(blocks("Beside libvirt")[1])
+        self.assertEqual(self.volumes("filer", 3), ["filer:100/vm-100-disk-0.raw"])
+
+    def volume_group(self):
+        login, create = blocks("A volume group on a SAN")
+        self.everywhere(re.sub(r"(.*)10\.0\.0\.201.*", lambda m: "\n".join(m[1] + portal for portal in net.PORTALS), login) + "udevadm settle")
+        self.sh(create)
+        self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
+
+    def reboot(self):
+        systemd.power_off(self.lab, 3)
+        self.fault("boot", 3)
+        self.assertEqual(self.volumes("filer", 3), ["filer:100/vm-100-disk-0.raw"])
+        self.assertEqual(self.volumes("san", 3), ["san:vm-100-disk-0"])
+
+    def upgrade_leaves_the_cluster_alone(self):
+        before = self.unit("clusterfs lvmlockd", "InvocationID")
+        self.assertIn("systemctl restart clusterfs", self.sh("dpkg --install storaged{,-lvm,-clusterfs}_*.deb"))
+        self.assertEqual(self.unit("clusterfs lvmlockd", "InvocationID"), before)
+
+    def removal(self):
+        purge = blocks("Upgrade and removal")[0].strip()
+        before = self.installed()
+        text = self.refused("apt-get remove -y storaged-lvm")
+        self.assertIn("in use on this node: san", text)
+        self.assertEqual(self.installed(), before)
+        self.sh("pvesm set san --nodes n2,n3; " + re.search(r"vgchange .*san", text)[0])
+        self.sh(purge)
+        self.sh("ls /var/lib/storaged/clusterfs/* && mountpoint /mnt/pve/filer")
+        self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
+
+
+if __name__ == "__main__":
+    main()
