@@ -44,7 +44,7 @@ int tree_local_truncate(Tree *t, const char *path, uint64_t bytes)
                 return fd;
         if (bytes > INT64_MAX)
                 return -EFBIG;
-        return ftruncate(fd, (off_t) bytes) < 0 ? -errno : 0;
+        return ftruncate(fd, (off_t) bytes) < 0 || (tree_local_is_local_fs(fd) && fsync(fd) < 0) ? -errno : 0;
 }
 
 int tree_local_write(Tree *t, const char *path, const void *data, size_t n, uint32_t mode)
@@ -88,19 +88,36 @@ static int rename_by_link(int from_fd, const char *from, int to_fd, const char *
         return unlinkat(from_fd, from, 0) < 0 ? -errno : 0;
 }
 
+/*
+ * A rename completes most operations, so it has to survive a power failure; on a shared file system that is left to the
+ * server. An error is not returned: callers would undo their earlier steps, although the rename has happened.
+ */
+static void sync_directory(int dir)
+{
+        AUTO(closep) int fd = -EBADF;
+
+        if (tree_local_is_local_fs(dir))
+                fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd >= 0)
+                (void) fsync(fd);
+}
+
 int tree_local_rename(Tree *t, const char *from, const char *to, unsigned flags)
 {
         const char *from_name, *to_name;
         AUTO(closep) int from_fd = tree_local_open_parent(t, from, &from_name);
         AUTO(closep) int to_fd = tree_local_open_parent(t, to, &to_name);
+        int r = 0;
 
         if (from_fd < 0 || to_fd < 0)
                 return from_fd < 0 ? from_fd : to_fd;
-        if (renameat2(from_fd, from_name, to_fd, to_name, flags & TREE_NO_REPLACE ? RENAME_NOREPLACE : 0) == 0)
-                return 0;
-        if (errno == EINVAL && (flags & TREE_NO_REPLACE))
-                return rename_by_link(from_fd, from_name, to_fd, to_name);
-        return -errno;
+        if (renameat2(from_fd, from_name, to_fd, to_name, flags & TREE_NO_REPLACE ? RENAME_NOREPLACE : 0) < 0)
+                r = -errno;
+        if (r == -EINVAL && (flags & TREE_NO_REPLACE))
+                r = rename_by_link(from_fd, from_name, to_fd, to_name);
+        if (r == 0)
+                sync_directory(to_fd);
+        return r;
 }
 
 int tree_local_unlink(Tree *t, const char *path)

@@ -19,7 +19,7 @@
 #define CIFS_MAGIC 0xff534d42u
 #define GFS2_MAGIC 0x01161970u
 
-static bool is_of_this_machine(int fd)
+bool tree_local_is_local_fs(int fd)
 {
         static const unsigned long shared[] = {
                 NFS_SUPER_MAGIC,  CIFS_MAGIC,       SMB_SUPER_MAGIC, SMB2_SUPER_MAGIC,
@@ -47,7 +47,7 @@ static bool is_private_directory(Tree *t, const char *path)
         struct stat st;
 
         return fd >= 0 && fstat(fd, &st) == 0 && is_administrators(st.st_uid) && !(st.st_mode & (S_IWGRP | S_IWOTH)) &&
-               is_of_this_machine(fd);
+               tree_local_is_local_fs(fd);
 }
 
 /* Whether the link `path` was created by an administrator. */

@@ -11,6 +11,9 @@
  */
 int tree_local_open_parent(Tree *t, const char *path, const char **ret_name);
 
+/* False for a file on a network, cluster or FUSE file system. */
+bool tree_local_is_local_fs(int fd);
+
 /*
  * The directory in which to resolve `*path`, borrowed: the root, or the target of a link that is followed; *path then
  * becomes the rest of the path.
