@@ -2,6 +2,7 @@
 """Debian packages for tests. Each function returns a directory of them, and builds it if it is out of date."""
 import contextlib
 import fcntl
+import functools
 import glob
 import os
 import shutil
@@ -38,6 +39,7 @@ def _build(out, argv, sources):
     return out
 
 
+@functools.cache
 def current():
     """From the objects of the build under test. STORAGED_DEBS names other packages, such as those of `make deb`."""
     if "STORAGED_DEBS" in os.environ:
@@ -47,6 +49,7 @@ def current():
     return _build(out, ["tools/make-deb", ".", out, BUILD], PACKAGING + sources)
 
 
+@functools.cache
 def first():
     """The first release, as version 0.1.0."""
     out = os.path.join(BUILD, "deb-first")

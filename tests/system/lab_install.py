@@ -101,8 +101,8 @@ class OneNode(InstallCase):
             self.assertEqual(self.volumes("fast"), [VOLUME])
 
     def power_cut(self):
-        """What storaged acknowledged after the last sync must be there."""
-        self.sh("sync; pvesm add dir late --path /srv/late --content images; pvesm alloc late 103 '' 1G")
+        """What storaged acknowledged after the last sync must be there, without the help of ext4's periodic commit."""
+        self.sh("mount -o remount,commit=600 /; sync; pvesm add dir late --path /srv/late --content images; pvesm alloc late 103 '' 1G")
         node.power_cut(self.lab, 1)
         self.fault("boot", 1)
         self.assertEqual(self.unit("storaged", "ActiveState"), "active")
@@ -202,9 +202,10 @@ class BesideProxmox(InstallCase):
         self.assertEqual(self.sh("dpkg --verify " + " ".join(self.THEIRS)), "")
 
 
-@only_soak("installs Corosync, LVM and the SAN's daemons on three nodes")
+@only_soak("boots three nodes")
 class ThreeNodes(InstallCase):
-    UP = ("--systemd", "fresh", "--nodes", "3", "--luns", "1", "--size", "10240", "--nfs")
+    """On the disk "full" Debian's own packages are installed already. The story enables their units, as their installation would."""
+    UP = ("--systemd", "full", "--nodes", "3", "--luns", "1", "--size", "10240", "--nfs")
 
     def test_cluster_with_nfs_and_san(self):
         self.steps(self.cluster_with_nfs, self.volume_group, self.reboot, self.upgrade_leaves_the_cluster_alone, self.removal)
@@ -214,7 +215,7 @@ class ThreeNodes(InstallCase):
 
     def cluster_with_nfs(self):
         install, config, corosync, start, check, storage = blocks("Three nodes from nothing")
-        self.everywhere(install)
+        self.everywhere(install + "systemctl enable corosync")
         self.assertEqual(self.unit("clusterfs", "UnitFileState"), "disabled")
         # The lab has other addresses, slower nodes, and a shared folder in place of ssh.
         config = config.replace("10.0.0.", "10.77.1.").replace("token: 1000", "token: 20000")
@@ -231,6 +232,8 @@ class ThreeNodes(InstallCase):
 
     def volume_group(self):
         login, create = blocks("A volume group on a SAN")
+        self.everywhere("echo InitiatorName=$(iscsi-iname) > /etc/iscsi/initiatorname.iscsi\n"
+                        "systemctl enable --now multipathd iscsid open-iscsi dlm lvmlockd lvmlocks")
         self.everywhere(re.sub(r"(.*)10\.0\.0\.201.*", lambda m: "\n".join(m[1] + portal for portal in net.PORTALS), login) + "udevadm settle")
         self.sh(create)
         self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
@@ -243,7 +246,7 @@ class ThreeNodes(InstallCase):
 
     def upgrade_leaves_the_cluster_alone(self):
         before = self.unit("clusterfs lvmlockd", "InvocationID")
-        self.assertIn("systemctl restart clusterfs", self.sh("dpkg --install storaged{,-lvm,-clusterfs}_*.deb"))
+        self.assertIn("systemctl restart storaged clusterfs", self.sh("dpkg --install storaged{,-lvm,-clusterfs}_*.deb"))
         self.assertEqual(self.unit("clusterfs lvmlockd", "InvocationID"), before)
 
     def removal(self):
