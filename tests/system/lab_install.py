@@ -49,7 +49,7 @@ class InstallCase(LabCase):
         return text
 
     def data(self, command, n=1):
-        return json.loads(self.sh(f"storagectl {command} --output-format json", n))
+        return json.loads(self.must(n, f"storagectl {command} --output-format json", timeout=SLOW))
 
     def unit(self, name, key):
         return self.sh(f"systemctl show --value -p {key} {name}")
@@ -58,7 +58,11 @@ class InstallCase(LabCase):
         return set(re.findall(r"^installed (.*)$", self.sh("dpkg-query -W -f '${db:Status-Status} ${Package}\\n'"), re.M))
 
     def wait_active(self, storage, n=1):
-        wait_until(lambda: self.data(f"status --storage {storage}", n)[0]["active"], f"{storage} is active on node {n}", 600, 0.5)
+        def is_active():
+            status, text = self.on(n, f"storagectl status --storage {storage} --output-format json", timeout=SLOW)
+            return status == 0 and any(row["active"] for row in json.loads(text))
+
+        wait_until(is_active, f"{storage} is active on node {n}", 600, 0.5)
 
     def volumes(self, storage, n=1):
         self.wait_active(storage, n)
