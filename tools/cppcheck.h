@@ -3,3 +3,5 @@
 #define TAILQ_ENTRY(type) struct { struct type *next; }
 #define LIST_HEAD(name, type) struct name { struct type *first; }
 #define LIST_ENTRY(type) struct { struct type *next; }
+/* cppcheck 2.17 knows this only in C23. */
+#define __has_include(header) 0

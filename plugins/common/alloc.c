@@ -122,7 +122,7 @@ static int virtual_size(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t f
                         struct storaged_error *err)
 {
         TreeAttr attr;
-        ImageInfo info;
+        ImageInfo info = { 0 };
         int r = fs->control->ops->stat(fs->control, rel, &attr);
 
         if (r == 0 && attr.type != TREE_FILE)

@@ -63,6 +63,7 @@ static int walk_header(Walk *w, const char *file, const TreeAttr *attr, ListedIm
         if (image->is_valid && rec->backing) {
                 (void) snprintf(backing, sizeof(backing), "%s",
                                 rec->backing); /* the next call of image_cache_get() may move the record */
+                /* cppcheck-suppress autoVariables ; only the callback below reads it */
                 image->backing = backing;
                 if (find_chain_base(w->fs, w->vmid, backing, base_buf))
                         (void) layout_parse_base(base_buf, &image->basevmid, &image->base);
