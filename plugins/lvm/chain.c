@@ -18,6 +18,7 @@
 #include "lvm/chain.h"
 #include "lvm/links.h"
 #include "common-lvm/dm.h"
+#include "common-lvm/owner.h"
 #include "common-lvm/unfinished.h"
 
 #define NEW_PREFIX "new-"
@@ -49,7 +50,7 @@ int lvm_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_M
         return 0;
 }
 
-/* Whether the LV is a snapshot of that volume; *ret_snap: the snapshot's name, in `buf`. */
+/* Whether a snapshot of that volume can have this name; `buf` gets the snapshot's name. */
 static bool is_snapshot_of(const char *lv, const char *volume, char buf[static LVM_NAME_MAX])
 {
         size_t stem = 0, n = strlen(lv), k = strlen(SUFFIX);
@@ -68,7 +69,8 @@ int lvm_each_snapshot(Lvm *l, STORAGED_VOL, LvmChainFn fn, void *userdata)
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < l->state.n_lvs; i++)
-                if (is_snapshot_of(l->state.lvs[i].name, vol->name, snap))
+                if (is_snapshot_of(l->state.lvs[i].name, vol->name, snap) &&
+                    owner_may_be(l, &l->state.lvs[i], vol->name))
                         r = fn(userdata, &l->state.lvs[i], snap);
         return r;
 }
@@ -110,6 +112,8 @@ static int begin(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
         if (r == 0 && strcmp(vol->format, "qcow2") != 0)
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" is raw: on lvm only qcow2 volumes support snapshots",
                                  vol->name);
+        if (r == 0)
+                r = owner_need_certain(l, vol->name, err);
         if (r == 0)
                 r = lvm_refuse_open(l, vol->name, err);
         if (r == 0)

@@ -17,6 +17,7 @@
 
 #include "common-lvm/dm.h"
 #include "lvm/chain.h"
+#include "common-lvm/owner.h"
 #include "common-lvm/unfinished.h"
 
 #define REMOVED_PREFIX "del-"
@@ -242,6 +243,8 @@ int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
                 r = lvm_find(l, vol->name, &lv, err);
         if (r == 0)
                 r = lvm_forget(l, vol->name, err);
+        if (r == 0)
+                r = owner_need_certain(l, vol->name, err);
         if (r == 0)
                 r = lvm_refuse_open(l, vol->name, err);
         if (r == 0)

@@ -14,13 +14,14 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/str.h"
 #include "common-lvm/dm.h"
+#include "common-lvm/owner.h"
 #include "common-lvm/unfinished.h"
 #include "lvmthin/thin.h"
 
 #define NEW_PREFIX "new-"
-#define OF_TAG "storaged-snapshot-of/" /* + the volume's name */
-#define TIME_TAG "storaged-snapshot/"  /* + milliseconds since the epoch */
+#define TIME_TAG "storaged-snapshot/" /* + milliseconds since the epoch */
 
 int thin_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_MAX], struct storaged_error *err)
 {
@@ -35,16 +36,9 @@ int thin_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_
 /* *ret_snap points into lv->name. */
 static bool is_snapshot_of(const Lvm *l, const VgLv *lv, const char *volume, const char **ret_snap)
 {
-        const char *of = strstr(lv->tags, OF_TAG);
-        size_t n = strlen(volume);
-
-        if (strncmp(lv->name, "snap_", 5) != 0 || strncmp(lv->name + 5, volume, n) != 0 || lv->name[5 + n] != '_' ||
-            !lv->name[5 + n + 1] || strcmp(lv->pool, l->pool) != 0)
+        if (!owner_may_be(l, lv, volume))
                 return false;
-        if (of &&
-            (strncmp(of + strlen(OF_TAG), volume, n) != 0 || (of[strlen(OF_TAG) + n] && of[strlen(OF_TAG) + n] != ',')))
-                return false;
-        *ret_snap = lv->name + 5 + n + 1;
+        *ret_snap = lv->name + strlen("snap_") + strlen(volume) + 1;
         return true;
 }
 
@@ -85,6 +79,8 @@ static int begin(Lvm *l, STORAGED_VOL, const char *snap, const VgLv **ret, struc
 
         if (r == 0)
                 r = thin_repair(l, err);
+        if (r == 0 && snap)
+                r = owner_need_certain(l, vol->name, err);
         return r == 0 ? thin_find(l, vol, snap, ret, err) : r;
 }
 
@@ -110,8 +106,8 @@ int thin_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_er
                 return r;
         (void) clock_gettime(CLOCK_REALTIME, &now);
         r = lvm_cmd(&l->cmd, "create a snapshot", err,
-                    "lvcreate -y -an -pr -s -n %s --addtag " OF_TAG "%s --addtag " TIME_TAG "%lld -ky %s/%s", name,
-                    vol->name, (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000, l->vg, vol->name);
+                    "lvcreate -y -an -pr -s -n %s --addtag " OWNER_THIN_TAG "%s --addtag " TIME_TAG "%lld -ky %s/%s",
+                    name, vol->name, (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000, l->vg, vol->name);
         vg_forget(&l->state);
         return r == 0 ? lvm_fault(l, "snapshot.made", err) : r;
 }
@@ -155,6 +151,11 @@ int thin_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_er
 
         if (r == 0 && snprintf(name, sizeof(name), NEW_PREFIX "%s", vol->name) >= (int) sizeof(name))
                 r = error_set(err, -ENAMETOOLONG, "the name of volume %s is too long for a rollback", vol->name);
+        if (r == 0 && vg_find(&l->state, name))
+                r = error_set(err, -EEXIST,
+                              "volume %s:%s: a rollback temporarily needs the name %s/%s, but a volume of that name "
+                              "exists; rename it",
+                              l->storage, vol->name, l->vg, name);
         if (r == 0)
                 r = lvm_refuse_open(l, vol->name, err);
         if (r == 0)
@@ -264,15 +265,17 @@ int thin_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void 
 
 /* --- after a crash */
 
-/* The volume's name if the LV was created by a rollback, else NULL. */
-static const char *rollback_of(Lvm *l, const char *name)
+/* The volume's name if the LV has the name and the tag that a rollback gives it, else NULL. */
+static const char *rollback_of(Lvm *l, const VgLv *lv)
 {
+        const char *volume = str_skip(lv->name, NEW_PREFIX);
         struct storaged_volname vol = { .size = sizeof(vol) };
+        char tag[32];
 
-        if (strncmp(name, NEW_PREFIX, strlen(NEW_PREFIX)) != 0 ||
-            l->host->parse_volname(l->host->handle, name + strlen(NEW_PREFIX), &vol, NULL) < 0)
+        if (!volume || l->host->parse_volname(l->host->handle, volume, &vol, NULL) < 0)
                 return NULL;
-        return name + strlen(NEW_PREFIX);
+        (void) snprintf(tag, sizeof(tag), "pve-vm-%u", vol.vmid);
+        return vg_has_tag(lv->tags, tag) ? volume : NULL;
 }
 
 /* 1: repaired it; 0: nothing to do. */
@@ -286,7 +289,7 @@ static int repair_one(Lvm *l, const VgLv *lv, struct storaged_error *err)
         if (strcmp(lv->pool, l->pool) != 0)
                 return 0;
         (void) snprintf(name, sizeof(name), "%s", lv->name);
-        volume = rollback_of(l, name);
+        volume = rollback_of(l, lv);
         if (volume && !vg_find(&l->state, volume) && (is_left || !unfinished_is(lv))) {
                 unfinished_tag_of(lv, tag);
                 r = finish_rollback(l, name, tag, err);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common-lvm/dm.h"
+#include "common-lvm/owner.h"
 #include "common-lvm/unfinished.h"
 #include "lvmthin/thin.h"
 
@@ -110,6 +111,8 @@ int thin_free(void *self, STORAGED_VOL, struct storaged_error *err)
 
         if (r == 0)
                 r = thin_refuse_clones(l, vol, err);
+        if (r == 0)
+                r = owner_need_certain(l, vol->name, err);
         if (r == 0)
                 r = lvm_refuse_open(l, vol->name, err);
         if (r == 0)

@@ -572,6 +572,54 @@ def chain_in_order(order):
     assert lvs("lv_name") == [], lvs("lv_name")
 
 
+def visible():
+    return {name for name, in lvs("lv_name") if not name.startswith(("[", "pool"))}
+
+
+def names():
+    """The name snap_vm-150-data_old_s1 fits the volumes vm-150-data and vm-150-data_old."""
+    short, long, snap = "vm-150-data.qcow2", "vm-150-data_old.qcow2", "snap_vm-150-data_old_s1.qcow2"
+    with daemon():
+        pvesm("add", "lvm", "san", "--vgname", VG, "--snapshot-as-volume-chain", "1")
+        for name in (short, long):
+            pvesm("alloc", "san", "150", name, "4M", "--format", "qcow2")
+        pvesm("snapshot", "san:" + long, "s1")
+        pvesm("free", "san:" + short)
+        assert visible() == {long, snap}, visible()
+        pvesm("alloc", "san", "150", short, "4M", "--format", "qcow2")
+        assert "has no snapshot" in pvesm("delsnapshot", "san:" + short, "old_s1", ok=False)
+        run("lvchange", "--deltag", "pve-" + long, f"{VG}/{snap}")
+        for command in (("free", "san:" + short), ("delsnapshot", "san:" + short, "old_s1")):
+            assert f"lvchange --addtag pve-VOLUME {VG}/{snap}" in pvesm(*command, ok=False)
+        run("lvchange", "--addtag", "pve-" + long, f"{VG}/{snap}")
+        pvesm("free", "san:" + long)
+        assert visible() == {short}, visible()
+
+
+def thin_names():
+    """The same with snapshots as Proxmox VE makes them, without a tag; and LVs with the name that a rollback uses."""
+    short, long, snap = "vm-150-data", "vm-150-data_old", "snap_vm-150-data_old_s1"
+    foreign = {"new-" + long, "new-vm-151-disk-0"}
+    run("lvcreate", "-qq", "-y", "-T", "-L", "32m", "--poolmetadatasize", "4m", VG + "/pool")
+    for name in (short, long, *foreign):
+        run("lvcreate", "-qq", "-an", "-V", "4m", "-n", name, "--thinpool", VG + "/pool")
+    run("lvcreate", "-qq", "-n", snap, "-pr", "-s", f"{VG}/{long}")
+    with daemon():
+        pvesm("add", "lvmthin", "thin", "--vgname", VG, "--thinpool", "pool")
+        refusal = pvesm("rollback", "thin:" + long, "s1", ok=False)
+        pvesm("free", "thin:" + short)
+        assert visible() == {long, snap, *foreign}, visible()
+        assert "temporarily needs the name" in refusal, refusal
+        run("lvremove", "-qq", "-y", *(f"{VG}/{name}" for name in foreign))
+        pvesm("rollback", "thin:" + long, "s1")  # the snapshot loses its origin
+        pvesm("alloc", "thin", "150", short, "4M")
+        for command in (("free", "thin:" + short), ("rollback", "thin:" + short, "old_s1")):
+            assert "lvchange --addtag storaged-snapshot-of/VOLUME" in pvesm(*command, ok=False)
+        run("lvchange", "--addtag", "storaged-snapshot-of/" + long, f"{VG}/{snap}")
+        pvesm("free", "thin:" + long)
+        assert visible() == {short}, visible()
+
+
 def crash():
     with daemon("lvm.snapshot.detached=kill"):
         pvesm("add", "lvm", "san", "--vgname", VG, "--snapshot-as-volume-chain", "1")
@@ -876,7 +924,8 @@ def clean(conf):
 def main():
     global options
     a = argparse.ArgumentParser()
-    a.add_argument("names", nargs="+", choices=["thin", "guard", "hints", "zeroing", "chain", "crash", "resize", "locks", "lost", "bench"])
+    a.add_argument("names", nargs="+", choices=["thin", "guard", "hints", "zeroing", "chain", "crash", "resize", "locks", "lost", "bench",
+                                                "names", "thin_names"])
     a.add_argument("--volumes", type=int, default=100)
     a.add_argument("--rounds", type=int, default=5)
     a.add_argument("--all", action="store_true", help="each point of a crash, not only the worst")
