@@ -335,6 +335,8 @@ int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct stora
                                  "not create such images and can't delete this snapshot",
                                  l->storage, vol->name, n_users, child, snap);
         if (n_users == 1) /* 0: already done by an interrupted deletion */
+                r = links_need_own(l, vol, all, k, err);
+        if (r == 0 && n_users == 1)
                 r = chain_hold(l, vol->name, all, &hold, err);
         if (r == 0 && n_users == 1)
                 r = detach(l, child, k, err);

@@ -148,7 +148,7 @@ static void complain(Links *all, const char *fmt, ...)
         va_end(ap);
 }
 
-static void read_on(Lvm *l, json_object *rows, const char *lv, Links *all, char ret[static LVM_NAME_MAX])
+static bool read_on(Lvm *l, json_object *rows, const char *lv, Links *all, char ret[static LVM_NAME_MAX])
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Place p = place_of(l, rows, lv);
@@ -163,6 +163,9 @@ static void read_on(Lvm *l, json_object *rows, const char *lv, Links *all, char 
                 complain(all,
                          "the backing file of the image on %s/%s is \"%.200s\", which isn't a volume of this group",
                          l->vg, lv, info.has_data_file ? "a data file" : info.backing);
+        else
+                return true;
+        return false;
 }
 
 static int add_link(void *userdata, const VgLv *lv, const char *snap)
@@ -282,7 +285,7 @@ static int read_headers(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < all->n; i++)
-                read_on(l, rows, all->links[i].lv, all, all->links[i].on);
+                all->links[i].is_sound = read_on(l, rows, all->links[i].lv, all, all->links[i].on);
         if (lv && vg_has_tag(lv->tags, ROLLBACK_TAG))
                 stand_on_newest(all);
         else
@@ -300,7 +303,8 @@ int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
         if (r < 0)
                 return error_set(err, r, "volume %s:%s: cannot read its snapshots: %s", l->storage, vol->name,
                                  strerror(-r));
-        r = all->n > 0 ? read_headers(l, vol, all, err) : 0;
+        /* Also without snapshots: the header may name other files, which QEMU would open. */
+        r = strcmp(vol->format, "qcow2") == 0 ? read_headers(l, vol, all, err) : 0;
         if (r == 0)
                 *ret = TAKE(all);
         return r;
@@ -312,6 +316,19 @@ int links_need_sound(const Lvm *l, STORAGED_VOL, const Links *all, struct storag
                 return 0;
         return error_set(err, -EIO, "volume %s:%s: nothing was changed, because its chain of snapshots is damaged: %s",
                          l->storage, vol->name, all->why);
+}
+
+int links_need_own(const Lvm *l, STORAGED_VOL, const Links *all, const Link *from, struct storaged_error *err)
+{
+        const Link *k = from;
+
+        for (size_t i = 0; k && k->is_sound && i < all->n; i++, k = links_of(all, k->on))
+                if (!k->on[0])
+                        return 0;
+        return error_set(err, -EIO,
+                         "volume %s:%s: snapshot \"%s\" needs an image that is damaged, missing or "
+                         "not part of this volume; see `qemu-img info /dev/%s/%s`",
+                         l->storage, vol->name, from->snap, l->vg, from->lv);
 }
 
 int links_find(const Lvm *l, STORAGED_VOL, const Links *all, const char *snap, const Link **ret,

@@ -10,6 +10,7 @@
 typedef struct Link {
         char lv[LVM_NAME_MAX], snap[LVM_NAME_MAX];
         char on[LVM_NAME_MAX]; /* the LV of its backing file; "" */
+        bool is_sound;         /* its header is valid and names nothing outside of the volume group */
         int64_t time_ms;       /* only for display */
 } Link;
 
@@ -26,6 +27,8 @@ int links_read(Lvm *l, STORAGED_VOL, Links **ret, STORAGED_ERR);
 bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX]);
 /* -EIO if the chain is damaged, so nothing may be changed. */
 int links_need_sound(const Lvm *l, STORAGED_VOL, const Links *all, STORAGED_ERR);
+/* -EIO unless all backing files of this snapshot are snapshots of the volume. It may lie outside the volume's chain. */
+int links_need_own(const Lvm *l, STORAGED_VOL, const Links *all, const Link *from, STORAGED_ERR);
 /* -ENOENT: no such snapshot. */
 int links_find(const Lvm *l, STORAGED_VOL, const Links *all, const char *snap, const Link **ret, STORAGED_ERR);
 /* The snapshot on that LV, or NULL. */

@@ -18,6 +18,7 @@
 #include "common/nbd.h"
 #include "common/qemu-img.h"
 #include "common/stream-io.h"
+#include "lvm/chain.h"
 #include "lvm/links.h"
 #include "common-lvm/unfinished.h"
 
@@ -56,6 +57,23 @@ static void holds_free(Holds *h)
 }
 DEFINE_CLEANUP(Holds *, holds_free)
 
+/* QEMU opens whatever the headers name. A sound snapshot can be exported even if newer images are damaged. */
+static int check_headers(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+        const Link *k = NULL;
+        int r = snap ? 0 : chain_settle(l, vol, false, err);
+
+        if (r == 0)
+                r = links_read(l, vol, &all, err);
+        if (r < 0)
+                return r;
+        if (!snap)
+                return links_need_sound(l, vol, all, err);
+        r = links_find(l, vol, all, snap, &k, err);
+        return r < 0 ? r : links_need_own(l, vol, all, k, err);
+}
+
 int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots,
                       int fd, struct storaged_error *err)
 {
@@ -77,6 +95,8 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r == 0)
                 r = lvm_find(l, vol->name, &lv, err);
+        if (r == 0 && is_qcow2)
+                r = check_headers(l, vol, snap, err);
         if (r == 0 && snap)
                 r = lvm_snapshot_name(vol, snap, name, err);
         if (r == 0)

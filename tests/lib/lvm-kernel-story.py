@@ -620,6 +620,37 @@ def thin_names():
         assert visible() == {short}, visible()
 
 
+def set_header(lv, *how):
+    run("lvchange", "-ay", lv)
+    run("qemu-img", "create", "-q", "-u", "-f", "qcow2", *how, "/dev/" + lv, "1M")
+    run("lvchange", "-an", lv)
+
+
+def headers():
+    """Images that were copied onto an LV and refer to a file of the node, or to another guest's volume."""
+    outside = "/run/outside"
+    with open(outside, "wb") as f:
+        f.write(b"x" * MIB)
+    export = ("export", CHAIN, "raw+size", "/run/exported")
+    with daemon():
+        pvesm("add", "lvm", "san", "--vgname", VG, "--snapshot-as-volume-chain", "1")
+        pvesm("alloc", "san", "140", CHAIN.split(":")[1], "1M", "--format", "qcow2")
+        run("lvcreate", "-qq", "-y", "-L", "4m", "-n", "vm-141-disk-0", VG)
+        for how, named in ((("-F", "raw", "-b", outside), outside), (("-F", "raw", "-b", "vm-141-disk-0"), "vm-141-disk-0"),
+                           (("-o", "data_file=" + outside), "data file")):
+            set_header(lv_of(CHAIN), *how)
+            for command in (export, ("resize", CHAIN, "2M"), ("snapshot", CHAIN, "s1")):
+                said = pvesm(*command, ok=False)
+                assert named in said, said
+        set_header(lv_of(CHAIN))
+        pvesm("snapshot", CHAIN, "s1")
+        set_header(lv_of(CHAIN), "-F", "raw", "-b", outside)
+        pvesm(*export, "--snapshot", "s1")
+        os.unlink(export[-1])
+        set_header(VG + "/snap_vm-140-disk-0_s1.qcow2", "-F", "raw", "-b", outside)
+        assert "not part of this volume" in pvesm(*export, "--snapshot", "s1", ok=False)
+
+
 def crash():
     with daemon("lvm.snapshot.detached=kill"):
         pvesm("add", "lvm", "san", "--vgname", VG, "--snapshot-as-volume-chain", "1")
@@ -925,7 +956,7 @@ def main():
     global options
     a = argparse.ArgumentParser()
     a.add_argument("names", nargs="+", choices=["thin", "guard", "hints", "zeroing", "chain", "crash", "resize", "locks", "lost", "bench",
-                                                "names", "thin_names"])
+                                                "names", "thin_names", "headers"])
     a.add_argument("--volumes", type=int, default=100)
     a.add_argument("--rounds", type=int, default=5)
     a.add_argument("--all", action="store_true", help="each point of a crash, not only the worst")

@@ -45,6 +45,9 @@ class Contract(unittest.TestCase):
     def test_volumes_with_similar_names_are_left_alone(self):
         self.assertIn("      thin_names: ok\n", self.kernel("names thin_names"))
 
+    def test_no_image_leads_out_of_its_volume(self):
+        self.assertIn("      headers: ok\n", self.kernel("headers"))
+
     def test_stories_on_one_node(self):
         """The chain of snapshots, the host's LVM kept out of guests' disks and its hints not trusted; in soak also the group's lock, lost
         storage, crashes, sizes, thin volumes, removal with zeroing, many volumes."""
