@@ -21,6 +21,7 @@
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
 #include "multipath/work.h"
+#include "multipath/writers.h"
 
 #define TOOL_DEADLINE_MS 15000
 #define DELETE_DEADLINE_MS 30000
@@ -158,7 +159,7 @@ static int find_settled(Act *a, json_object **ret_inventory, json_object **ret_l
 }
 
 /*
- * Opens the disk exclusively, which fails if a file system, a swap area or a program uses it. The kernel checks that
+ * Opens the disk exclusively, which fails if a file system, a swap area or a map uses it. The kernel checks that
  * before it accesses the disk. While *ret is open, nobody else can use the disk; -1: the disk is gone or dead.
  */
 static int claim(const char *dev, int *ret)
@@ -210,10 +211,30 @@ static int refuse_claimed(Act *a, json_object *lun)
         return r;
 }
 
+static int refuse_writers(Act *a, json_object *lun)
+{
+        json_object *paths = NULL;
+
+        for (size_t i = 0; i < act_paths(lun, &paths); i++) {
+                const char *dev = act_text(json_object_array_get_idx(paths, i), "dev");
+                int pid = writers_find(dev);
+
+                if (pid < 0)
+                        return error_set(a->err, pid, "node %s: can't find out whether LUN %s is in use: /proc: %s",
+                                         a->host->node, act_text(lun, "wwid"), strerror(-pid));
+                if (pid > 0)
+                        return error_set(a->err, -EBUSY,
+                                         "node %s: LUN %s is in use: process %d has %s open for writing; stop it first",
+                                         a->host->node, act_text(lun, "wwid"), pid, dev);
+        }
+        return 0;
+}
+
 /* Without a map, the paths themselves may be in use. */
 static int refuse_used(Act *a, json_object *lun)
 {
         static const char *const keys[] = { "holders", "mounts" };
+        int r;
 
         for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
                 json_object *list = json_get(lun, keys[i]);
@@ -224,7 +245,8 @@ static int refuse_used(Act *a, json_object *lun)
                                          a->host->node, act_text(lun, "wwid"),
                                          json_object_get_string(json_object_array_get_idx(list, 0)));
         }
-        return refuse_claimed(a, lun);
+        r = refuse_writers(a, lun);
+        return r < 0 ? r : refuse_claimed(a, lun);
 }
 
 /* --- 4: the map */
@@ -266,6 +288,9 @@ int act_flush(Act *a)
         }
         if (r < 0 || !has_map(lun))
                 return r < 0 ? r : refuse_used(a, lun);
+        r = refuse_writers(a, lun); /* they bypass the map; now the removal can still be undone */
+        if (r < 0)
+                return r;
         if (json_get_int(lun, "n_active", 0) == 0)
                 (void) stop_queueing(act_text(lun, "name"));
         r = flush_once(a, act_text(lun, "name"));

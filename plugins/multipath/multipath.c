@@ -200,8 +200,11 @@ static struct storaged_plugin multipath_plugin = {
 
         .actions = multipath_actions,
         .act = multipath_act,
-        /* multipath sends SCSI commands, some of which need CAP_SYS_RAWIO, and creates maps and their device nodes. */
-        .capabilities = "CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_MKNOD CAP_SYS_ADMIN CAP_SYS_RAWIO",
+        /*
+         * multipath sends SCSI commands, some of which need CAP_SYS_RAWIO, and creates maps and their device nodes.
+         * CAP_SYS_PTRACE is needed to see which processes have a disk open.
+         */
+        .capabilities = "CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_MKNOD CAP_SYS_ADMIN CAP_SYS_PTRACE CAP_SYS_RAWIO",
 };
 
 STORAGED_REGISTER(multipath_plugin)

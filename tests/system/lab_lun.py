@@ -376,6 +376,21 @@ while usable() != 4:
         self.must(2, "multipathd")
         wait_until(lambda: {n["n_active"] for n in self.row(wwid)["nodes"].values()} == {4}, "multipathd of node 2", 60)
 
+    @only_soak("three removals on two nodes; unit/plugins/test-lun-remove.c covers the check")
+    def test_removal_refuses_while_a_guest_writes_to_a_path(self):
+        """QEMU does not open a disk exclusively, and the kernel shows no holder for it."""
+        _, wwid = self.new_lun()
+        path = self.must(2, f"ls /sys/block/$(basename $(realpath /dev/mapper/{wwid}))/slaves").split()[0]
+        pid = self.must(2, f"qemu-nbd --fork --pid-file /run/guest.pid -k /run/guest.sock -f raw /dev/{path}; cat /run/guest.pid").strip()
+        self.addCleanup(self.on, 2, f"kill {pid}; while [ -e /proc/{pid}/exe ]; do sleep 0.1; done")
+        for before in ("true", f"multipath -w {wwid}; multipath -f {wwid}"):
+            self.must(2, before)
+            status, said = self.on(1, f"pvesm lun remove {wwid} 2>&1", timeout=120)
+            self.assertNotEqual(status, 0, said)
+            self.assertIn(f"process {pid} has {path} open for writing", said)
+            self.must(2, f"dd if=/dev/{path} of=/dev/null bs=4k count=1 iflag=direct; udevadm settle")
+            self.assertEqual(self.held(), [])
+
     def test_removal_ends_by_proving_absence(self):
         number, wwid = self.new_lun()
         said = self.must(1, f"pvesm lun remove {wwid}")

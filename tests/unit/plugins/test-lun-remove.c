@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "multipath/act-remove.c"
+#include "multipath/writers.c"
 
 /* --- a node that is as the test says; time goes by when it is asked */
 
@@ -208,9 +209,34 @@ static void failed_scan_does_not_prove_absence(void **state)
         assert_non_null(strstr(err.text, "can't check whether"));
 }
 
+/* A file below /dev stands for a partition of the disk. */
+static void a_writer_blocks_the_removal_but_a_reader_does_not(void **state)
+{
+        char path[] = "/dev/shm/lun-XXXXXX-sda1", lun[256];
+        int writer = mkstemps(path, 5), reader = open(path, O_RDONLY | O_CLOEXEC);
+        struct storaged_error err;
+
+        (void) state;
+        assert_true(writer >= 0 && reader >= 0);
+        (void) snprintf(lun, sizeof(lun),
+                        "{\"luns\":[{\"wwid\":\"3600a\",\"paths\":[{\"dev\":\"%.18s\",\"hctl\":\"91:0:0:1\"}]}]}",
+                        path + strlen("/dev/"));
+        assert_int_equal(run(act_flush, lun, NULL, &err), -EBUSY);
+        assert_int_equal(run(act_delete, lun, NULL, &err), -EBUSY);
+        assert_non_null(strstr(err.text, "open for writing"));
+        assert_int_equal(n_deleted, 0);
+        closep(&writer);
+        assert_int_equal(run(act_delete, lun, NULL, &err), 0);
+        assert_int_equal(n_deleted, 1);
+        closep(&reader);
+        assert_int_equal(unlink(path), 0);
+        assert_false(is_on_disk("/dev/sdaa", "sda"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_writer_blocks_the_removal_but_a_reader_does_not),
                 cmocka_unit_test(paths_of_a_used_lun_stay),
                 cmocka_unit_test(unused_paths_are_deleted),
                 cmocka_unit_test(inaccessible_disk_counts_as_used),
