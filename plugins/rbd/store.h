@@ -86,6 +86,8 @@ int volume_create(RbdStore *s, const char *name, uint64_t bytes, STORAGED_ERR);
 /* trash.c */
 int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR);
 int trash_clean(RbdStore *s, STORAGED_ERR); /* finishes interrupted removals */
+int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);
+int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding_fn fn, void *userdata, STORAGED_ERR);
 /* snapshot.c */
 int rbdstore_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int rbdstore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);

@@ -17,6 +17,8 @@
 
 #define MARK "storaged.freed" /* metadata of an image: `NODE ID`, with the node that frees it */
 #define DEFERMENT_S 3         /* only our entries have this value; `rbd trash mv` uses 0 or a number of days */
+#define MARK_MAX 256
+#define CODE_UNFINISHED "REMOVAL_UNFINISHED"
 
 /* --- deleting */
 
@@ -116,7 +118,7 @@ static int take_back(RbdStore *s, const char *name, const char *id)
 static int set_mark(RbdStore *s, const char *name, const char *id, STORAGED_ERR)
 {
         AUTO(image_closep) rbd_image_t image = NULL;
-        char mark[256];
+        char mark[MARK_MAX];
         int r = image_open(s, name, NULL, IMAGE_WRITE, &image, err);
 
         if (r < 0)
@@ -178,20 +180,22 @@ int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR)
 
 /* --- interrupted removals */
 
-static bool is_ours(RbdStore *s, const rbd_trash_image_info_t *info)
+/* Whether a removal by storaged put the image into the trash; `ret_node` gets the node that did. */
+static bool find_remover(RbdStore *s, const rbd_trash_image_info_t *info, char ret_node[static MARK_MAX])
 {
         const struct storaged_host *host = s->cluster.host;
         struct storaged_volname v = { .size = sizeof(v) };
         AUTO(image_closep) rbd_image_t image = NULL;
-        char mark[256] = "", expected[256];
+        char mark[MARK_MAX] = "", *id = mark;
         size_t n = sizeof(mark) - 1;
 
         if (info->deferment_end_time - info->deletion_time != DEFERMENT_S ||
             host->parse_volname(host->handle, info->name, &v, NULL) < 0)
                 return false;
-        (void) snprintf(expected, sizeof(expected), "%s %s", host->node, info->id);
-        return rbd_open_by_id_read_only(s->io, info->id, &image, NULL) >= 0 &&
-               rbd_metadata_get(image, MARK, mark, &n) >= 0 && strcmp(mark, expected) == 0;
+        if (rbd_open_by_id_read_only(s->io, info->id, &image, NULL) < 0 || rbd_metadata_get(image, MARK, mark, &n) < 0)
+                return false;
+        (void) snprintf(ret_node, MARK_MAX, "%s", strsep(&id, " "));
+        return id && strcmp(id, info->id) == 0;
 }
 
 /*
@@ -208,32 +212,30 @@ static int finish_move(RbdStore *s, const rbd_trash_image_info_t *info)
         return r < 0 ? r : rbd_trash_move(s->io, info->name, DEFERMENT_S);
 }
 
-static void clean_one(RbdStore *s, const rbd_trash_image_info_t *info)
+/* 0: deleted; 1: the image had not lost its name yet, and stays. */
+static int finish_removal(RbdStore *s, const rbd_trash_image_info_t *info, STORAGED_ERR)
 {
-        const struct storaged_host *host = s->cluster.host;
-        struct storaged_error why = STORAGED_ERROR_INIT;
         int r = is_living(s, info->name, info->id);
 
         if (r > 0) {
                 r = take_back(s, info->name, info->id);
-                host->log(host->handle, STORAGED_LOG_WARNING,
-                          "the removal of '%s' was interrupted before it lost any data: keeping the volume%s%s",
-                          info->name, r < 0 ? "; can't remove it from the trash: " : "", r < 0 ? strerror(-r) : "");
-                return;
+                return r < 0 ? image_fail(s, r, "undo the interrupted removal of", info->name, err) : 1;
         }
         if (r == 0)
                 r = finish_move(s, info);
-        if (r < 0)
-                (void) image_fail(s, r, "free", info->name, &why);
-        else
-                r = empty_one(s, info->id, info->name, &why);
-        if (r < 0)
-                host->log(host->handle, STORAGED_LOG_WARNING, "%s", why.text);
-        else
-                host->log(host->handle, STORAGED_LOG_INFO, "finished the interrupted removal of '%s'", info->name);
+        return r < 0 ? image_fail(s, r, "free", info->name, err) : empty_one(s, info->id, info->name, err);
 }
 
-int trash_clean(RbdStore *s, STORAGED_ERR)
+typedef struct Report {
+        storaged_finding_fn fn;
+        void *userdata;
+        struct storaged_error *err;
+} Report;
+
+typedef int (*RemovalFn)(RbdStore *s, const rbd_trash_image_info_t *info, const char *node, const Report *to);
+
+/* Calls `fn` for each image that this node, or any node, has left in the trash, until it returns other than 0. */
+static int each_removal(RbdStore *s, bool of_any_node, RemovalFn fn, const Report *to)
 {
         AUTO(freep) rbd_trash_image_info_t *entries = NULL;
         size_t n = 64;
@@ -245,12 +247,102 @@ int trash_clean(RbdStore *s, STORAGED_ERR)
                 r = entries ? rbd_trash_list(s->io, entries, &n) : -ENOMEM;
         } while (r == -ERANGE); /* n is now the required size */
         if (r < 0)
-                return ceph_fail(&s->cluster, r, err, "list the trash of pool '%s'", s->pool);
-        for (size_t i = 0; i < n; i++)
-                if (is_ours(s, &entries[i])) {
+                return ceph_fail(&s->cluster, r, to->err, "list the trash of pool '%s'", s->pool);
+        r = 0;
+        for (size_t i = 0; r == 0 && i < n; i++) {
+                char node[MARK_MAX];
+
+                if (find_remover(s, &entries[i], node) && (of_any_node || strcmp(node, s->cluster.host->node) == 0)) {
                         ceph_watch_again(&s->cluster.watch);
-                        clean_one(s, &entries[i]);
+                        r = fn(s, &entries[i], node, to);
                 }
+        }
         rbd_trash_list_cleanup(entries, n);
+        return r;
+}
+
+/* A failure must not keep the storage inactive; the health check reports what is left. */
+static int clean_one(RbdStore *s, const rbd_trash_image_info_t *info, const char *node, const Report *to)
+{
+        const struct storaged_host *host = s->cluster.host;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = finish_removal(s, info, &why);
+
+        (void) node;
+        (void) to;
+        if (r < 0)
+                host->log(host->handle, STORAGED_LOG_WARNING, "%s", why.text);
+        else if (r > 0)
+                host->log(host->handle, STORAGED_LOG_WARNING,
+                          "the removal of '%s' was interrupted before it lost any data: keeping the volume",
+                          info->name);
+        else
+                host->log(host->handle, STORAGED_LOG_INFO, "finished the interrupted removal of '%s'", info->name);
         return 0;
+}
+
+int trash_clean(RbdStore *s, STORAGED_ERR)
+{
+        return each_removal(s, false, clean_one, &(Report) { .err = err });
+}
+
+/* --- health and repair */
+
+static int report_one(RbdStore *s, const rbd_trash_image_info_t *info, const char *node, const Report *to)
+{
+        char summary[768], action[512];
+        const struct storaged_finding f = { .size = sizeof(f),
+                                            .code = CODE_UNFINISHED,
+                                            .severity = "warning",
+                                            .summary = summary,
+                                            .action = action,
+                                            .is_repairable = strcmp(node, s->cluster.host->node) == 0 };
+
+        (void) snprintf(
+                summary, sizeof(summary),
+                "node %s has not finished removing '%s': it is in the trash of pool '%s' (id %s) and still uses space",
+                node, info->name, s->pool, info->id);
+        (void) snprintf(action, sizeof(action), "unless that task is still running, run `pvesm repair %s` on node %s",
+                        s->cluster.storage, node);
+        return to->fn(to->userdata, &f);
+}
+
+int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        RbdStore *s = self;
+        int r;
+
+        STORE_WATCH(s, "list the trash of pool '%s'", s->pool);
+        r = store_open(s, err);
+        return r < 0 ? r : each_removal(s, true, report_one, &(Report) { fn, userdata, err });
+}
+
+static int repair_one(RbdStore *s, const rbd_trash_image_info_t *info, const char *node, const Report *to)
+{
+        char summary[512];
+        const struct storaged_finding f = {
+                .size = sizeof(f), .code = CODE_UNFINISHED, .severity = "info", .summary = summary
+        };
+        int r = finish_removal(s, info, to->err);
+
+        (void) node;
+        if (r < 0)
+                return r;
+        (void) snprintf(summary, sizeof(summary), "%s the interrupted removal of '%s'", r > 0 ? "undid" : "finished",
+                        info->name);
+        return to->fn(to->userdata, &f);
+}
+
+int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        RbdStore *s = self;
+        int r;
+
+        STORE_WATCH(s, "finish removals in pool '%s'", s->pool);
+        if (strcmp(code, CODE_UNFINISHED) != 0)
+                return error_set_param(
+                        err, -EOPNOTSUPP, "code",
+                        "type rbd has no repair for '%.64s'; for Ceph's own checks use `pvesm ceph repair`", code);
+        r = store_open(s, err);
+        return r < 0 ? r : each_removal(s, false, dry_run ? report_one : repair_one, &(Report) { fn, userdata, err });
 }

@@ -116,6 +116,24 @@ for i in range(70):
         self.activate_anew()
         self.assertEqual(self.trash(), [])
 
+    def test_unfinished_removals_are_reported_and_repaired(self):
+        self.python("""
+ctx = io(sys.argv[1])
+for name, node in (('vm-201-disk-0', 'n1'), ('vm-202-disk-0', 'n2'), ('vm-203-disk-0', None)):
+    rbd.RBD().create(ctx, name, 1 << 20)
+    with rbd.Image(ctx, name) as image:
+        if node:
+            image.metadata_set('storaged.freed', f'{node} {image.id()}')
+""", self.pool)
+        self.volume()  # activates the storage, which would finish the removal by itself
+        self.python("for i in (201, 202, 203): rbd.RBD().trash_move(io(sys.argv[1]), f'vm-{i}-disk-0', 3)", self.pool)
+        self.assertEqual([row["code"] for row in self.d.get(self.d.at("kube", "/health"))], ["REMOVAL_UNFINISHED"] * 2)
+        self.assertIn("node n2 has not finished removing 'vm-202-disk-0'", self.d.pvesm("doctor", "--output-format", "json", check=False).out)
+        self.d.pvesm("repair", "kube", "--dry-run", "1")
+        self.assertEqual(len(self.trash()), 3)
+        self.assertIn("vm-201-disk-0", self.d.pvesm("repair", "kube").out)
+        self.assertEqual(self.trash(), ["vm-202-disk-0", "vm-203-disk-0"])
+
     def test_an_image_that_is_being_restored_is_left_alone(self):
         """An administrator rescues what an interrupted removal left, under another name, and his command is cut off as well."""
         v = self.volume()
