@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 
+#include "common-ceph/ceph-keyring.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
 
@@ -169,6 +170,28 @@ static void shutdownp(rados_t *rados)
                 rados_shutdown(*rados);
 }
 
+/* QEMU and Proxmox VE read the same file, so it would not help to convert it only for our own connection. */
+static int refuse_keyring(const CephCluster *c, const char *why, STORAGED_ERR)
+{
+        return error_set(
+                err, -EBADMSG,
+                "storage '%s': Ceph can't read the keyring %s: %s; pass this file to `pvesm set` or `pvesm add` "
+                "with --keyring, which converts it",
+                c->storage, c->keyring, why);
+}
+
+/* A keyring that was copied into place by hand is as its editor saved it. */
+static int check_keyring(const CephCluster *c, STORAGED_ERR)
+{
+        AUTO(closep) int fd = c->keyring ? open(c->keyring, O_RDONLY | O_CLOEXEC) : -EBADF;
+        char text[8192];
+        ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof(text));
+        const char *flaw = n > 0 ? ceph_keyring_find_flaw(text, (size_t) n) : NULL;
+
+        explicit_bzero(text, sizeof(text));
+        return flaw ? refuse_keyring(c, flaw, err) : 0;
+}
+
 static int make_handle(CephCluster *c, rados_t *ret, STORAGED_ERR)
 {
         AUTO(shutdownp) rados_t rados = NULL;
@@ -176,6 +199,9 @@ static int make_handle(CephCluster *c, rados_t *ret, STORAGED_ERR)
         int r;
 
         ceph_cluster_find_key(c);
+        r = check_keyring(c, err);
+        if (r < 0)
+                return r;
         (void) snprintf(name, sizeof(name), "client.%s", c->user);
         r = rados_create2(&rados, "ceph", name, 0);
         if (r < 0)
@@ -209,6 +235,8 @@ int ceph_cluster_connect(CephCluster *c, STORAGED_ERR)
         if (r < 0)
                 return r;
         r = rados_connect(rados);
+        if (r == -EIO && c->keyring) /* KeyRing::load() reports all syntax errors like this */
+                return refuse_keyring(c, "it lacks the final newline, is not UTF-8, or has an invalid key", err);
         if (r < 0)
                 return ceph_fail(c, r, err, "connect to the Ceph cluster as client.%s", c->user);
         c->rados = TAKE(rados);

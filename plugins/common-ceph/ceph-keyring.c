@@ -93,3 +93,19 @@ int ceph_keyring_find(const char *text, const char *user, char *ret, size_t size
         ret[key.n] = '\0';
         return 0;
 }
+
+const char *ceph_keyring_find_flaw(const char *bytes, size_t n)
+{
+        bool is_free_text = false; /* the rest of the line is a comment, a quoted value or a user's name */
+
+        if (memchr(bytes, '\0', n))
+                return "it is UTF-16, or not text";
+        if (memmem(bytes, n, "\xef\xbb\xbf", 3))
+                return "it has a byte-order mark";
+        for (size_t i = 0; i < n; i++) {
+                if (!is_free_text && (unsigned char) bytes[i] > 0x7f)
+                        return "it has a no-break space or another character that is not ASCII";
+                is_free_text = bytes[i] != '\n' && (is_free_text || strchr("#;\"[", bytes[i]));
+        }
+        return NULL;
+}

@@ -9,3 +9,5 @@
 int ceph_keyring_find(const char *text, const char *user, char *ret, size_t size);
 /* Decodes a key. Returns its length, or -EBADMSG, -EMSGSIZE. */
 int ceph_keyring_decode(const char *text, unsigned char *ret, size_t size);
+/* Why librados must not be given this file, on some of which it aborts; or NULL. */
+const char *ceph_keyring_find_flaw(const char *bytes, size_t n);

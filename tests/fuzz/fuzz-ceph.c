@@ -65,6 +65,7 @@ static void parse_words(const char *text)
         if (ceph_address_ip(text, ip) == 0)
                 assert(strlen(ip) < sizeof(ip));
         (void) ceph_fence_time(text, &made);
+        (void) ceph_keyring_find_flaw(text, strlen(text));
         (void) ceph_keyring_find(text, "a", key, sizeof(key));
         assert(ceph_keyring_decode(text, bytes, sizeof(bytes)) <= (int) sizeof(bytes));
 }

@@ -43,6 +43,25 @@ class Volumes(CephTest):
         self.d.settled("kube", "active")
         self.assertIn("keyring=", self.d.path(self.d.alloc("kube", vmid=100, size="4096")))
 
+    def test_keyrings_copied_into_place_by_hand(self):
+        """Each works, or the error names the cause and a remedy that works. What librados accepts depends on its version."""
+        text = self.admin_keyring()
+        path = os.path.join(self.d.root, "etc/pve/priv/ceph/kube.keyring")
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        add = ("add", "rbd", "kube", "--monhost", "127.0.0.1", "--pool", self.fresh_pool())
+        for data, cause in ((text.replace("\n", " \r\n").encode(), None), (text.encode("utf-8-sig"), "byte-order mark"),
+                            (text.encode("utf-16"), "UTF-16"), (text.replace("\t", "\xa0").encode(), "no-break space"),
+                            (text.rstrip().encode(), "final newline"), (b"# Schl\xfcssel\n" + text.encode(), "not UTF-8"),
+                            (b"# \xfcbrig\n" + text.encode(), "not UTF-8")):
+            with open(path, "wb") as f:
+                f.write(data)
+            said = self.d.pvesm(*add, check=cause is None).err
+            if said:
+                self.assertRegex(said, f"can't read the keyring .*{cause}.*--keyring")
+                self.d.pvesm(*add, "--keyring", path)
+            self.d.settled("kube", "active")
+            self.d.pvesm("remove", "kube")
+
     def test_a_flattened_clone_needs_its_template_no_more(self):
         pool = self.add_rbd()
         base = self.d.alloc("kube", vmid=100, size="4096")
