@@ -7,7 +7,7 @@
  * multipath:   3600a0980…, (3600a0980…), /3600a0980…/ in its list of WWIDs
  *
  * In multipath's form, the first digit is the type of the name: 3 for NAA, 2 for EUI-64. NAA names themselves begin
- * with 2, 3 or 5 (16 digits), or with 6 (32 digits).
+ * with 2, 3 or 5 (16 digits), or with 6 (32 digits). EUI names have 16, 24 or 32 digits.
  */
 #include "wire/wwid.h"
 
@@ -85,7 +85,7 @@ static int type_of(const char *digits, bool is_naa)
         if (is_naa)
                 return n == 16 || n == 32 ? NAA : -1;
         if (n == 32)
-                return digits[0] == '6' ? NAA : -1;
+                return digits[0] == '6' ? NAA : EUI;
         if (n != 16)
                 return -1;
         return digits[0] == '5' ? NAA : strchr("23", digits[0]) ? 0 : EUI;
@@ -117,6 +117,7 @@ int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_erro
         int type;
 
         strip(text, name);
+        drop_prefix(name, "dm-name-"); /* the same name as in /dev/mapper */
         if (check_device(text, name, err) < 0)
                 return -EINVAL;
         for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
@@ -125,7 +126,7 @@ int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_erro
         }
         if (strncasecmp(name, "eui.", 4) == 0) {
                 take_digits(name + 4, digits);
-                if (strlen(digits) == 16 || strlen(digits) == 32) {
+                if (strlen(digits) == 16 || strlen(digits) == 24 || strlen(digits) == 32) {
                         (void) snprintf(ret, WWID_SIZE, "%c%.200s", EUI, digits);
                         return 0;
                 }
