@@ -39,8 +39,8 @@ CLI_SRC := $(wildcard cli/*.c)
 CLI_OBJ := $(CLI_SRC:%.c=$(B)/obj/%.o)
 PLUGINS := $(patsubst plugins/%/plugin.mk,%,$(wildcard plugins/*/plugin.mk))
 PLUGIN_COMMON_SRC := $(wildcard plugins/common/*.c)
-# Our plugins share these two parts with the daemon (tools/check-layers); plugins/plugin.map keeps them inside the .so.
-PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(B)/obj/storaged/base/str.o $(B)/obj/storaged/wire/json.o
+# Our plugins share these parts with the daemon (tools/check-layers); plugins/plugin.map keeps them inside the .so.
+PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/str base/textfile wire/json wire/wwid)
 # What the storages of Ceph share: a connection, its limits, monitors' commands. Linked by them alone.
 CEPH_COMMON_SRC := $(wildcard plugins/common-ceph/*.c)
 CEPH_COMMON_OBJ := $(CEPH_COMMON_SRC:%.c=$(B)/obj/%.o)

@@ -11,8 +11,7 @@
 #include <string.h>
 
 #include "lvm/lvm.h"
-
-#define WWID_SIZE 256
+#include "wire/wwid.h"
 
 /* The WWID in a base; NULL: none. */
 static const char *base_wwid(const char *base)
@@ -63,22 +62,16 @@ static bool device_wwid(const char *device, char ret[static WWID_SIZE])
         return true;
 }
 
-/*
- * Normalises a WWID: depending on the program, the same LUN is 3600a…, 600a…, 0x600A…, naa.600a… or 60:0a:…. The first
- * digit is the type of the number if 16 or 32 hexadecimal digits follow.
- */
+/* The WWID without the digit for its type, which a spelling may leave open. */
 static void bare_number(const char *wwid, char ret[static WWID_SIZE])
 {
-        static const char *const prefixes[] = { "wwn-", "naa.", "eui.", "0x" };
-        size_t n = 0;
+        char typed[WWID_SIZE];
+        size_t n;
 
-        for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
-                if (strncasecmp(wwid, prefixes[i], strlen(prefixes[i])) == 0)
-                        wwid += strlen(prefixes[i]);
-        for (; *wwid && n + 1 < WWID_SIZE; wwid++)
-                if (*wwid != ':')
-                        ret[n++] = (char) tolower((unsigned char) *wwid);
-        ret[n] = '\0';
+        (void) snprintf(typed, sizeof(typed), "naa.%.250s", wwid);
+        if (wwid_read(wwid, ret, NULL) < 0 && wwid_read(typed, ret, NULL) < 0)
+                (void) snprintf(ret, WWID_SIZE, "%s", wwid);
+        n = strlen(ret);
         if ((n == 17 || n == 33) && (ret[0] == '2' || ret[0] == '3') && strspn(ret, "0123456789abcdef") == n)
                 memmove(ret, ret + 1, n);
 }
@@ -89,7 +82,7 @@ static bool is_same_lun(const char *a, const char *b)
 
         bare_number(a, x);
         bare_number(b, y);
-        return strcmp(x, y) == 0;
+        return strcasecmp(x, y) == 0;
 }
 
 int lvm_check_base(Lvm *l, const char *base, struct storaged_error *err)

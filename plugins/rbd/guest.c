@@ -7,16 +7,25 @@
 
 #include <glob.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+#include "base/textfile.h"
+
+#define CONFIG_MAX (1u << 20)
 
 /* wxp, w2k8, win10, …: no other type begins with w. */
 static bool is_windows(const char *path)
 {
         AUTO(fclosep) FILE *f = fopen(path, "re");
-        char line[1024], type[16];
+        AUTO(textfile_deinit) TextFile text = TEXTFILE_INIT;
+        AUTO(freep) char *bytes = malloc(CONFIG_MAX);
+        char type[16];
 
-        while (f && fgets(line, sizeof(line), f) && line[0] != '[')
-                if (sscanf(line, "ostype: %15s", type) == 1)
+        if (!f || !bytes || textfile_read(bytes, fread(bytes, 1, CONFIG_MAX, f), TEXTFILE_TRIM, &text) < 0)
+                return false;
+        for (size_t i = 0; i < text.n_lines && text.lines[i].s[0] != '['; i++)
+                if (text.lines[i].len > strlen("ostype:") && sscanf(text.lines[i].s, "ostype: %15s", type) == 1)
                         return type[0] == 'w';
         return false;
 }

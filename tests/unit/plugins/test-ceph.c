@@ -300,11 +300,10 @@ static void system_of_a_guest(void **state)
                 const char *text;
                 bool is_windows;
         } rows[] = {
-                { "name: a\nostype: win11\n", true },
-                { "ostype: w2k8\n[s1]\nostype: l26\n", true },
-                { "ostype: l26\n", false },
-                { "name: a\n[s1]\nostype: win10\n", false },
-                { "#ostype: win10\nmemory: 1\n", false },
+                { "name: a\nostype: win11\n", true },        { "ostype: w2k8\n[s1]\nostype: l26\n", true },
+                { "\xef\xbb\xbfostype: win11 \r\n", true },  { "name: a\rostype:\xc2\xa0win11", true },
+                { "ostype:\nwatchdog: i6300esb\n", false },  { "ostype: l26\n", false },
+                { "name: a\n[s1]\nostype: win10\n", false }, { "#ostype: win10\nmemory: 1\n", false },
         };
         char root[] = "/tmp/storaged-guest-XXXXXX", dir[256], path[300];
 

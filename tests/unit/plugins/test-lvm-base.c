@@ -19,11 +19,14 @@ static void one_lun_has_many_names(void **state)
                                              "0x600507680c80810c2000000000000001",
                                              "naa.600507680c80810c2000000000000001",
                                              "wwn-0x600507680c80810c2000000000000001",
+                                             "dm-uuid-mpath-3600507680c80810c2000000000000001",
+                                             "60050768-0C80810C-20000000-00000001",
                                              "60:05:07:68:0c:80:81:0c:20:00:00:00:00:00:00:01" };
 
         (void) state;
         for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
                 assert_true(is_same_lun(names[i], LUN));
+        assert_true(is_same_lun("22000000000010001", "20:00:00:00:00:01:00:01"));
         assert_true(is_same_lun("35000c500a1b2c3d4", "0x5000C500A1B2C3D4"));
 }
 
