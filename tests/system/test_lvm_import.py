@@ -81,6 +81,16 @@ class LvmImport(unittest.TestCase):
         self.assertTrue(p.returncode == 0 or "device-mapper" in out, out)
         self.assertFalse(os.path.exists(lock), "it is given back")
 
+    def test_doctor_reports_two_storages_on_one_group(self):
+        def reported():
+            return sorted(r["object"] for r in self.daemon.get("/nodes/localhost/doctor") if r["code"] == "VG_USED_TWICE")
+        self.daemon.settled("san", "active")
+        self.assertEqual(reported(), [])
+        self.daemon.pvesm("add", "lvm", "again", "--vgname", "import", "--shared", "1")
+        wait_until(lambda: reported() == ["again", "san"], "both are reported")
+        self.daemon.pvesm("set", "again", "--disable", "1")
+        self.assertEqual(reported(), [])
+
 
 if __name__ == "__main__":
     main(namespace=True)

@@ -148,11 +148,35 @@ static void take_findings(Doctor *d, const char *object, json_object *findings)
         }
 }
 
+/* Without LVM's own locks only the storage's cluster lock protects the metadata, and each storage has its own. */
+static void check_unlocked_group(Doctor *d, const char *storage)
+{
+        const Config *config = d->core->config;
+        const StorageConfig *s = config_find(config, storage);
+        const char *vg = s && s->is_shared ? storage_config_get(s, "vgname") : NULL;
+
+        for (size_t i = 0; vg && i < config->n_storages; i++) {
+                const StorageConfig *other = config->storages[i];
+
+                if (other != s && storage_config_is_enabled_on(other, d->core->node) &&
+                    str_eq(storage_config_get(other, "vgname"), vg))
+                        doctor_row(d, "error", "VG_USED_TWICE", storage,
+                                   "disable one of the storages, or deactivate all volumes and run `pvesm vg convert`",
+                                   "storage '%s' also uses volume group %s, which has no locks: simultaneous changes "
+                                   "on two nodes can destroy it",
+                                   other->id, vg);
+        }
+}
+
 static void take_health(Doctor *d, const char *storage, json_object *findings, const struct storaged_error *err)
 {
         if (err)
                 doctor_row(d, "warning", "HEALTH_UNKNOWN", storage, NULL, "%s", err->text);
         take_findings(d, storage, findings);
+        for (size_t i = 0; json_object_is_type(findings, json_type_array) && i < json_object_array_length(findings);
+             i++)
+                if (str_eq(json_get_string(json_object_array_get_idx(findings, i), "code"), "VG_NOT_SHARED"))
+                        check_unlocked_group(d, storage);
 }
 
 static void ask_health(Doctor *d, const StorageConfig *s)
