@@ -297,6 +297,9 @@ static void remove_refused_by_checks(void **state)
 static void remove_forced_or_without_paths(void **state)
 {
         (void) state;
+        nodes[2].extra = ",\"n_open\":1";
+        assert_contains(run_request(lun_remove, &(LunRequest) { .wwid = WWID, .force = true }), "is open on node n2");
+        assert_untouched();
         nodes[1].extra = nodes[2].extra = ",\"vg\":\"vg1\"";
         assert_string_equal(run_request(lun_remove, &(LunRequest) { .wwid = WWID, .force = true }), "OK");
         assert_contains(play->calls.data, "lun-flush force=1 wwid=" WWID);
