@@ -18,6 +18,8 @@
 
 #define POOL_SIZE 8u
 #define STALL_USEC (20 * USEC_PER_MSEC)
+#define BACKGROUND_STALL_USEC (250 * USEC_PER_MSEC)
+#define MOVING_STALL_USEC (2 * USEC_PER_SEC) /* for background work, while other calls still end */
 #define RECHECK_USEC (5 * USEC_PER_MSEC)
 #define WAIT_MAX_USEC (5 * USEC_PER_SEC) /* in a queue that does not move */
 
@@ -30,7 +32,7 @@ struct LenderGroup {
         BorrowerList urgent, background; /* waiting */
         BorrowerList busy, idle;         /* the first idle one loses its worker first */
         unsigned n_idle;
-        uint64_t served_usec;
+        uint64_t served_usec, returned_usec;
 };
 
 struct Lender {
@@ -92,14 +94,37 @@ static void schedule(void *userdata)
                 (void) sd_event_source_set_enabled(l->soon, SD_EVENT_ONESHOT); /* fails only after the loop's end */
 }
 
-/* Workers that are idle, or can be expected to be so in a moment. */
-static unsigned count_responsive(const LenderGroup *g)
+/* Busy workers of suspects, or of the others, whose call has run for less than `usec`. */
+static unsigned count_busy(const LenderGroup *g, bool suspects, uint64_t usec)
 {
-        unsigned n = g->n_idle;
+        unsigned n = 0;
 
         for (const Borrower *b = TAILQ_FIRST(&g->busy); b; b = TAILQ_NEXT(b, link))
-                n += !(b->flags & BORROW_SUSPECT) && worker_get_busy_usec(b->worker) < STALL_USEC;
+                n += !!(b->flags & BORROW_SUSPECT) == suspects && worker_get_busy_usec(b->worker) < usec;
         return n;
+}
+
+/* Background work and suspects each get a part of the limit only, so that there is room for requests. */
+static bool is_share_used(const LenderGroup *g, bool suspects)
+{
+        unsigned n = count_busy(g, suspects, UINT64_MAX);
+
+        return n >= POOL_SIZE && n >= worker_pool_get_limits(g->lender->pool).max_workers / 4;
+}
+
+/* On a busy machine all calls are slow, and more processes make it worse. So only a request is impatient. */
+static bool has_enough_workers(const Borrower *b)
+{
+        const LenderGroup *g = b->group;
+        uint64_t stall = STALL_USEC;
+
+        if (!(b->flags & BORROW_URGENT)) {
+                if (is_share_used(g, false))
+                        return true;
+                stall = now_usec() - g->returned_usec < BACKGROUND_STALL_USEC ? MOVING_STALL_USEC
+                                                                              : BACKGROUND_STALL_USEC;
+        }
+        return g->n_idle + count_busy(g, false, stall) >= POOL_SIZE;
 }
 
 static void make_room(Lender *l)
@@ -140,8 +165,12 @@ static int find_worker(Borrower *b, struct storaged_error *err)
 {
         Lender *l = b->group->lender;
         bool shares = b->is_pooled && !(b->flags & BORROW_SUSPECT);
-        bool is_complete = shares && count_responsive(b->group) >= POOL_SIZE;
+        bool is_complete = shares && has_enough_workers(b);
 
+        if (b->is_pooled && !shares && !(b->flags & BORROW_URGENT) && is_share_used(b->group, true))
+                return error_set(err, -EAGAIN,
+                                 "%s: too many unresponsive storages are being retried; this one is retried later",
+                                 b->spec.label);
         if (is_complete || !worker_pool_has_room(l->pool)) {
                 if (shares && take_over_idle(b))
                         return 0;
@@ -250,6 +279,8 @@ void borrower_rest(Borrower *b)
 {
         if (!b->list)
                 return;
+        if (b->worker)
+                b->group->returned_usec = now_usec();
         move_to(b, b->worker ? &b->group->idle : NULL);
         schedule(b->group->lender);
 }

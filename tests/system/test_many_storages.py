@@ -124,7 +124,9 @@ class Hanging(Many):
             self.use(good)
             self.refreshed(good)
             self.assertEqual(self.d.alloc("s1"), "s1:100/vm-100-disk-0.raw")
-            self.assertEqual(set(self.unwell()), set(bad))
+            if "--max-abandoned" in args:
+                wait_until(lambda: any("--max-abandoned" in r.get("reason", "") for r in self.rows().values()), "a retry is refused", 90, 0.1)
+            self.assertEqual(self.unwell(), dict.fromkeys(bad, "unresponsive"))
             fs.resume()
             wait_until(lambda: not self.unwell(), "they recover", 90, 0.1)
             self.use(bad)
@@ -136,7 +138,7 @@ class Hanging(Many):
 
     @slow()
     def test_more_hang_than_may_be_abandoned(self):
-        self.hang(names(2 * POOL_SIZE, "bad"), ("--max-abandoned", "4"))
+        self.hang(names(2 * POOL_SIZE, "bad"), ("--max-abandoned", "1"))
 
     def test_definitions_are_removed_while_their_status_hangs(self):
         with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
@@ -149,6 +151,34 @@ class Hanging(Many):
             fs.resume()
             self.use(names(20, "new"))
             self.refreshed(names(20, "new"))
+
+    @slow()
+    def test_path_of_a_busy_directory_at_the_limit_on_abandoned_workers(self):
+        with (concurrent.futures.ThreadPoolExecutor(2) as clients, contextlib.closing(HangFs(self.tmp + "/dead")) as dead,
+              contextlib.closing(HangFs(self.tmp + "/busy")) as busy):
+            self.start(self.dirs(["dead"], dead.path) + self.dirs(["busy"], busy.path), args=("--max-abandoned", "1"))
+            dead.hang()
+            self.d.settled("dead", "unresponsive")
+            wait_until(lambda: self.d.get("/nodes/n1/workers")["abandoned"], "the limit is reached")
+            busy.hang()
+            clients.submit(self.d.volids, "busy")
+            wait_until(lambda: busy.held, "a call is running")
+            path = clients.submit(self.d.path, "busy:100/vm-100-disk-0.raw")
+            self.use(["local"] * 20)
+            busy.resume()
+            self.assertEqual(path.result(), busy.path + "/images/100/vm-100-disk-0.raw")
+
+    @slow()
+    def test_hanging_refreshes_leave_room_for_requests(self):
+        with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
+            self.start(self.dirs(names(40), fs.path), args=("--max-workers", "40"))
+            fs.hang()
+
+            def is_noticed():
+                running = self.d.get("/nodes/n1/workers")["running"]
+                return self.unwell() or self.assertLess(running, 30)
+            wait_until(is_noticed, "the first ones are unresponsive", 60, 0.1)
+            self.use(["local"])
 
     def test_nobody_waits_behind_hanging_calls(self):
         bad = names(3 * POOL_SIZE, "bad")

@@ -370,7 +370,8 @@ static void on_status(void *userdata, const char *body, size_t len, const struct
                 /* this says nothing about the storage */
         } else if (err) {
                 bool silent = err->code == -ETIMEDOUT || err->code == -EHOSTUNREACH || err->code == -ECONNREFUSED ||
-                              err->code == -ENETUNREACH || err->code == -EHOSTDOWN;
+                              err->code == -ENETUNREACH || err->code == -EHOSTDOWN ||
+                              (err->code == -EAGAIN && rt->has_hung);
 
                 runtime_set_state(rt, silent ? STORAGE_UNRESPONSIVE : STORAGE_INACTIVE, err->text);
         } else if (json_parse(body, len, &status) < 0) {
@@ -502,8 +503,12 @@ int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, str
 
         if (!rt)
                 return error_set(err, -ENOENT, "storage '%s' is not in use on node '%s'", s->id, c->node);
-        if (call->is_pure && (rt->queue.head || rt->is_refreshing || rt->status.state == STORAGE_UNRESPONSIVE))
-                return oneshot_run(c, s->type, s, call, NULL, err);
+        if (call->is_pure && (rt->queue.head || rt->is_refreshing || rt->status.state == STORAGE_UNRESPONSIVE)) {
+                int r = oneshot_run(c, s->type, s, call, NULL, err);
+
+                if (r != -EAGAIN || rt->status.state == STORAGE_UNRESPONSIVE)
+                        return r; /* else a limit is reached, and the call takes its turn */
+        }
         if (rt->status.state == STORAGE_UNRESPONSIVE)
                 return error_set(err, -ETIMEDOUT, "storage '%s' has been unresponsive for %.0f s: %s", s->id,
                                  (double) (now_usec() - rt->status.since_usec) / USEC_PER_SEC, rt->status.reason);
