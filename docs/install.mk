@@ -18,7 +18,6 @@ MAN5 = $(wildcard docs/man/*.5)
 install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	install -D -m 0755 -t $(DESTDIR)$(prefix)/sbin $(B)/storaged
 	install -m 0755 $(B)/pvesm $(DESTDIR)$(prefix)/sbin/storagectl
-	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pvesm
 	$(if $(HAVE_CLUSTERFS),install -D -m 0755 -t $(DESTDIR)$(prefix)/sbin $(B)/clusterfs)
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $(B)/storaged-worker
 	install -D -m 0755 hooks/libvirt/qemu $(DESTDIR)$(libdir)/storaged/hooks/libvirt-qemu
@@ -30,8 +29,12 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	   chmod 0644 $(DESTDIR)$(unitdir)/$$u.service || exit 1; done
 	install -m 0644 dist/storaged.socket $(DESTDIR)$(unitdir)
 	install -D -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/storagectl.1
+# Not over the pvesm of Proxmox VE.
+ifeq ($(wildcard $(DESTDIR)$(prefix)/share/perl5/PVE/Storage.pm),)
+	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pvesm
 	install -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/pvesm.1
 	install -D -m 0644 $(B)/pvesm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvesm
+endif
 	install -D -m 0644 $(B)/storagectl.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/storagectl
 	$(if $(MAN5),install -D -m 0644 -t $(DESTDIR)$(mandir)/man5 $(MAN5))
 	$(foreach p,$(INSTALLED_PLUGINS),install -D -m 0644 plugins/$(p)/$(p).7 $(DESTDIR)$(mandir)/man7/storaged-$(p).7 &&) true

@@ -6,6 +6,7 @@ LAB_JOBS ?= 2
 
 lab-root: ## build the lab's root file systems (cached outside the checkout)
 	$(Q)for kind in node ceph; do tests/lab/rootfs $$kind > /dev/null || [ $$? = 77 ]; done
+	$(Q)tests/lab/systemd/disks > /dev/null || [ $$? = 77 ]
 	$(Q)tests/lab/lab --name fcsave fc prepare || [ $$? = 77 ]
 
 check-lab: all contract-binaries ## the scenarios on clusters of User-Mode Linux nodes; COUNT_SCALE=0.1

@@ -106,7 +106,7 @@ class OneNode(InstallCase):
 
     def power_cut(self):
         """What storaged acknowledged after the last sync must be there, without the help of ext4's periodic commit."""
-        self.sh("mount -o remount,commit=600 /; sync; pvesm add dir late --path /srv/late --content images; pvesm alloc late 103 '' 1G")
+        self.sh("mount -o remount,commit=600 /; sync; pvesm add dir late --path /var/lib/storaged/late --content images; pvesm alloc late 103 '' 1G")
         node.power_cut(self.lab, 1)
         self.fault("boot", 1)
         self.assertEqual(self.unit("storaged", "ActiveState"), "active")
@@ -141,8 +141,9 @@ class OneNode(InstallCase):
         self.sh(blocks("Upgrade and removal")[0])
         self.refused("pgrep storaged")
         self.assertEqual(self.sh("systemctl list-units --no-legend 'storaged*'"), "")
-        self.assertEqual(self.sh("find /etc/systemd /usr/sbin /usr/lib /var/lib -maxdepth 4 -name '*storaged*' -o -name pvesm"), "")
+        self.assertEqual(self.sh("find /etc/systemd /usr/sbin /usr/lib /var/lib/systemd -maxdepth 4 -name '*storaged*' -o -name pvesm"), "")
         self.assertEqual(self.sh("cat /etc/pve/storage.cfg"), config)
+        self.sh("cd /var/lib/storaged; test ! -e tasks; test -f late/images/103/vm-103-disk-0.raw")
         self.assertEqual(self.sh(f"head -c 12 {IMAGE}"), "before,after")
 
 
@@ -160,10 +161,10 @@ class OverMakeInstall(InstallCase):
                     pvesm alloc fast 100 '' 1M""")
         self.assertEqual(self.data("apiinfo")["version"], "0.1.0")
         writer = Writer(self.lab, 1, IMAGE)
-        systemd.install(self.lab, 1, DEBS, "storaged", "storaged-pvesm")
+        self.assertIn("lvm.so belongs to no package", systemd.install(self.lab, 1, DEBS, "storaged", "storaged-pvesm"))
         last = writer.end()
         self.assertEqual(self.data("version")["version"], debs.version())
-        self.sh(blocks("Beside libvirt")[0])
+        self.sh(blocks("Beside libvirt")[0].splitlines()[0])  # the node has no libvirtd to restart
         self.sh("test ! -L /etc/libvirt/hooks/qemu.d/storaged && test -z \"$(dpkg --verify storaged-libvirt)\"")
         hook = "echo invalid | /etc/libvirt/hooks/qemu.d/storaged guest prepare begin -"
         self.assertIn("storaged: guest", self.refused(hook))
@@ -256,7 +257,7 @@ class ThreeNodes(InstallCase):
     def removal(self):
         purge = blocks("Upgrade and removal")[0].strip()
         before = self.installed()
-        text = self.refused("apt-get remove -y storaged-lvm")
+        text = self.refused("apt-get purge -y storaged-lvm")
         self.assertIn("in use on this node: san", text)
         self.assertEqual(self.installed(), before)
         self.sh("pvesm set san --nodes n2,n3; " + re.search(r"vgchange .*san", text)[0])
