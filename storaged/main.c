@@ -34,6 +34,8 @@
 #define INSTALLED_PLUGIN_DIR STORAGED_LIBDIR "/plugins"
 #define INSTALLED_WORKER STORAGED_LIBDIR "/storaged-worker"
 #define FIRST_LOOK_USEC (2 * USEC_PER_SEC) /* how long the start waits for the status of the storages */
+#define JOIN_USEC (20 * USEC_PER_SEC)
+#define JOIN_RECHECK_USEC (100 * USEC_PER_MSEC)
 #define LIMIT_MAX 100000u
 #define BODY_MAX (64u << 20)
 
@@ -313,6 +315,20 @@ static void wait_for_first_look(Core *core, sd_event *event)
                         return;
 }
 
+/* Callers that waited in systemd's socket must not be refused because clusterfs is still catching up after its own
+ * restart. */
+static void wait_for_cluster(Core *core, sd_event *event, const Stop *stop)
+{
+        uint64_t end = now_usec() + JOIN_USEC;
+
+        if (sd_listen_fds(false) <= 0 || daemon_has_joined(core))
+                return;
+        log_info("waiting for quorum before serving requests");
+        while (!stop->is_requested && now_usec() < end && !daemon_has_joined(core))
+                if (sd_event_run(event, JOIN_RECHECK_USEC) < 0)
+                        return;
+}
+
 /* A second signal ends the wait for tasks. */
 static int on_signal(sd_event_source *source, const struct signalfd_siginfo *info, void *userdata)
 {
@@ -332,6 +348,7 @@ static int run_daemon(Core *core, sd_event *event, const Stop *stop)
         int r;
 
         wait_for_first_look(core, event);
+        wait_for_cluster(core, event, stop);
         r = api_server_new(&server, core, -1, &err);
         if (r < 0) {
                 log_error("%s", err.text);

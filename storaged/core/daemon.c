@@ -38,6 +38,7 @@
 #include "wire/json.h"
 
 #define DESCRIBE_TIMEOUT_MS 10000
+#define MEMBERS_FILE_MAX (1u << 20)
 
 /* --- plugins */
 
@@ -181,6 +182,25 @@ void daemon_freshen(Core *c)
 unsigned daemon_count_unknown(const Core *c)
 {
         return !membership_is_settled(c->members) + storage_table_count_unknown(c->storages);
+}
+
+bool daemon_has_joined(const Core *c)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        AUTO_JSON *members = NULL;
+        size_t len = 0;
+        int r;
+
+        if (!membership_is_cluster(c->members))
+                return true;
+        if (!membership_is_settled(c->members) || !membership_is_quorate(c->members) || c->is_late)
+                return false;
+        r = str_printf(&path, "%s/.members", c->paths.cluster);
+        if (r >= 0)
+                r = fs_glance_file(path, MEMBERS_FILE_MAX, &text, &len);
+        if (r < 0)
+                return r == -ENOENT; /* a plain directory */
+        return json_parse(text, len, &members) >= 0 && json_get_int(json_get(members, "cluster"), "quorate", 0) == 1;
 }
 
 /* --- start and end */

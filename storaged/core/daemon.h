@@ -29,3 +29,5 @@ DEFINE_CLEANUP(Core *, daemon_free)
 void daemon_freshen(Core *c);
 /* How many things are not known yet while the daemon starts: states of storages, the members of the cluster. */
 unsigned daemon_count_unknown(const Core *c);
+/* True if Corosync and the cluster file system both have quorum, or if there is no cluster. */
+bool daemon_has_joined(const Core *c);

@@ -14,7 +14,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import BUILD, DEADLINE, REPO, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, wait_until
+from harness import BUILD, DEADLINE, REPO, Daemon, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, wait_until
 from release import first_release
 
 PATIENT = ("--stop-timeout", "600")
@@ -66,20 +66,24 @@ def listen(test, path):
     return s
 
 
+def activated(listener, wrapper=()):
+    """Arguments for a Daemon that is passed its socket as by systemd."""
+    fd = listener.fileno()
+    return {"wrapper": [*wrapper, "bash", "-c", f'LISTEN_PID=$$ LISTEN_FDS=1 exec "$@" 3<&{fd}', "bash"], "pass_fds": [fd]}
+
+
 def start_guest(d, path):
     xml = f"<domain><devices><disk><source file='{path}'/></disk></devices></domain>"
     return run(f"{REPO}/hooks/libvirt/qemu", "web", "prepare", "begin", "-", env=dict(d.env, STORAGED_NODE=d.node), stdin=xml.encode())
 
 
 class SocketActivated(DaemonTest):
-    """The test owns the socket and passes it as systemd does."""
     daemon_args = PATIENT
     listener = None
 
     def start_daemon(self, **kwargs):
         self.listener = self.listener or listen(self, self.root + "/run/storaged/api.sock")
-        fd = self.listener.fileno()
-        return super().start_daemon(wrapper=["bash", "-c", f'LISTEN_PID=$$ LISTEN_FDS=1 exec "$@" 3<&{fd}', "bash"], pass_fds=[fd], **kwargs)
+        return super().start_daemon(**activated(self.listener), **kwargs)
 
     def setUp(self):
         super().setUp()
@@ -267,6 +271,19 @@ class Cluster(ClusterfsTest):
         self.assertIn(("n3", "NODE_UNREACHABLE", None), self.problems())
         n3.kill_corosync()
         wait_until(lambda: ("n1", "NODE_OFFLINE", "n3") in self.problems(), "n3 is reported offline", 60, 0.2)
+
+    def test_queued_caller_waits_until_clusterfs_is_writable(self):
+        n1, n2, n3 = self.nodes
+        n1.d.stop()
+        n2.stop_fs()
+        n3.stop_fs()
+        wait_until(lambda: not n1.is_writable(), "n1 is read-only")
+        n1.d = Daemon(n1.root, node="n1", ready=False, **activated(listen(self, n1.d.socket), n1.in_network()))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            call = pool.submit(n1.d.alloc, "st")
+            wait_until(lambda: call.done() or "waiting for quorum" in n1.d.log, "storaged waits")
+            n2.start_fs()
+            self.assertEqual(call.result(), "st:100/vm-100-disk-0.raw")
 
     def test_import_from_another_node_survives_a_restart_of_either(self):
         n1, n2, _ = self.nodes
