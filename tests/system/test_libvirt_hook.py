@@ -148,6 +148,14 @@ class Hook(DaemonTest):
         found = hook.volumes_of(f"<domain><devices>{disks}</devices></domain>")
         self.assertEqual([v for v, _ in found], list(paths))
 
+        def call_until_stopped(method, path, **params):
+            if path == "/storage":
+                return storages
+            raise hook.Unavailable("storaged is stopping")
+        hook.call = call_until_stopped
+        with self.assertRaises(hook.Unavailable):
+            hook.volumes_of(f"<domain><devices>{disks}</devices></domain>", must_know=True)
+
     def test_what_is_not_ours(self):
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain><devices/></domain>").rc, 0)
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain>", check=False).rc, 1)
