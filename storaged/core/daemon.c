@@ -122,10 +122,26 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
         return 0;
 }
 
-/* If the cluster directory is a FUSE file system, calls on it get a timeout from now on. This does not block. */
+/* On such a node, the bare mount point must not be taken for a configuration without storages and leases. */
+static bool has_cluster_file_system(const Core *c)
+{
+        static const char *const databases[] = { "/var/lib/storaged/clusterfs/clusterfs.db",
+                                                 "/var/lib/pve-cluster/config.db" };
+
+        for (size_t i = 0; !c->is_passive && i < sizeof(databases) / sizeof(databases[0]); i++) {
+                AUTO(freep) char *path = NULL;
+
+                if (str_printf(&path, "%s%s", c->paths.root, databases[i]) >= 0 && fs_exists(path) > 0)
+                        return true;
+        }
+        return mounts_is_fuse(c->paths.cluster) > 0;
+}
+
+/* If the cluster directory is or should be a FUSE file system, calls on it get a timeout from now on. This does not
+ * block. */
 static void guard(Core *c)
 {
-        if (!guard_covers(c->paths.cluster) && mounts_is_fuse(c->paths.cluster) > 0 && guard_set(c->paths.cluster) < 0)
+        if (!guard_covers(c->paths.cluster) && has_cluster_file_system(c) && guard_set(c->paths.cluster) < 0)
                 log_error("out of memory: a cluster file system that hangs will block this daemon");
 }
 

@@ -14,7 +14,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import BUILD, DEADLINE, REPO, Daemon, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, wait_until
+from harness import BUILD, DEADLINE, REPO, Daemon, DaemonTest, MiB, UnixConnection, die_with_parent, main, run, tree, wait_until
 from release import first_release
 
 PATIENT = ("--stop-timeout", "600")
@@ -284,6 +284,23 @@ class Cluster(ClusterfsTest):
             wait_until(lambda: call.done() or "waiting for quorum" in n1.d.log, "storaged waits")
             n2.start_fs()
             self.assertEqual(call.result(), "st:100/vm-100-disk-0.raw")
+
+    def test_bare_mount_point_is_not_taken_for_the_configuration(self):
+        n1 = self.nodes[0]
+        volid = n1.d.alloc("st")
+        wait_until(lambda: not os.path.exists(n1.pve + "/priv/lock/storage-st"), "the lock is released")
+        n1.stop_fs()
+        self.refused(n1.d.request("POST", n1.d.at("st", "/activate"), {"volume": volid}), 503)
+        n1.d.stop()
+        os.symlink(n1.root + "/var/lib/clusterfs", n1.root + "/var/lib/storaged/clusterfs")  # its default place
+        before = tree(n1.pve)
+        n1.start()
+        self.refused(n1.d.request("GET", "/storage"), 504)
+        self.assertIn(("n1", "CHECK_FAILED", None), self.problems())
+        self.assertEqual(tree(n1.pve), before)
+        n1.start_fs()
+        self.wait_ready()
+        n1.d.pvesm("activate", volid)
 
     def test_import_from_another_node_survives_a_restart_of_either(self):
         n1, n2, _ = self.nodes

@@ -19,7 +19,8 @@ static bool is_relevant(json_object *row)
                                              "NODE_OFFLINE",
                                              "NODE_UNREACHABLE",
                                              "CLUSTER_DIRECTORY",
-                                             "CLUSTER_DIRECTORY_READ_ONLY" };
+                                             "CLUSTER_DIRECTORY_READ_ONLY",
+                                             "STALE_TICKET" };
 
         for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
                 if (str_eq(json_get_string(row, "code"), codes[i]))
