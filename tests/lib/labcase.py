@@ -91,8 +91,8 @@ class LabCase(unittest.TestCase):
 
 # Writes numbered blocks in turn to one open file until told to stop, then says which number each block must hold.
 _WRITER = r"""
-import json, os, sys
-path, mine = sys.argv[1:3]
+import json, os, sys, time
+path, mine, pause = sys.argv[1], sys.argv[2], float(sys.argv[3])
 fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_SYNC, 0o644)
 told = os.open(mine + ".count", os.O_WRONLY | os.O_CREAT, 0o644)
 count, last = 0, {}
@@ -103,6 +103,8 @@ try:
         assert os.pwrite(fd, count.to_bytes(8, "big") * 512, block * 4096) == 4096
         last[block] = count
         os.pwrite(told, b"%12d" % count, 0)
+        if pause:
+            time.sleep(pause)
     os.close(fd)
     result = {"last": last}
 except Exception as e:
@@ -116,9 +118,9 @@ os.rename(mine + ".new", mine + ".result")
 class Writer:
     """A program on a node that writes to one file without a pause; it is what a fault must stop and a heal must free."""
 
-    def __init__(self, lab, n, path):
+    def __init__(self, lab, n, path, pause=0):
         self.lab, self.n, self.path, self.mine = lab, n, path, f"/run/writer{time.monotonic_ns()}"
-        node.must(lab, n, f"cat > {self.mine}.py; setsid python3 {self.mine}.py {node.quote(path)} {self.mine} > /dev/null 2>&1 < /dev/null &",
+        node.must(lab, n, f"cat > {self.mine}.py; setsid python3 {self.mine}.py {node.quote(path)} {self.mine} {pause} > /dev/null 2>&1 < /dev/null &",
                   stdin=_WRITER.encode())
         self.moves("start")
 
