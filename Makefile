@@ -70,7 +70,7 @@ include dist/release.mk
 help: ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):[^#]*## /  \1\t/' | expand -t 20 | sort
 
-deps: ## install what building and testing needs (Debian 12, root)
+deps: ## install what building and testing needs (Debian 12 or 13, root)
 	$(Q)./tools/deps
 
 # Jobs run on small stacks: core/job/job.h.
@@ -141,6 +141,6 @@ check-layers: ## check that includes respect the layers
 	$(Q)./tools/check-layers
 
 clean: ## remove all build output
-	rm -rf build build-asan build-fuzz build-clang
+	rm -rf build build-asan build-fuzz build-clang build-debian12 build-debian13
 
 -include $(shell find $(B)/obj $(B)/tests -name '*.d' 2>/dev/null)

@@ -13,7 +13,7 @@ asan-programs:
 .PHONY: check-programs asan-programs check-unit check-system check-fault check-fuzz soak-tests
 
 check: check-programs ## all tests; ends with `N passed, N failed, N skipped`
-	$(Q)$(RUN_TESTS) --asan build-asan unit contract abi system fault clusterfs fuzz layers lab
+	$(Q)$(RUN_TESTS) --asan build-asan unit contract abi system fault clusterfs fuzz layers other-debian lab
 
 check-fast: all test-binaries contract-binaries $(FUZZ_READY) ## all tests except slow ones and the lab
 	$(Q)$(RUN_TESTS) --fast --fuzz-seconds 1 unit contract abi system fault clusterfs fuzz layers
@@ -53,6 +53,7 @@ soak: all ## mixed requests for SECONDS=60 (memory, descriptors), then all tests
 	$(Q)$(MAKE) --no-print-directory soak-tests
 	$(Q)$(MAKE) --no-print-directory soak-asan
 	$(Q)$(MAKE) --no-print-directory soak-lab
+	$(Q)$(MAKE) --no-print-directory soak-other-debian
 
 soak-asan: ## all system tests with address and undefined-behaviour sanitizer
 	$(Q)$(MAKE) --no-print-directory ASAN=1 all contract-binaries

@@ -1,0 +1,18 @@
+# The same checks on the other supported Debian release: 13, or 12 if this is 13 (docs/debian.md).
+OTHER_DEBIAN := $(if $(filter 13%,$(shell cat /etc/debian_version 2>/dev/null)),12,13)
+export OTHER_DEBIAN
+
+.PHONY: check-other-debian soak-other-debian run-other-debian run-soak-other-debian
+
+check-other-debian: ## build, unit and contract tests in a root of the other Debian release
+	$(Q)$(RUN_TESTS) other-debian
+
+soak-other-debian: ## lint, system tests and the lab in that root
+	$(Q)MAKEFLAGS= tools/in-debian $(OTHER_DEBIAN) make -j2 run-soak-other-debian
+
+# These two run inside the root. The first is one job of `make check`, so it uses one processor.
+run-other-debian: all test-binaries contract-binaries
+	$(Q)$(RUN_TESTS) --jobs 1 unit contract abi
+
+run-soak-other-debian: all contract-binaries lint $(FUZZ_READY)
+	$(Q)TEST_TIMEOUT=7200 $(RUN_TESTS) system fault clusterfs fuzz lab
