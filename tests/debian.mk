@@ -2,7 +2,12 @@
 OTHER_DEBIAN := $(if $(filter 13%,$(shell cat /etc/debian_version 2>/dev/null)),12,13)
 export OTHER_DEBIAN
 
-.PHONY: check-other-debian soak-other-debian run-other-debian run-soak-other-debian
+.PHONY: other-debian-root check-other-debian soak-other-debian run-other-debian run-soak-other-debian
+
+# Created before the tests start, since some of them measure time. The first run needs the Debian mirror.
+check-programs: other-debian-root
+other-debian-root:
+	$(Q)tools/in-debian --deps unit $(OTHER_DEBIAN) true || [ $$? = 77 ]
 
 check-other-debian: ## build, unit and contract tests in a root of the other Debian release
 	$(Q)$(RUN_TESTS) other-debian
