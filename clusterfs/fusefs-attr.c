@@ -189,6 +189,7 @@ void fusefs_do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
                 return;
         }
         if (!n) {
+                walk_not_found(fs, fuse_req_ctx(req)->pid);
                 walk_reply_error(req, parent, dir ? -ENOENT : -ESTALE);
                 return;
         }
@@ -217,7 +218,7 @@ void fusefs_do_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
         }
         if (h && (handle_is_ahead(h) || !fusefs_node(fs, id)))
                 st.st_size = (off_t) handle_size(h);
-        (void) fuse_reply_attr(req, &st, attr_timeout(fs, id));
+        (void) fuse_reply_attr(req, &st, id != ino && !fusefs_is_open(fs, id) ? LISTED_TIMEOUT : attr_timeout(fs, id));
 }
 
 void fusefs_do_readlink(fuse_req_t req, fuse_ino_t ino)
@@ -387,16 +388,20 @@ static void set_size(fuse_req_t req, FuseFs *fs, uint64_t id, const Node *n, off
         request_submit(q, &op);
 }
 
-/* The file that has replaced `id`, if the caller has opened that instead or the kernel will not look it up again. */
+/* The file that has replaced `id`, if the kernel will not look it up again. */
 static const Node *successor(FuseFs *fs, pid_t pid, uint64_t id)
 {
         const Walk *w = walk_to(fs, pid, id);
         const Node *n = w && w->is_retry && !has_open(fs, pid, id) ? fusefs_named(fs, w->dir, w->name) : NULL;
 
-        for (const Handle *h = fs->handles; h && !w; h = h->next)
-                if (h->ino == id && h->new_ino && h->pid == pid)
-                        return behind_node(fs, h);
         return n && n->type == NODE_FILE ? n : NULL;
+}
+
+static int gone_error(FuseFs *fs, pid_t pid, uint64_t id)
+{
+        const Walk *w = walk_to(fs, pid, id);
+
+        return w && w->is_retry ? -ENOENT : -ESTALE;
 }
 
 static void set_attr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set, struct fuse_file_info *fi)
@@ -425,7 +430,8 @@ static void set_attr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_s
         }
         if (!n && !h)
                 n = successor(fs, fuse_req_ctx(req)->pid, ino);
-        r = n ? check_owner_and_mode(fs, node_is_private(n), n->type, attr, to_set) : -ESTALE;
+        r = n ? check_owner_and_mode(fs, node_is_private(n), n->type, attr, to_set)
+              : gone_error(fs, fuse_req_ctx(req)->pid, ino);
         if (r < 0)
                 walk_reply_error(req, ino, r);
         else if (to_set & FUSE_SET_ATTR_SIZE)

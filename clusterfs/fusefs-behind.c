@@ -13,8 +13,8 @@
  *
  * If the name refers to another file by then, the answer is ESTALE and the kernel looks the path up again. The same
  * happens to a file that was renamed between the kernel's lookup and its open(): open() does not say which name was
- * used, so the last lookups are remembered (fusefs-walk.c). The kernel retries only once: the second time, the request
- * goes to whichever file has the name.
+ * used, so the last lookups are remembered (fusefs-walk.c). The kernel retries only once. The second time,
+ * O_RDWR gets the file that it looked up, and other requests go to whichever file has the name.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -36,7 +36,7 @@ static void by_the_file(Handle *h)
 typedef struct Origin {
         uint64_t dir;
         char *name; /* the caller's to free */
-        bool is_retry;
+        bool is_retry, is_ordered;
 } Origin;
 
 /* -ESTALE: the file has lost that name, and the kernel can still look it up again. */
@@ -46,9 +46,9 @@ static int take_origin(FuseFs *fs, pid_t pid, uint64_t id, Origin *ret)
         const Node *n = fusefs_node(fs, id);
 
         if (w && (w->is_retry || (n && n == fusefs_named(fs, w->dir, w->name))))
-                *ret = (Origin) { w->dir, strdup(w->name), w->is_retry };
+                *ret = (Origin) { w->dir, strdup(w->name), w->is_retry, w->is_ordered };
         else if (n && !w)
-                *ret = (Origin) { fusefs_id(fs, n->parent), strdup(n->name), false };
+                *ret = (Origin) { fusefs_id(fs, n->parent), strdup(n->name), false, false };
         else
                 return -ESTALE;
         walk_end(w);
@@ -184,7 +184,10 @@ static Request *request_behind(fuse_req_t req, uint64_t id, enum reply reply)
         int r = take_origin(fusefs_of(req), fuse_req_ctx(req)->pid, id, &o);
 
         if (r < 0) {
-                walk_reply_error(req, id, r);
+                if (r == -ESTALE && reply == REPLY_OPEN)
+                        behind_refuse(req, id);
+                else
+                        walk_reply_error(req, id, r);
                 return NULL;
         }
         q = request_new(req, reply);
@@ -196,16 +199,41 @@ static Request *request_behind(fuse_req_t req, uint64_t id, enum reply reply)
         q->parent = o.dir;
         q->name = o.name;
         q->is_retry = o.is_retry;
+        q->is_ordered = o.is_ordered;
         return q;
 }
 
-void behind_open(fuse_req_t req, uint64_t id, const struct fuse_file_info *fi)
+void behind_refuse(fuse_req_t req, uint64_t id)
+{
+        Request *q = request_new(req, REPLY_STALE);
+        const Walk *w = q ? walk_of(q->fs, fuse_req_ctx(req)->pid) : NULL;
+
+        if (!q)
+                return;
+        q->ino = id;
+        q->is_retry = w && w->is_retry && (w->id == id || w->refused == id);
+        request_order(q);
+}
+
+void behind_refused(Request *q, int result)
+{
+        pid_t pid = fuse_req_ctx(q->req)->pid;
+        Walk *w;
+
+        walk_reply_error(q->req, q->ino, result == -ENOENT ? -ESTALE : result);
+        w = walk_of(q->fs, pid);
+        if (w && pid != 0 && result == -ENOENT && !q->is_retry)
+                w->is_ordered = true;
+}
+
+void behind_open(fuse_req_t req, uint64_t id, Content *content, const struct fuse_file_info *fi)
 {
         Request *q = request_behind(req, id, REPLY_OPEN);
 
         if (!q)
                 return;
         q->fi = *fi;
+        q->content = content_ref(content);
         request_order(q);
 }
 
@@ -236,25 +264,28 @@ static const Node *still_named(Request *q, int result)
 
         if (n && n->type == NODE_FILE && (q->is_retry || fusefs_id(q->fs, n) == q->ino))
                 return n;
-        walk_reply_error(q->req, q->ino, result == -ENOENT ? -ESTALE : result);
+        walk_reply_error(q->req, q->ino, result == -ENOENT && !q->is_retry ? -ESTALE : result);
         return NULL;
 }
 
 void behind_opened(Request *q, int result)
 {
-        const Node *n = still_named(q, result);
+        const Node *n = fusefs_named(q->fs, q->parent, q->name);
+        bool is_same = n && n->type == NODE_FILE && fusefs_id(q->fs, n) == q->ino;
         Handle *h;
 
-        if (!n)
+        /*
+         * After a current lookup, the file lost its name during this open(), which may count as the earlier of the two.
+         * Never open its successor: under the old id, it would not share flock() with those who open it later.
+         */
+        if (result != -ENOENT || (!is_same && !q->is_ordered)) {
+                behind_refused(q, result);
                 return;
-        h = handle_new(q->ino, n->content, fuse_req_ctx(q->req)->pid);
+        }
+        h = handle_new(q->ino, is_same ? n->content : q->content, fuse_req_ctx(q->req)->pid);
         if (!h) {
                 (void) fuse_reply_err(q->req, ENOMEM);
                 return;
-        }
-        if (fusefs_id(q->fs, n) != q->ino) {
-                h->new_ino = n->ino;
-                h->new_generation = n->generation;
         }
         h->is_append = (q->fi.flags & O_APPEND) != 0;
         fusefs_reply_open(q->req, q->fs, h, &q->fi, NULL);
@@ -271,6 +302,7 @@ bool behind_changed(Request *q, int result)
         if (!n)
                 return false;
         op.ino = n->ino;
+        q->again = q->reply;
         q->reply = REPLY_ATTR;
         request_submit(q, &op);
         return true;

@@ -19,6 +19,7 @@ static void fusefs_add_handle(FuseFs *fs, Handle *h)
 static void request_free(Request *q)
 {
         (void) handle_unref(q->handle);
+        (void) content_unref(q->content);
         free(q->name);
         free(q);
 }
@@ -138,9 +139,10 @@ static void reply_draft(Request *q, int result)
 static void reply_attr(Request *q, uint64_t ino)
 {
         const Node *n = tree_find(fusefs_tree(q->fs), ino);
-        struct stat st;
+        /* For a file that was changed by its name and has been removed since: the change did succeed. */
+        struct stat st = { .st_mode = S_IFREG | 0600, .st_size = (off_t) q->size };
 
-        if (fusefs_attr(q->fs, n ? fusefs_id(q->fs, n) : q->ino, fuse_req_ctx(q->req)->pid, &st) < 0) {
+        if (fusefs_attr(q->fs, n ? fusefs_id(q->fs, n) : q->ino, fuse_req_ctx(q->req)->pid, &st) < 0 && !q->name) {
                 walk_reply_error(q->req, q->ino, -ESTALE);
                 return;
         }
@@ -191,6 +193,8 @@ static void on_done(void *userdata, int result, uint64_t ino)
                 request_free(q);
                 return;
         }
+        if (q->reply == REPLY_ATTR && result == -ENOENT && q->is_retry)
+                q->reply = q->again; /* replaced once more, and the kernel will not retry */
         if (q->reply == REPLY_SIZE || q->reply == REPLY_TIME) {
                 if (!behind_changed(q, result))
                         request_free(q);
@@ -198,6 +202,8 @@ static void on_done(void *userdata, int result, uint64_t ino)
         }
         if (q->reply == REPLY_CREATE)
                 reply_create(q, result);
+        else if (q->reply == REPLY_STALE)
+                behind_refused(q, result);
         else if (result == -ENOENT && q->reply == REPLY_ATTR)
                 walk_reply_error(q->req, q->ino, -ESTALE); /* its name may refer to another file by now */
         else if (result < 0 || q->reply == REPLY_ERROR)

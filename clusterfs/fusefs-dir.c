@@ -75,6 +75,29 @@ void fusefs_do_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
                 dir_free(d);
 }
 
+/* The directory as it was when it was opened: no name twice, none missing. */
+void fusefs_do_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
+{
+        const DirHandle *d = (DirHandle *) (uintptr_t) fi->fh;
+        AUTO(freep) char *buffer = malloc(size);
+        size_t used = 0;
+
+        (void) ino;
+        for (size_t i = (size_t) offset; buffer && i < d->entries.n; i++) {
+                const DirEntry *e = &d->entries.items[i];
+                struct stat st = { .st_ino = e->ino, .st_mode = e->type };
+                size_t n = fuse_add_direntry(req, buffer + used, size - used, e->name, &st, (off_t) i + 1);
+
+                if (n > size - used)
+                        break;
+                used += n;
+        }
+        if (buffer)
+                (void) fuse_reply_buf(req, buffer, used);
+        else
+                (void) fuse_reply_err(req, ENOMEM);
+}
+
 /* How many entries from `first` on fit into `size` bytes. */
 static size_t count_fitting(fuse_req_t req, const DirHandle *d, size_t first, size_t size)
 {
@@ -88,7 +111,7 @@ static size_t count_fitting(fuse_req_t req, const DirHandle *d, size_t first, si
         return i - first;
 }
 
-/* The directory as it was when it was opened: no name twice, none missing. Attributes are current. */
+/* The same names, with current attributes. */
 void fusefs_do_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi)
 {
         FuseFs *fs = fusefs_of(req);

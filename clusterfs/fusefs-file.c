@@ -64,13 +64,13 @@ static int open_file(fuse_req_t req, FuseFs *fs, uint64_t id, struct fuse_file_i
 {
         AUTO(handle_unrefp) Handle *h = NULL;
         bool writes = fusefs_is_writing(fi->flags);
-        Content *content = content_to_open(fs, fuse_req_ctx(req)->pid, id, writes);
+        AUTO(content_unrefp) Content *content = content_ref(content_to_open(fs, fuse_req_ctx(req)->pid, id, writes));
         int r = !content ? -ESTALE : writes ? engine_can_write(fs->engine) : 0;
 
         if (r < 0)
                 return r;
         if (!may_open_at_once(fs, fi->flags)) {
-                behind_open(req, id, fi);
+                behind_open(req, id, content, fi);
                 return 0;
         }
         h = handle_new(id, content, fuse_req_ctx(req)->pid);
@@ -95,7 +95,9 @@ void fusefs_do_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
                 return;
         }
         r = id ? open_file(req, fusefs_of(req), id, fi) : -ESTALE;
-        if (r < 0)
+        if (r == -ESTALE && !may_open_at_once(fusefs_of(req), fi->flags))
+                behind_refuse(req, ino);
+        else if (r < 0)
                 walk_reply_error(req, ino, r);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Names and attributes that the kernel caches from a directory listing (READDIRPLUS), and how they are invalidated.
+ * Names and attributes that the kernel caches from a directory listing (--cache-listings), and how they are
+ * invalidated.
  *
  * Invalidating a name takes the lock of its directory, which a request that waits for us may hold. Invalidating
  * attributes never blocks, so only that is used. A listing gives each file an alias: a node id of its own
@@ -133,6 +134,9 @@ static Alias *alias_to_list(FuseFs *fs, const Node *n, uint64_t now, bool is_mar
         if (a && now - a->listed_usec < RENEW_USEC)
                 return NULL;
         if (fusefs_is_open(fs, fusefs_id(fs, n))) /* the kernel would show the open file as deleted */
+                return NULL;
+        /* An alias detaches a mount that covers the file, as sandboxes have them to hide keys. */
+        if (node_is_private(n))
                 return NULL;
         /* A new id makes the kernel replace its inode, which costs as much as a lookup. */
         return a && !is_marker && !a->postponed_usec && has_arrived(fs, a) ? a : alias_new(fs, n);
@@ -282,7 +286,7 @@ uint64_t listed_resolve(FuseFs *fs, uint64_t id)
 uint64_t listed_use(fuse_req_t req, uint64_t id, bool to_open)
 {
         FuseFs *fs = fusefs_of(req);
-        const Walk *w = walk_of(fs, fuse_req_ctx(req)->pid);
+        Walk *w = walk_of(fs, fuse_req_ctx(req)->pid);
         Alias *a = find(fs->listed, id);
 
         if (!a)
@@ -293,6 +297,7 @@ uint64_t listed_use(fuse_req_t req, uint64_t id, bool to_open)
         if (!w || w->pid == 0 || w->refused != id)
                 return 0;
         /* The kernel is back without a lookup, so there is no name to look up: O_PATH, or a bind mount. */
+        walk_end(w);
         a->opened_as = listed_resolve(fs, id);
         return a->opened_as;
 }

@@ -29,6 +29,7 @@ struct Walk {
         Walk *next;
         pid_t pid;
         bool is_retry;    /* it got ESTALE and has opened nothing since: the kernel may not try again */
+        bool is_ordered;  /* this node had caught up with the others before that ESTALE */
         uint64_t id, dir; /* id 0: none */
         uint64_t refused; /* the id for which it got ESTALE, until its next lookup */
         uint64_t usec;
@@ -58,7 +59,7 @@ struct FuseFs {
         Walk *walks;
         Listed *listed;
         gid_t gid;
-        bool is_mounted;
+        bool is_mounted, cache_listings;
 };
 
 /* The form of the answer to a change. */
@@ -70,7 +71,8 @@ enum reply {
         REPLY_FLUSH,
         REPLY_DRAFT,
         REPLY_IOCTL,
-        REPLY_OPEN, /* these three: once it was ordered */
+        REPLY_STALE, /* these four: once it was ordered */
+        REPLY_OPEN,
         REPLY_SIZE,
         REPLY_TIME,
 };
@@ -84,12 +86,14 @@ typedef struct Request {
         Handle *handle; /* of a flush */
         struct fuse_file_info fi;
         char *name;
-        bool is_retry; /* as in Walk */
+        bool is_retry, is_ordered; /* as in Walk */
+        enum reply again;          /* REPLY_SIZE or REPLY_TIME, if it may be repeated for a successor */
+        Content *content;          /* of an open(): the version that was looked up */
 } Request;
 
 /*
  * How long the kernel may cache attributes and directories, in seconds: from a lookup to the open() that follows it.
- * Names of files are cached only from listings (fusefs-listed.c), names of locks never.
+ * Names of files are cached only with --cache-listings (fusefs-listed.c), names of locks never.
  */
 #define ATTR_TIMEOUT 0.02
 #define LISTED_TIMEOUT 1
@@ -157,6 +161,7 @@ void draft_make(fuse_req_t req, FuseFs *fs, const Draft *d);
 /* fusefs-walk.c */
 /* Call this when a lookup finds a file. */
 void walk_found(FuseFs *fs, pid_t pid, const Node *n);
+void walk_not_found(FuseFs *fs, pid_t pid);
 Walk *walk_of(FuseFs *fs, pid_t pid);
 /* NULL unless `id` is what the thread has looked up last. */
 Walk *walk_to(FuseFs *fs, pid_t pid, uint64_t id);
@@ -207,10 +212,13 @@ bool behind_again(FuseFs *fs, Handle *h);
  * Opens a file for writing, truncates it or sets its time (ns) once this node knows what the others were told before;
  * answers.
  */
-void behind_open(fuse_req_t req, uint64_t id, const struct fuse_file_info *fi);
+void behind_open(fuse_req_t req, uint64_t id, Content *content, const struct fuse_file_info *fi);
+/* Answers an open() with ESTALE once this node has caught up, so that the lookup of the retry is current. */
+void behind_refuse(fuse_req_t req, uint64_t id);
 void behind_truncate(fuse_req_t req, uint64_t id, uint64_t size);
 void behind_set_time(fuse_req_t req, uint64_t id, int64_t mtime);
-/* The second halves of opening, truncating and setting the time. True: `q` was submitted again. */
+/* The second halves of these. True: `q` was submitted again. */
+void behind_refused(Request *q, int result);
 void behind_opened(Request *q, int result);
 bool behind_changed(Request *q, int result);
 
@@ -232,6 +240,7 @@ void fusefs_do_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 
 /* fusefs-dir.c */
 void fusefs_do_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+void fusefs_do_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi);
 void fusefs_do_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t offset, struct fuse_file_info *fi);
 void fusefs_do_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void fusefs_do_fsyncdir(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi);

@@ -39,7 +39,7 @@ void walk_end(Walk *w)
         if (!w)
                 return;
         w->id = w->refused = 0;
-        w->is_retry = false;
+        w->is_retry = w->is_ordered = false;
         w->removed = content_unref(w->removed);
 }
 
@@ -74,13 +74,21 @@ void walk_found(FuseFs *fs, pid_t pid, const Node *n)
         if (!w)
                 return;
         if (w->id && (w->dir != fusefs_id(fs, n->parent) || !str_eq(w->name, n->name)))
-                w->is_retry = false; /* another path, so another system call */
+                w->is_retry = w->is_ordered = false; /* another path, so another system call */
         w->id = id;
         w->refused = 0;
         w->dir = fusefs_id(fs, n->parent);
         w->usec = now_usec();
         w->removed = content_unref(w->removed);
         (void) snprintf(w->name, sizeof(w->name), "%s", n->name);
+}
+
+void walk_not_found(FuseFs *fs, pid_t pid)
+{
+        Walk *w = walk_of(fs, pid);
+
+        if (w)
+                w->is_ordered = false; /* no open() may follow, and it must not count for a later one */
 }
 
 void walk_reply_error(fuse_req_t req, uint64_t id, int error)

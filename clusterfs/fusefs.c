@@ -107,7 +107,10 @@ int64_t fusefs_now(void)
 
 static void do_init(void *userdata, struct fuse_conn_info *conn)
 {
-        (void) userdata;
+        const FuseFs *fs = userdata;
+
+        if (!fs->cache_listings)
+                conn->want &= ~(unsigned) FUSE_CAP_READDIRPLUS;
         conn->want &= ~(unsigned) (FUSE_CAP_SPLICE_READ | FUSE_CAP_SPLICE_WRITE | FUSE_CAP_SPLICE_MOVE |
                                    FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_WRITEBACK_CACHE);
         conn->want |= conn->capable & FUSE_CAP_ATOMIC_O_TRUNC;
@@ -137,6 +140,7 @@ static const struct fuse_lowlevel_ops operations = {
         .release = fusefs_do_release,
         .fsync = fusefs_do_fsync,
         .opendir = fusefs_do_opendir,
+        .readdir = fusefs_do_readdir,
         .readdirplus = fusefs_do_readdirplus,
         .releasedir = fusefs_do_releasedir,
         .fsyncdir = fusefs_do_fsyncdir,
@@ -200,7 +204,7 @@ static int session_mount(FuseFs *fs, const char *dir, struct storaged_error *err
         return 0;
 }
 
-int fusefs_new(sd_event *event, const char *dir, Engine *engine, Status *status, FuseFs **ret,
+int fusefs_new(sd_event *event, const char *dir, bool cache_listings, Engine *engine, Status *status, FuseFs **ret,
                struct storaged_error *err)
 {
         AUTO(fusefs_freep) FuseFs *fs = calloc(1, sizeof(*fs));
@@ -209,6 +213,7 @@ int fusefs_new(sd_event *event, const char *dir, Engine *engine, Status *status,
 
         if (!fs)
                 return -ENOMEM;
+        fs->cache_listings = cache_listings;
         fs->engine = engine;
         fs->status = status;
         fs->event = sd_event_ref(event);

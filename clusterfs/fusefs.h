@@ -14,7 +14,7 @@ typedef struct FuseFs FuseFs;
  * Mounts at `dir`; creates the directory, and unmounts what a dead predecessor left. `status` and `engine` must outlive
  * it.
  */
-int fusefs_new(sd_event *event, const char *dir, Engine *engine, Status *status, FuseFs **ret,
+int fusefs_new(sd_event *event, const char *dir, bool cache_listings, Engine *engine, Status *status, FuseFs **ret,
                struct storaged_error *err);
 /* Attributes of all files may have changed: another tree was taken, or quorum came or went. */
 void fusefs_all_changed(FuseFs *f);

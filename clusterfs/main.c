@@ -36,7 +36,7 @@
 typedef struct Options {
         const char *mount, *state, *run, *corosync_conf;
         char node[65];
-        bool is_local, is_foreground, is_recovery, is_debug;
+        bool is_local, is_foreground, is_recovery, is_debug, cache_listings;
         enum sync_mode sync;
         uint64_t max_mib, lock_seconds, verify_seconds;
         uint16_t wire_max, wire_min;
@@ -64,6 +64,7 @@ static const char usage[] =
         "  -d, --debug           log more; .debug changes this at run time\n"
         "  --sync MODE           acknowledge a change when it is on the disks of a majority (full, the default),\n"
         "                        in this node's database without fsync (log), or in memory (normal)\n"
+        "  --cache-listings      let the kernel cache listings for stat; see clusterfs(8) for the side effects\n"
         "  --max-size MIB        maximum size of all files together (default 128)\n"
         "  --corosync-conf PATH  Corosync's own configuration file (default /etc/corosync/corosync.conf)\n"
         "  --lock-timeout SEC    after which a lock that was not renewed may be removed (default 120)\n"
@@ -79,6 +80,7 @@ enum {
         OPT_RUN,
         OPT_NODE,
         OPT_SYNC,
+        OPT_CACHE,
         OPT_SIZE,
         OPT_CONF,
         OPT_LOCK,
@@ -96,6 +98,7 @@ static const struct option long_options[] = { { "mount", required_argument, NULL
                                               { "foreground", no_argument, NULL, 'f' },
                                               { "debug", no_argument, NULL, 'd' },
                                               { "sync", required_argument, NULL, OPT_SYNC },
+                                              { "cache-listings", no_argument, NULL, OPT_CACHE },
                                               { "max-size", required_argument, NULL, OPT_SIZE },
                                               { "corosync-conf", required_argument, NULL, OPT_CONF },
                                               { "lock-timeout", required_argument, NULL, OPT_LOCK },
@@ -180,6 +183,9 @@ static int set_option(Options *o, int c, const char *value)
                 return parse_number(value, 1, 86400, &o->verify_seconds);
         case OPT_WIRE:
                 return parse_wire(value, o);
+        case OPT_CACHE:
+                o->cache_listings = true;
+                return 0;
         case OPT_RECOVER:
                 o->is_recovery = true;
                 return 0;
@@ -429,7 +435,7 @@ static int start(Daemon *d, struct storaged_error *err)
         if (r == 0)
                 r = notify_new(d->event, socket, on_log_request, d, &d->notify, err);
         if (r == 0)
-                r = fusefs_new(d->event, o->mount, d->engine, &d->status, &d->fs, err);
+                r = fusefs_new(d->event, o->mount, o->cache_listings, d->engine, &d->status, &d->fs, err);
         return r;
 }
 

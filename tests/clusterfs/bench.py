@@ -24,7 +24,8 @@ from cluster import BUILD, Cluster, Process, run, wait_until  # noqa: E402
 from clustercase import Writer, get, put  # noqa: E402
 from test_local import Local  # noqa: E402
 
-MODES = ("log", "normal", "full")
+MODES = {mode: ["--sync", mode] for mode in ("log", "normal", "full")}
+MODES["log, cached"] = ["--sync", "log", "--cache-listings"]
 KIB = os.urandom(1024)
 SMALL, WITH_KIB = 150, 1200  # bytes of a message
 EXPIRED = 1.3  # seconds after which the kernel has dropped what it cached, of clusterfs and of pmxcfs
@@ -247,7 +248,7 @@ def real_time(pids, is_wanted):
 
 def bench_cluster(modes, args):
     with contextlib.ExitStack() as stack:
-        clusters = {mode: stack.enter_context(Cluster(3, ["--sync", mode])) for mode in modes}
+        clusters = {mode: stack.enter_context(Cluster(3, MODES[mode])) for mode in modes}
         for c in clusters.values():
             c.start()
         tops = {mode: c[0].path() for mode, c in clusters.items()}
@@ -265,7 +266,7 @@ def bench_cluster(modes, args):
 
 def bench_local(modes, args):
     with contextlib.ExitStack() as stack:
-        mounts = {mode: stack.enter_context(Local(("--local", "--sync", mode))) for mode in modes}
+        mounts = {mode: stack.enter_context(Local(("--local", *MODES[mode]))) for mode in modes}
         with real_time([m.process.pid for m in mounts.values()], args.real_time):
             return compare({mode: m.mnt for mode, m in mounts.items()}, None, args)
 

@@ -55,6 +55,8 @@ def write_inside(path, mode):
 
 
 class Behind(ClusterCase):
+    OPTIONS = ("--cache-listings",)
+
     def while_behind(self, change, name, write):
         """`change` on n1 is acknowledged while n3 stands still; `write` on n3 was called before n3 goes on."""
         ahead, behind = self.c[0], self.c[2]
@@ -128,6 +130,9 @@ class Behind(ClusterCase):
             failed = self.while_behind(move_away, f"inside{i}", lambda p: write_inside(p, os.O_WRONLY))
             assert failed and failed[0].errno in (errno.ENOENT, errno.ESTALE), failed
             assert get(self.c[0].path(f"inside{i}.old")) == "first", "what was moved away was written"
+
+    def test_creation_for_update_after_a_removal(self):
+        self.story(remove, lambda p: write_inside(p, os.O_RDWR | os.O_CREAT), "OF")
 
     def test_truncation_of_what_was_replaced(self):
         self.story(replace, lambda p: os.truncate(p, 2), "of")

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from cluster import is_errno, wait_until
+from cluster import is_errno, run, wait_until
 from clustercase import ClusterCase, get, put, scaled
 from harness import main
 from history import Operation, contradiction, goes_back, linearizable
@@ -63,8 +63,10 @@ def repeating(*actions):
         future.result()
 
 
-class Cache(ClusterCase):
+class Default(ClusterCase):
     OPTIONS = ("--sync", "log")
+    OPEN_MODES = (os.O_RDONLY, os.O_WRONLY | os.O_APPEND, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, os.O_RDWR)
+    UNCACHED = "public"  # a directory
 
     def setUp(self):
         os.makedirs(self.c[0].path("clock"), exist_ok=True)
@@ -82,17 +84,6 @@ class Cache(ClusterCase):
         catch_up(self.c[2])
         self.assertEqual(sorted(os.listdir(self.c[2].path(top))), sorted(files))
         return top
-
-    def test_stat_after_a_listing_needs_no_request(self):
-        node = self.c[2]
-        top = node.path(self.listed(**{f"f{i}": "x" * i for i in range(100)}))
-
-        def requests():
-            before = write_calls(node)
-            for name in os.listdir(top):
-                self.assertEqual(size(f"{top}/{name}"), int(name[1:]))
-            return write_calls(node) - before
-        wait_until("100 files take fewer than 30 requests", lambda: requests() < 30, 60)
 
     def test_every_change_invalidates_a_listing(self):
         changes = {
@@ -190,12 +181,43 @@ class Cache(ClusterCase):
                     os.close(fd)
                 next(opens)
             return action
-        modes = (os.O_RDONLY, os.O_RDWR, os.O_WRONLY | os.O_APPEND, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
-        with repeating(*(opener(n, flags) for n in (self.c[0], self.c[2]) for flags in modes),
+        with repeating(*(opener(n, flags) for n in (self.c[0], self.c[2]) for flags in self.OPEN_MODES),
                        lambda: os.listdir(self.c[2].path(top)), lambda: replace(self.c[1].path(top, "a"), "whole")):
             for _ in range(scaled(2000)):
                 replace(self.c[0].path(top, "a"), "whole")
         self.tell(f"{next(opens)} calls of open()")
+
+    def test_utime_and_truncate_succeed_while_the_file_is_replaced(self):
+        node, top = self.c[2], self.listed(a="whole")
+
+        def change():
+            for call in (os.utime, lambda path: os.truncate(path, 2)):
+                os.listdir(node.path(top))
+                call(node.path(top, "a"))
+        with repeating(change):
+            for _ in range(scaled(2000)):
+                replace(self.c[0].path(top, "a"), "whole")
+
+    def test_listing_does_not_affect_bind_mounts(self):
+        node = self.c[2]
+        script = f"""set -e; mkdir {node.dir}/mnt/{self.UNCACHED}; cd {node.dir}/mnt/{self.UNCACHED}
+            echo secret > key; touch lock /run/bound
+            mount --bind /dev/null key; ls > /dev/null; mount --bind lock /run/bound
+            cat key; flock lock flock -n /run/bound echo two holders || true"""
+        self.assertEqual(run(*node.enter("unshare", "-m", "sh", "-c", script)), "")
+
+    def test_flock_excludes_after_an_open_that_races_with_a_rename(self):
+        writer, node = self.c[0], self.c[2]
+        for _ in range(scaled(300)):
+            top = self.listed(a="old", b="new")
+            with ThreadPoolExecutor(1) as pool:
+                renamed = pool.submit(os.rename, writer.path(top, "b"), writer.path(top, "a"))
+                with open(node.path(top, "a"), "r+") as first:
+                    renamed.result()
+                    with open(node.path(top, "a"), "r+") as second:
+                        fcntl.flock(first, fcntl.LOCK_EX)
+                        is_excluded = is_errno(lambda: fcntl.flock(second, fcntl.LOCK_EX | fcntl.LOCK_NB), errno.EWOULDBLOCK)
+                        self.assertEqual(is_excluded, first.read() == "new")
 
     def test_loss_of_quorum_invalidates_modes(self):
         node, top = self.c[2], self.listed(a="1")
@@ -205,6 +227,24 @@ class Cache(ClusterCase):
         wait_until("n3 is read-only", lambda: not node.is_quorate())
         self.assertEqual(os.stat(node.path(top, "a")).st_mode & 0o777, 0o440)
         self.repair()
+
+
+class CachedListings(Default):
+    """With the side effects that clusterfs(8) lists."""
+    OPTIONS = ("--sync", "log", "--cache-listings")
+    OPEN_MODES = Default.OPEN_MODES[:-1]
+    UNCACHED = "priv"
+
+    def test_stat_after_a_listing_needs_no_request(self):
+        node = self.c[2]
+        top = node.path(self.listed(**{f"f{i}": "x" * i for i in range(100)}))
+
+        def requests():
+            before = write_calls(node)
+            for name in os.listdir(top):
+                self.assertEqual(size(f"{top}/{name}"), int(name[1:]))
+            return write_calls(node) - before
+        wait_until("100 files take fewer than 30 requests", lambda: requests() < 30, 60)
 
 
 if __name__ == "__main__":
