@@ -274,8 +274,10 @@ class Degraded(Admin):
 
     def test_auto_repair_is_a_task_when_the_check_appears(self):
         self.mon("osd pool create", pool="kube")
-        self.define("kubestore", "kube", "--auto-repair", "1")
         self.assertEqual(self.applications("kube"), [])
+        self.define("kubestore", "kube", "--auto-repair", "1")
+        if ceph.command(self.lab, {"prefix": "mon dump"})[0]["min_mon_release"] < 18:  # 18 raises the check for empty pools, too
+            self.assertEqual(self.applications("kube"), [])
         # Not bare_pool(): the repair may clear the check before this test has seen it.
         self.python("io('kube').write_full('obj', b'x')")
         wait_until(lambda: self.applications("kube") == ["rbd"], "the application is enabled", 60)

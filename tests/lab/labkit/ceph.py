@@ -254,7 +254,9 @@ def _start(lab, daemon, clock=None):
     if kind == "mon":
         argv += ["--public-addr", made["addresses"][MON_NAMES.index(ident)]]
     if clock:  # by that much wrong, for the program alone; what it waits for is timed right
-        argv = ["env", "FAKETIME_DONT_FAKE_MONOTONIC=1", "faketime", "-f", clock, *argv]
+        # The standard allocators are preloaded, too: with tcmalloc, libfaketime hangs at startup on Debian 13.
+        argv = ["env", "LD_PRELOAD=/usr/$LIB/faketime/libfaketime.so.1 libc.so.6 libstdc++.so.6",
+                "FAKETIME_DONT_FAKE_MONOTONIC=1", f"FAKETIME={clock}", *argv]
     server.start(lab, _process(daemon), argv, root=made["root"])
 
 
