@@ -461,11 +461,11 @@ class Look(Admin):
         self.assertEqual(self.d.get(f"/nodes/localhost/ceph/pool/{fs['data_pool']}"), [{"name": "status"}])
 
     def test_configuration_log_and_status(self):
-        self.mon("config set", who="osd", name="osd_max_backfills", value="2")
-        row = {r["name"]: r for r in self.at("/cfg/db")}["osd_max_backfills"]
+        self.mon("config set", who="osd", name="osd_max_scrubs", value="2")
+        row = {r["name"]: r for r in self.at("/cfg/db")}["osd_max_scrubs"]
         self.has(row, "level", "can_update_at_runtime", "mask")
         self.assertEqual((row["section"], row["value"]), ("osd", "2"))
-        self.mon("config rm", who="osd", name="osd_max_backfills")
+        self.mon("config rm", who="osd", name="osd_max_scrubs")
         with open(os.path.join(self.d.root, "etc/pve/ceph.conf"), "w", encoding="utf-8") as f:
             f.write("[global]\n\tmon_host = 127.0.0.1\n")
         self.assertEqual(self.d.get("/nodes/localhost/ceph/cfg/raw", keyring=self.keyring), "[global]\n\tmon_host = 127.0.0.1\n")
