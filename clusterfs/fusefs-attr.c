@@ -350,8 +350,7 @@ static void set_time(fuse_req_t req, FuseFs *fs, uint64_t id, const Node *n, con
         }
         if (op.mtime == 0)
                 op.mtime = 1; /* on the wire 0 means "now"; one nanosecond makes no difference */
-        /* The kernel does not say whether a path or a descriptor was used: a process that has it open means this file.
-         */
+        /* The kernel does not say if a path or a descriptor was used: a process that has it open means this file. */
         if (n->type == NODE_FILE && !engine_is_local(fs->engine) && !has_open(fs, fuse_req_ctx(req)->pid, id)) {
                 behind_set_time(req, id, op.mtime);
                 return;
