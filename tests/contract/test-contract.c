@@ -1051,6 +1051,7 @@ static void cancelled_import_leaves_nothing(void **state)
         AUTO(strbuf_deinit) StrBuf args = STRBUF_INIT;
         uint64_t size = htole64(64 * MIB);
         char volume[1100], wanted[1100], path[300];
+        pid_t sender;
 
         (void) state;
         (void) stream_format_volume(volume);
@@ -1060,10 +1061,17 @@ static void cancelled_import_leaves_nothing(void **state)
         harness_send(&h, -1, "import", args.data);
         peer = accept_soon(listener);
         assert_int_equal(write(peer, &size, sizeof(size)), sizeof(size));
-        feed(peer, 4 * MIB);
-        assert_int_equal(frame_send(h.socket, FRAME_CANCEL, h.call, NULL, 0, -1), 0);
-        feed(peer, 60 * MIB);
+        /* In a child: the worker may ask us for the storage's lock before it reads on. */
+        sender = fork();
+        assert_true(sender >= 0);
+        if (sender == 0) {
+                feed(peer, 4 * MIB);
+                (void) frame_send(h.socket, FRAME_CANCEL, h.call, NULL, 0, -1); /* otherwise the import succeeds */
+                feed(peer, 60 * MIB);
+                _exit(0);
+        }
         assert_int_equal(harness_receive(&h), -ECANCELED);
+        assert_int_equal(waitpid(sender, NULL, 0), sender);
         (void) unlink(path);
         assert_int_equal(list_count("{}"), 1); /* and the next call is not cancelled */
 }
