@@ -67,6 +67,7 @@ static void usage(FILE *f)
               "                       renewed; must be the same on all nodes (default 120)\n"
               "  --listen ADDRESS     for requests from other nodes (default: this node's address in the cluster)\n"
               "  --port N             for requests from other nodes; must be the same on all nodes (default 8016)\n"
+              "  --node-grace SECONDS wait this much longer than 3 s for a silent node (default: no longer)\n"
               "  --stop-timeout SECONDS  how long a stop waits for tasks and requests (default: not at all)\n"
               "  --log-level LEVEL    error, warning, info or debug\n"
               "  --once METHOD PATH   answer one request (body on stdin) and exit: prints the status, then JSON\n"
@@ -153,6 +154,7 @@ enum {
         OPT_MAX_WORKERS,
         OPT_MAX_ABANDONED,
         OPT_GONE_AFTER,
+        OPT_NODE_GRACE,
         OPT_LOCK_LIFE,
         OPT_LISTEN,
         OPT_PORT,
@@ -182,6 +184,8 @@ static int arguments_take(Arguments *a, int option, char **argv)
                 return parse_limit("max-workers", optarg, LIMIT_MAX, &a->core.max_workers);
         case OPT_MAX_ABANDONED:
                 return parse_limit("max-abandoned", optarg, LIMIT_MAX, &a->core.max_abandoned);
+        case OPT_NODE_GRACE:
+                return parse_limit("node-grace", optarg, LIMIT_MAX, &a->core.node_grace_s);
         case OPT_GONE_AFTER:
                 return parse_limit("gone-after", optarg, LIMIT_MAX, &a->core.gone_after_s);
         case OPT_LOCK_LIFE:
@@ -230,6 +234,7 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
                 { "lock-life", required_argument, NULL, OPT_LOCK_LIFE },
                 { "listen", required_argument, NULL, OPT_LISTEN },
                 { "port", required_argument, NULL, OPT_PORT },
+                { "node-grace", required_argument, NULL, OPT_NODE_GRACE },
                 { "stop-timeout", required_argument, NULL, OPT_STOP_TIMEOUT },
                 { "log-level", required_argument, NULL, OPT_LOG_LEVEL },
                 { "once", required_argument, NULL, OPT_ONCE },

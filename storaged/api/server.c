@@ -117,7 +117,7 @@ static Link *link_new(ApiServer *s, struct MHD_Connection *connection)
                 return NULL;
         *l = (Link) { .server = s, .connection = connection, .next = s->links };
         l->begun_usec = now_usec();
-        l->deadline_usec = l->begun_usec + GATE_PROOF_USEC;
+        l->deadline_usec = l->begun_usec + GATE_PROOF_USEC + s->core->node_grace_s * USEC_PER_SEC;
         if (l->next)
                 l->next->previous = l;
         s->links = l;

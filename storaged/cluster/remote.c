@@ -33,6 +33,7 @@ struct Remote {
         sd_event_source *timer, *given_up;
         TAILQ_HEAD(, Transfer) transfers;
         unsigned n_transfers;
+        uint64_t grace_usec;
 };
 
 /* --- ends */
@@ -186,9 +187,9 @@ static uint64_t transfer_deadline(const Remote *r, const Transfer *t)
         uint64_t quiet;
 
         if (t->is_ping)
-                return t->begun_usec + PING_USEC;
+                return t->begun_usec + PING_USEC + r->grace_usec;
         if (!t->is_agreed)
-                return t->begun_usec + CONNECT_USEC;
+                return t->begun_usec + CONNECT_USEC + r->grace_usec;
         quiet = is_pinged(r, t) ? UINT64_MAX : t->heard_usec + QUIET_USEC;
         return is_stream(t) || quiet < t->begun_usec + TOTAL_USEC ? quiet : t->begun_usec + TOTAL_USEC;
 }
@@ -264,7 +265,7 @@ int remote_call(Remote *r, const RemoteCall *call, remote_fn fn, void *userdata,
 
 /* --- start and end */
 
-int remote_new(Remote **ret, sd_event *event)
+int remote_new(Remote **ret, sd_event *event, uint64_t grace_usec)
 {
         AUTO(remote_freep) Remote *r = calloc(1, sizeof(*r));
         int n;
@@ -273,6 +274,7 @@ int remote_new(Remote **ret, sd_event *event)
                 return -ENOMEM;
         TAILQ_INIT(&r->transfers);
         r->event = sd_event_ref(event);
+        r->grace_usec = grace_usec;
         n = sd_event_add_time(event, &r->timer, CLOCK_MONOTONIC, 0, 10 * USEC_PER_MSEC, on_timer, r);
         if (n >= 0)
                 n = sd_event_source_set_enabled(r->timer, SD_EVENT_OFF);

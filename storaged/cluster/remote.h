@@ -31,7 +31,8 @@ typedef struct RemoteCall {
 /* Called once: with an answer of any HTTP status, or with `err` (-ETIMEDOUT, -EHOSTDOWN, …). `body` is borrowed. */
 typedef void (*remote_fn)(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err);
 
-int remote_new(Remote **ret, sd_event *event);
+/* `grace_usec` extends the time that a node has for a handshake or a ping. */
+int remote_new(Remote **ret, sd_event *event, uint64_t grace_usec);
 /* Running requests fail with -ECANCELED. */
 Remote *remote_free(Remote *r);
 DEFINE_CLEANUP(Remote *, remote_free)

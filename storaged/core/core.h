@@ -77,13 +77,13 @@ struct Core {
         Luns *luns;                 /* core/san/lun.h; NULL: passive */
         LIST_HEAD(, Job) jobs;      /* core/job/job.h; the newest first */
         unsigned n_jobs;
-        Streams *streams;      /* core/nodes/stream.h */
-        Proofs *proofs;        /* core/storage/proof.h */
-        Overview *overview;    /* core/storage/overview.h */
-        VolumeUse *uses;       /* core/volume/volume-busy.c */
-        Recovery *recovery;    /* core/volume/migrate.h */
-        unsigned gone_after_s; /* DaemonOptions */
-        uint32_t *containers;  /* the ids of all containers in the cluster directory */
+        Streams *streams;                    /* core/nodes/stream.h */
+        Proofs *proofs;                      /* core/storage/proof.h */
+        Overview *overview;                  /* core/storage/overview.h */
+        VolumeUse *uses;                     /* core/volume/volume-busy.c */
+        Recovery *recovery;                  /* core/volume/migrate.h */
+        unsigned gone_after_s, node_grace_s; /* DaemonOptions */
+        uint32_t *containers;                /* the ids of all containers in the cluster directory */
         size_t n_containers;
         sd_event_source *config_watch, *reread;
         bool is_stopping;    /* nothing new may begin */

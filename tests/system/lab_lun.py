@@ -193,7 +193,7 @@ while usable() != 4:
         self.addCleanup(self.on, 1, f"vgremove -qy vgrow; pvremove -qy {device}")
         size = lambda n: int(self.must(n, "vgs --noheadings --nosuffix --units b -o vg_size vgrow"))
         before = size(1)
-        wait_until(lambda: self.row(wwid, "--fresh")["vg"] == "vgrow", "the LUN to be known as the group's", 30)
+        wait_until(lambda: self.row(wwid, "--fresh").get("vg") == "vgrow", "the LUN to be known as the group's", 30)
         self.fault("lun-resize", number, 128)
         self.fault("path-down", 2, net.FABRIC_B)
         self.addCleanup(self.fault, "path-up", 2, net.FABRIC_B)

@@ -195,6 +195,19 @@ class NodeToNode(ClusterTest):
         self.assertEqual(n1.d.get(path + "/status")["exitstatus"], "OK")
         self.assertLess(n1.rss(), 12 if not IS_ASAN else 10000)
 
+    def test_node_grace_outlasts_a_pause(self):
+        n1, n2, n3 = self.nodes
+        n1.d.stop()
+        n1.start("--node-grace", "60")
+        wait_until(lambda: all(n.d.request("GET", "/nodes/n2/workers").status == 200 for n in (n1, n3)), "n2 answers")
+        os.kill(n2.d.pid, signal.SIGSTOP)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            patient = pool.submit(n1.d.request, "GET", "/nodes/n2/workers")
+            for _ in range(2):  # twice the default timeout
+                self.refused(n3.d.request("GET", "/nodes/n2/workers"), 504)
+            os.kill(n2.d.pid, signal.SIGCONT)
+            self.assertEqual(patient.result().status, 200)
+
     def test_dead_and_stopped_nodes(self):
         n1, n2, n3 = self.nodes
         with self.subTest("storaged stopped: its caller waits 3 s, nobody else at all"):

@@ -451,7 +451,7 @@ int links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userdata, st
                                  call->node, l->why.code ? ": " : "",
                                  l->why.code ? l->why.text : "; it gets one as soon as there is quorum");
         if (!l->remote)
-                r = remote_new(&l->remote, l->core->event);
+                r = remote_new(&l->remote, l->core->event, l->core->node_grace_s * USEC_PER_SEC);
         if (r < 0)
                 return error_set(err, r, "can't connect to node '%s': %s", call->node, strerror(-r));
         remote.ip = m->ip;
