@@ -215,6 +215,8 @@ class OnClusterfs(Stories):
         n3.d.stop()
         n3.start(env={"STORAGED_FAULTS": "lease.before-write=stop@1,ticket.before-write=stop@1,config.before-write=stop@1"})
         wait_until(lambda: n3.quorate() and self.has(n3, "pool"), "n3 is back", 60)
+        # The first contact with a node reads its certificate, and would wait 2 s for a frozen clusterfs (decision 0020).
+        wait_until(lambda: all(n3.d.request("GET", f"/nodes/{n}/workers").status == 200 for n in ("n1", "n2")), "n3 reaches the others", 60)
         self.addCleanup(n3.fs.send_signal, signal.SIGCONT)
         self.frozen_before_the_write(n3, "POST", "/nodes/n3/storage/pool/activate", {"volume": volid})
         self.assertEqual(self.holders(n1, volid), [("n3", 1)])
@@ -378,6 +380,7 @@ class TwoNodes(ClusterfsTest):
         n1.d.post("/storage", type="dir", storage="pool", path=path, shared=1)
         wait_until(lambda: "pool" in [r["storage"] for r in n2.d.get("/storage")], "n2 has the storage", SOON)
         n2.d.alloc("pool", 100)
+        n1.wait_unlocked()
 
         n2.lose_power()
         wait_until(lambda: n1.online() == ["n1"] and n1.quorate() and n1.is_writable(), "n1 goes on alone", 60)
@@ -426,6 +429,7 @@ class QuorumDevice(Stories):
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool(), shared=1)
         wait_until(lambda: self.has(n2, "pool"), "n2 has the storage", SOON)
         n2.d.alloc("pool", 100)
+        n1.wait_unlocked()
 
         self.witness.leave(n2)
         n2.lose_power()
@@ -434,6 +438,7 @@ class QuorumDevice(Stories):
         wait_until(lambda: n1.d.request("PUT", "/storage/pool", {"content": "images,iso"}).status == 200, "n1 changes things", 60, 0.2)
         self.tell(f"n1 goes on {time.monotonic() - lost:.1f} s after n2's death")
         volid = n1.d.alloc("pool", 101)
+        n1.wait_unlocked()
 
         if SCALE >= 1:
             self.witness.server.send_signal(signal.SIGSTOP)
