@@ -5,10 +5,18 @@ import re
 _RECEIVED = re.compile(r'recv \S+ cl \d+ (\w+) vg "([^"]*)" mode (\w+)')
 _CLIENT = re.compile(r" (?:recv|send) \S+ cl (\d+) ")
 _SENT = re.compile(r"send \S+ cl \d+ lock vg rv (-?\d+)")
+# The wording of LVM 2.03.31, and that of 2.03.16 for it.
+_NEWER = ((r"\]\[(\d+)\] ", r"] cl \1 "),
+          (r" unlock_vg ", " lock_un_vg "),
+          (r" lock_(\w+)_vg vg=(\S+)", r' lock vg "\2" mode \1'),
+          (r" lock_\w+_vg result ", " lock vg rv "),
+          (r" update_vg vg=(\S+)", r' update vg "\1" mode iv'))
 
 
 class LockLog:
     def __init__(self, text):
+        for newer, older in _NEWER:
+            text = re.sub(newer, older, text)
         self.lines = [(int(m[1]), line) for line in text.splitlines() if (m := _CLIENT.search(line))]
 
     def last(self):
