@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import debs
 from harness import REPO, main, run, wait_until
 from labcase import LabCase, Writer, only_soak, wrong_blocks
-from labkit import cluster, net, node, systemd
+from labkit import cluster, net, node, san, systemd
 
 DEBS = "/share/build/deb"
 VOLUME = "fast:100/vm-100-disk-0.raw"
@@ -240,7 +240,7 @@ class ThreeNodes(InstallCase):
         self.everywhere("echo InitiatorName=$(iscsi-iname) > /etc/iscsi/initiatorname.iscsi\n"
                         "systemctl enable --now multipathd iscsid open-iscsi dlm lvmlockd lvmlocks")
         self.everywhere(re.sub(r"(.*)10\.0\.0\.201.*", lambda m: "\n".join(m[1] + portal for portal in net.PORTALS), login) + "udevadm settle")
-        self.sh(create)
+        self.sh(re.sub(r"\b3[0-9a-f]{32}\b", san.wwid(1), create))
         self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
 
     def reboot(self):
