@@ -39,7 +39,7 @@ class Krbd(LabCase):
         self.assertIn("10.77.1.1", self.must(1, "pvesm holders kube:vm-100-disk-0"))
         status, words = self.on(1, f"exec 3< {path}; pvesm deactivate kube:vm-100-disk-0")
         self.assertNotEqual(status, 0)
-        self.assertIn("open", words)
+        self.assertIn("it is in use on this node", words)
         self.must(1, "pvesm deactivate kube:vm-100-disk-0")
         self.assertEqual(self.must(1, "ls /sys/bus/rbd/devices"), "")
         self.assertEqual(self.on(1, f"test -e {path}")[0], 1)
