@@ -56,6 +56,7 @@ DEFINE_CLEANUP(LockQueue *, queue_free)
 
 void lock_queue_remove(LockQueue *q)
 {
+        locks_changed(q->locks);
         TAILQ_REMOVE(&q->locks->queues, q, entry);
         (void) queue_free(q);
 }
@@ -86,6 +87,7 @@ void lock_fail(ClusterLock *lock)
         TAILQ_REMOVE(&lock->queue->waiting, lock, entry);
         lock->queue = NULL;
         TAILQ_INSERT_TAIL(&l->failed, lock, entry);
+        locks_changed(l);
         (void) sd_event_source_set_enabled(l->tell_failed, SD_EVENT_ON);
 }
 
@@ -353,6 +355,7 @@ static int on_step(sd_event_source *source, uint64_t usec, void *userdata)
         q->holder = lock;
         lock->deadline = sd_event_source_disable_unref(lock->deadline);
         lock->held_usec = now_usec();
+        locks_changed(q->locks);
         lock->fn(lock->userdata, lock, NULL);
         return 0;
 }

@@ -66,7 +66,15 @@ struct ClusterLocks {
         struct LockList failed;
         sd_event_source *tell_failed;
         bool is_stopping;
+        void (*on_change)(void *userdata);
+        void *userdata;
 };
+
+static inline void locks_changed(const ClusterLocks *l)
+{
+        if (l->on_change)
+                l->on_change(l->userdata);
+}
 
 ClusterLock *lock_free(ClusterLock *lock);
 DEFINE_CLEANUP(ClusterLock *, lock_free)

@@ -85,6 +85,12 @@ void cluster_locks_set_membership(ClusterLocks *l, const Membership *m)
         l->membership = m;
 }
 
+void cluster_locks_watch(ClusterLocks *l, void (*fn)(void *userdata), void *userdata)
+{
+        l->on_change = fn;
+        l->userdata = userdata;
+}
+
 void cluster_locks_set_life(ClusterLocks *l, unsigned seconds)
 {
         l->life_sec = seconds;
@@ -189,6 +195,7 @@ int cluster_lock_acquire(ClusterLocks *l, const char *name, bool is_local, const
                 return r;
         lock->queue = q;
         TAILQ_INSERT_TAIL(&q->waiting, lock, entry);
+        locks_changed(l);
         if (ret_waiting)
                 *ret_waiting = lock;
         (void) TAKE(lock);
@@ -201,6 +208,7 @@ ClusterLock *cluster_lock_release(ClusterLock *lock)
 
         if (!lock)
                 return NULL;
+        locks_changed(lock->locks);
         q = lock->queue;
         if (!q) {
                 TAILQ_REMOVE(&lock->locks->failed, lock, entry);

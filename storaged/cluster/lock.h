@@ -36,6 +36,9 @@ DEFINE_CLEANUP(ClusterLocks *, cluster_locks_free)
 /* Locks of the cluster are refused at once while `m` is not quorate. NULL: only the file system decides. */
 void cluster_locks_set_membership(ClusterLocks *l, const Membership *m);
 
+/* `fn` is called when a lock is requested, taken or released. It must not use the locks. */
+void cluster_locks_watch(ClusterLocks *l, void (*fn)(void *userdata), void *userdata);
+
 /* How long a lock on a plain directory lives without being renewed; must be the same on all nodes. Default: 120 s. */
 void cluster_locks_set_life(ClusterLocks *l, unsigned seconds);
 

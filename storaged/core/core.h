@@ -49,6 +49,10 @@ typedef struct CoreEvents {
         void (*members_changed)(Core *c); /* a node joined, left, or can be reached again */
         /* A storage's status offers a repair. */
         void (*repair_offered)(Core *c, const StorageConfig *s, const char *codes);
+        /* These are only for monitoring, and may be NULL. */
+        void (*status_known)(Core *c, const char *storage); /* after each refresh, and when the state changes */
+        void (*volume_changed)(Core *c, const char *storage, const char *action, const char *volname);
+        void (*luns_changed)(Core *c, json_object *inventory); /* a new inventory; NULL: the last one is outdated */
 } CoreEvents;
 
 struct Core {
@@ -80,6 +84,7 @@ struct Core {
         Streams *streams;                    /* core/nodes/stream.h */
         Proofs *proofs;                      /* core/storage/proof.h */
         Overview *overview;                  /* core/storage/overview.h */
+        struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */
         VolumeUse *uses;                     /* core/volume/volume-busy.c */
         Recovery *recovery;                  /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s; /* DaemonOptions */

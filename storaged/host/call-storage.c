@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/clock.h"
+
 /* --- without a storage */
 
 int call_check_config(Call *c)
@@ -54,6 +56,7 @@ int call_deactivate(Call *c)
 int call_status(Call *c)
 {
         struct storaged_status s = { .size = sizeof(s) };
+        uint64_t begun = now_usec();
         int r = c->ops->status(c->self, &s, c->err);
 
         if (r < 0)
@@ -64,6 +67,7 @@ int call_status(Call *c)
         call_add_uint(c->reply, "total", s.total_bytes);
         call_add_uint(c->reply, "avail", s.avail_bytes);
         call_add_uint(c->reply, "used", s.used_bytes);
+        call_add_uint(c->reply, "usec", now_usec() - begun);
         call_add_text(c->reply, "reason", s.reason);
         s.repairs[sizeof(s.repairs) - 1] = '\0';
         if (s.repairs[0])

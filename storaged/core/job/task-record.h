@@ -54,6 +54,9 @@ struct TaskStore {
         uint64_t n_ended;
         VEC(Task *) tasks; /* by start time, the oldest first */
         TAILQ_HEAD(, TaskWait) waits;
+        uint64_t n_ok, n_failed;
+        void (*on_news)(void *userdata, const char *upid);
+        void *userdata;
 };
 
 Task *task_record_free(Task *t);

@@ -131,6 +131,17 @@ TaskStore *task_store_free(TaskStore *s)
         return NULL;
 }
 
+void task_store_watch(TaskStore *s, void (*fn)(void *userdata, const char *upid), void *userdata)
+{
+        s->on_news = fn;
+        s->userdata = userdata;
+}
+
+uint64_t task_store_count_ended(const TaskStore *s, bool is_ok)
+{
+        return is_ok ? s->n_ok : s->n_failed;
+}
+
 unsigned task_store_count_running(const TaskStore *s, uint64_t begun_usec)
 {
         unsigned n = 0;
@@ -214,6 +225,8 @@ int task_new(TaskStore *s, const char *type, const char *id, const char *user, T
         if (VEC_PUSH(&s->tasks, t) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         log_full(LOG_INFO, 0, &(LogContext) { .task = t->upid }, "task starts");
+        if (s->on_news)
+                s->on_news(s->userdata, t->upid);
         *ret = TAKE(t);
         return 0;
 }
@@ -228,6 +241,8 @@ void task_news(Task *t)
         TaskWait *w;
 
         t->seq++;
+        if (t->store->on_news)
+                t->store->on_news(t->store->userdata, t->upid);
         TAILQ_FOREACH (w, &t->store->waits, entry)
                 if (w->task == t)
                         (void) sd_event_source_set_time(w->timer, 0);
@@ -286,6 +301,8 @@ void task_finish(Task *t, const struct storaged_error *err)
                 return;
         (void) fault_point("task.before-end");
         task_end(t, exit_status_of(err));
+        s->n_ok += !err;
+        s->n_failed += !!err;
         log_full(err ? LOG_WARNING : LOG_INFO, 0, &(LogContext) { .task = t->upid }, "task ends: %s",
                  t->exit_status ? t->exit_status : "out of memory");
         task_store_trim(s); /* this never removes the task that has just ended */

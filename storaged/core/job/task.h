@@ -39,6 +39,10 @@ void task_on_cancel(Task *t, void (*fn)(void *userdata), void *userdata);
 /* Ends the task. err NULL: OK; -ECANCELED: "received interrupt", as in Proxmox VE. Don't use `t` afterwards. */
 void task_finish(Task *t, const struct storaged_error *err);
 
+/* `fn` is called when a task begins, has news, or ends. It must not use the store. */
+void task_store_watch(TaskStore *s, void (*fn)(void *userdata, const char *upid), void *userdata);
+/* How many tasks have succeeded, or else failed or were stopped, since the daemon started. */
+uint64_t task_store_count_ended(const TaskStore *s, bool is_ok);
 /* How many tasks run that began at or before this time (CLOCK_MONOTONIC). */
 unsigned task_store_count_running(const TaskStore *s, uint64_t begun_usec);
 

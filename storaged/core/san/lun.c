@@ -138,6 +138,12 @@ static void luns_answer_waiters(Luns *l, const struct storaged_error *err)
         }
 }
 
+static void luns_report(const Luns *l, json_object *inventory)
+{
+        if (l->core->events->luns_changed)
+                l->core->events->luns_changed(l->core, inventory);
+}
+
 static void reading_end(Luns *l, const struct storaged_error *err)
 {
         l->is_reading = false;
@@ -164,6 +170,9 @@ static void on_read(void *userdata, const char *body, size_t len, const struct s
                 json_object_put(l->known);
                 l->known = known;
                 l->known_usec = now_usec();
+                luns_report(l, known);
+                if (l->is_old)
+                        luns_report(l, NULL);
         }
         reading_end(l, err);
 }
@@ -268,6 +277,7 @@ static void set_old(Luns *l)
 {
         l->is_old = true;
         l->event_usec = now_usec();
+        luns_report(l, NULL);
 }
 
 static bool is_disk(const char *name)
@@ -401,6 +411,7 @@ void luns_touch(Core *c, const char *names)
                 return;
         c->luns->is_old = true;
         add_changed(c->luns, names);
+        luns_report(c->luns, NULL);
 }
 
 int luns_new(Luns **ret, Core *c)

@@ -137,6 +137,11 @@ static int add_row(StrBuf *b, const StatusQuery *q, const StorageConfig *s)
         return 0;
 }
 
+int status_add_row(StrBuf *b, Core *c, const StorageConfig *s)
+{
+        return add_row(b, &(StatusQuery) { .core = c }, s);
+}
+
 static int compare_ids(const void *a, const void *b)
 {
         return strcmp((*(const StorageConfig *const *) a)->id, (*(const StorageConfig *const *) b)->id);

@@ -18,3 +18,5 @@ typedef struct StatusFilter {
  * (seconds)}.
  */
 void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userdata);
+/* Appends one such row, from what is known. 0 or -ENOMEM. */
+int status_add_row(StrBuf *b, Core *c, const StorageConfig *s);

@@ -92,6 +92,14 @@ unsigned storage_table_count_unknown(const StorageTable *t)
 
 /* --- the state */
 
+static void runtime_report(const StorageRuntime *rt)
+{
+        Core *c = rt->table->core;
+
+        if (!rt->is_retired && !rt->is_closing && c->events->status_known)
+                c->events->status_known(c, rt->id);
+}
+
 static void runtime_set_state(StorageRuntime *rt, enum storage_state state, const char *reason)
 {
         StorageStatus *s = &rt->status;
@@ -145,6 +153,7 @@ static void refresh_end(StorageRuntime *rt)
         VEC(Waiter) waiters = { 0 };
 
         rt->is_refreshing = false;
+        runtime_report(rt);
         if (rt->status.state == STORAGE_ACTIVE) {
                 rt->pause_usec = 0;
                 rt->has_hung = false;
@@ -192,6 +201,7 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
         if (why->code == -ETIMEDOUT) {
                 rt->has_hung = true;
                 runtime_set_state(rt, STORAGE_UNRESPONSIVE, why->text);
+                runtime_report(rt);
                 rt->pause_usec = next_pause(rt->pause_usec, PAUSE_MAX_USEC);
                 rt->retry_usec = now + rt->pause_usec;
                 runtime_look_again(rt, rt->pause_usec);
@@ -289,6 +299,7 @@ static void on_activated(void *userdata, const char *body, size_t len, const str
         rt->activation_usec = now_usec() + rt->activation_pause_usec;
         if (rt->status.state != STORAGE_UNRESPONSIVE || err->code != -ETIMEDOUT)
                 runtime_set_state(rt, err->code == -ETIMEDOUT ? STORAGE_UNRESPONSIVE : STORAGE_INACTIVE, err->text);
+        runtime_report(rt);
         q = queue_pop(&rt->queue);
         if (q)
                 queued_finish(q, NULL, 0, err);
@@ -356,6 +367,7 @@ static void runtime_set_active(StorageRuntime *rt, json_object *status)
         rt->status.total_bytes = json_get_uint(status, "total", 0);
         rt->status.avail_bytes = json_get_uint(status, "avail", 0);
         rt->status.used_bytes = json_get_uint(status, "used", 0);
+        rt->status.latency_usec = json_get_uint(status, "usec", 0);
         (void) snprintf(rt->status.repairs, sizeof(rt->status.repairs), "%s", repairs ? repairs : "");
         runtime_set_state(rt, STORAGE_ACTIVE, json_get_string(status, "reason"));
         runtime_repair(rt);

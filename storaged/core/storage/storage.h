@@ -23,6 +23,7 @@ typedef struct StorageStatus {
         uint64_t checked_usec;            /* CLOCK_MONOTONIC, 0: never */
         uint64_t since_usec;              /* since when it is in this state */
         char reason[STORAGED_ERROR_TEXT]; /* also of an active one, if something is wrong */
+        uint64_t latency_usec;            /* how long the plugin took for the last status */
         char repairs[128];                /* codes of health checks that can be repaired automatically */
 } StorageStatus;
 

@@ -276,6 +276,9 @@ static int import_here(Job *j, void *data, struct storaged_error *err)
         if (!json_get_string(answer, "volume"))
                 return error_set(err, -EPROTO, "storage '%s': its worker did not name the new volume",
                                  copy->target_storage);
+        if (job_get_core(j)->events->volume_changed)
+                job_get_core(j)->events->volume_changed(job_get_core(j), copy->target_storage, "copy",
+                                                        json_get_string(answer, "volume"));
         r = str_printf(&copy->volid, "%s:%s", copy->target_storage, json_get_string(answer, "volume"));
         return r < 0 ? error_set(err, r, "out of memory") : 0;
 }

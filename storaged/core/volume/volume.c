@@ -54,12 +54,29 @@ static void job_answer(VolumeJob *j, const Reply *reply, const struct storaged_e
                 fn(j->userdata, err ? NULL : reply, err);
 }
 
+/* `result`: the id of a new volume, if the operation makes one. */
+static void job_report(const VolumeJob *j, json_object *result)
+{
+        const CoreEvents *events = j->core->events;
+        bool has_new = volume_op_has(j->op, OP_GIVES_VOLUME) && result;
+
+        if (!events || !events->volume_changed || !(volume_op_has(j->op, OP_LOCKED) || volume_op_has(j->op, OP_USAGE)))
+                return;
+        if (!has_new || volume_op_has(j->op, OP_ENDS_VOLUME))
+                events->volume_changed(j->core, j->storage, j->op->name, j->volname);
+        if (has_new)
+                events->volume_changed(j->core, j->storage, j->op->name,
+                                       json_object_get_string(result) + strlen(j->storage) + 1);
+}
+
 void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_error *err)
 {
         Reply reply = { .data = result };
 
         if (volume_op_has(j->op, OP_USAGE))
                 storage_touch(j->core, j->storage);
+        if (!err)
+                job_report(j, result);
         j->lock = cluster_lock_release(j->lock); /* before the answer: the caller may continue at once */
         call_lock_deinit(&j->moment);
         j->use = volume_use_end(j->use);
@@ -100,6 +117,7 @@ static void job_answered(VolumeJob *j, const char *body, size_t len, const struc
         } else if (!j->task && !volume_op_has(j->op, OP_GIVES_VOLUME)) {
                 if (volume_op_has(j->op, OP_USAGE))
                         storage_touch(j->core, j->storage);
+                job_report(j, NULL);
                 job_answer(j, &raw, NULL);
                 volume_job_free(j);
         } else if (json_parse(body, len, &result) < 0) {
