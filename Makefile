@@ -30,7 +30,7 @@ LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
 CORE_ROOMS := job config nodes storage volume san ceph doctor
-ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) api
+ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access api
 MAINS := storaged/main.c storaged/host/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c)
 LIB_SRC := $(filter-out $(MAINS) $(NOT_BUILT),$(foreach r,$(ROOMS),$(wildcard storaged/$(r)/*.c)))
@@ -74,7 +74,7 @@ deps: ## install what building and testing needs (Debian 12 or 13, root)
 	$(Q)./tools/deps
 
 # Jobs run on small stacks: core/job/job.h.
-$(B)/obj/storaged/core/%.o: CFLAGS_OURS += $(if $(SAN),,-Wframe-larger-than=8192)
+$(B)/obj/storaged/core/%.o $(B)/obj/storaged/access/%.o: CFLAGS_OURS += $(if $(SAN),,-Wframe-larger-than=8192)
 $(B)/obj/storaged/%.o: storaged/%.c
 	$(Q)mkdir -p $(@D)
 	$(if $(Q),@echo "  CC      $<")

@@ -17,6 +17,7 @@
 #include <systemd/sd-event.h>
 
 #include "api/drain.h"
+#include "api/route.h"
 #include "api/server.h"
 #include "base/clock.h"
 #include "base/fs.h"
@@ -396,7 +397,9 @@ static int run(const Arguments *a)
                 r = sd_event_add_signal(event, NULL, SIGINT, on_signal, &stop);
         if (r < 0)
                 return log_error_errno(r, "can't make an event loop");
-        r = daemon_new(&core, &a->core, event, &err);
+        r = routes_verify(&err);
+        if (r >= 0)
+                r = daemon_new(&core, &a->core, event, &err);
         if (r < 0) {
                 log_error("%s", err.text);
                 return r;

@@ -74,7 +74,7 @@ static void run_action(Request *r)
         VEC_DEINIT(&args);
 }
 
-#define ALLOCATE "/storage: Datastore.Allocate"
+#define ALLOCATE PERMIT("/storage", PRIV_DATASTORE_ALLOCATE)
 
 const Route action_routes[] = {
         { "GET", "/nodes/{node}/actions", .permission = ALLOCATE, .description = "Actions of the plugins on this node.",

@@ -303,8 +303,8 @@ static const ParamSpec destroy_params[] = {
         { 0 },
 };
 
-#define AUDIT "/: Sys.Audit"
-#define MODIFY "/: Sys.Modify"
+#define AUDIT PERMIT("/", PRIV_SYS_AUDIT)
+#define MODIFY PERMIT("/", PRIV_SYS_MODIFY)
 
 #define LOOK(path_, params_, text_) \
         { "GET", path_, params_, .permission = AUDIT, .description = (text_), .handler = look }

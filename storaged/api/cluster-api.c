@@ -77,25 +77,25 @@ static const ParamSpec identity_params[] = {
 };
 
 const Route cluster_routes[] = {
-        { "GET", "/cluster/storages", .permission = "/storage: Datastore.Audit",
+        { "GET", "/cluster/storages", .permission = PERMIT("/storage", PRIV_DATASTORE_AUDIT),
           .description = "State of the storages on all nodes, with the age of the information.",
           .handler = list_storages },
-        { "GET", "/cluster/conflicts", .permission = "/: Sys.Audit",
+        { "GET", "/cluster/conflicts", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Conflicts: files that this node's cluster file system has set aside, because the majority "
                          "had different versions.",
           .handler = list_conflicts },
-        { "GET", "/cluster/doctor", .permission = "/: Sys.Audit",
+        { "GET", "/cluster/doctor", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Problems of all nodes, and differences between them.", .handler = examine_cluster },
-        { "GET", "/cluster/upgrade-check", .permission = "/: Sys.Audit",
+        { "GET", "/cluster/upgrade-check", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Whether this node may restart its daemons now: not if there is a warning or an error.",
           .handler = check_upgrade },
-        { "GET", "/nodes/{node}/doctor", .permission = "/nodes/{node}: Sys.Audit",
+        { "GET", "/nodes/{node}/doctor", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Problems of this node, and what to do.", .handler = examine_node },
-        { "GET", "/nodes/{node}/clock", .permission = "/nodes/{node}: Sys.Audit",
+        { "GET", "/nodes/{node}/clock", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Time and version of the node, for comparisons.", .handler = tell_clock },
-        { "POST", "/nodes/{node}/stream/{token}", .flags = ROUTE_SINK, .permission = "nodes of the cluster",
+        { "POST", "/nodes/{node}/stream/{token}", .flags = ROUTE_SINK, .permission = PERMIT_NODES,
           .description = "Data of an export or import whose other end is on this node.", .handler = stream_end },
-        { "POST", "/nodes/{node}/identity", identity_params, .permission = "/storage: Datastore.Allocate",
+        { "POST", "/nodes/{node}/identity", identity_params, .permission = PERMIT("/storage", PRIV_DATASTORE_ALLOCATE),
           .description = "Identity of what a storage reaches from this node.", .handler = tell_identity },
         { 0 },
 };

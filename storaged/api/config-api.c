@@ -38,9 +38,9 @@ static const ParamSpec check_params[] = {
 };
 
 const Route config_routes[] = {
-        { "GET", "/nodes/{node}/config", .permission = "any user", .description = "What is below.",
+        { "GET", "/nodes/{node}/config", .permission = PERMIT_USER, .description = "What is below.",
           .handler = get_index },
-        { "POST", "/nodes/{node}/config/check", check_params, .permission = "/storage: Datastore.Audit",
+        { "POST", "/nodes/{node}/config/check", check_params, .permission = PERMIT("/storage", PRIV_DATASTORE_AUDIT),
           .description = "Checks a storage.cfg without changing anything.", .handler = check },
         { 0 },
 };

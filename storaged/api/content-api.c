@@ -201,10 +201,10 @@ static const ParamSpec upload_params[] = {
 };
 
 #define BASE "/nodes/{node}/storage/{storage}"
-#define AUDIT "/storage/{storage}: Datastore.Audit or Datastore.AllocateSpace"
-#define SPACE "/storage/{storage}: Datastore.AllocateSpace"
-#define TEMPLATE "/storage/{storage}: Datastore.AllocateTemplate"
-#define INSIDE "any user, checked inside"
+#define AUDIT PERMIT("/storage/{storage}", PRIV_SEE_STORAGE)
+#define SPACE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_SPACE)
+#define TEMPLATE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE)
+#define INSIDE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE)
 
 const Route content_routes[] = {
         { "GET", BASE "/content", list_params, .op = VOLUME_LIST, .permission = AUDIT,
@@ -215,7 +215,7 @@ const Route content_routes[] = {
           .handler = volume_handle },
         { "PUT", BASE "/content/{volume}", attribute_params, .op = VOLUME_SET_ATTRIBUTES, .permission = INSIDE,
           .description = "Changes notes and protection of the volume.", .handler = volume_handle },
-        { "POST", BASE "/content/{volume}", copy_params, .op = VOLUME_COPY, .permission = "root only",
+        { "POST", BASE "/content/{volume}", copy_params, .op = VOLUME_COPY, .permission = PERMIT_ROOT,
           .description = "Copies the volume.", .handler = volume_handle },
         { "DELETE", BASE "/content/{volume}", free_params, .op = VOLUME_FREE, .permission = INSIDE,
           .description = "Removes the volume.", .handler = volume_handle },

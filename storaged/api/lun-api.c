@@ -209,9 +209,9 @@ static const ParamSpec remove_params[] = {
         { 0 },
 };
 
-#define MODIFY_ALL "/: Sys.Modify"
-#define AUDIT "/nodes/{node}: Sys.Audit"
-#define AUDIT_ALL "/: Sys.Audit"
+#define MODIFY_ALL PERMIT("/", PRIV_SYS_MODIFY)
+#define AUDIT PERMIT("/nodes/{node}", PRIV_SYS_AUDIT)
+#define AUDIT_ALL PERMIT("/", PRIV_SYS_AUDIT)
 
 const Route lun_routes[] = {
         { "GET", "/nodes/{node}/luns", list_params, .permission = AUDIT,

@@ -51,9 +51,9 @@ static const ParamSpec migrate_params[] = {
 };
 
 const Route migrate_routes[] = {
-        { "POST", "/cluster/migrate", migrate_params, .permission = "/storage/{storage}: Datastore.Allocate",
+        { "POST", "/cluster/migrate", migrate_params, .permission = PERMIT_ROOT,
           .description = "Migrates volumes to another node.", .handler = migrate },
-        { "POST", "/nodes/{node}/migrate", migrate_params, .permission = "/storage/{storage}: Datastore.Allocate",
+        { "POST", "/nodes/{node}/migrate", migrate_params, .permission = PERMIT_ROOT,
           .description = "Migrates volumes, on that node: a target asks the source to prepare.", .handler = migrate },
         { 0 },
 };

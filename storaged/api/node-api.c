@@ -132,7 +132,7 @@ static const ParamSpec info_params[] = {
         { 0 },
 };
 
-#define AUDIT "/storage/{storage}: Datastore.Audit or Datastore.AllocateSpace"
+#define AUDIT PERMIT("/storage/{storage}", PRIV_SEE_STORAGE)
 
 static void get_locks(Request *r)
 {
@@ -140,17 +140,17 @@ static void get_locks(Request *r)
 }
 
 const Route node_routes[] = {
-        { "GET", "/nodes", .permission = "any user",
+        { "GET", "/nodes", .permission = PERMIT_USER,
           .description = "The nodes of the cluster, and whether they are online.", .handler = list_nodes },
-        { "GET", "/nodes/{node}", .permission = "any user", .description = "What is below.", .handler = get_node },
-        { "GET", "/nodes/{node}/info", info_params, .permission = "any user",
+        { "GET", "/nodes/{node}", .permission = PERMIT_USER, .description = "What is below.", .handler = get_node },
+        { "GET", "/nodes/{node}/info", info_params, .permission = PERMIT_USER,
           .description = "Parses a volume id without using the storage.", .handler = get_info },
-        { "GET", "/nodes/{node}/locks", .permission = "/nodes/{node}: Sys.Audit",
+        { "GET", "/nodes/{node}/locks", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Cluster locks that this node holds or waits for.", .handler = get_locks },
-        { "GET", "/nodes/{node}/workers", .permission = "/nodes/{node}: Sys.Audit",
+        { "GET", "/nodes/{node}/workers", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Number of worker processes, of those that hang in the kernel, and their limits.",
           .handler = get_workers },
-        { "GET", "/nodes/{node}/storage", status_params, .permission = "any user, result filtered",
+        { "GET", "/nodes/{node}/storage", status_params, .permission = PERMIT_FILTERED,
           .description = "State and usage of the node's storages.", .handler = list_status },
         { "GET", "/nodes/{node}/storage/{storage}", .permission = AUDIT, .description = "What is below.",
           .handler = get_storage_index },

@@ -34,6 +34,7 @@ enum {
         PARAM_MULTILINE = 1 << 2,   /* may contain line breaks and tabs */
         PARAM_EMPTY = 1 << 3,       /* may be "" */
         PARAM_SIGNED_SIZE = 1 << 4, /* SIZE: may be relative, with + in front */
+        PARAM_ROOT = 1 << 5,        /* only root@pam may give it: it names a file on the node, for example */
 };
 
 /* One row of a route's table; name NULL ends it. */

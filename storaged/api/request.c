@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "access/file.h"
 #include "api/upload.h"
 #include "base/log.h"
 #include "core/config/config-file.h"
@@ -32,6 +33,7 @@ int request_new(Request **ret, Core *core, const char *method, const char *targe
         r->n_refs = 1;
         r->stream_fd = -EBADF;
         r->core = core;
+        access_files_expire(core);
         r->method = strdup(method);
         r->target = strdup(target);
         if (!r->method || !r->target)
@@ -451,7 +453,8 @@ void request_begin(Request *r)
         r->route = match.route;
         if (r->from_node)
                 links_pass_fault(r->method, r->target, false);
-        if (request_get(r, "node"))
+        n = permission_check_path(r, &err);
+        if (n >= 0 && request_get(r, "node"))
                 n = request_find_node(r, &err);
         if (n >= 0 && !r->to_node)
                 n = params_add_form(&r->params, query.data, query.len, &err);
@@ -617,6 +620,8 @@ void request_dispatch(Request *r, const char *content_type)
         n = strstr(r->route->path, "storage") ? config_check_known(r->core, &err) : 0;
         if (n >= 0)
                 n = check_params(r, &err);
+        if (n >= 0)
+                n = permission_check(r, &err);
         if (n < 0) {
                 request_fail(r, n, &err);
                 return;

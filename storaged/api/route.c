@@ -27,6 +27,12 @@ static const ParamSpec path_params[] = {
         { .name = "volume",
           .flags = PARAM_REQUIRED,
           .description = "Volume id or name of a volume; slashes need not be percent-encoded." },
+        { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
+        { .name = "tokenid", .flags = PARAM_REQUIRED, .max_length = 64, .description = "Name of an API token." },
+        { .name = "groupid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of a group." },
+        { .name = "roleid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of a role." },
+        { .name = "poolid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of a resource pool." },
+        { .name = "realm", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of a realm." },
         { .name = "upid", .flags = PARAM_REQUIRED, .max_length = 512, .description = "Task id." },
         { .name = "type", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Storage type." },
         { .name = "action",
@@ -66,6 +72,18 @@ const Route *route_next(RouteIterator *i)
                 i->row = 0;
         }
         return NULL;
+}
+
+int routes_verify(struct storaged_error *err)
+{
+        RouteIterator i = ROUTE_ITERATOR_INIT;
+        const Route *route;
+
+        while ((route = route_next(&i)))
+                if (permission_verify(&route->permission, route->path) < 0)
+                        return error_set(err, -EINVAL, "the route %s %s has no valid permission", route->method,
+                                         route->path);
+        return 0;
 }
 
 /* Cuts the first part off `rest` ("/a/b" gives "a" and leaves "/b"); false at the end. */
@@ -242,7 +260,7 @@ json_object *route_to_json(const Route *route)
         if (r >= 0)
                 r = json_add_bool01(o, "additionalProperties", route->flags & ROUTE_ANY_PROPERTY);
         if (r >= 0)
-                r = json_add_string(o, "permission", route->permission);
+                r = permission_to_json(&route->permission, !(route->flags & ROUTE_NO_TOKEN), o);
         if (r >= 0)
                 r = json_add_string(o, "description", route->description);
         return r < 0 ? NULL : TAKE(o);

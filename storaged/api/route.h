@@ -10,8 +10,7 @@
 #include <storaged/error.h>
 
 #include "api/params.h"
-
-typedef struct Request Request;
+#include "api/permission.h"
 
 enum {
         ROUTE_ANY_PROPERTY =
@@ -20,6 +19,7 @@ enum {
         ROUTE_HERE = 1 << 2,   /* a parameter names a socket on this machine; needs a bridge if another node answers */
         ROUTE_SINK = 1 << 3,   /* the body is passed to whoever waits for {token}, while it arrives; for nodes only */
         ROUTE_POLL = 1 << 4,   /* only waits for news, so it can be cut short and repeated */
+        ROUTE_NO_TOKEN = 1 << 8, /* API tokens are refused */
 };
 
 typedef struct Route {
@@ -28,8 +28,8 @@ typedef struct Route {
         const char *path;
         const ParamSpec *params; /* without those in the path; ends with name NULL; or NULL */
         unsigned flags;
-        int op;                 /* which operation, if one handler serves several rows */
-        const char *permission; /* who may use it, as Proxmox VE writes it */
+        int op; /* which operation, if one handler serves several rows */
+        Permission permission;
         const char *description;
         void (*handler)(Request *r);
 } Route;
@@ -48,6 +48,9 @@ typedef struct RouteIterator {
 
 /* NULL at the end. */
 const Route *route_next(RouteIterator *i);
+
+/* -EINVAL if a row has no valid permission. */
+int routes_verify(struct storaged_error *err);
 
 typedef struct RouteMatch {
         const Route *route;

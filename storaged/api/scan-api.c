@@ -49,10 +49,10 @@ static void scan(Request *r)
         VEC_DEINIT(&args);
 }
 
-#define ALLOCATE "/storage: Datastore.Allocate"
+#define ALLOCATE PERMIT("/storage", PRIV_DATASTORE_ALLOCATE)
 
 const Route scan_routes[] = {
-        { "GET", "/nodes/{node}/scan", .permission = "any user", .description = "What can be scanned for.",
+        { "GET", "/nodes/{node}/scan", .permission = PERMIT_USER, .description = "What can be scanned for.",
           .handler = list_kinds },
         { "GET", "/nodes/{node}/scan/{kind}", .flags = ROUTE_ANY_PROPERTY, .permission = ALLOCATE,
           .description = "Scans for storage. The plugin declares the parameters.", .handler = scan },

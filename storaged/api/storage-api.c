@@ -151,14 +151,14 @@ static const ParamSpec list_params[] = {
         { 0 },
 };
 
-#define ALLOCATE "/storage: Datastore.Allocate"
+#define ALLOCATE PERMIT("/storage", PRIV_DATASTORE_ALLOCATE)
 
 const Route storage_routes[] = {
-        { "GET", "/storage", list_params, .permission = "All storage definitions.", .description = "All definitions.",
+        { "GET", "/storage", list_params, .permission = PERMIT_FILTERED, .description = "All definitions.",
           .handler = list_storages },
         { "POST", "/storage", add_params, ROUTE_ANY_PROPERTY, .permission = ALLOCATE,
           .description = "Adds a storage. All properties of its type are accepted, too.", .handler = add_storage },
-        { "GET", "/storage/{storage}", .permission = "/storage/{storage}: Datastore.Allocate",
+        { "GET", "/storage/{storage}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition.", .handler = get_storage },
         { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = ALLOCATE,
           .description = "Changes a storage. All properties of its type that can be changed are accepted, too.",

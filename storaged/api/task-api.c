@@ -141,13 +141,13 @@ static const ParamSpec log_params[] = {
 };
 
 #define BASE "/nodes/{node}/tasks"
-#define OWN "own tasks, or /nodes/{node}: Sys.Audit"
+#define OWN PERMIT("/nodes/{node}", PRIV_SYS_AUDIT)
 
 const Route task_routes[] = {
         { "GET", BASE, list_params, .permission = OWN, .description = "List tasks, newest first.",
           .handler = list_tasks },
         { "GET", BASE "/{upid}", .permission = OWN, .description = "List the paths below.", .handler = get_task },
-        { "DELETE", BASE "/{upid}", .permission = "own tasks, or /nodes/{node}: Sys.Modify",
+        { "DELETE", BASE "/{upid}", .permission = PERMIT("/nodes/{node}", PRIV_SYS_MODIFY),
           .description = "Stop a task.", .handler = stop_task },
         { "GET", BASE "/{upid}/status", status_params, .flags = ROUTE_POLL, .permission = OWN,
           .description = "State of a task.", .handler = get_status },

@@ -62,12 +62,12 @@ static const ParamSpec extend_params[] = { P_WWID, P_WIPE, P_PATHS, { 0 } };
 static const ParamSpec reduce_params[] = { P_WWID, { 0 } };
 static const ParamSpec convert_params[] = { P_LOCKING, { 0 } };
 
-#define ALLOCATE "/: Sys.Modify"
+#define ALLOCATE PERMIT("/", PRIV_SYS_MODIFY)
 
 const Route vg_routes[] = {
         { "POST", "/cluster/vgs", create_params, .op = VG_CREATE, .permission = ALLOCATE,
           .description = "Creates a volume group on a LUN that all nodes see; a task.", .handler = run_vg },
-        { "GET", "/cluster/vgs/{vgname}", .permission = "/: Sys.Audit",
+        { "GET", "/cluster/vgs/{vgname}", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "A volume group, and its active volumes on each node.", .handler = get_vg },
         { "DELETE", "/cluster/vgs/{vgname}", .op = VG_DESTROY, .permission = ALLOCATE,
           .description = "Removes a volume group without volumes; a task.", .handler = run_vg },

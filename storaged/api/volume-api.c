@@ -289,8 +289,8 @@ static const ParamSpec repair_params[] = {
 };
 
 #define BASE "/nodes/{node}/storage/{storage}"
-#define AUDIT "/storage/{storage}: Datastore.Audit"
-#define CHANGE "/storage/{storage}: Datastore.Allocate"
+#define AUDIT PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT)
+#define CHANGE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE)
 #define ROW(method, name, table, operation, who, what, fn) \
         { method, BASE name, table, .op = operation, .permission = who, .description = what, .handler = fn }
 
@@ -313,10 +313,10 @@ const Route volume_routes[] = {
             "Turns the volume into a template for linked clones.", volume_handle),
         ROW("POST", "/rename", rename_params, VOLUME_RENAME, CHANGE, "Changes the name or the owner of the volume.",
             volume_handle),
-        { "POST", BASE "/export", export_params, ROUTE_HERE, VOLUME_EXPORT, CHANGE, "Sends the volume as a stream.",
-          stream },
-        { "POST", BASE "/import", import_params, ROUTE_HERE, VOLUME_IMPORT, CHANGE, "Creates a volume from a stream.",
-          stream },
+        { "POST", BASE "/export", export_params, ROUTE_HERE, VOLUME_EXPORT, PERMIT_ROOT,
+          "Sends the volume as a stream.", stream },
+        { "POST", BASE "/import", import_params, ROUTE_HERE, VOLUME_IMPORT, PERMIT_ROOT,
+          "Creates a volume from a stream.", stream },
         ROW("POST", "/activate", activate_params, VOLUME_ACTIVATE, CHANGE, "Activates the volume on this node.",
             volume_handle),
         ROW("POST", "/deactivate", deactivate_params, VOLUME_DEACTIVATE, CHANGE, "Deactivates the volume on this node.",

@@ -69,6 +69,8 @@ struct Core {
         WorkerPool *workers;
         struct OneShot *spare;      /* core/storage/oneshot.c */
         StorageTable *storages;     /* core/storage/storage.h */
+        struct Access *access;      /* access/file.h */
+        struct Login *login;        /* access/login.h */
         TaskStore *tasks;           /* core/job/task.h */
         Membership *members;        /* cluster/membership.h */
         ClusterLocks *locks;        /* cluster/lock.h */

@@ -11,6 +11,8 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
+#include "access/access.h"
+#include "access/file.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/guard.h"
@@ -117,6 +119,7 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
         (void) source;
         if (event->len > 0 && str_skip(event->name, "multipath"))
                 multipath_config_freshen(c);
+        access_files_changed(c, event->len > 0 ? event->name : NULL);
         if (event->len == 0 || str_eq(event->name, "storage.cfg"))
                 config_read_begin(c, on_read, c);
         return 0;
@@ -158,6 +161,7 @@ static void on_cluster_change(void *userdata, const char *path)
                 multipath_config_freshen(c);
         else if (str_skip(path, "multipath"))
                 multipath_config_changed(c);
+        access_files_changed(c, path);
         if (c->recovery && (!path || str_skip(path, "priv/storaged/tickets")))
                 recovery_look(c->recovery);
 }
@@ -306,6 +310,7 @@ static void on_cluster_answers(Core *c)
                 log_error("%s", err.text);
         membership_refresh(c->members);
         multipath_config_freshen(c);
+        access_files_changed(c, NULL);
         links_look(c->links);
         recovery_look(c->recovery);
 }
@@ -363,6 +368,8 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         int r;
 
         r = worker_pool_new(&c->workers, c->event, o->worker_path, &limits);
+        if (r >= 0)
+                r = access_open(c);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = load_plugins(c, o, err);
@@ -481,6 +488,7 @@ Core *daemon_free(Core *c)
         c->recovery = recovery_free(c->recovery); /* after all callbacks that may use it */
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
+        access_files_close(c);
         (void) cluster_locks_free(c->locks);
         (void) membership_free(c->members);
         oneshot_drop_spare(c);

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Answers questions about rights from the user.cfg that is in force. root@pam never depends on that file. */
+#include "access/access.h"
+
+#include <time.h>
+
+#include "access/file.h"
+#include "access/names.h"
+#include "access/rights.h"
+#include "base/log.h"
+#include "wire/json.h"
+
+#define WARNINGS_MAX 10
+
+static int parse_users(const char *text, size_t len, void **ret)
+{
+        AUTO(users_freep) UserConfig *u = NULL;
+        int r = users_parse(text, len, &u);
+
+        if (r >= 0)
+                r = rights_index(u);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < u->ignored.n && i < WARNINGS_MAX; i++)
+                log_warning("user.cfg:%u: invalid or unknown line; it is kept, but has no effect", u->ignored.items[i]);
+        *ret = TAKE(u);
+        return 0;
+}
+
+static void free_users(void *value)
+{
+        (void) users_free(value);
+}
+
+static const AccessFileType users_file = { "user.cfg", "file-user_cfg", parse_users, free_users };
+
+int access_open(Core *c)
+{
+        static const AccessFileType *const files[] = {
+                &users_file,
+                NULL,
+        };
+
+        return access_files_open(c, files);
+}
+
+const UserConfig *access_get_users(Core *c)
+{
+        return access_file_get(c, &users_file);
+}
+
+int access_check_known(Core *c, struct storaged_error *err)
+{
+        if (access_get_users(c))
+                return 0;
+        return error_set(err, -EAGAIN, "node '%s' has not been able to read user.cfg yet: see the log of storaged",
+                         c->node);
+}
+
+int access_check_caller(Core *c, const char *caller, struct storaged_error *err)
+{
+        const char *obstacle;
+        int r = access_check_known(c, err);
+
+        if (r < 0)
+                return r;
+        if (!caller)
+                return error_set(err, -EACCES, "Permission check failed: not logged in");
+        obstacle = rights_get_obstacle(access_get_users(c), caller, time(NULL));
+        if (obstacle)
+                return error_set(err, -EACCES, "%s '%s' %s", token_id_get_name(caller) ? "token" : "user", caller,
+                                 obstacle);
+        return 0;
+}
+
+Privileges access_get_privileges(Core *c, const char *caller, const char *path, const char *name)
+{
+        char joined[ACL_PATH_MAX];
+        const UserConfig *u;
+
+        if (str_eq(caller, ROOT_USER))
+                return PRIV_ALL;
+        u = caller ? access_get_users(c) : NULL;
+        if (!u || rights_get_obstacle(u, caller, time(NULL)))
+                return 0;
+        if (name && snprintf(joined, sizeof(joined), "%s/%s", path, name) >= (int) sizeof(joined))
+                return 0;
+        return rights_get(u, caller, name ? joined : path).all;
+}
+
+bool access_may(Core *c, const char *caller, Privileges any, const char *path, const char *name)
+{
+        return access_get_privileges(c, caller, path, name) & any;
+}
+
+int access_require(Core *c, const char *caller, Privileges any, const char *path, const char *name,
+                   struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
+
+        if (access_may(c, caller, any, path, name))
+                return 0;
+        privileges_format(any, "|", &names);
+        return error_set(err, -EACCES, "Permission check failed (%s%s%s, %s)", path, name ? "/" : "", name ? name : "",
+                         names.data ? names.data : "");
+}
+
+bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid)
+{
+        Privileges has = access_get_privileges(c, caller, "/storage", storage);
+        char guest[16];
+
+        if (has & PRIV_DATASTORE_ALLOCATE)
+                return true;
+        if (str_eq(content, "iso") || str_eq(content, "vztmpl") || str_eq(content, "import"))
+                return has & PRIV_SEE_STORAGE;
+        if (vmid == 0)
+                return false;
+        (void) snprintf(guest, sizeof(guest), "%u", vmid);
+        if (str_eq(content, "backup"))
+                return (has & PRIV_DATASTORE_ALLOCATE_SPACE) && access_may(c, caller, PRIV_VM_BACKUP, "/vms", guest);
+        return (str_eq(content, "images") || str_eq(content, "rootdir")) && (has & PRIV_DATASTORE_AUDIT) &&
+               access_may(c, caller, PRIV_VM_CONFIG_DISK, "/vms", guest);
+}
+
+bool access_may_see_task(Core *c, const char *caller, const char *node, const char *owner)
+{
+        return access_may(c, caller, PRIV_SYS_AUDIT, "/nodes", node) ||
+               (id_belongs_to(owner, caller) && access_check_caller(c, caller, NULL) >= 0);
+}
+
+bool access_may_manage_user(Core *c, const char *caller, Privileges any, const char *user)
+{
+        const UserConfig *u = access_get_users(c);
+        const User *found = u ? records_find(&u->users, user) : NULL;
+
+        for (size_t i = 0; found && i < found->groups.n; i++)
+                if (access_may(c, caller, any, "/access/groups", found->groups.items[i]->record.id))
+                        return true;
+        return access_may(c, caller, any, "/access/groups", NULL);
+}
+
+json_object *access_privileges_to_json(Privileges set, Privileges ones)
+{
+        AUTO_JSON *o = json_object_new_object();
+
+        for (unsigned i = 0; i < N_PRIVILEGES; i++)
+                if ((set & PRIV(i)) && json_add_bool01(o, privilege_names[i], ones & PRIV(i)) < 0)
+                        return NULL;
+        return TAKE(o);
+}
+
+/* The privileges that the caller has on `top` or anywhere below it; for "/", only on that. */
+static Privileges collect_below(const UserConfig *u, const char *caller, const StrList *paths, const char *top)
+{
+        Privileges sum = 0;
+
+        for (size_t i = 0; i < paths->n; i++) {
+                const char *rest = str_skip(paths->items[i], top);
+
+                if (rest && (!rest[0] || rest[0] == '/'))
+                        sum |= rights_get(u, caller, paths->items[i]).all;
+        }
+        return sum;
+}
+
+json_object *access_get_capabilities(Core *c, const char *caller)
+{
+        static const struct {
+                const char *key, *path, *patterns;
+                bool has_pools;
+        } areas[] = {
+                { "access", "/access", "User.* Group.* Permissions.*" },
+                { "dc", "/", "Sys.Audit Sys.Modify SDN.*" },
+                { "mapping", "/mapping", "Mapping.* Permissions.*" },
+                { "nodes", "/nodes", "Sys.* Permissions.*" },
+                { "sdn", "/sdn", "SDN.* Permissions.*" },
+                { "storage", "/storage", "Datastore.* Permissions.*", true },
+                { "vms", "/vms", "VM.* Permissions.*", true },
+        };
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        AUTO_JSON *o = json_object_new_object();
+        const UserConfig *u = access_get_users(c);
+
+        if (u && rights_list_paths(u, &paths) < 0)
+                return NULL;
+        for (size_t i = 0; i < sizeof(areas) / sizeof(areas[0]); i++) {
+                Privileges has = collect_below(u, caller, &paths, areas[i].path);
+
+                if (areas[i].has_pools)
+                        has |= collect_below(u, caller, &paths, "/pool");
+                has &= privileges_matching(areas[i].patterns);
+                if (json_add_new(o, areas[i].key, access_privileges_to_json(has, has)) < 0)
+                        return NULL;
+        }
+        return TAKE(o);
+}
+
+typedef struct UsersEdit {
+        users_edit_fn edit;
+        void *data;
+} UsersEdit;
+
+static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf before = STRBUF_INIT, after = STRBUF_INIT;
+        AUTO(users_freep) UserConfig *u = NULL;
+        const UsersEdit *e = data;
+        int r = users_parse(text, len, &u);
+
+        if (r < 0)
+                return error_set(err, r, "can't read user.cfg: %s",
+                                 r == -EBADMSG ? "it contains NUL bytes; repair or restore it" : strerror(-r));
+        r = users_format(u, &before);
+        if (r >= 0)
+                r = e->edit(j, u, e->data, err);
+        if (r >= 0 && u->acls.n > ACLS_MAX)
+                r = error_set(err, -EFBIG, "user.cfg would have more than %d ACL entries: use groups", ACLS_MAX);
+        if (r >= 0)
+                r = users_format(u, &after);
+        if (r < 0)
+                return r;
+        if (str_eq(before.data, after.data))
+                strbuf_add(to, text, len);
+        else
+                strbuf_add(to, after.data, after.len);
+        return 0;
+}
+
+int job_edit_users(Job *j, users_edit_fn edit, void *data, struct storaged_error *err)
+{
+        UsersEdit e = { edit, data };
+
+        return job_edit_file(j, &users_file, edit_users, &e, err);
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Who may do what. A caller is a user ("ann@pve") or an API token ("ann@pve!ci"); NULL is a caller without rights. The
+ * answers come from memory.
+ */
+#include "access/users.h"
+#include "core/core.h"
+
+int access_open(Core *c);
+
+/* user.cfg; borrowed until the caller waits or returns to the event loop. NULL: it could never be read. */
+const UserConfig *access_get_users(Core *c);
+/* -EAGAIN if access_get_users() has no answer. */
+int access_check_known(Core *c, struct storaged_error *err);
+/* 0 if the caller exists, is enabled and has not expired. Else -EACCES, or -EAGAIN if user.cfg is not known yet. */
+int access_check_caller(Core *c, const char *caller, struct storaged_error *err);
+
+/*
+ * The caller's privileges on `path`, or on `path`/`name` if name is not NULL. None if the caller is disabled or has
+ * expired. root@pam always has all.
+ */
+Privileges access_get_privileges(Core *c, const char *caller, const char *path, const char *name);
+/* Whether the caller has at least one of `any` there. */
+bool access_may(Core *c, const char *caller, Privileges any, const char *path, const char *name);
+/* The same; -EACCES with a message that names the path and the privileges. */
+int access_require(Core *c, const char *caller, Privileges any, const char *path, const char *name,
+                   struct storaged_error *err);
+
+/* `content`: "images", "iso", …; `vmid`: the volume's owner, or 0. */
+bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid);
+/* `owner`: the user or token in the task's UPID. */
+bool access_may_see_task(Core *c, const char *caller, const char *node, const char *owner);
+/* Whether the caller has one of `any` on /access/groups, or on a group of that user. */
+bool access_may_manage_user(Core *c, const char *caller, Privileges any, const char *user);
+/* {"Sys.Audit": 1, …}; 0 for those that are not in `ones`. New reference; NULL: out of memory. */
+json_object *access_privileges_to_json(Privileges set, Privileges ones);
+/* `cap` of a login's answer. New reference; NULL: out of memory. */
+json_object *access_get_capabilities(Core *c, const char *caller);
+
+/* Changes a private copy of user.cfg. May wait, and may change other files. */
+typedef int (*users_edit_fn)(Job *j, UserConfig *u, void *data, struct storaged_error *err);
+/* Reads user.cfg under its lock, calls `edit`, and writes the result if `edit` has succeeded and changed something. */
+int job_edit_users(Job *j, users_edit_fn edit, void *data, struct storaged_error *err);

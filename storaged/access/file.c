@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A file is read again when a change is reported, and when a request that uses it finds another size or time: a right
+ * that was revoked must be gone for the very next request. That check waits only for a moment (base/guard.h). If the
+ * file can't be read, the last content stays in force, and it is tried again each second.
+ */
+#include "access/file.h"
+
+#include <assert.h>
+
+#include "base/clock.h"
+#include "base/digest.h"
+#include "base/guard.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/job/aside.h"
+
+#define FILE_SIZE_MAX (16u << 20)
+
+typedef struct AccessFile {
+        const AccessFileType *type;
+        Core *core;
+        char *path;
+        void *value;
+        char digest[DIGEST_SHA1_HEX]; /* of the text that gave the value */
+        FsSeen seen;
+        int error;                     /* of the last reading */
+        bool is_checked;               /* since the last request began */
+        bool is_reading, is_overtaken; /* in the background; and what it reads may be out of date */
+        sd_event_source *retry;
+} AccessFile;
+
+struct Access {
+        size_t n_files;
+        AccessFile files[];
+};
+
+/* What a thread reads or writes. It owns its path, because a thread that hangs outlives the files. */
+typedef struct Content {
+        Aside work;
+        AccessFile *file;
+        char *path, *text;
+        size_t len;
+        FsSeen seen;
+        Fence fence;
+        int r;
+} Content;
+
+static Content *content_free(Content *x)
+{
+        if (x->text)
+                explicit_bzero(x->text, x->len);
+        fence_deinit(&x->fence);
+        free(x->text);
+        free(x->path);
+        free(x);
+        return NULL;
+}
+DEFINE_CLEANUP(Content *, content_free)
+
+static Content *content_new(AccessFile *f)
+{
+        Content *x = calloc(1, sizeof(*x));
+
+        if (!x)
+                return NULL;
+        x->file = f;
+        x->path = strdup(f->path);
+        return x->path ? x : content_free(x);
+}
+
+static AccessFile *find_file(const Core *c, const AccessFileType *type)
+{
+        size_t i = 0;
+
+        while (i < c->access->n_files && c->access->files[i].type != type)
+                i++;
+        assert(i < c->access->n_files);
+        return &c->access->files[i];
+}
+
+/* --- reading */
+
+static void read_in_background(AccessFile *f);
+
+static int on_retry(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        (void) source, (void) usec;
+        read_in_background(userdata);
+        return 0;
+}
+
+static int parse_content(AccessFile *f, const Content *x)
+{
+        const char *text = x->text ? x->text : "";
+        char digest[DIGEST_SHA1_HEX];
+        void *value = NULL;
+        int r;
+
+        digest_sha1_hex(text, x->len, digest);
+        if (str_eq(digest, f->digest))
+                return 0;
+        r = f->type->parse(text, x->len, &value);
+        if (r < 0)
+                return r;
+        if (f->value)
+                f->type->free(f->value);
+        f->value = value;
+        (void) memcpy(f->digest, digest, sizeof(digest));
+        return 0;
+}
+
+static void put_in_force(const Content *x)
+{
+        AccessFile *f = x->file;
+        int r = x->r < 0 ? x->r : parse_content(f, x);
+
+        if (r < 0 && r != f->error)
+                log_error("can't read %s: %s%s", f->path, fs_strerror(r),
+                          f->value ? "; its last content stays in force" : "");
+        f->error = r;
+        f->seen = x->seen;
+        f->is_overtaken = true;
+        f->retry = sd_event_source_disable_unref(f->retry);
+        if (r < 0) /* without the timer, the next change is still noticed */
+                (void) sd_event_add_time_relative(f->core->event, &f->retry, CLOCK_MONOTONIC, USEC_PER_SEC, 0, on_retry,
+                                                  f);
+}
+
+static int content_read(Core *c, void *data, struct storaged_error *err)
+{
+        Content *x = data;
+
+        (void) c;
+        x->r = fs_look(x->path, &x->seen); /* first, so that a change while it is read is noticed later */
+        if (x->r >= 0)
+                x->r = fs_read_file(x->path, FILE_SIZE_MAX, &x->text, &x->len);
+        if (x->r == -ENOENT)
+                x->r = 0;
+        return x->r < 0 ? error_set(err, x->r, "can't read %s: %s", x->path, fs_strerror(x->r)) : 0;
+}
+
+static void background_run(Aside *work)
+{
+        (void) content_read(work->core, work->userdata, NULL); /* the result is in the content */
+}
+
+static void background_done(Aside *work)
+{
+        AUTO(content_freep) Content *x = work->userdata;
+
+        x->file->is_reading = false;
+        if (x->file->is_overtaken)
+                read_in_background(x->file);
+        else
+                put_in_force(x);
+}
+
+static void read_in_background(AccessFile *f)
+{
+        Content *x;
+
+        f->is_overtaken = f->is_reading;
+        if (f->is_reading || f->core->is_stopping)
+                return;
+        x = content_new(f);
+        if (!x)
+                return; /* the next request notices the change */
+        f->is_reading = true;
+        x->work = (Aside) { .run = background_run, .done = background_done, .userdata = x };
+        aside_begin(f->core, &x->work);
+}
+
+static void check_file(AccessFile *f)
+{
+        AUTO(content_freep) Content *x = NULL;
+        FsSeen now;
+
+        /* Without quorum a cluster file system does not change. */
+        if (f->value && guard_covers(f->path) && !membership_is_quorate(f->core->members))
+                return;
+        if (fs_glance(f->path, &now) < 0 || (f->value && memcmp(&now, &f->seen, sizeof(now)) == 0))
+                return;
+        x = content_new(f);
+        if (!x)
+                return;
+        x->seen = now;
+        x->r = fs_glance_file(x->path, FILE_SIZE_MAX, &x->text, &x->len);
+        if (x->r == -ENOENT)
+                x->r = 0;
+        if (x->r != -ETIMEDOUT)
+                put_in_force(x);
+        else if (!f->is_reading)
+                read_in_background(f);
+}
+
+const void *access_file_get(Core *c, const AccessFileType *type)
+{
+        AccessFile *f;
+
+        if (!c->access)
+                return NULL;
+        f = find_file(c, type);
+        if (!f->is_checked) {
+                f->is_checked = true;
+                check_file(f);
+        }
+        return f->value;
+}
+
+void access_files_expire(Core *c)
+{
+        for (size_t i = 0; c->access && i < c->access->n_files; i++)
+                c->access->files[i].is_checked = false;
+}
+
+void access_files_changed(Core *c, const char *name)
+{
+        for (size_t i = 0; c->access && i < c->access->n_files; i++)
+                if (!name || str_eq(name, c->access->files[i].type->name))
+                        read_in_background(&c->access->files[i]);
+}
+
+int access_files_open(Core *c, const AccessFileType *const *types)
+{
+        size_t n = 0;
+
+        while (types[n])
+                n++;
+        c->access = calloc(1, sizeof(*c->access) + n * sizeof(AccessFile));
+        if (!c->access)
+                return -ENOMEM;
+        for (size_t i = 0; i < n; i++) {
+                AccessFile *f = &c->access->files[c->access->n_files++];
+
+                *f = (AccessFile) { .type = types[i], .core = c };
+                if (str_printf(&f->path, "%s/%s", c->paths.cluster, f->type->name) < 0)
+                        return -ENOMEM;
+        }
+        if (!c->is_passive && !c->is_late)
+                access_files_changed(c, NULL);
+        return 0;
+}
+
+void access_files_close(Core *c)
+{
+        for (size_t i = 0; c->access && i < c->access->n_files; i++) {
+                AccessFile *f = &c->access->files[i];
+
+                (void) sd_event_source_disable_unref(f->retry);
+                if (f->value)
+                        f->type->free(f->value);
+                free(f->path);
+        }
+        free(TAKE(c->access));
+}
+
+/* --- changing */
+
+int job_lock_file(Job *j, const AccessFileType *type, ClusterLock **ret, struct storaged_error *err)
+{
+        if (!job_get_core(j)->locks)
+                return error_set(err, -EOPNOTSUPP, "changing %s needs a running storaged", type->name);
+        return job_lock(j, type->lock, false, ACCESS_LOCK_WAIT_USEC, ret, err);
+}
+
+int job_read_file(Job *j, const AccessFileType *type, char **ret, size_t *ret_len, struct storaged_error *err)
+{
+        AUTO(content_freep) Content *x = content_new(find_file(job_get_core(j), type));
+        int r;
+
+        if (!x)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_aside(j, content_read, x, err);
+        if (r < 0)
+                return r;
+        if (!x->text)
+                x->text = strdup("");
+        if (!x->text)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = TAKE(x->text);
+        if (ret_len)
+                *ret_len = x->len;
+        return 0;
+}
+
+static int content_write(Core *c, void *data, struct storaged_error *err)
+{
+        const Content *x = data;
+        AUTO(freep) char *directory = strndup(x->path, (size_t) (strrchr(x->path, '/') - x->path));
+        bool is_private = str_skip(x->path, c->paths.priv);
+        int r = cluster_lock_check_fence(&x->fence, err);
+
+        if (r < 0)
+                return r;
+        if (is_private)
+                r = directory ? fs_mkdir_p(directory, 0700) : -ENOMEM;
+        if (r >= 0)
+                r = fs_write_fenced(x->path, x->text, x->len, is_private ? 0600 : 0640, &x->fence);
+        return r < 0 ? error_set(err, r, "can't write %s: %s", x->path, fs_strerror(r)) : 0;
+}
+
+int job_write_file(Job *j, const AccessFileType *type, const ClusterLock *lock, const char *text,
+                   struct storaged_error *err)
+{
+        AUTO(content_freep) Content *x = content_new(find_file(job_get_core(j), type));
+        int r;
+
+        if (x)
+                x->text = strdup(text);
+        if (!x || !x->text)
+                return error_set(err, -ENOMEM, "out of memory");
+        x->len = strlen(text);
+        if (x->len > FILE_SIZE_MAX)
+                return error_set(err, -EFBIG, "%s would be larger than %u bytes", x->path, FILE_SIZE_MAX);
+        r = cluster_lock_prove(lock, &x->fence, err);
+        if (r >= 0)
+                r = job_aside(j, content_write, x, err);
+        if (r < 0)
+                return r;
+        x->seen.bytes = UINT64_MAX; /* not known: differs from any file, and from none */
+        put_in_force(x);
+        return 0;
+}
+
+int job_edit_file(Job *j, const AccessFileType *type, access_edit_fn edit, void *data, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf next = STRBUF_INIT;
+        AUTO(freep) char *text = NULL;
+        ClusterLock *lock = NULL;
+        size_t len = 0;
+        int r = job_lock_file(j, type, &lock, err);
+
+        strbuf_adds(&next, "");
+        if (r >= 0)
+                r = job_read_file(j, type, &text, &len, err);
+        if (r >= 0)
+                r = edit(j, text, len, data, &next, err);
+        if (r == -ENOMEM || (r >= 0 && strbuf_error(&next) < 0))
+                r = error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && (next.len != len || memcmp(next.data, text, len) != 0))
+                r = job_write_file(j, type, lock, next.data, err);
+        (void) cluster_lock_release(lock);
+        return r;
+}

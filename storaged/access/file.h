@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The files of access control in the cluster directory. Each is kept in memory in its parsed form, so logins and
+ * permission checks go on while that directory hangs. Jobs change them, under the locks that Proxmox VE takes.
+ */
+#include "core/job/job.h"
+
+#define ACCESS_LOCK_WAIT_USEC UINT64_C(10000000)
+
+/* A constant for each file, listed in access/access.c. */
+typedef struct AccessFileType {
+        const char *name; /* below the cluster directory: "priv/token.cfg" */
+        const char *lock; /* "file-priv_token_cfg" */
+        /* The text is NUL-terminated, and empty if there is no file. After a failure the last value stays in force. */
+        int (*parse)(const char *text, size_t len, void **ret);
+        void (*free)(void *value);
+} AccessFileType;
+
+/* `types` ends with NULL. Sets Core.access and reads the files. */
+int access_files_open(Core *c, const AccessFileType *const *types);
+void access_files_close(Core *c);
+/* A request begins: the next use of each file checks whether it has changed. */
+void access_files_expire(Core *c);
+/* A file in the cluster directory has changed; NULL: any file may have. */
+void access_files_changed(Core *c, const char *name);
+
+/* The parsed file; borrowed until the caller waits or returns to the event loop. NULL: it could never be read. */
+const void *access_file_get(Core *c, const AccessFileType *type);
+
+/* Takes the file's lock; release it with cluster_lock_release(). Order: tfa.cfg, user.cfg, the others. */
+int job_lock_file(Job *j, const AccessFileType *type, ClusterLock **ret, struct storaged_error *err);
+/* The current text, "" if there is no file; the caller frees it. ret_len may be NULL. */
+int job_read_file(Job *j, const AccessFileType *type, char **ret, size_t *ret_len, struct storaged_error *err);
+/* Replaces the file in one step and puts the text in force. Files below priv/ get mode 0600. */
+int job_write_file(Job *j, const AccessFileType *type, const ClusterLock *lock, const char *text,
+                   struct storaged_error *err);
+
+/* Appends the new text to `to`. May wait. */
+typedef int (*access_edit_fn)(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err);
+/* Locks, reads, edits, writes unless nothing has changed, and unlocks. */
+int job_edit_file(Job *j, const AccessFileType *type, access_edit_fn edit, void *data, struct storaged_error *err);

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The syntax of ids and ACL paths. */
+#include "access/users.h"
+
+/* NAME@REALM, as Proxmox VE accepts it. */
+bool user_id_is_valid(const char *id);
+/* For new users: also free of what would make it another subject in a list of user.cfg. */
+bool user_id_is_safe(const char *id);
+/* Of a valid user id. Borrowed. */
+const char *user_id_get_realm(const char *id);
+/* Also for the name of a token. */
+bool realm_id_is_valid(const char *id);
+/* Also for roles. */
+bool group_id_is_valid(const char *id);
+bool pool_id_is_valid(const char *id);
+
+/* "ci" of "ann@pve!ci"; NULL if the id is not that of a token. Borrowed. */
+const char *token_id_get_name(const char *id);
+/* Copies the user of a token id. False if the id is invalid. */
+bool token_id_get_user(const char *id, char ret[USER_ID_MAX]);
+/* Whether `id` is `caller` or one of its tokens. */
+bool id_belongs_to(const char *id, const char *caller);
+
+/* With one slash at its start, single ones within and none at its end. False if it is invalid. */
+bool acl_path_normalize(const char *path, char ret[ACL_PATH_MAX]);
+/* Whether a normalized path can name an object, so that an ACL on it has an effect. */
+bool acl_path_is_known(const char *path);

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The rules of Proxmox VE (docs/access.md). The deepest path with an ACL for the caller decides, so a check starts at
+ * the object and goes up. Each subject has its own sorted grants: the ACLs of others cost next to nothing.
+ */
+#include "access/rights.h"
+
+#include "access/names.h"
+
+/* Two more bits while a check runs. A role without privileges still replaces what was inherited. */
+#define HAS_ROLE PRIV(62)
+#define NO_ACCESS PRIV(63)
+
+/* "/a/b" becomes "/a", and that "/". False for "/". */
+static bool cut_last_part(char *path)
+{
+        char *slash = strrchr(path, '/');
+
+        if (!slash || !path[1])
+                return false;
+        slash[slash == path] = '\0';
+        return true;
+}
+
+static Place *ensure_place(UserConfig *u, const char *prefix, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        Place *first, *place;
+
+        if (str_printf(&path, "%s%s", prefix, name) < 0)
+                return NULL;
+        first = place = records_ensure(&u->places, path, sizeof(*place));
+        while (place && !place->parent && cut_last_part(path)) {
+                Place *parent = records_ensure(&u->places, path, sizeof(*parent));
+
+                place->parent = parent;
+                place = parent;
+        }
+        return place ? first : NULL;
+}
+
+static Grants *find_grants(const UserConfig *u, const char *subject)
+{
+        Group *group = records_find(&u->groups, str_skip(subject, "@"));
+        Token *token = records_find(&u->tokens, subject);
+        User *user = records_find(&u->users, subject);
+
+        return group ? &group->grants : token ? &token->grants : user ? &user->grants : NULL;
+}
+
+/* ACLs are sorted by path, and so the grants are, too. */
+static int index_acl(UserConfig *u, const Acl *acl)
+{
+        const Role *role = records_find(&u->roles, acl->role);
+        Grants *grants = find_grants(u, acl->subject);
+        Privileges privileges;
+        const Place *place;
+        Rights *rights;
+
+        if (!role || !grants)
+                return 0;
+        place = ensure_place(u, acl->path, "");
+        if (!place)
+                return -ENOMEM;
+        if ((grants->n == 0 || grants->items[grants->n - 1].place != place) &&
+            VEC_PUSH(grants, (Grant) { .place = place }) < 0)
+                return -ENOMEM;
+        privileges = role->privileges | HAS_ROLE | (str_eq(acl->role, "NoAccess") ? NO_ACCESS : 0);
+        rights = &grants->items[grants->n - 1].rights;
+        rights->all |= privileges;
+        if (acl->propagates)
+                rights->propagated |= privileges;
+        return 0;
+}
+
+static int index_members(UserConfig *u, const Place *pool, const char *prefix, const StrList *members, size_t max_pools)
+{
+        for (size_t i = 0; i < members->n; i++) {
+                Place *member;
+
+                if (!group_id_is_valid(members->items[i]))
+                        continue;
+                member = ensure_place(u, prefix, members->items[i]);
+                if (!member || (member->pools.n < max_pools && VEC_PUSH(&member->pools, pool) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+int rights_index(UserConfig *u)
+{
+        for (size_t i = 0; i < u->groups.n; i++) {
+                const Group *group = u->groups.items[i];
+
+                for (size_t k = 0; k < group->users.n; k++) {
+                        User *user = records_find(&u->users, group->users.items[k]);
+
+                        if (user && VEC_PUSH(&user->groups, group) < 0)
+                                return -ENOMEM;
+                }
+        }
+        for (size_t i = 0; i < u->acls.n; i++)
+                if (index_acl(u, u->acls.items[i]) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < u->pools.n; i++) {
+                const Pool *pool = u->pools.items[i];
+                const Place *place = ensure_place(u, "/pool/", pool->record.id);
+
+                if (!place || index_members(u, place, "/vms/", &pool->guests, 1) < 0 ||
+                    index_members(u, place, "/storage/", &pool->storages, SIZE_MAX) < 0)
+                        return -ENOMEM;
+        }
+        for (size_t i = 0; i < u->places.n; i++)
+                ((Place *) u->places.items[i])->rank = i;
+        return 0;
+}
+
+static int compare_grant(const void *place, const void *grant)
+{
+        size_t a = ((const Place *) place)->rank, b = ((const Grant *) grant)->place->rank;
+
+        return (a > b) - (a < b);
+}
+
+static void add_grant(Rights *sum, const Grants *grants, const Place *place, bool is_object)
+{
+        const Grant *grant =
+                grants->n > 0 ? bsearch(place, grants->items, grants->n, sizeof(*grant), compare_grant) : NULL;
+
+        if (!grant)
+                return;
+        sum->all |= is_object ? grant->rights.all : grant->rights.propagated;
+        sum->propagated |= grant->rights.propagated;
+}
+
+/* `member`: whose groups count, or NULL. is_object: the place is the path in question, not one above it. */
+static Rights walk_up(const Grants *own, const User *member, const Place *place, bool is_object)
+{
+        Rights sum = { 0 };
+
+        for (; place && !sum.all; place = place->parent, is_object = false) {
+                add_grant(&sum, own, place, is_object);
+                if (sum.all || !member)
+                        continue;
+                for (size_t i = 0; i < member->groups.n; i++)
+                        add_grant(&sum, &member->groups.items[i]->grants, place, is_object);
+        }
+        return sum;
+}
+
+static Rights evaluate(const Grants *own, const User *member, const Place *place, bool is_object)
+{
+        Rights sum = walk_up(own, member, place, is_object);
+
+        for (size_t i = 0; is_object && i < place->pools.n; i++)
+                sum.all |= walk_up(own, member, place->pools.items[i], true).all;
+        return sum.all & NO_ACCESS ? (Rights) { 0 } : (Rights) { sum.all & PRIV_ALL, sum.propagated & PRIV_ALL };
+}
+
+static const Place *find_place_above(const UserConfig *u, const char *path)
+{
+        size_t len = strlen(path);
+        const Place *place = NULL;
+        char above[ACL_PATH_MAX];
+
+        if (len >= sizeof(above))
+                return NULL;
+        (void) memcpy(above, path, len + 1);
+        while (!place && cut_last_part(above))
+                place = records_find(&u->places, above);
+        return place;
+}
+
+static const User *find_caller(const UserConfig *u, const char *caller, const Token **ret_token)
+{
+        *ret_token = token_id_get_name(caller) ? records_find(&u->tokens, caller) : NULL;
+        return *ret_token ? (*ret_token)->user : records_find(&u->users, caller);
+}
+
+Rights rights_get(const UserConfig *u, const char *caller, const char *path)
+{
+        const Place *object = records_find(&u->places, path), *place = object ? object : find_place_above(u, path);
+        Rights rights = { PRIV_ALL, PRIV_ALL };
+        const Token *token;
+        const User *user = find_caller(u, caller, &token);
+
+        if (!user)
+                return (Rights) { 0 };
+        if (!str_eq(user->record.id, ROOT_USER))
+                rights = evaluate(&user->grants, user, place, object != NULL);
+        if (token && token->is_separated) {
+                Rights own = evaluate(&token->grants, NULL, place, object != NULL);
+
+                rights.all &= own.all;
+                rights.propagated &= own.propagated;
+        }
+        return rights;
+}
+
+const char *rights_get_obstacle(const UserConfig *u, const char *caller, int64_t now)
+{
+        const Token *token;
+        const User *user = find_caller(u, caller, &token);
+
+        if (!user)
+                return "does not exist";
+        if (!user->is_enabled)
+                return token ? "belongs to a disabled user" : "is disabled";
+        if (user->expire > 0 && user->expire < now)
+                return token ? "belongs to an expired user" : "has expired";
+        return token && token->expire > 0 && token->expire < now ? "has expired" : NULL;
+}
+
+int rights_list_paths(const UserConfig *u, StrList *ret)
+{
+        int r = strlist_split(ret, "/ /access /access/groups /mapping /nodes /pool /sdn /storage /vms", " ");
+
+        for (size_t i = 0; r >= 0 && i < u->places.n; i++)
+                r = members_set(ret, ((const Place *) u->places.items[i])->record.id, true);
+        return r;
+}

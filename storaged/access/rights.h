@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Evaluates the ACLs of user.cfg. Pure. */
+#include "access/users.h"
+
+/* A path that an ACL or a pool names, or one above it. */
+typedef struct Place {
+        Record record;
+        size_t rank; /* in the order of paths */
+        const struct Place *parent;
+        VEC(const struct Place *) pools; /* of which it is a member */
+} Place;
+
+typedef struct Rights {
+        Privileges all;
+        Privileges propagated; /* those of them that paths below inherit */
+} Rights;
+
+/* What the ACLs on one path give to one subject. */
+typedef struct Grant {
+        const Place *place;
+        Rights rights;
+} Grant;
+
+/* Call this once, after the last change and before rights_get(). */
+int rights_index(UserConfig *u);
+/* Of a user or token on a normalized path, whether it is enabled or not. */
+Rights rights_get(const UserConfig *u, const char *caller, const char *path);
+/* Why a user or token can't be used at that time: "is disabled"; NULL if it can. */
+const char *rights_get_obstacle(const UserConfig *u, const char *caller, int64_t now);
+/* The top-level paths and all that user.cfg names, sorted. */
+int rights_list_paths(const UserConfig *u, StrList *ret);

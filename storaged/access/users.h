@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The content of user.cfg: users, their tokens, groups, pools, roles and ACLs. Pure; fuzzed. */
+#include <stdbool.h>
+
+#include "access/privilege.h"
+#include "base/vec.h"
+
+#define ROOT_USER "root@pam"
+#define USER_ID_MAX 257  /* bytes with the NUL: 64 characters of UTF-8 */
+#define ACLS_MAX 200000  /* a line stands for its subjects times its roles */
+#define ACL_PATH_MAX 512 /* bytes with the NUL */
+
+/* What all objects begin with. Their texts are owned, decoded, and NULL if empty. */
+typedef struct Record {
+        char *id, *comment;
+        char *rest; /* fields after the known ones, as they were read */
+} Record;
+
+/* Pointers to objects of one kind, sorted by id. */
+typedef VEC(void *) Records;
+
+/* Members marked "index" are filled by rights_index(); changes do not update them. */
+typedef VEC(struct Grant) Grants;
+
+typedef struct Group {
+        Record record;
+        StrList users;
+        Grants grants; /* index */
+} Group;
+
+typedef struct User {
+        Record record; /* "ann@pve" */
+        bool is_enabled;
+        int64_t expire; /* Unix time; 0: never */
+        char *firstname, *lastname, *email, *keys;
+        Grants grants;             /* index */
+        VEC(const Group *) groups; /* index */
+} User;
+
+typedef struct Token {
+        Record record; /* "ann@pve!ci" */
+        const User *user;
+        int64_t expire;
+        bool is_separated;
+        Grants grants; /* index */
+} Token;
+
+typedef struct Pool {
+        Record record;
+        StrList guests, storages;
+} Pool;
+
+typedef struct Role {
+        Record record;
+        Privileges privileges;
+        StrList unknown; /* privileges of other versions of Proxmox VE */
+        bool is_builtin;
+} Role;
+
+/* One role of one subject on one path. */
+typedef struct Acl {
+        Record record;
+        char *path, *role;
+        char *subject; /* a user, a token, or "@group" */
+        bool propagates;
+} Acl;
+
+typedef struct UserConfig {
+        Records users, tokens, groups, pools, roles, acls;
+        StrList head, tail;    /* lines that were not understood: before the first known line, and after it */
+        VEC(unsigned) ignored; /* their numbers, without comments */
+        Records places;        /* index */
+} UserConfig;
+
+/* NULL if there is none. */
+void *records_find(const Records *records, const char *id);
+/* Finds the object, or adds a zeroed one of that size. NULL: out of memory. */
+void *records_ensure(Records *records, const char *id, size_t size);
+/* Replaces a text of an object with a copy of `value`; NULL and "" clear it. */
+int record_set_text(char **field, const char *value);
+
+/* With root@pam and the built-in roles. */
+int users_new(UserConfig **ret);
+UserConfig *users_free(UserConfig *u);
+DEFINE_CLEANUP(UserConfig *, users_free)
+/* users-parse.c: -EBADMSG: the text has NUL bytes; -EFBIG: more than ACLS_MAX. */
+int users_parse(const char *text, size_t len, UserConfig **ret);
+/* users-format.c: in the order in which Proxmox VE writes it. */
+int users_format(const UserConfig *u, StrBuf *to);
+
+/* These find the object or add it; a new user is enabled. The id must be valid. NULL: out of memory. */
+User *users_ensure_user(UserConfig *u, const char *id);
+Group *users_ensure_group(UserConfig *u, const char *id);
+Acl *users_ensure_acl(UserConfig *u, const char *path, const char *subject, const char *role);
+/* Adds a name to a sorted list of members (Group.users, Pool.guests, Pool.storages), or removes it. */
+int members_set(StrList *members, const char *name, bool is_member);
+
+/* These also remove what refers to the object: ACLs, memberships, a user's tokens. It need not exist. */
+void users_remove_user(UserConfig *u, const char *id);
+void users_remove_token(UserConfig *u, const char *id);
+void users_remove_group(UserConfig *u, const char *id);
+void users_remove_pool(UserConfig *u, const char *id);
+void users_remove_role(UserConfig *u, const char *id);
+void users_remove_storage(UserConfig *u, const char *id);
+/* NULL matches all. */
+void users_remove_acls(UserConfig *u, const char *path, const char *subject, const char *role);

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Enforces the permission of a route. The node that answers decides; one that forwards a request only refuses early
+ * what the path already rules out.
+ */
+#include "api/permission.h"
+
+#include "access/access.h"
+#include "access/names.h"
+#include "api/request.h"
+#include "wire/json.h"
+
+#define FAILED "Permission check failed"
+
+static int check_privilege(const Request *r, const Permission *p, struct storaged_error *err)
+{
+        const char *brace = strchr(p->path, '{'), *value;
+        char parent[64], name[PARAM_NAME_MAX + 1];
+
+        if (!brace)
+                return access_require(r->core, r->user, p->any, p->path, NULL, err);
+        (void) snprintf(parent, sizeof(parent), "%.*s", (int) (brace - p->path - 1), p->path);
+        (void) snprintf(name, sizeof(name), "%.*s", (int) strlen(brace) - 2, brace + 1);
+        value = request_get(r, name);
+        if (str_eq(name, "node") && str_eq(value, "localhost"))
+                value = r->core->node;
+        return access_require(r->core, r->user, p->any, parent, value, err);
+}
+
+int permission_check_path(const Request *r, struct storaged_error *err)
+{
+        const Permission *p = &r->route->permission;
+        int n;
+
+        if (str_eq(r->user, ROOT_USER))
+                return 0;
+        if ((r->route->flags & ROUTE_NO_TOKEN) && r->user && token_id_get_name(r->user))
+                return error_set(err, -EACCES, FAILED ": this is not available with an API token; log in as a user");
+        if (p->kind == PERMISSION_PUBLIC)
+                return 0;
+        n = access_check_caller(r->core, r->user, err);
+        if (n < 0)
+                return n;
+        switch (p->kind) {
+        case PERMISSION_USER:
+        case PERMISSION_FILTERED:
+                return 0;
+        case PERMISSION_PRIVILEGE:
+                return check_privilege(r, p, err);
+        default:
+                return error_set(err, -EACCES, FAILED " (user != " ROOT_USER ")");
+        }
+}
+
+int permission_check(const Request *r, struct storaged_error *err)
+{
+        const Permission *p = &r->route->permission;
+        int n = permission_check_path(r, err); /* again: a body can take long, and rights may be gone by now */
+
+        if (n < 0 || str_eq(r->user, ROOT_USER))
+                return n;
+        for (const ParamSpec *s = r->route->params; s && s->name; s++)
+                if ((s->flags & PARAM_ROOT) && request_get(r, s->name))
+                        return error_set_param(err, -EACCES, s->name, FAILED ": only " ROOT_USER " may set '%s'",
+                                               s->name);
+        return p->check ? p->check(r, err) : 0;
+}
+
+int permission_verify(const Permission *p, const char *route_path)
+{
+        const char *brace = p->path ? strchr(p->path, '{') : NULL;
+
+        if (p->kind == PERMISSION_UNSET || !p->check != !p->text)
+                return -EINVAL;
+        if (p->kind != PERMISSION_PRIVILEGE)
+                return 0;
+        if (!p->path || p->path[0] != '/' || !p->any || (p->any & ~PRIV_ALL))
+                return -EINVAL;
+        if (!brace)
+                return acl_path_is_known(p->path) ? 0 : -EINVAL;
+        return brace[-1] == '/' && str_eq(strchr(brace, '}'), "}") && strstr(route_path, brace) ? 0 : -EINVAL;
+}
+
+static const struct {
+        const char *name, *text;
+} kinds[] = {
+        [PERMISSION_UNSET] = { "unset", "nobody" },
+        [PERMISSION_PUBLIC] = { "public", "no login needed" },
+        [PERMISSION_USER] = { "user", "any user" },
+        [PERMISSION_FILTERED] = { "filtered", "any user, result filtered" },
+        [PERMISSION_PRIVILEGE] = { "privilege" },
+        [PERMISSION_ROOT] = { "root", "root only" },
+        [PERMISSION_NODES] = { "nodes", "nodes of the cluster" },
+};
+
+static void describe(const Permission *p, StrBuf *to)
+{
+        if (p->kind != PERMISSION_PRIVILEGE) {
+                strbuf_adds(to, p->text ? p->text : kinds[p->kind].text);
+                return;
+        }
+        strbuf_addf(to, "%s: ", p->path);
+        if (p->any == PRIV_SEE_STORAGE)
+                strbuf_adds(to, "Datastore.Audit or Datastore.AllocateSpace"); /* the weaker one first */
+        else
+                privileges_format(p->any, " or ", to);
+        if (p->text)
+                strbuf_addf(to, "; %s", p->text);
+}
+
+int permission_to_json(const Permission *p, bool allows_tokens, json_object *to)
+{
+        AUTO_JSON *access = json_object_new_object(), *any = json_object_new_array();
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+
+        describe(p, &text);
+        if (!allows_tokens)
+                strbuf_adds(&text, "; not with an API token");
+        for (unsigned i = 0; i < N_PRIVILEGES; i++)
+                if ((p->any & PRIV(i)) && json_push(any, json_object_new_string(privilege_names[i])) < 0)
+                        return -ENOMEM;
+        if (strbuf_error(&text) < 0 || json_add_string(to, "permission", text.data) < 0 ||
+            json_add_string(access, "kind", kinds[p->kind].name) < 0 || json_add_string(access, "path", p->path) < 0 ||
+            json_add_new(access, "any", TAKE(any)) < 0 || json_add_bool01(access, "conditional", p->check) < 0 ||
+            json_add_bool01(access, "tokens", allows_tokens) < 0)
+                return -ENOMEM;
+        return json_add(to, "access", TAKE(access));
+}

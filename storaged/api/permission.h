@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Who may use a route. Each row of the route table has one of the PERMIT macros; it is enforced before the handler. */
+#include <json-c/json.h>
+#include <storaged/error.h>
+
+#include "access/privilege.h"
+
+typedef struct Request Request;
+
+typedef enum PermissionKind {
+        PERMISSION_UNSET, /* storaged does not start with such a row */
+        PERMISSION_PUBLIC,
+        PERMISSION_USER,
+        PERMISSION_FILTERED,
+        PERMISSION_PRIVILEGE,
+        PERMISSION_ROOT,
+        PERMISSION_NODES,
+} PermissionKind;
+
+typedef struct Permission {
+        PermissionKind kind;
+        const char *path; /* an ACL path; its last part may be a parameter of the route's path: "/storage/{storage}" */
+        Privileges any;   /* one of them is enough */
+        /* A further condition on the checked parameters: 0, or an error. Not called for root@pam. */
+        int (*check)(const Request *r, struct storaged_error *err);
+        const char *text; /* that condition in words */
+} Permission;
+
+/* No login is needed: Request.user may be NULL. */
+#define PERMIT_PUBLIC { .kind = PERMISSION_PUBLIC }
+/* Anybody who is logged in. */
+#define PERMIT_USER { .kind = PERMISSION_USER }
+/* The same, but the handler leaves out what the caller may not see. */
+#define PERMIT_FILTERED { .kind = PERMISSION_FILTERED }
+#define PERMIT(path_, any_) { .kind = PERMISSION_PRIVILEGE, .path = (path_), .any = (any_) }
+#define PERMIT_AND(path_, any_, check_, text_) \
+        { .kind = PERMISSION_PRIVILEGE, .path = (path_), .any = (any_), .check = (check_), .text = (text_) }
+#define PERMIT_IF(check_, text_) { .kind = PERMISSION_USER, .check = (check_), .text = (text_) }
+/* root@pam, but none of its tokens. */
+#define PERMIT_ROOT { .kind = PERMISSION_ROOT }
+/* Steps that nodes ask of each other. They act as root@pam. */
+#define PERMIT_NODES { .kind = PERMISSION_NODES }
+
+/* What can be decided from the path alone: before the body is read, and before the request is forwarded. */
+int permission_check_path(const Request *r, struct storaged_error *err);
+/* Everything, once the parameters are checked. */
+int permission_check(const Request *r, struct storaged_error *err);
+/* -EINVAL if the permission is missing or does not fit the route's path. */
+int permission_verify(const Permission *p, const char *route_path);
+/* Adds "permission", a text, and "access", the same as data. */
+int permission_to_json(const Permission *p, bool allows_tokens, json_object *to);
