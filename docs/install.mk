@@ -2,7 +2,7 @@
 libdir ?= $(prefix)/lib
 # Where a storaged that does not run from its build directory looks for its worker and plugins. The file makes
 # `make install prefix=/usr/local` after a plain `make` compile it anew.
-$(B)/obj/storaged/main.o: CPPFLAGS_OURS += -DSTORAGED_LIBDIR='"$(libdir)/storaged"'
+$(B)/obj/storaged/main.o: CPPFLAGS_OURS += -DSTORAGED_LIBDIR='"$(libdir)/storaged"' -DSTORAGED_WEBDIR='"$(prefix)/share/storaged/web"'
 $(B)/obj/storaged/main.o: $(B)/libdir
 $(B)/libdir: always
 	$(Q)mkdir -p $(B) && echo $(libdir) | cmp -s - $@ || echo $(libdir) > $@

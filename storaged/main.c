@@ -32,6 +32,9 @@
 #ifndef STORAGED_LIBDIR
 #define STORAGED_LIBDIR "/usr/lib/storaged"
 #endif
+#ifndef STORAGED_WEBDIR
+#define STORAGED_WEBDIR "/usr/share/storaged/web"
+#endif
 #define INSTALLED_PLUGIN_DIR STORAGED_LIBDIR "/plugins"
 #define INSTALLED_WORKER STORAGED_LIBDIR "/storaged-worker"
 #define FIRST_LOOK_USEC (2 * USEC_PER_SEC) /* how long the start waits for the status of the storages */
@@ -42,11 +45,12 @@
 
 typedef struct Arguments {
         DaemonOptions core;
+        DoorOptions door;
         const char *once_method, *once_path, *dump_plugin;
         bool dump_schema;
         int log_level;
         unsigned stop_timeout_s; /* 0: stop at once */
-        char plugin_dir[PATH_MAX], worker_path[PATH_MAX];
+        char plugin_dir[PATH_MAX], worker_path[PATH_MAX], web_dir[PATH_MAX];
 } Arguments;
 
 typedef struct Stop {
@@ -68,6 +72,9 @@ static void usage(FILE *f)
               "                       renewed; must be the same on all nodes (default 120)\n"
               "  --listen ADDRESS     for requests from other nodes (default: this node's address in the cluster)\n"
               "  --port N             for requests from other nodes; must be the same on all nodes (default 8016)\n"
+              "  --https-listen [ADDRESS:]PORT  for users, or 'off' (default 8006; 8026 on Proxmox VE; off with "
+              "--root)\n"
+              "  --web-dir DIR        directory of the web interface\n"
               "  --node-grace SECONDS wait this much longer than 3 s for a silent node (default: no longer)\n"
               "  --stop-timeout SECONDS  how long a stop waits for tasks and requests (default: not at all)\n"
               "  --log-level LEVEL    error, warning, info or debug\n"
@@ -93,6 +100,11 @@ static void arguments_find_programs(Arguments *a)
         if (!a->core.worker_path) {
                 (void) snprintf(a->worker_path, sizeof(a->worker_path), "%.*s/storaged-worker", PATH_MAX - 20, dir);
                 a->core.worker_path = access(a->worker_path, X_OK) == 0 ? a->worker_path : INSTALLED_WORKER;
+        }
+        if (!a->door.web_dir) {
+                (void) snprintf(a->web_dir, sizeof(a->web_dir), "%.*s/web", PATH_MAX - 20, dir);
+                if (access(a->web_dir, R_OK) == 0)
+                        a->door.web_dir = a->web_dir;
         }
         if (!a->core.plugin_dir) {
                 (void) snprintf(a->plugin_dir, sizeof(a->plugin_dir), "%.*s/plugins", PATH_MAX - 20, dir);
@@ -147,6 +159,14 @@ static int parse_level(const char *text, int *ret)
         return -EINVAL;
 }
 
+static int parse_door(const char *text, DoorOptions *ret)
+{
+        if (door_parse(ret, text) >= 0)
+                return 0;
+        fprintf(stderr, "storaged: --https-listen takes PORT, IPV4:PORT, [IPV6]:PORT or off, not '%s'\n", text);
+        return -EINVAL;
+}
+
 enum {
         OPT_ROOT = 256,
         OPT_NODE,
@@ -159,6 +179,8 @@ enum {
         OPT_LOCK_LIFE,
         OPT_LISTEN,
         OPT_PORT,
+        OPT_HTTPS_LISTEN,
+        OPT_WEB_DIR,
         OPT_STOP_TIMEOUT,
         OPT_LOG_LEVEL,
         OPT_ONCE,
@@ -196,6 +218,11 @@ static int arguments_take(Arguments *a, int option, char **argv)
                 return 0;
         case OPT_PORT:
                 return parse_limit("port", optarg, 65535, &a->core.port);
+        case OPT_HTTPS_LISTEN:
+                return parse_door(optarg, &a->door);
+        case OPT_WEB_DIR:
+                a->door.web_dir = optarg;
+                return 0;
         case OPT_STOP_TIMEOUT:
                 return parse_limit("stop-timeout", optarg, LIMIT_MAX, &a->stop_timeout_s);
         case OPT_LOG_LEVEL:
@@ -235,6 +262,8 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
                 { "lock-life", required_argument, NULL, OPT_LOCK_LIFE },
                 { "listen", required_argument, NULL, OPT_LISTEN },
                 { "port", required_argument, NULL, OPT_PORT },
+                { "https-listen", required_argument, NULL, OPT_HTTPS_LISTEN },
+                { "web-dir", required_argument, NULL, OPT_WEB_DIR },
                 { "node-grace", required_argument, NULL, OPT_NODE_GRACE },
                 { "stop-timeout", required_argument, NULL, OPT_STOP_TIMEOUT },
                 { "log-level", required_argument, NULL, OPT_LOG_LEVEL },
@@ -261,6 +290,8 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
         }
         a->core.is_passive = a->once_method || a->dump_plugin || a->dump_schema;
         arguments_find_programs(a);
+        if (!a->door.web_dir)
+                a->door.web_dir = STORAGED_WEBDIR;
         return 0;
 }
 
@@ -347,7 +378,7 @@ static int on_signal(sd_event_source *source, const struct signalfd_siginfo *inf
         return 0;
 }
 
-static int run_daemon(Core *core, sd_event *event, const Stop *stop)
+static int run_daemon(Core *core, sd_event *event, const DoorOptions *door, const Stop *stop)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(api_server_freep) ApiServer *server = NULL;
@@ -356,6 +387,8 @@ static int run_daemon(Core *core, sd_event *event, const Stop *stop)
         wait_for_first_look(core, event);
         wait_for_cluster(core, event, stop);
         r = api_server_new(&server, core, -1, &err);
+        if (r >= 0)
+                r = api_server_open_door(server, door, &err);
         if (r < 0) {
                 log_error("%s", err.text);
                 return r;
@@ -415,7 +448,7 @@ static int run(const Arguments *a)
                 return dump_plugin(core, a->dump_plugin);
         if (a->once_method)
                 return run_once(core, a);
-        return run_daemon(core, event, &stop);
+        return run_daemon(core, event, &a->door, &stop);
 }
 
 int main(int argc, char **argv)

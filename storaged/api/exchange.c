@@ -6,9 +6,8 @@
  *                                               \--waits for core--> SUSPENDED --answered--> (resumed) DONE
  *
  * While the connection is suspended, the library neither reads it nor counts its timeout. The Request has its own
- * reference count, because core may answer after the connection was closed. The library sets the reason phrase of the
- * status line; the error message is in the body. If a request is refused while its body arrives, the answer is sent
- * after the body.
+ * reference count, because core may answer after the connection was closed. If a request is refused while its body
+ * arrives, the library can only answer after the body; but see response_refuse().
  */
 #include "api/exchange.h"
 
@@ -18,15 +17,17 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include "api/response.h"
 #include "api/upload.h"
+#include "api/web.h"
+#include "base/clock.h"
 #include "base/parse.h"
 #include "base/str.h"
-#include "core/nodes/links.h"
 
 #define POST_BUFFER 16384u
 #define STREAM_TIMEOUT_SEC 900u
 #define DISCARD_MAX (64u << 20) /* of a refused body that is not an upload */
-#define JSON_TYPE "application/json;charset=UTF-8"
+#define PIECE_SIZE 16384u       /* of a body: each has its own deadline (api/link.c) */
 
 int exchange_new(Exchange **ret, Core *core, struct MHD_Connection *connection, const char *target)
 {
@@ -34,7 +35,7 @@ int exchange_new(Exchange **ret, Core *core, struct MHD_Connection *connection, 
 
         if (!x)
                 return -ENOMEM;
-        *x = (Exchange) { .core = core, .connection = connection, .sink_fd = -EBADF };
+        *x = (Exchange) { .core = core, .connection = connection, .sink_fd = -EBADF, .progress_usec = now_usec() };
         x->target = strdup(target);
         x->target_end = (uintptr_t) target + strlen(target);
         if (!x->target)
@@ -52,7 +53,7 @@ Exchange *exchange_free(Exchange *x)
         if (x->post)
                 (void) MHD_destroy_post_processor(x->post);
         if (x->request)
-                x->request->on_done = NULL; /* core may still work on it */
+                request_detach(x->request);
         (void) request_unref(x->request);
         free(x->target);
         free(x);
@@ -62,17 +63,27 @@ Exchange *exchange_free(Exchange *x)
 static void exchange_resume(Exchange *x)
 {
         x->state = EXCHANGE_DONE;
+        x->progress_usec = now_usec();
         MHD_resume_connection(x->connection);
         x->on_resumed(x->userdata);
 }
 
-/* Continues to read the body. */
-static void exchange_unblock(Exchange *x)
+void exchange_block(Exchange *x)
 {
+        x->is_blocked = true;
+        MHD_suspend_connection(x->connection);
+}
+
+static void exchange_unblock(void *userdata)
+{
+        Exchange *x = userdata;
+
         if (!x->is_blocked)
                 return;
         x->is_blocked = false;
-        (void) sd_event_source_set_enabled(x->sink_io, SD_EVENT_OFF);
+        x->progress_usec = now_usec();
+        if (x->sink_io)
+                (void) sd_event_source_set_enabled(x->sink_io, SD_EVENT_OFF);
         MHD_resume_connection(x->connection);
         x->on_resumed(x->userdata);
 }
@@ -93,47 +104,6 @@ void exchange_close(Exchange *x)
         exchange_unblock(x);
         if (x->state == EXCHANGE_SUSPENDED)
                 exchange_resume(x);
-}
-
-static enum MHD_Result queue(const Exchange *x, int status, char *body, size_t len, const char *allow)
-{
-        struct MHD_Response *response;
-        enum MHD_Result ok;
-
-        response = body ? MHD_create_response_from_buffer(len, body, MHD_RESPMEM_MUST_FREE)
-                        : MHD_create_response_from_buffer(0, (void *) "", MHD_RESPMEM_PERSISTENT);
-        if (!response) {
-                free(body);
-                return MHD_NO; /* closes the connection */
-        }
-        ok = MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, JSON_TYPE);
-        if (ok == MHD_YES)
-                ok = MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-        if (ok == MHD_YES && x->is_last)
-                ok = MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
-        if (ok == MHD_YES && allow && allow[0])
-                ok = MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, allow);
-        if (ok == MHD_YES)
-                ok = MHD_queue_response(x->connection, (unsigned) status, response);
-        MHD_destroy_response(response);
-        return ok;
-}
-
-static enum MHD_Result exchange_queue(Exchange *x)
-{
-        Request *r = x->request;
-
-        x->state = EXCHANGE_DONE;
-        if (x->is_closing) {
-                struct storaged_error err = STORAGED_ERROR_INIT;
-                size_t len = 0;
-                char *body;
-
-                (void) error_set(&err, -EAGAIN, "storaged is stopping: try again when it runs");
-                body = request_error_body(r->format, 503, &err, &len);
-                return queue(x, 503, body, len, NULL);
-        }
-        return queue(x, r->status, TAKE(r->body), r->body_len, r->status == 405 ? r->allow : NULL);
 }
 
 /* --- bodies */
@@ -221,8 +191,7 @@ static size_t exchange_flow(Exchange *x, const char *data, size_t len)
         if (n < 0)
                 n = 0;
         if ((size_t) n < len) {
-                x->is_blocked = true;
-                MHD_suspend_connection(x->connection);
+                exchange_block(x);
                 (void) sd_event_source_set_enabled(x->sink_io, SD_EVENT_ON);
         }
         return (size_t) n;
@@ -272,12 +241,22 @@ static void exchange_begin_relay(Exchange *x)
         request_pass_on_stream(x->request, type, fds[1]);
 }
 
-/* The user for whom a node of this cluster asks. So far only root@pam has any rights. */
-static const char *named_user(const Exchange *x)
+static const char *get_header(void *userdata, const char *name)
 {
-        const char *name = MHD_lookup_connection_value(x->connection, MHD_HEADER_KIND, LINKS_USER_HEADER);
+        const Exchange *x = userdata;
 
-        return x->node[0] && str_eq(name, "root@pam") ? "root@pam" : NULL;
+        return MHD_lookup_connection_value(x->connection, MHD_HEADER_KIND, name);
+}
+
+/*
+ * The request has its answer before its body. A short body is read, so that the connection can be used again. After an
+ * error on the HTTPS port a long one is read, too, for a while: closing would reset the connection and lose the error.
+ */
+static enum MHD_Result exchange_answer_early(Exchange *x, uint64_t length)
+{
+        if (response_refuse(x))
+                return get_header(x, MHD_HTTP_HEADER_EXPECT) ? MHD_NO : MHD_YES;
+        return length > REQUEST_BODY_MAX ? response_queue(x) : MHD_YES;
 }
 
 /* All headers have arrived. */
@@ -286,25 +265,24 @@ static enum MHD_Result exchange_begin(Exchange *x)
         Request *r = x->request;
         uint64_t length = announced_length(x->connection);
 
-        x->state = EXCHANGE_READING;
-        r->user = x->node ? named_user(x) : x->user;
-        r->from_node = x->node;
-        r->on_done = exchange_on_done;
-        r->userdata = x;
-        request_begin(r);
-        if (!r->is_done && !has_one_length(x->connection))
+        if (!has_one_length(x->connection)) {
+                x->is_last = true;
                 request_fail_status(r, 400, NULL, "the request has more than one Content-Length or Transfer-Encoding");
+        } else if (r->is_https && web_has_target(r->target)) {
+                web_serve(r, x->web_dir);
+        } else {
+                request_begin(r);
+        }
         if (!r->is_done && (r->route->flags & ROUTE_SINK))
                 exchange_begin_sink(x);
         else if (!r->is_done && (r->route->flags & ROUTE_UPLOAD) && r->to_node)
                 exchange_begin_relay(x);
         else if (!r->is_done && (r->route->flags & ROUTE_UPLOAD))
                 exchange_begin_upload(x);
-        else if (!r->is_done && length > REQUEST_BODY_MAX)
-                request_fail_status(r, 413, NULL, "the body has %llu bytes, %u are allowed",
-                                    (unsigned long long) length, REQUEST_BODY_MAX);
-        /* A short body is read before the request is refused, so that the connection can be used again. */
-        return r->is_done && length > REQUEST_BODY_MAX ? exchange_queue(x) : MHD_YES;
+        else if (!r->is_done && length > request_get_body_max(r))
+                request_fail_status(r, 413, NULL, "the body has %llu bytes, %zu are allowed",
+                                    (unsigned long long) length, request_get_body_max(r));
+        return r->is_done ? exchange_answer_early(x, length) : MHD_YES;
 }
 
 static enum MHD_Result exchange_feed(Exchange *x, const char *data, size_t *size)
@@ -313,6 +291,13 @@ static enum MHD_Result exchange_feed(Exchange *x, const char *data, size_t *size
         size_t len = *size;
 
         *size = 0;
+        x->piece += len;
+        if (x->piece >= PIECE_SIZE) {
+                x->piece = 0;
+                x->progress_usec = now_usec();
+        }
+        if (x->is_closing && (x->sink_io || x->post))
+                return MHD_NO; /* it must not be suspended again */
         if (x->sink_fd >= 0 && !r->is_done) {
                 *size = len - exchange_flow(x, data, len);
                 return MHD_YES;
@@ -328,6 +313,8 @@ static enum MHD_Result exchange_feed(Exchange *x, const char *data, size_t *size
                 x->discarded += len;
         else
                 (void) request_feed(r, data, len); /* an error is kept in the request */
+        if (response_refuse(x) && r->user)
+                return MHD_YES; /* until the deadline: many clients only read when they have sent everything */
         return x->discarded > DISCARD_MAX ? MHD_NO : MHD_YES;
 }
 
@@ -350,7 +337,7 @@ static enum MHD_Result exchange_run(Exchange *x)
                 request_dispatch(x->request, MHD_lookup_connection_value(x->connection, MHD_HEADER_KIND,
                                                                          MHD_HTTP_HEADER_CONTENT_TYPE));
         if (x->is_closing || x->request->is_done)
-                return exchange_queue(x);
+                return response_queue(x);
         x->state = EXCHANGE_SUSPENDED;
         MHD_suspend_connection(x->connection);
         return MHD_YES;
@@ -366,11 +353,26 @@ static bool target_is_whole(const Exchange *x, const char *version)
 
 static enum MHD_Result exchange_start(Exchange *x, const char *method, const char *version)
 {
-        if (request_new(&x->request, x->core, method, x->target) < 0)
+        Request *r;
+
+        if (x->web_dir)
+                http_merge_slashes(x->target);
+        if (request_new(&r, x->core, method, x->target) < 0)
                 return MHD_NO;
+        x->request = r;
+        x->state = EXCHANGE_READING;
+        r->user = x->user;
+        r->from_node = r->node_copy = x->node ? strdup(x->node) : NULL;
+        if (x->node && !r->from_node)
+                return MHD_NO;
+        r->is_https = x->web_dir != NULL;
+        (void) snprintf(r->address, sizeof(r->address), "%s", x->address);
+        r->get_header = get_header;
+        r->on_wake = exchange_unblock;
+        r->on_done = exchange_on_done;
+        r->userdata = x;
         if (target_is_whole(x, version))
                 return exchange_begin(x);
-        x->state = EXCHANGE_READING;
         request_fail_status(x->request, 400, NULL, "the target of the request contains a NUL byte");
         return MHD_YES;
 }
@@ -384,7 +386,7 @@ enum MHD_Result exchange_step(Exchange *x, const char *method, const char *versi
                 return *size > 0 ? exchange_feed(x, data, size) : exchange_run(x);
         case EXCHANGE_DONE:
                 if (*size == 0)
-                        return exchange_queue(x);
+                        return response_queue(x);
                 *size = 0; /* answered before the end of the body */
                 return MHD_YES;
         case EXCHANGE_RUNNING:

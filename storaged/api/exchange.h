@@ -20,16 +20,22 @@ typedef enum ExchangeState {
 typedef struct Exchange {
         Core *core;
         struct MHD_Connection *connection;
-        const char *user; /* NULL: a user without any rights */
-        const char *node; /* that forwards the request; "": not a node of the cluster; NULL: it came directly */
+        const char *user;    /* NULL: a user without any rights */
+        const char *node;    /* that forwards the request; "": not a node of the cluster; NULL: it came directly */
+        const char *web_dir; /* set on the HTTPS port only */
+        const char *address; /* of the client */
         ExchangeState state;
         Request *request;               /* NULL until the headers have arrived */
         struct MHD_PostProcessor *post; /* of an upload */
         char *target;
-        uintptr_t target_end;     /* where the library's own copy ends */
-        int sink_fd;              /* to which the body is forwarded; -EBADF: it is kept or spooled */
-        sd_event_source *sink_io; /* can be written to again; enabled while is_blocked */
-        bool is_blocked;
+        uintptr_t target_end;               /* where the library's own copy ends */
+        int sink_fd;                        /* to which the body is forwarded; -EBADF: it is kept or spooled */
+        sd_event_source *sink_io;           /* can be written to again; enabled while is_blocked */
+        bool is_blocked;                    /* suspended until the sink has room, or the answer's stream has data */
+        uint64_t progress_usec;             /* when the request, the current piece of its body, or the answer began */
+        size_t piece;                       /* bytes since then */
+        bool is_translated;                 /* see api/refusal.h */
+        uint64_t refused_usec;              /* when an error was sent past the library; 0: none was */
         uint64_t discarded;                 /* bytes of a refused body */
         bool is_last;                       /* the answer closes the connection */
         bool is_closing;                    /* the server is stopping: the answer is 503 */
@@ -44,5 +50,7 @@ DEFINE_CLEANUP(Exchange *, exchange_free)
 
 /* The library's access handler: called with the headers, each piece of the body, its end, and after a resume. */
 enum MHD_Result exchange_step(Exchange *x, const char *method, const char *version, const char *data, size_t *size);
+/* Suspends the connection until the request wakes it. */
+void exchange_block(Exchange *x);
 /* The server is stopping: answers 503, at once or when the request has arrived. */
 void exchange_close(Exchange *x);

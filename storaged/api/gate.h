@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The certificate that this node shows to other nodes. It may change while the server runs. */
+/* The certificates that this node shows to other nodes and to users. They may change while the servers run. */
 #include <gnutls/abstract.h>
 
 #include "core/nodes/links.h"
 
 /* For new handshakes; those in progress keep the old one. -EBADMSG, -ENOMEM: nothing has changed. */
 int gate_show(const LinkCerts *certs);
+/* The same for the HTTPS port; `pem` holds the chain and its key. */
+int gate_show_at_door(const char *pem);
 /* For libmicrohttpd: MHD_OPTION_HTTPS_CERT_CALLBACK. */
-gnutls_certificate_retrieve_function2 gate_on_handshake;
+gnutls_certificate_retrieve_function2 gate_on_handshake, gate_on_door_handshake;

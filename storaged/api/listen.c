@@ -19,7 +19,7 @@
 #include "base/fs.h"
 #include "base/str.h"
 
-#define LISTEN_BACKLOG 128
+#define LISTEN_BACKLOG 1024
 
 /* A path that is too long is reached through its directory: *ret_dir must stay open while the address is used. */
 static int make_address(const char *path, struct sockaddr_un *ret, int *ret_dir)
@@ -135,7 +135,7 @@ int listener_open_tcp(Listener *l, const char *address, unsigned port, struct st
         const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV };
         AUTO(closep) int fd = -EBADF;
         struct addrinfo *found = NULL;
-        const int on = 1;
+        const int on = 1, off = 0;
         char service[8];
         int r = 0;
 
@@ -146,6 +146,7 @@ int listener_open_tcp(Listener *l, const char *address, unsigned port, struct st
         fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
             setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) < 0 ||
+            (found->ai_family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) < 0) ||
             bind(fd, found->ai_addr, found->ai_addrlen) < 0 || listen(fd, LISTEN_BACKLOG) < 0)
                 r = -errno;
         freeaddrinfo(found);

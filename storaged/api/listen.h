@@ -21,7 +21,7 @@ typedef struct Listener {
 
 /* Takes `fd`; for -1 see api_server_new(). */
 int listener_open(Listener *l, const Paths *paths, int fd, struct storaged_error *err);
-/* A TCP socket on a numeric address, for other nodes. The address may appear later. */
+/* A TCP socket on a numeric address. The address may appear later. */
 int listener_open_tcp(Listener *l, const char *address, unsigned port, struct storaged_error *err);
 /* Closes and removes what it owns. */
 void listener_close(Listener *l);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Parameters, from bytes to checked text. Path, query and body share one list, and a name that occurs twice is refused:
- * two readers of a request must not see different values. Invariant: values are valid UTF-8 without NUL bytes
- * (wire/http and wire/json check that), and after params_check() only PARAM_MULTILINE ones have line breaks.
+ * Parameters, from bytes to checked text. Path, query and body share one list, and a name that occurs twice is refused
+ * or merged here: two readers of a request must not see different values. Invariant: values are valid UTF-8 without NUL
+ * bytes (wire/http and wire/json check that), and after params_check() only PARAM_MULTILINE ones have line breaks.
  */
 #include "api/params.h"
 
@@ -23,7 +23,7 @@ void params_deinit(Params *p)
         VEC_DEINIT(p);
 }
 
-static const Param *params_find(const Params *p, const char *name)
+static Param *params_find(const Params *p, const char *name)
 {
         for (size_t i = 0; i < p->n; i++)
                 if (str_eq(p->items[i].name, name))
@@ -45,15 +45,42 @@ static bool name_is_valid(const char *name)
         return len > 0 && len <= PARAM_NAME_MAX && name[len] == '\0';
 }
 
-/* Takes `value`, also on failure. */
-static int params_take(Params *p, const char *name, char *value, bool is_array, struct storaged_error *err)
+/* `first`: the number of parameters before this query or body. */
+static int params_merge(const Params *p, size_t first, Param *known, const char *value, struct storaged_error *err)
 {
+        size_t i = (size_t) (known - p->items);
+        char *list;
+
+        if (i < p->n_path && !str_eq(known->value, value))
+                return error_set_param(err, -EINVAL, known->name, "differs from '%s' in the path", known->value);
+        if (i < first)
+                return 0;
+        if (strlen(known->value) + strlen(value) >= PARAM_LENGTH_MAX)
+                return error_set_param(err, -EINVAL, known->name, "list may only be %u bytes long", PARAM_LENGTH_MAX);
+        if (str_printf(&list, "%s,%s", known->value, value) < 0)
+                return -ENOMEM;
+        free(known->value);
+        known->value = list;
+        known->is_array = true;
+        return 0;
+}
+
+/* Takes `value`, also on failure. */
+static int params_take(Params *p, size_t first, const char *name, char *value, bool is_array,
+                       struct storaged_error *err)
+{
+        Param *known = params_find(p, name);
         Param item = { .value = value, .is_array = is_array };
         int r = -EINVAL;
 
+        if (p->is_lenient && (known || str_eq(name, "_dc"))) {
+                r = known ? params_merge(p, first, known, value, err) : 0;
+                free(value);
+                return r;
+        }
         if (!name_is_valid(name))
                 r = error_set(err, r, "a parameter's name must be 1 to %u letters, digits, - and _", PARAM_NAME_MAX);
-        else if (params_find(p, name))
+        else if (known)
                 r = error_set_param(err, r, name, "is given more than once");
         else if (p->n >= PARAMS_MAX)
                 r = error_set(err, r, "more than %u parameters", PARAMS_MAX);
@@ -70,12 +97,11 @@ int params_add(Params *p, const char *name, const char *value, struct storaged_e
 {
         char *copy = strdup(value);
 
-        return copy ? params_take(p, name, copy, false, err) : -ENOMEM;
+        return copy ? params_take(p, p->n, name, copy, false, err) : -ENOMEM;
 }
 
-int params_add_form(Params *p, const char *text, size_t len, struct storaged_error *err)
+static int add_pairs(Params *p, size_t first, Slice rest, struct storaged_error *err)
 {
-        Slice rest = { text, len };
         int r;
 
         for (;;) {
@@ -89,9 +115,25 @@ int params_add_form(Params *p, const char *text, size_t len, struct storaged_err
                         return error_set(err, r, "the name of a parameter is not percent-encoded UTF-8");
                 if (r <= 0)
                         return r;
-                r = params_take(p, name, TAKE(value), false, err);
+                r = params_take(p, first, name, TAKE(value), false, err);
                 if (r < 0)
                         return r;
+        }
+}
+
+int params_add_form(Params *p, const char *text, size_t len, struct storaged_error *err)
+{
+        size_t first = p->n;
+
+        for (;;) {
+                const char *semicolon = p->is_lenient && len > 0 ? memchr(text, ';', len) : NULL;
+                size_t n = semicolon ? (size_t) (semicolon - text) : len;
+                int r = add_pairs(p, first, (Slice) { text, n }, err);
+
+                if (r < 0 || !semicolon)
+                        return r;
+                text += n + 1;
+                len -= n + 1;
         }
 }
 
@@ -144,11 +186,13 @@ static int add_member(Params *p, const char *name, json_object *value, struct st
         char *text;
         int r;
 
+        if (!value && p->is_lenient)
+                return 0;
         r = is_array ? add_array(&b, name, value, err) : add_scalar(&b, name, value, err);
         if (r < 0)
                 return r;
         text = strbuf_take(&b);
-        return text ? params_take(p, name, text, is_array, err) : -ENOMEM;
+        return text ? params_take(p, p->n, name, text, is_array, err) : -ENOMEM;
 }
 
 int params_add_json(Params *p, const char *text, size_t len, struct storaged_error *err)

@@ -51,12 +51,18 @@ typedef struct ParamSpec {
 
 typedef struct Param {
         char *name, *value;
-        bool is_array; /* was a JSON array; the value is joined by commas */
+        bool is_array; /* was a JSON array, or repeated; the value is joined by commas */
 } Param;
 
 typedef struct Params {
         Param *items;
         size_t n, size;
+        size_t n_path; /* the first items are from the path */
+        /*
+         * Read them as Proxmox VE does: `;` separates, `_dc` and null are dropped, a repeated name makes a list, the
+         * query overrides the body, and a parameter of the path may be repeated with the same value.
+         */
+        bool is_lenient;
 } Params;
 
 #define PARAMS_INIT (Params){ 0 }

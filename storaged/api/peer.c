@@ -15,20 +15,21 @@ struct Peer {
         const char *user;
         sd_event_source *source;
         bool has_ended;
-        void (*on_end)(void *userdata);
+        void (*on_change)(void *userdata);
         void *userdata;
 };
 
-static int on_hangup(sd_event_source *source, int fd, uint32_t events, void *userdata)
+static int on_event(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
         Peer *p = userdata;
 
-        (void) source;
         (void) fd;
-        (void) events;
-        p->has_ended = true;
-        p->source = sd_event_source_disable_unref(p->source);
-        p->on_end(p->userdata);
+        p->has_ended = events != EPOLLIN;
+        if (p->has_ended)
+                p->source = sd_event_source_disable_unref(source);
+        else
+                (void) sd_event_source_set_io_events(source, EPOLLRDHUP);
+        p->on_change(p->userdata);
         return 0;
 }
 
@@ -42,15 +43,15 @@ static const char *find_user(int fd)
         return peer.uid == 0 || peer.uid == geteuid() ? "root@pam" : NULL;
 }
 
-int peer_new(Peer **ret, sd_event *event, int fd, void (*on_end)(void *userdata), void *userdata)
+int peer_new(Peer **ret, sd_event *event, int fd, void (*on_change)(void *userdata), void *userdata)
 {
         AUTO(peer_freep) Peer *p = calloc(1, sizeof(*p));
         int r;
 
         if (!p)
                 return -ENOMEM;
-        *p = (Peer) { .fd = fd, .user = find_user(fd), .on_end = on_end, .userdata = userdata };
-        r = sd_event_add_io(event, &p->source, fd, EPOLLRDHUP, on_hangup, p);
+        *p = (Peer) { .fd = fd, .user = find_user(fd), .on_change = on_change, .userdata = userdata };
+        r = sd_event_add_io(event, &p->source, fd, EPOLLRDHUP, on_event, p);
         if (r < 0)
                 return r;
         *ret = TAKE(p);
@@ -69,6 +70,11 @@ Peer *peer_free(Peer *p)
 const char *peer_get_user(const Peer *p)
 {
         return p->user;
+}
+
+bool peer_await_input(Peer *p)
+{
+        return p->source && sd_event_source_set_io_events(p->source, EPOLLIN | EPOLLRDHUP) >= 0;
 }
 
 bool peer_has_ended(const Peer *p)

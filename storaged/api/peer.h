@@ -9,13 +9,15 @@
 
 typedef struct Peer Peer;
 
-/* `fd` is borrowed. `on_end` is called once, when the peer has stopped sending. */
-int peer_new(Peer **ret, sd_event *event, int fd, void (*on_end)(void *userdata), void *userdata);
+/* `fd` is borrowed. `on_change` is called when the peer has stopped sending. */
+int peer_new(Peer **ret, sd_event *event, int fd, void (*on_change)(void *userdata), void *userdata);
 Peer *peer_free(Peer *p);
 DEFINE_CLEANUP(Peer *, peer_free)
 
 /* "root@pam" for root and for the user that this daemon runs as (tests without root); NULL: not authorized. */
 const char *peer_get_user(const Peer *p);
+/* Calls `on_change` at the next input, too. False: there will be none. */
+bool peer_await_input(Peer *p);
 /* The peer has stopped sending. */
 bool peer_has_ended(const Peer *p);
 /* The peer has stopped sending and all input is read: a partial request stays partial. */

@@ -12,7 +12,9 @@
 #include <string.h>
 
 #include "access/file.h"
+#include "api/caller.h"
 #include "api/upload.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
@@ -34,6 +36,7 @@ int request_new(Request **ret, Core *core, const char *method, const char *targe
         r->stream_fd = -EBADF;
         r->core = core;
         access_files_expire(core);
+        r->begun_usec = now_usec();
         r->method = strdup(method);
         r->target = strdup(target);
         if (!r->method || !r->target)
@@ -56,6 +59,8 @@ Request *request_unref(Request *r)
         (void) upload_free(r->upload);
         params_deinit(&r->params);
         strbuf_deinit(&r->input);
+        strlist_deinit(&r->headers);
+        free(r->node_copy);
         free(r->method);
         free(r->target);
         free(r->body);
@@ -70,10 +75,11 @@ int request_status_of(int code)
         static const struct {
                 int code, status;
         } rows[] = {
-                { EINVAL, 400 },     { EEXIST, 400 },    { ERANGE, 400 }, { ENAMETOOLONG, 400 }, { EACCES, 403 },
-                { ENOENT, 404 },     { EPERM, 409 },     { EBUSY, 409 },  { E2BIG, 413 },        { EFBIG, 413 },
-                { EOPNOTSUPP, 501 }, { ETIMEDOUT, 504 }, { EROFS, 503 },  { EAGAIN, 503 },       { EHOSTDOWN, 595 },
-                { ENOSPC, 507 },     { EDQUOT, 507 },    { ETIME, 504 },  { ENOTCONN, 503 },
+                { EINVAL, 400 },       { EEXIST, 400 },    { ERANGE, 400 }, { ENAMETOOLONG, 400 }, { EACCES, 403 },
+                { ENOENT, 404 },       { EPERM, 409 },     { EBUSY, 409 },  { E2BIG, 413 },        { EFBIG, 413 },
+                { EOPNOTSUPP, 501 },   { ETIMEDOUT, 504 }, { EROFS, 503 },  { EAGAIN, 503 },       { EHOSTDOWN, 595 },
+                { ENOSPC, 507 },       { EDQUOT, 507 },    { ETIME, 504 },  { ENOTCONN, 503 },     { ENOKEY, 401 },
+                { EKEYREJECTED, 401 },
         };
 
         for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
@@ -115,8 +121,7 @@ char *request_error_body(RequestFormat format, int status, const struct storaged
         return text;
 }
 
-/* Every answer goes through here. Takes `body`. */
-static void request_finish(Request *r, int status, char *body, size_t len)
+void request_finish(Request *r, int status, char *body, size_t len)
 {
         assert(!r->is_done);
         if (r->from_node && r->from_node[0])
@@ -341,7 +346,8 @@ static bool take_base(Request *r, Slice *path)
                 *path = (Slice) { path->data + n, path->len - n };
                 return true;
         }
-        return false;
+        /* Prometheus looks for it at the top. */
+        return path->len == strlen("/metrics") && memcmp(path->data, "/metrics", path->len) == 0;
 }
 
 /* 405 and 501 are about HTTP methods; all other statuses come from the error code. */
@@ -383,6 +389,12 @@ static void on_passed_on(void *userdata, int status, const char *body, size_t le
         }
         if (err) {
                 request_fail(r, -EIO, err);
+                return;
+        }
+        if (caller_is_unknown_there(r, body, len)) {
+                request_fail_status(r, 403, NULL,
+                                    "node '%s' runs a release of storaged that only serves root@pam: upgrade it",
+                                    r->to_node);
                 return;
         }
         copy = malloc(len + 1);
@@ -433,41 +445,39 @@ void request_begin(Request *r)
                                     path.len < 512 ? (int) path.len : 512, path.data);
                 return;
         }
-        if (!r->user && r->from_node) {
-                request_fail_status(
-                        r, 403, NULL,
-                        "Permission check failed: only nodes of the cluster with a valid certificate may send "
-                        "requests here, for root@pam");
-                return;
-        }
-        if (!r->user) {
-                request_fail_status(r, 403, NULL, "Permission check failed: only root may use storaged");
-                return;
-        }
         n = route_find(r->method, path, &r->params, &match, &err);
+        r->route = match.route;
+        if (!caller_admit(r))
+                return;
         (void) memcpy(r->allow, match.allow, sizeof(r->allow));
         if (n < 0) {
                 fail_route(r, n, &err);
                 return;
         }
-        r->route = match.route;
+        r->params.is_lenient = r->is_https;
+        r->params.n_path = r->params.n;
         if (r->from_node)
                 links_pass_fault(r->method, r->target, false);
         n = permission_check_path(r, &err);
         if (n >= 0 && request_get(r, "node"))
                 n = request_find_node(r, &err);
-        if (n >= 0 && !r->to_node)
+        if (n >= 0 && (!r->to_node || r->is_https))
                 n = params_add_form(&r->params, query.data, query.len, &err);
         if (n < 0)
                 request_fail(r, n, &err);
+}
+
+size_t request_get_body_max(const Request *r)
+{
+        return r->user ? REQUEST_BODY_MAX : REQUEST_ANONYMOUS_BODY_MAX;
 }
 
 int request_feed(Request *r, const char *data, size_t len)
 {
         if (r->is_done)
                 return 0;
-        if (r->input.len + len > REQUEST_BODY_MAX) {
-                request_fail_status(r, 413, NULL, "the body is larger than %u bytes", REQUEST_BODY_MAX);
+        if (r->input.len + len > request_get_body_max(r)) {
+                request_fail_status(r, 413, NULL, "the body is larger than %zu bytes", request_get_body_max(r));
                 return -EFBIG;
         }
         strbuf_add(&r->input, data, len);
@@ -506,13 +516,50 @@ static bool read_body(Request *r, const char *content_type)
 static int check_params(const Request *r, struct storaged_error *err)
 {
         Params rest = PARAMS_INIT;
-        size_t n_path = 0;
+        size_t n_path = r->params.n_path;
 
-        for (const char *p = r->route->path; (p = strchr(p, '{')); p++)
-                n_path++;
         rest.items = r->params.items + n_path; /* the ones in the path come first */
         rest.n = r->params.n - n_path;
         return params_check(&rest, r->route->params, r->route->flags & ROUTE_ANY_PROPERTY, err);
+}
+
+/* Nodes speak the strict form of the socket, so the other node sees exactly the parameters that this one saw. */
+static int encode_params(const Request *r, StrBuf *form)
+{
+        for (size_t i = r->params.n_path; i < r->params.n; i++)
+                everywhere_add_param(form, r->params.items[i].name, r->params.items[i].value);
+        return strbuf_error(form);
+}
+
+static int rewrite_query(Request *r)
+{
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        char *target;
+
+        if (encode_params(r, &form) < 0 ||
+            str_printf(&target, "%.*s?%s", path_length(r), r->target, form.data ? form.data : "") < 0)
+                return -ENOMEM;
+        free(r->target);
+        r->target = target;
+        return 0;
+}
+
+static void request_pass_on_strict(Request *r, const char *content_type)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int n;
+
+        if (!read_body(r, content_type))
+                return;
+        strbuf_deinit(&r->input);
+        r->target[path_length(r)] = '\0';
+        n = check_params(r, &err);
+        if (n >= 0)
+                n = encode_params(r, &r->input);
+        if (n < 0)
+                request_fail(r, n, &err);
+        else
+                request_pass_on(r, NULL);
 }
 
 void request_pass_on_stream(Request *r, const char *content_type, int fd)
@@ -520,15 +567,17 @@ void request_pass_on_stream(Request *r, const char *content_type, int fd)
         struct storaged_error err = STORAGED_ERROR_INIT;
         LinkCall call = { .node = r->to_node,
                           .method = r->method,
-                          .target = r->target,
                           .user = r->user,
                           .content_type = content_type,
                           .has_body_fd = true,
                           .body_fd = fd };
-        int n;
+        int n = r->is_https ? rewrite_query(r) : 0;
 
-        r->is_dispatched = true;
-        n = links_pass_on(r->core->links, &call, on_passed_on, request_ref(r), &err);
+        if (n >= 0) {
+                call.target = r->target;
+                r->is_dispatched = true;
+                n = links_pass_on(r->core->links, &call, on_passed_on, request_ref(r), &err);
+        }
         if (n >= 0)
                 return;
         closep(&fd);
@@ -608,6 +657,10 @@ void request_dispatch(Request *r, const char *content_type)
         daemon_freshen(r->core); /* who has just edited storage.cfg expects it to be used */
         if (r->to_node && (r->route->flags & ROUTE_HERE)) {
                 request_bridge(r, content_type);
+                return;
+        }
+        if (r->to_node && r->is_https) {
+                request_pass_on_strict(r, content_type);
                 return;
         }
         if (r->to_node) {

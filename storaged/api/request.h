@@ -9,6 +9,7 @@
  */
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "api/params.h"
 #include "api/route.h"
@@ -17,6 +18,9 @@
 #include "core/nodes/stream.h"
 
 #define REQUEST_BODY_MAX (1u << 20)
+#define REQUEST_ANONYMOUS_BODY_MAX (16u << 10)
+#define REQUEST_ADDRESS_SIZE 48
+#define REQUEST_JSON_TYPE "application/json;charset=UTF-8"
 
 typedef struct Upload Upload;
 
@@ -25,6 +29,17 @@ typedef enum RequestFormat {
         REQUEST_EXTJS, /* /api2/extjs: the status is always 200, `success` is 0 or 1 */
 } RequestFormat;
 
+/* The body of an answer that is produced while it is sent. */
+typedef struct RequestStream {
+        /* The number of bytes; 0: the end; -EAGAIN: none until request_wake_stream(); other errors abort the answer. */
+        ssize_t (*read)(void *userdata, char *buf, size_t size);
+        /* Called once: all is sent, the client is gone, or the daemon stops. The request is valid until then. */
+        void (*end)(void *userdata);
+        void *userdata;
+        uint64_t length; /* 0: unknown */
+        bool is_endless; /* a stop of the daemon does not wait for it */
+} RequestStream;
+
 struct Request {
         unsigned n_refs;
         Core *core;
@@ -32,20 +47,31 @@ struct Request {
         RequestFormat format;
         const Route *route;
         Params params;
-        const char *user;      /* "root@pam"; NULL: not authorized */
+        const char *user;      /* "ann@pve" or "ann@pve!token", never freed; NULL: anonymous */
         const char *from_node; /* the node that forwarded it, "" if it is unknown; NULL: a local request */
         const char *to_node;   /* the node it is forwarded to, or NULL; borrowed from params */
+        char *node_copy;       /* what from_node points to: the request may outlive its connection */
         char allow[64];        /* for a 405 */
         Upload *upload;        /* of a ROUTE_UPLOAD request; owned */
         StrBuf input;          /* the body as received */
         int stream_fd;         /* the client's socket, of a ROUTE_HERE request for another node; else -EBADF */
         char stream_token[STREAM_TOKEN_SIZE];
+        bool is_https;                      /* it came through the port for users */
+        char address[REQUEST_ADDRESS_SIZE]; /* of the client, numeric; "" on the Unix socket */
+        uint64_t begun_usec;
 
         bool is_dispatched; /* the handler was called: the answer drops a reference */
         bool is_done;       /* it has its answer: */
         int status;
         char *body; /* owned until taken */
         size_t body_len;
+        bool is_raw;          /* the body is not in the API's envelope */
+        StrList headers;      /* of the answer: name, value, name, … */
+        RequestStream stream; /* instead of the body, if `read` is set */
+
+        /* The transport's; NULL if there is none, or the client is gone. */
+        const char *(*get_header)(void *userdata, const char *name);
+        void (*on_wake)(void *userdata);
         void (*on_done)(Request *r, void *userdata); /* called when it has its answer; or NULL */
         void *userdata;
 };
@@ -63,6 +89,14 @@ int request_feed(Request *r, const char *data, size_t len);
 void request_pass_on_stream(Request *r, const char *content_type, int fd);
 /* The body is complete: reads it, checks the parameters against the route and calls the handler. */
 void request_dispatch(Request *r, const char *content_type);
+
+/* Every answer goes through here. Takes `body`. */
+void request_finish(Request *r, int status, char *body, size_t len);
+size_t request_get_body_max(const Request *r);
+/* Sets r->user to a copy that lasts as long as the daemon, so only use it for authenticated names. */
+int request_set_user(Request *r, const char *name);
+/* A header of the request. Borrowed until the event loop runs; NULL: there is none, or the client is gone. */
+const char *request_header(const Request *r, const char *name);
 
 /* --- for handlers: the parameters, checked */
 static inline const char *request_get(const Request *r, const char *name)
@@ -86,6 +120,20 @@ void request_fail_status(Request *r, int status, const char *param, const char *
         __attribute__((format(printf, 4, 5)));
 /* A reply_fn whose userdata is the Request. */
 void request_on_reply(void *userdata, const Reply *reply, const struct storaged_error *err);
+
+/* --- for handlers: answers without the envelope (request-raw.c) */
+/* Adds a header to the answer that follows. -EINVAL if it has control characters. */
+int request_add_header(Request *r, const char *name, const char *value);
+void request_reply_raw(Request *r, int status, const char *content_type, const void *data, size_t len);
+/* Adds `etag`, which includes its quotes, to the answer. True: the client has that version and was answered 304. */
+bool request_is_unchanged(Request *r, const char *etag);
+void request_reply_stream(Request *r, const char *content_type, const RequestStream *stream);
+/* The stream has data again, or has ended. It is read later, from the event loop. */
+void request_wake_stream(Request *r);
+/* Streams a local file, or a non-blocking pipe or socket. Takes `fd`. `length` 0: unknown. */
+void request_reply_fd(Request *r, const char *content_type, int fd, uint64_t length);
+/* The transport is done with the request, which core may still work on. Ends its stream. */
+void request_detach(Request *r);
 
 /* 0 if `node` is this node. -ENOENT: not in this cluster; -EOPNOTSUPP: another node; both with `err`. */
 int request_check_node(const Request *r, const char *param, const char *node, struct storaged_error *err);

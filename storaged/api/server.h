@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The API over HTTP, on a Unix socket and for other nodes, and single requests without a socket. */
+/* The API over HTTP, on a Unix socket, for users and for other nodes, and single requests without a socket. */
 #include <stddef.h>
 
 #include <storaged/cleanup.h>
 #include <storaged/error.h>
 
+#include "api/door.h"
 #include "core/core.h"
 
 typedef struct ApiServer ApiServer;
@@ -19,7 +20,10 @@ int api_server_new(ApiServer **ret, Core *core, int listen_fd, struct storaged_e
 ApiServer *api_server_free(ApiServer *s);
 DEFINE_CLEANUP(ApiServer *, api_server_free)
 
-/* Accepts no more local callers. If the socket is systemd's, they wait in its queue. Other nodes are still served. */
+/* Serves users over HTTPS, too, if the options say so. They must outlive the server. */
+int api_server_open_door(ApiServer *server, const DoorOptions *options, struct storaged_error *err);
+
+/* Only other nodes can still connect. If the socket is systemd's, local callers wait in its queue. */
 void api_server_quiesce(ApiServer *s);
 /* How many requests are under way that began at or before this time (CLOCK_MONOTONIC). */
 unsigned api_server_count_requests(const ApiServer *s, uint64_t begun_usec);

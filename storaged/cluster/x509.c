@@ -7,12 +7,14 @@
  */
 #include "cluster/x509.h"
 
+#include <arpa/inet.h>
 #include <gnutls/crypto.h>
 #include <string.h>
 #include <time.h>
 
 #define DAY_SEC (24 * 60 * 60)
 #define VALID_DAYS (20 * 365)
+#define SERVER_DAYS 730                  /* Apple's systems refuse more than 825 */
 #define VALID_FROM ((time_t) 1577836800) /* 2020-01-01 */
 #define NOT_BEFORE ((time_t) 1767225600) /* 2026-01-01: an earlier time is wrong */
 #define NO_TIMES (GNUTLS_VERIFY_DISABLE_TIME_CHECKS | GNUTLS_VERIFY_DISABLE_TRUSTED_TIME_CHECKS)
@@ -170,5 +172,39 @@ int x509_make_node(X509Pair *ret, const X509Pair *ca, const char *node)
                 r = gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_SERVER, 0);
         if (r >= 0)
                 r = gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_CLIENT, 0);
+        return r < 0 ? r : gnutls_x509_crt_sign2(ret->cert, ca->cert, ca->key, GNUTLS_DIG_SHA256, 0);
+}
+
+static int add_name(gnutls_x509_crt_t cert, const char *name)
+{
+        struct in6_addr ip;
+        unsigned size = inet_pton(AF_INET, name, &ip) == 1 ? 4 : inet_pton(AF_INET6, name, &ip) == 1 ? 16 : 0;
+
+        if (size > 0)
+                return gnutls_x509_crt_set_subject_alt_name(cert, GNUTLS_SAN_IPADDRESS, &ip, size, GNUTLS_FSAN_APPEND);
+        return gnutls_x509_crt_set_subject_alt_name(cert, GNUTLS_SAN_DNSNAME, name, (unsigned) strlen(name),
+                                                    GNUTLS_FSAN_APPEND);
+}
+
+int x509_make_server(X509Pair *ret, const X509Pair *ca, const StrList *names)
+{
+        unsigned char id[X509_ID_SIZE];
+        size_t id_size = sizeof(id);
+        int r = cert_begin(ret, names->items[0]);
+
+        for (size_t i = 0; r >= 0 && i < names->n; i++)
+                r = add_name(ret->cert, names->items[i]);
+        if (r >= 0)
+                r = gnutls_x509_crt_set_activation_time(ret->cert, time(NULL) - DAY_SEC);
+        if (r >= 0)
+                r = gnutls_x509_crt_set_expiration_time(ret->cert, time(NULL) + (time_t) SERVER_DAYS * DAY_SEC);
+        if (r >= 0 && gnutls_x509_crt_get_subject_key_id(ca->cert, id, &id_size, NULL) >= 0)
+                r = gnutls_x509_crt_set_authority_key_id(ret->cert, id, id_size); /* Python 3.13 requires it */
+        if (r >= 0)
+                r = gnutls_x509_crt_set_basic_constraints(ret->cert, 0, -1);
+        if (r >= 0)
+                r = gnutls_x509_crt_set_key_usage(ret->cert, GNUTLS_KEY_DIGITAL_SIGNATURE);
+        if (r >= 0)
+                r = gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_SERVER, 0);
         return r < 0 ? r : gnutls_x509_crt_sign2(ret->cert, ca->cert, ca->key, GNUTLS_DIG_SHA256, 0);
 }

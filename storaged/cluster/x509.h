@@ -6,6 +6,8 @@
 
 #include <gnutls/x509.h>
 
+#include "base/str.h"
+
 #define X509_ID_SIZE 32u
 
 typedef struct X509Pair {
@@ -30,3 +32,5 @@ int x509_make_key(gnutls_x509_privkey_t *ret);
 int x509_make_ca(X509Pair *ret);
 /* Makes a certificate for ret->key, which must be set. Replaces an existing one. */
 int x509_make_node(X509Pair *ret, const X509Pair *ca, const char *node);
+/* The same for browsers and other HTTPS clients. `names`: host names and IP addresses; the first is the subject. */
+int x509_make_server(X509Pair *ret, const X509Pair *ca, const StrList *names);

@@ -20,6 +20,7 @@ typedef struct Asides Asides;
 typedef struct ClusterLocks ClusterLocks;
 typedef struct Config Config;
 typedef struct Core Core;
+typedef struct HttpsCert HttpsCert;
 typedef struct Job Job;
 typedef struct Links Links;
 typedef struct Luns Luns;
@@ -79,6 +80,7 @@ struct Core {
         struct Writing *writing;    /* a write that is running */
         Watch *watch;               /* cluster/watch.h: reports changes that other nodes make */
         Links *links;               /* core/nodes/links.h; NULL: passive */
+        HttpsCert *https_cert;      /* core/nodes/https-cert.h; NULL: no HTTPS port */
         MultipathConfig *multipath; /* core/san/multipath-config.h; NULL: passive */
         Luns *luns;                 /* core/san/lun.h; NULL: passive */
         LIST_HEAD(, Job) jobs;      /* core/job/job.h; the newest first */

@@ -27,6 +27,7 @@
 #include "core/job/aside.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
+#include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 #include "core/nodes/stream.h"
 #include "core/san/lun-job.h"
@@ -477,6 +478,7 @@ Core *daemon_free(Core *c)
         jobs_end(c);
         if (c->locks)
                 cluster_locks_stop(c->locks); /* ends all waits for locks */
+        c->https_cert = https_cert_free(c->https_cert);
         c->luns = luns_free(c->luns);
         c->multipath = multipath_config_free(c->multipath);
         (void) links_free(c->links); /* ends all waits for other nodes */

@@ -177,3 +177,57 @@ int http_normalize_filename(const char *name, char **ret)
         *ret = out;
         return 0;
 }
+
+/* `s` follows the name of a coding. */
+static bool has_zero_weight(const char *s)
+{
+        s += strspn(s, " \t;");
+        if (strncasecmp(s, "q=0", 3) != 0)
+                return false;
+        s += 3 + strspn(s + 3, ".0");
+        return *s < '1' || *s > '9';
+}
+
+bool http_accepts_encoding(const char *header, const char *coding)
+{
+        for (const char *s = header; s; s = strchr(s, ',')) {
+                size_t n;
+
+                s += strspn(s, ", \t");
+                n = strcspn(s, ",; \t");
+                if (n == strlen(coding) && strncasecmp(s, coding, n) == 0)
+                        return !has_zero_weight(s + n);
+        }
+        return false;
+}
+
+void http_merge_slashes(char *target)
+{
+        const char *from = target;
+        char *to = target;
+
+        for (; *from && *from != '?'; from++)
+                if (from[0] != '/' || from[1] != '/')
+                        *to++ = *from;
+        (void) memmove(to, from, strlen(from) + 1);
+}
+
+int http_redirect_to_https(const char *head, char **ret)
+{
+        const char *target = strchr(head, ' '), *host = strcasestr(head, "\r\nHost:");
+        int n_target = 0, n_host;
+
+        if (!target || *++target != '/' || !host)
+                return -EINVAL;
+        while (target[n_target] > ' ' && target[n_target] <= '~')
+                n_target++;
+        host += strlen("\r\nHost:");
+        host += strspn(host, " \t");
+        n_host = (int) strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]");
+        if (target[n_target] != ' ' || n_host == 0 || host[n_host] != '\r')
+                return -EINVAL;
+        return str_printf(ret,
+                          "HTTP/1.1 %s\r\nLocation: https://%.*s%.*s\r\nConnection: close\r\nContent-Length: 0\r\n\r\n",
+                          str_skip(head, "GET ") ? "301 Moved Permanently" : "308 Permanent Redirect", n_host, host,
+                          n_target, target);
+}

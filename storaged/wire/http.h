@@ -46,3 +46,12 @@ bool http_json_find_duplicate(const char *text, size_t len, Slice *ret_name);
  * -ENOMEM.
  */
 int http_normalize_filename(const char *name, char **ret);
+
+/* True if the Accept-Encoding `header` (may be NULL) names this coding with a weight above 0. */
+bool http_accepts_encoding(const char *header, const char *coding);
+
+/* Replaces each run of slashes in the path of a request target by one slash. */
+void http_merge_slashes(char *target);
+
+/* The response that sends the request in `head` to the same URL with https. -EINVAL: no usable target or Host. */
+int http_redirect_to_https(const char *head, char **ret);

@@ -296,6 +296,9 @@ class Daemon:
             os.unlink(self.notify_path)
 
     # --- the API
+    def connection(self, timeout=DEADLINE):
+        return UnixConnection(self.socket, timeout)
+
     def request(self, method, path, params=None, body=None, headers=None, base="/api2/json", timeout=DEADLINE, form=True):
         headers = dict(headers or {})
         url = base + path
@@ -308,7 +311,7 @@ class Daemon:
             else:
                 body = json.dumps(params).encode()
                 headers.setdefault("Content-Type", "application/json")
-        c = UnixConnection(self.socket, timeout)
+        c = self.connection(timeout)
         try:
             with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # it may answer before all is sent
                 c.request(method, url, body, headers)

@@ -25,6 +25,7 @@
 #include "cluster/remote.h"
 #include "cluster/trust.h"
 #include "core/job/aside.h"
+#include "core/nodes/https-cert.h"
 
 #define LOCK_NAME "storaged-certificates"
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
@@ -135,6 +136,7 @@ static void links_take(Links *l, Certs *next)
                 l->certs->seen = next->seen;
         (void) certs_free(next);
         links_tell(l, is_new);
+        https_cert_reload(l->core->https_cert);
 }
 
 /* --- work on the files, which must not block the event loop */

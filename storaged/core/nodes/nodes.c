@@ -13,6 +13,7 @@
 #include "base/str.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/nodes/https-cert.h"
 #include "wire/json.h"
 
 #define SILENCE_MAX_USEC USEC_PER_SEC /* without an answer of the cluster file system, before requests say so */
@@ -161,6 +162,8 @@ static json_object *members_to_json(const Core *c, json_object *first, int (*fn)
                 r = fn(&members[i], &row);
                 if (r >= 0)
                         r = json_push(rows, row);
+                if (r >= 0)
+                        r = https_cert_add_fingerprint(c, members[i].name, row);
         }
         return r < 0 ? NULL : TAKE(rows);
 }

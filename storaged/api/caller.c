@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * On the Unix socket the kernel identifies the caller. A node of the cluster names the user whom it has authenticated.
+ * On the HTTPS port only credentials count: the header that nodes use means nothing there.
+ */
+#include "api/caller.h"
+
+#include <errno.h>
+
+#include "base/strmap.h"
+#include "core/nodes/links.h"
+
+#define ROOT "root@pam"
+#define USER_MAX 255u
+#define PREVIOUS_REFUSAL "may send requests here, for root@pam\"}" /* how the answer of release 0.1 ends */
+
+typedef struct Name {
+        StrMapEntry entry;
+        char text[];
+} Name;
+
+/* Work that a request has started outlives it and borrows the name. */
+static StrMap names;
+
+int request_set_user(Request *r, const char *name)
+{
+        Name *known = strmap_get(&names, name);
+
+        if (!known) {
+                size_t size = strlen(name) + 1;
+
+                known = calloc(1, sizeof(*known) + size);
+                if (!known)
+                        return -ENOMEM;
+                (void) memcpy(known->text, name, size);
+                strmap_add(&names, &known->entry, known->text, known);
+        }
+        r->user = known->text;
+        return 0;
+}
+
+const char *request_header(const Request *r, const char *name)
+{
+        return r->get_header ? r->get_header(r->userdata, name) : NULL;
+}
+
+/* Sets r->user if the request has valid credentials. */
+static int authenticate(Request *r, struct storaged_error *err)
+{
+        (void) r;
+        return error_set(err, -ENOKEY, "No ticket");
+}
+
+static void admit_https(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int n = authenticate(r, &err);
+
+        if (!r->user && !(r->route && r->route->permission.kind == PERMISSION_PUBLIC)) {
+                r->format = REQUEST_JSON; /* ExtJS clients, too, ask for a login only after a real 401 */
+                if (n < 0)
+                        request_fail(r, n, &err);
+                else
+                        request_fail_status(r, 401, NULL, "No ticket");
+        } else if (r->route && (r->route->flags & (ROUTE_HERE | ROUTE_SINK))) {
+                request_fail_status(r, 403, NULL,
+                                    "Permission check failed: this request uses a socket on the node, so it is not "
+                                    "available over HTTPS");
+        }
+}
+
+static void admit_node(Request *r)
+{
+        const char *name = request_header(r, LINKS_USER_HEADER);
+
+        if (!r->from_node[0] || !name || !strchr(name, '@') || strlen(name) > USER_MAX || str_has_control(name))
+                request_fail_status(r, 403, NULL,
+                                    "Permission check failed: only nodes of the cluster with a valid certificate may "
+                                    "send requests here, on behalf of a user");
+        else if (request_set_user(r, name) < 0)
+                request_fail(r, -ENOMEM, NULL);
+}
+
+bool caller_admit(Request *r)
+{
+        if (r->is_https)
+                admit_https(r);
+        else if (r->from_node)
+                admit_node(r);
+        else if (!r->user)
+                request_fail_status(r, 403, NULL, "Permission check failed: only root may use storaged");
+        return !r->is_done;
+}
+
+bool caller_is_unknown_there(const Request *r, const char *body, size_t len)
+{
+        size_t n = strlen(PREVIOUS_REFUSAL);
+
+        return !str_eq(r->user, ROOT) && len >= n && memcmp(body + len - n, PREVIOUS_REFUSAL, n) == 0;
+}

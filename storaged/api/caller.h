@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Who sends a request, and whether it may come this way. */
+#include "api/request.h"
+
+/* Sets r->user. r->route is NULL if there is no such route. False: the request was refused. */
+bool caller_admit(Request *r);
+/* True if this answer to a forwarded request comes from a node whose release has no users. */
+bool caller_is_unknown_there(const Request *r, const char *body, size_t len);

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The files of the web interface. */
+#include "api/request.h"
+
+/* False for the targets of the API. */
+bool web_has_target(const char *target);
+/* Answers the request with a file below `dir`. */
+void web_serve(Request *r, const char *dir);

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * This is not the certificate by which nodes recognise each other: browsers need addresses in it and a short life, and
+ * the port must work without quorum and without the cluster file system. A single node writes nothing there, so it has
+ * nothing to lose when it joins a cluster.
+ */
+#include "cluster/https-files.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <limits.h>
+#include <netdb.h>
+
+#include "base/fs.h"
+
+#define OWN_CA "authority.pem"
+#define RENEW_SEC (60 * 24 * 60 * 60)
+#define NAMES_MAX 32u
+#define RSA_BITS_MIN 2048u
+
+static void wipe_free(char **text)
+{
+        if (*text)
+                explicit_bzero(*text, strlen(*text));
+        free(*text);
+}
+
+void https_file_deinit(HttpsFile *f)
+{
+        wipe_free(&f->pem);
+        x509_pair_deinit(&f->pair);
+        *f = (HttpsFile) { 0 };
+}
+
+static int read_text(const char *dir, const char *name, char **ret)
+{
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, "%s/%s", dir, name);
+
+        return r < 0 ? r : fs_read_file(path, 2 * HTTPS_PEM_MAX, ret, NULL);
+}
+
+static int write_text(const char *dir, const char *name, const char *text, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, "%s/%s", dir, name);
+
+        if (r >= 0)
+                r = fs_mkdir_p(dir, 0700);
+        if (r >= 0)
+                r = fs_write_atomic(path, text, strlen(text), 0600);
+        return r < 0 ? error_set(err, r, "can't write %s/%s: %s", dir, name, fs_strerror(r)) : 0;
+}
+
+static int file_parse(HttpsFile *f)
+{
+        unsigned char digest[HTTPS_FINGERPRINT_SIZE / 3];
+        size_t n = sizeof(digest);
+
+        if (x509_read_cert(f->pem, &f->pair.cert) < 0 ||
+            gnutls_x509_crt_get_fingerprint(f->pair.cert, GNUTLS_DIG_SHA256, digest, &n) < 0)
+                return -EINVAL;
+        for (size_t i = 0; i < sizeof(digest); i++) {
+                (void) snprintf(f->fingerprint + 3 * i, 3, "%02X", digest[i]);
+                f->fingerprint[3 * i + 2] = i + 1 < sizeof(digest) ? ':' : '\0';
+        }
+        (void) x509_read_key(f->pem, &f->pair.key);
+        return 0;
+}
+
+int https_file_read(HttpsFile *f, const char *dir, const char *name)
+{
+        int r = read_text(dir, name, &f->pem);
+
+        return r < 0 ? r : file_parse(f);
+}
+
+static bool is_valid_for(gnutls_x509_crt_t cert, time_t seconds)
+{
+        time_t now = time(NULL);
+
+        return gnutls_x509_crt_get_activation_time(cert) <= now &&
+               gnutls_x509_crt_get_expiration_time(cert) > now + seconds;
+}
+
+/* --- the administrator's */
+
+static int check_chain(const char *pem, struct storaged_error *err)
+{
+        const gnutls_datum_t text = { (unsigned char *) pem, (unsigned) strlen(pem) };
+        gnutls_x509_crt_t chain[HTTPS_CHAIN_MAX];
+        unsigned n = HTTPS_CHAIN_MAX;
+        int r = gnutls_x509_crt_list_import(chain, &n, &text, GNUTLS_X509_FMT_PEM,
+                                            GNUTLS_X509_CRT_LIST_IMPORT_FAIL_IF_EXCEED |
+                                                    GNUTLS_X509_CRT_LIST_FAIL_IF_UNSORTED);
+
+        if (r < 0)
+                return error_set_param(err, -EINVAL, "certificates",
+                                       "expected up to %u certificates in PEM format, each followed by its issuer: %s",
+                                       HTTPS_CHAIN_MAX, gnutls_strerror(r));
+        for (unsigned i = 0; i < n; i++)
+                gnutls_x509_crt_deinit(chain[i]);
+        return 0;
+}
+
+int https_files_set_custom(const char *dir, const char *chain, const char *key, struct storaged_error *err)
+{
+        AUTO(https_file_deinit) HttpsFile f = { 0 };
+        unsigned bits = 0;
+        int r;
+
+        if (str_printf(&f.pem, "%s\n%s\n", chain, key) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = check_chain(f.pem, err);
+        if (r < 0)
+                return r;
+        if (file_parse(&f) < 0 || !f.pair.key)
+                return error_set_param(err, -EINVAL, "key",
+                                       "expected a private key in PEM format, without a passphrase");
+        if (!x509_is_pair(&f.pair))
+                return error_set_param(err, -EINVAL, "key", "the key does not belong to the first certificate");
+        r = gnutls_x509_crt_get_pk_algorithm(f.pair.cert, &bits);
+        if (r == GNUTLS_PK_DSA || (r == GNUTLS_PK_RSA && bits < RSA_BITS_MIN))
+                return error_set_param(err, -EINVAL, "key",
+                                       "clients would refuse this key: use ECDSA, or RSA with at least %u bits",
+                                       RSA_BITS_MIN);
+        if (!is_valid_for(f.pair.cert, 0))
+                return error_set_param(
+                        err, -EINVAL, "certificates",
+                        "the certificate has expired or is not valid yet: check it and this node's clock");
+        return write_text(dir, HTTPS_CUSTOM, f.pem, err);
+}
+
+/* --- the node's own */
+
+/* The key may be NULL. */
+static int write_pair(const char *dir, const char *name, const X509Pair *p, struct storaged_error *err)
+{
+        gnutls_datum_t cert = { 0 }, key = { 0 };
+        AUTO(wipe_free) char *text = NULL;
+        int r = gnutls_x509_crt_export2(p->cert, GNUTLS_X509_FMT_PEM, &cert);
+
+        if (r >= 0 && p->key)
+                r = gnutls_x509_privkey_export2(p->key, GNUTLS_X509_FMT_PEM, &key);
+        if (r >= 0)
+                r = str_printf(&text, "%s%s", (char *) cert.data, key.data ? (char *) key.data : "");
+        if (key.data)
+                explicit_bzero(key.data, key.size);
+        gnutls_free(key.data);
+        gnutls_free(cert.data);
+        return r < 0 ? error_set(err, -ENOMEM, "out of memory") : write_text(dir, name, text, err);
+}
+
+static bool read_shared_ca(HttpsFile *ca, const char *shared)
+{
+        AUTO(wipe_free) char *key = NULL;
+
+        if (https_file_read(ca, shared, "ca.crt") >= 0 && !ca->pair.key && read_text(shared, "ca.key", &key) >= 0 &&
+            x509_read_key(key, &ca->pair.key) >= 0 && x509_is_pair(&ca->pair))
+                return true;
+        https_file_deinit(ca);
+        return false;
+}
+
+static int get_own_ca(HttpsFile *ca, const char *dir, struct storaged_error *err)
+{
+        int r;
+
+        if (https_file_read(ca, dir, OWN_CA) >= 0 && x509_is_pair(&ca->pair))
+                return 0;
+        r = x509_make_ca(&ca->pair);
+        if (r < 0)
+                return error_set(err, -EIO, "can't create a certificate authority: %s", gnutls_strerror(r));
+        return write_pair(dir, OWN_CA, &ca->pair, err);
+}
+
+static int add_name(StrList *names, const char *name)
+{
+        return names->n >= NAMES_MAX || strlist_has(names, name) ? 0 : strlist_adds(names, name);
+}
+
+/* These come and go, so a change does not cause a new certificate: clients may have pinned its fingerprint. */
+static int add_machine_names(StrList *names)
+{
+        char text[HOST_NAME_MAX + 1] = "";
+        struct ifaddrs *all;
+        int r = add_name(names, "localhost");
+
+        if (r >= 0 && gethostname(text, sizeof(text) - 1) == 0 && strchr(text, '.'))
+                r = add_name(names, text);
+        if (getifaddrs(&all) < 0)
+                return r;
+        for (const struct ifaddrs *a = all; a && r >= 0; a = a->ifa_next)
+                if (a->ifa_addr &&
+                    getnameinfo(a->ifa_addr, sizeof(struct sockaddr_in6), text, sizeof(text), NULL, 0,
+                                NI_NUMERICHOST) == 0 &&
+                    !strchr(text, '%'))
+                        r = add_name(names, text);
+        freeifaddrs(all);
+        return r;
+}
+
+static int make_own(const char *dir, const X509Pair *ca, const StrList *required, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(x509_pair_deinit) X509Pair own = { 0 };
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < required->n; i++)
+                r = add_name(&names, required->items[i]);
+        if (r < 0 || add_machine_names(&names) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = x509_make_key(&own.key);
+        if (r >= 0)
+                r = x509_make_server(&own, ca, &names);
+        if (r < 0)
+                return error_set(err, -EIO, "can't create a certificate for HTTPS: %s", gnutls_strerror(r));
+        r = write_pair(dir, HTTPS_CA, &(X509Pair) { .cert = ca->cert }, err);
+        return r < 0 ? r : write_pair(dir, HTTPS_OWN, &own, err);
+}
+
+int https_files_renew(const char *dir, const char *shared, const StrList *names, struct storaged_error *err)
+{
+        AUTO(https_file_deinit) HttpsFile own = { 0 }, ca = { 0 };
+        bool is_shared = shared && read_shared_ca(&ca, shared);
+        bool is_good = https_file_read(&own, dir, HTTPS_OWN) >= 0 && x509_is_pair(&own.pair) &&
+                       is_valid_for(own.pair.cert, RENEW_SEC) &&
+                       (!is_shared || x509_is_signed(own.pair.cert, ca.pair.cert));
+        int r;
+
+        for (size_t i = 0; is_good && i < names->n; i++)
+                is_good = gnutls_x509_crt_check_hostname(own.pair.cert, names->items[i]);
+        if (is_good)
+                return is_shared;
+        r = is_shared ? 0 : get_own_ca(&ca, dir, err);
+        if (r >= 0)
+                r = make_own(dir, &ca.pair, names, err);
+        return r < 0 ? r : is_shared;
+}

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The files are on the local disk and are read on the event loop. Renewal needs the cluster's authority, so it runs
+ * aside: after each change of the files, the members or the authority, and once a day. It also publishes the
+ * fingerprint for the other nodes. Only this node writes that file, so it needs no lock.
+ */
+#include "core/nodes/https-cert.h"
+
+#include <errno.h>
+#include <sys/inotify.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "cluster/https-files.h"
+#include "cluster/membership.h"
+#include "core/job/aside.h"
+#include "wire/json.h"
+
+#define LOOK_USEC (24 * 60 * 60 * USEC_PER_SEC)
+#define RETRY_USEC (60 * USEC_PER_SEC)
+#define PUBLISHED "%s/storaged/https-%s.sha256" /* below paths.priv, for each node */
+
+struct HttpsCert {
+        Core *core;
+        char *dir, *shared, *published;
+        StrList names; /* that the node's own certificate must have */
+        int (*show)(const char *pem);
+        HttpsFile shown;
+        sd_event_source *timer, *watch;
+        bool is_working, look_again;
+
+        /* These belong to the work while it runs. */
+        Aside work;
+        char to_publish[HTTPS_FINGERPRINT_SIZE];
+        struct storaged_error err;
+};
+
+static void look_after(HttpsCert *h, uint64_t usec)
+{
+        (void) sd_event_source_set_time(h->timer, now_usec() + usec);
+        (void) sd_event_source_set_enabled(h->timer, SD_EVENT_ONESHOT);
+}
+
+static int load_file(HttpsCert *h, const char *name)
+{
+        AUTO(https_file_deinit) HttpsFile f = { 0 };
+        int r = https_file_read(&f, h->dir, name);
+
+        if (r == -ENOENT || (r >= 0 && str_eq(f.pem, h->shown.pem)))
+                return r;
+        if (r < 0 || !x509_is_pair(&f.pair) || h->show(f.pem) < 0) {
+                log_warning("ignoring %s/%s: it must hold a certificate and its key in PEM format", h->dir, name);
+                return -EINVAL;
+        }
+        log_info("HTTPS uses the certificate in %s/%s, SHA-256 fingerprint %s", h->dir, name, f.fingerprint);
+        https_file_deinit(&h->shown);
+        h->shown = f;
+        f = (HttpsFile) { 0 };
+        h->look_again = true;
+        return 0;
+}
+
+/* A damaged file leaves the current certificate in use. */
+static void load(HttpsCert *h)
+{
+        int r = load_file(h, HTTPS_CUSTOM);
+
+        if (r == -ENOENT || !h->shown.pem)
+                (void) load_file(h, HTTPS_OWN);
+}
+
+static void renew_run(Aside *work)
+{
+        HttpsCert *h = work->userdata;
+        AUTO(freep) char *known = NULL;
+        int r;
+
+        if (https_files_renew(h->dir, h->shared, &h->names, &h->err) <= 0 || !h->to_publish[0])
+                return;
+        if (fs_read_file(h->published, HTTPS_FINGERPRINT_SIZE, &known, NULL) >= 0 && str_eq(known, h->to_publish))
+                return;
+        r = fs_write_atomic(h->published, h->to_publish, strlen(h->to_publish), 0600);
+        if (r < 0)
+                (void) error_set(&h->err, r, "can't write %s: %s", h->published, fs_strerror(r));
+}
+
+static void renew_done(Aside *work)
+{
+        HttpsCert *h = work->userdata;
+
+        h->is_working = false;
+        if (h->err.code < 0)
+                log_warning("%s", h->err.text);
+        load(h);
+        look_after(h, h->err.code < 0 ? RETRY_USEC : h->look_again ? 0 : LOOK_USEC);
+}
+
+static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        HttpsCert *h = userdata;
+
+        (void) source, (void) usec;
+        h->look_again = h->is_working;
+        if (h->is_working)
+                return 0;
+        h->is_working = true;
+        h->err = (struct storaged_error) STORAGED_ERROR_INIT;
+        (void) snprintf(h->to_publish, sizeof(h->to_publish), "%s",
+                        membership_is_quorate(h->core->members) ? h->shown.fingerprint : "");
+        h->work = (Aside) { .run = renew_run, .done = renew_done, .userdata = h };
+        aside_begin(h->core, &h->work);
+        return 0;
+}
+
+void https_cert_reload(HttpsCert *h)
+{
+        if (!h)
+                return;
+        load(h);
+        h->look_again = true;
+        look_after(h, 0);
+}
+
+static int on_file(sd_event_source *source, const struct inotify_event *event, void *userdata)
+{
+        (void) source;
+        if (event->len > 0 &&
+            (str_eq(event->name, HTTPS_CUSTOM) || (str_eq(event->name, HTTPS_OWN) && (event->mask & IN_DELETE))))
+                https_cert_reload(userdata);
+        return 0;
+}
+
+int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)(const char *pem))
+{
+        AUTO(https_cert_freep) HttpsCert *h = calloc(1, sizeof(*h));
+        bool is_specific = address[strspn(address, "0.:")] != '\0';
+        int r;
+
+        if (!h || str_printf(&h->dir, HTTPS_CERT_DIR, core->paths.lib) < 0 ||
+            str_printf(&h->shared, "%s/storaged", core->paths.priv) < 0 ||
+            str_printf(&h->published, PUBLISHED, core->paths.priv, core->node) < 0 ||
+            strlist_adds(&h->names, core->node) < 0 || (is_specific && strlist_adds(&h->names, address) < 0))
+                return -ENOMEM;
+        h->core = core;
+        h->show = show;
+        r = sd_event_add_time(core->event, &h->timer, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_timer, h);
+        if (r < 0)
+                return r;
+        load(h);
+        /* The first start does not wait for the cluster file system. The timer repeats and reports a failure. */
+        if (!h->shown.pem && https_files_renew(h->dir, NULL, &h->names, &h->err) >= 0)
+                load(h);
+        r = sd_event_add_inotify(core->event, &h->watch, h->dir, IN_CLOSE_WRITE | IN_MOVE | IN_DELETE, on_file, h);
+        if (r < 0)
+                log_warning("can't watch %s: %s; use pvesm cert set to change the certificate", h->dir, strerror(-r));
+        *ret = TAKE(h);
+        return 0;
+}
+
+HttpsCert *https_cert_free(HttpsCert *h)
+{
+        if (!h)
+                return NULL;
+        (void) sd_event_source_disable_unref(h->timer);
+        (void) sd_event_source_disable_unref(h->watch);
+        if (h->is_working)
+                return NULL; /* its thread hangs in the cluster file system */
+        https_file_deinit(&h->shown);
+        strlist_deinit(&h->names);
+        free(h->published);
+        free(h->shared);
+        free(h->dir);
+        free(h);
+        return NULL;
+}
+
+const char *https_cert_get_fingerprint(const HttpsCert *h)
+{
+        return h && h->shown.pem ? h->shown.fingerprint : NULL;
+}
+
+int https_cert_get_end(const HttpsCert *h, int64_t *ret)
+{
+        if (!h || !h->shown.pem)
+                return -ENOENT;
+        *ret = gnutls_x509_crt_get_expiration_time(h->shown.pair.cert);
+        return 0;
+}
+
+int https_cert_add_fingerprint(const Core *c, const char *node, json_object *row)
+{
+        const Member *m = membership_find(c->members, node);
+        AUTO(freep) char *path = NULL, *text = NULL;
+
+        if (m && m->is_local)
+                return json_add_string(row, "ssl_fingerprint", https_cert_get_fingerprint(c->https_cert));
+        if (str_printf(&path, PUBLISHED, c->paths.priv, node) < 0)
+                return -ENOMEM;
+        if (fs_glance_file(path, HTTPS_FINGERPRINT_SIZE, &text, NULL) < 0 ||
+            strspn(text, "0123456789ABCDEF:") != strlen(text))
+                return 0;
+        return json_add_text(row, "ssl_fingerprint", text);
+}
