@@ -57,7 +57,7 @@ class Parser:
         self.lines = path.read_text(encoding="utf-8").splitlines()
         found = [(n, token) for n, line in enumerate(self.lines, 1) for token in TOKEN.findall(line)]
         self.comments = {n: token[1:].strip() for n, token in found if token[0] == "#"}
-        self.tokens = [(n, token) for n, token in reversed(found) if token[0] != "#"]
+        self.tokens: list[tuple[int, str]] = [(n, token) for n, token in reversed(found) if token[0] != "#"]
 
     def fail(self, text: str) -> NoReturn:
         raise NotationError(f"{self.path}:{self.line}: {text}")

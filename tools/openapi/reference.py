@@ -4,6 +4,7 @@ import itertools
 import json
 import sys
 from collections.abc import Iterator
+from operator import itemgetter
 from pathlib import Path
 
 from notation import BASE_TYPES, REF, Schema
@@ -41,7 +42,7 @@ def members(schema: Schema, types: Schema | None = None) -> Iterator[str]:
         base = (types or {})[name]
         yield f"the members of {link(name)}"
         own = {k: v for k, v in own.items() if base["properties"].get(k) != v or (k in base["required"]) != (k in schema["required"])}
-    for member, group in itertools.groupby(own.items(), key=lambda pair: pair[1]):
+    for member, group in itertools.groupby(own.items(), key=itemgetter(1)):
         names = ", ".join(f"`{name}`" + ("" if name in schema["required"] else "?") for name, _ in group)
         yield f"{names}: {type_text(member)}" + (f" ({member['description']})" if "description" in member else "")
     if schema.get("additionalProperties"):
@@ -67,7 +68,7 @@ def answer_text(operation: Schema) -> str:
 
 def blocks(document: Schema) -> Iterator[str]:
     operations = [(op["tags"][0], f"{method.upper()} {path}", op) for path, item in document["paths"].items() for method, op in item.items()]
-    for area, group in itertools.groupby(sorted(operations, key=lambda row: row[0]), key=lambda row: row[0]):
+    for area, group in itertools.groupby(sorted(operations, key=itemgetter(0)), key=itemgetter(0)):
         yield f"## Routes: {TITLES.get(area, area.capitalize())}"
         for _, name, op in group:
             yield "\n".join([f"### `{name}`", op["summary"], f"Needs: {op['x-permission']}.", f"Answer: {answer_text(op)}.", *parameters(op)])
