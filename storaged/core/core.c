@@ -29,6 +29,14 @@ const StorageConfig *core_find_usable(Core *c, const char *id, struct storaged_e
         return NULL;
 }
 
+char *core_locate_file(const Core *c, const char *name)
+{
+        const char *worker = worker_pool_get_program(c->workers), *slash = strrchr(worker, '/');
+        char *path = NULL;
+
+        return str_printf(&path, "%.*s%s", slash ? (int) (slash - worker + 1) : 0, worker, name) < 0 ? NULL : path;
+}
+
 json_object *core_locks_to_json(Core *c)
 {
         return cluster_locks_to_json(c->locks);

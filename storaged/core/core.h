@@ -28,7 +28,7 @@ typedef struct MultipathConfig MultipathConfig;
 typedef struct Membership Membership;
 typedef struct Recovery Recovery;
 typedef struct Offload Offload;
-typedef struct Overview Overview;
+typedef struct Gather Gather;
 typedef struct Proofs Proofs;
 typedef struct StorageTable StorageTable;
 typedef struct Schema Schema;
@@ -87,8 +87,8 @@ struct Core {
         unsigned n_jobs;
         Streams *streams;                    /* core/nodes/stream.h */
         Proofs *proofs;                      /* core/storage/proof.h */
-        Overview *overview;                  /* core/storage/overview.h */
         struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */
+        Gather *gather;                      /* core/nodes/gather.h */
         VolumeUse *uses;                     /* core/volume/volume-busy.c */
         Recovery *recovery;                  /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s; /* DaemonOptions */
@@ -116,6 +116,8 @@ typedef void (*reply_fn)(void *userdata, const Reply *reply, const struct storag
 
 /* The storage with that id, if it can be used on this node; else NULL with `err`. */
 const StorageConfig *core_find_usable(Core *c, const char *id, struct storaged_error *err);
+/* The path of a file that is installed beside storaged-worker. The caller frees it; NULL: out of memory. */
+char *core_locate_file(const Core *c, const char *name);
 /* The cluster locks that this daemon holds or waits for: [{name, node, reason, held_for, waiting}]. New reference. */
 json_object *core_locks_to_json(Core *c);
 /*

@@ -28,12 +28,12 @@
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/nodes/https-cert.h"
+#include "core/nodes/gather.h"
 #include "core/nodes/links.h"
 #include "core/nodes/stream.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
-#include "core/storage/overview.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
 #include "core/volume/migrate.h"
@@ -400,7 +400,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 return error_set(err, r, "out of memory");
         r = proofs_new(&c->proofs, c);
         if (r >= 0)
-                r = overview_new(&c->overview, c);
+                r = gather_new(&c->gather, c);
         if (r >= 0)
                 r = streams_new(&c->streams, c);
         if (r < 0)
@@ -483,7 +483,7 @@ Core *daemon_free(Core *c)
         c->multipath = multipath_config_free(c->multipath);
         (void) links_free(c->links); /* ends all waits for other nodes */
         c->proofs = proofs_free(c->proofs);
-        c->overview = overview_free(c->overview);
+        c->gather = gather_free(c->gather);
         c->streams = streams_free(c->streams);
         (void) storage_table_free(c->storages);
         c->storages = NULL;

@@ -361,3 +361,8 @@ int worker_pool_check_limits(const WorkerPool *p, const WorkerSpec *spec, struct
                         spec->is_lasting ? ", a part of it reserved for tasks" : "");
         return 0;
 }
+
+const char *worker_pool_get_program(const WorkerPool *p)
+{
+        return p->worker_path;
+}

@@ -22,6 +22,7 @@ typedef struct WorkerLimits {
 } WorkerLimits;
 
 int worker_pool_new(WorkerPool **ret, sd_event *event, const char *worker_path, const WorkerLimits *limits);
+const char *worker_pool_get_program(const WorkerPool *p);
 /* Waits up to a second for the workers to end, then kills the remaining ones. */
 WorkerPool *worker_pool_free(WorkerPool *p);
 DEFINE_CLEANUP(WorkerPool *, worker_pool_free)

@@ -3,15 +3,11 @@
 /* The storages of all nodes, as each node sees them. */
 #include "core/core.h"
 
-typedef struct Overview Overview;
-
-int overview_new(Overview **ret, Core *c);
-Overview *overview_free(Overview *o);
-DEFINE_CLEANUP(Overview *, overview_free)
-
 /*
  * The rows of GET /nodes/{node}/storage of all nodes, with "node" added. "age" is the age of the figures in seconds.
  * For a node that does not answer now, the rows of its last answer, else the state "unknown", with the reason in
  * "node_reason".
  */
 void overview_query(Core *c, reply_fn fn, void *userdata);
+/* This node's part, as GatherSpec.here. */
+void overview_ask_here(Core *c, void *unused, reply_fn fn, void *userdata);

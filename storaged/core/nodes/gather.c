@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Asks all online nodes at once, each question only once at a time. Every query is answered exactly once, after
+ * GRACE_USEC at the latest. A node that has missed that limit is still asked, but nobody waits for it until it has
+ * answered again; its last answer stands in.
+ */
+#include "core/nodes/gather.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/vec.h"
+#include "core/nodes/everywhere.h"
+#include "wire/json.h"
+
+#define GRACE_USEC (700 * USEC_PER_MSEC)
+
+/* One question to one node. Freed only at the end of the daemon, as there are few. */
+typedef struct Seen {
+        Gather *gather; /* NULL: the daemon ends, and the answer that is still to come frees this */
+        const GatherSpec *spec;
+        char node[256];
+        Gathered answer;
+        bool is_asked;  /* an answer is still to come */
+        bool is_silent; /* it is not waited for */
+} Seen;
+
+typedef struct Query {
+        Gather *gather;
+        const GatherSpec *specs;
+        reply_fn fn;
+        void *userdata;
+        sd_event_source *timer;
+} Query;
+
+struct Gather {
+        Core *core;
+        VEC(Seen *) seen;
+        VEC(Query *) queries;
+};
+
+static Seen *gather_see(Gather *g, const GatherSpec *spec, const char *node)
+{
+        Seen *s;
+
+        for (size_t i = 0; i < g->seen.n; i++)
+                if (str_eq(g->seen.items[i]->node, node) && str_eq(g->seen.items[i]->spec->path, spec->path))
+                        return g->seen.items[i];
+        s = calloc(1, sizeof(*s));
+        if (!s || VEC_PUSH(&g->seen, s) < 0) {
+                free(s);
+                return NULL;
+        }
+        s->gather = g;
+        s->spec = spec;
+        (void) snprintf(s->node, sizeof(s->node), "%s", node);
+        return s;
+}
+
+static int add_node(json_object *rows, Gather *g, const GatherSpec *spec, const Member *m)
+{
+        Seen *s = gather_see(g, spec, m->name);
+
+        if (!s)
+                return -ENOMEM;
+        s->is_silent = s->is_asked && !m->is_local;
+        if (!m->is_online)
+                (void) error_set(&s->answer.err, -EHOSTDOWN, "node '%s' is offline", m->name);
+        else if (s->is_asked)
+                (void) error_set(&s->answer.err, -ETIMEDOUT, "node '%s' has not answered yet", m->name);
+        return spec->add_rows(rows, g->core, m, &s->answer);
+}
+
+static void query_end(Query *query)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(freep) Query *q = query;
+        AUTO_JSON *rows = json_object_new_array();
+        Gather *g = q->gather;
+        size_t n = 0;
+        const Member *members = membership_get_members(g->core->members, &n);
+        int r = rows ? 0 : -ENOMEM;
+        Reply reply = { .data = rows };
+
+        for (size_t i = 0; i < g->queries.n; i++)
+                if (g->queries.items[i] == q) {
+                        VEC_REMOVE(&g->queries, i);
+                        break;
+                }
+        (void) sd_event_source_disable_unref(q->timer);
+        for (const GatherSpec *spec = q->specs; spec->path; spec++)
+                for (size_t i = 0; r >= 0 && i < n; i++)
+                        r = add_node(rows, g, spec, &members[i]);
+        if (r < 0)
+                (void) error_set(&err, r, "status of the cluster: out of memory");
+        q->fn(q->userdata, r < 0 ? NULL : &reply, r < 0 ? &err : NULL);
+}
+
+static bool query_is_waiting(const Query *q)
+{
+        for (size_t i = 0; i < q->gather->seen.n; i++) {
+                const Seen *s = q->gather->seen.items[i];
+
+                for (const GatherSpec *spec = q->specs; s->is_asked && !s->is_silent && spec->path; spec++)
+                        if (str_eq(spec->path, s->spec->path))
+                                return true;
+        }
+        return false;
+}
+
+/* A query without a timer is still being asked; gather_query() ends it. */
+static Query *find_complete(const Gather *g)
+{
+        for (size_t i = 0; i < g->queries.n; i++)
+                if (g->queries.items[i]->timer && !query_is_waiting(g->queries.items[i]))
+                        return g->queries.items[i];
+        return NULL;
+}
+
+static void on_answer(void *userdata, const NodeAnswer *answers, size_t n)
+{
+        const NodeAnswer *a = n > 0 ? &answers[0] : NULL;
+        Seen *s = userdata;
+        Query *q;
+
+        if (!s->gather) {
+                free(s);
+                return;
+        }
+        s->is_asked = false;
+        s->is_silent = a && a->err.code == -ETIMEDOUT;
+        if (a && json_object_is_type(a->data, s->spec->type)) {
+                json_object_put(s->answer.data);
+                s->answer = (Gathered) { json_object_get(a->data), now_usec(), STORAGED_ERROR_INIT };
+        } else if (a && a->err.code) {
+                s->answer.err = a->err;
+        }
+        while ((q = find_complete(s->gather)))
+                query_end(q);
+}
+
+static int on_grace_over(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        (void) source;
+        (void) usec;
+        query_end(userdata);
+        return 0;
+}
+
+static void gather_ask(Gather *g, const GatherSpec *spec)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(g->core->members, &n);
+
+        for (size_t i = 0; i < n; i++) {
+                Seen *s = gather_see(g, spec, members[i].name);
+                const char *const nodes[] = { members[i].name, NULL };
+                EverywhereCall call = { .nodes = nodes,
+                                        .method = "GET",
+                                        .path = spec->path,
+                                        .here = spec->here,
+                                        .fn = on_answer,
+                                        .userdata = s };
+
+                if (!s || s->is_asked || !members[i].is_online)
+                        continue;
+                s->is_asked = true;
+                if (everywhere_ask(g->core, &call) < 0)
+                        s->is_asked = false;
+        }
+}
+
+void gather_query(Core *c, const GatherSpec *specs, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Gather *g = c->gather;
+        Query *q = g ? calloc(1, sizeof(*q)) : NULL;
+
+        if (!q || VEC_PUSH(&g->queries, q) < 0) {
+                free(q);
+                (void) error_set(&err, g ? -ENOMEM : -EOPNOTSUPP, "status of the cluster: %s",
+                                 g ? "out of memory" : "storaged is not running");
+                fn(userdata, NULL, &err);
+                return;
+        }
+        *q = (Query) { .gather = g, .specs = specs, .fn = fn, .userdata = userdata };
+        for (const GatherSpec *spec = specs; spec->path; spec++)
+                gather_ask(g, spec);
+        if (!query_is_waiting(q) ||
+            sd_event_add_time_relative(c->event, &q->timer, CLOCK_MONOTONIC, GRACE_USEC, 1000, on_grace_over, q) < 0)
+                query_end(q);
+}
+
+int gather_new(Gather **ret, Core *c)
+{
+        Gather *g = calloc(1, sizeof(*g));
+
+        if (!g)
+                return -ENOMEM;
+        g->core = c;
+        *ret = g;
+        return 0;
+}
+
+Gather *gather_free(Gather *g)
+{
+        if (!g)
+                return NULL;
+        while (g->queries.n > 0)
+                query_end(g->queries.items[0]);
+        for (size_t i = 0; i < g->seen.n; i++) {
+                Seen *s = g->seen.items[i];
+
+                json_object_put(s->answer.data);
+                s->gather = NULL;
+                if (!s->is_asked)
+                        free(s);
+        }
+        VEC_DEINIT(&g->seen);
+        VEC_DEINIT(&g->queries);
+        free(g);
+        return NULL;
+}
