@@ -1,0 +1,87 @@
+import { type Message, reasonText } from '../i18n/reasons';
+import { word } from '../i18n/words';
+import { expireSession, session } from './session';
+
+export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
+export type Params = Record<string, string | number | boolean | undefined>;
+
+/** Status 0 means that no answer arrived. */
+export class ApiError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+    readonly fields: Record<string, string> = {},
+  ) {
+    super(message);
+  }
+}
+
+interface Envelope {
+  data?: unknown;
+  message?: string;
+  /** The code of the field's error if there is one, otherwise of `message`. */
+  msg?: Message;
+  errors?: Record<string, string>;
+  /** The exact status. The HTTP status is reduced to those that clients of Proxmox VE know. */
+  code?: number;
+}
+
+/** A template tag that encodes its values: path`/storage/${id}` */
+export const path = (parts: TemplateStringsArray, ...values: (string | number)[]) =>
+  String.raw(parts, ...values.map(encodeURIComponent));
+
+function encode(params: Params): URLSearchParams {
+  const encoded = new URLSearchParams();
+  for (const [name, value] of Object.entries(params)) {
+    if (value !== undefined) encoded.set(name, String(typeof value === 'boolean' ? Number(value) : value));
+  }
+  return encoded;
+}
+
+export function urlOf(route: string, params: Params = {}): string {
+  const query = encode(params).toString();
+  return `/api2/json${route}${query && '?'}${query}`;
+}
+
+export const csrfHeader = () => ({ CSRFPreventionToken: session.get()?.csrf ?? '' });
+
+/** The data of an answer; throws its error. */
+export function unwrap<T>(status: number, body: string): T {
+  let envelope: Envelope;
+  try {
+    envelope = JSON.parse(body) as Envelope;
+  } catch {
+    throw new ApiError(status, `HTTP ${status}: ${body.slice(0, 200)}`);
+  }
+  if (status === 200) return envelope.data as T;
+  const { request: general, ...fields } = envelope.errors ?? {};
+  const [first] = Object.entries(fields);
+  if (first) fields[first[0]] = reasonText(first[1], envelope.msg);
+  const message = reasonText(envelope.message ?? general ?? `HTTP ${status}`, envelope.msg);
+  throw new ApiError(envelope.code ?? status, message, fields);
+}
+
+export async function request<T>(
+  method: Method,
+  route: string,
+  params: Params = {},
+  signal?: AbortSignal,
+): Promise<T> {
+  const hasBody = method === 'POST' || method === 'PUT';
+  const sentIn = session.get();
+  let response, body;
+  try {
+    response = await fetch(urlOf(route, hasBody ? {} : params), {
+      method,
+      signal,
+      headers: csrfHeader(),
+      body: hasBody ? encode(params) : undefined,
+    });
+    body = await response.text();
+  } catch (error) {
+    throw signal?.aborted ? error : new ApiError(0, word('noConnection'));
+  }
+  // The server delays refusals, so one may arrive after the next login.
+  if (response.status === 401 && sentIn === session.get()) expireSession();
+  return unwrap(response.status, body);
+}

@@ -1,0 +1,44 @@
+import { useMemo } from 'react';
+import { compareNames } from '../i18n/format';
+import { useApi } from './queries';
+import type { ClusterStatusRow, NodeRow } from './types';
+
+export interface ClusterNode {
+  name: string;
+  online: boolean;
+  local: boolean;
+  ip?: string;
+  since?: number;
+}
+
+export interface Cluster {
+  /** Absent on a single node. */
+  name?: string;
+  quorate: boolean;
+  /** The node that serves this page. */
+  local: string;
+  nodes: ClusterNode[];
+}
+
+function clusterOf(status: ClusterStatusRow[] = [], plain?: NodeRow[]): Cluster {
+  const cluster = status.find((row) => row.type === 'cluster');
+  const nodes: ClusterNode[] =
+    plain?.map((row) => ({ name: row.node, online: row.status === 'online', local: false })) ??
+    status
+      .filter((row) => row.type === 'node')
+      .map((row) => ({ ...row, online: !!row.online, local: !!row.local }));
+  return {
+    name: cluster?.name,
+    quorate: !cluster || !!cluster.quorate,
+    local: nodes.find((node) => node.local)?.name ?? 'localhost',
+    nodes: nodes.sort((a, b) => compareNames(a.name, b.name)),
+  };
+}
+
+export function useCluster(): Cluster {
+  const status = useApi<ClusterStatusRow[]>('/cluster/status', {}, { staleTime: 60_000 });
+  // The status needs Sys.Audit, but everybody may list the nodes.
+  const needsPlain = status.isFetched && !status.data;
+  const plain = useApi<NodeRow[]>(needsPlain ? '/nodes' : undefined);
+  return useMemo(() => clusterOf(status.data, plain.data), [status.data, plain.data]);
+}

@@ -1,0 +1,43 @@
+// Applies events to the cache in batches, so that a burst costs one rendering and one request for each path.
+import { type EventType, isStale } from './invalidation';
+import { queryClient, refresh } from './queries';
+import type { StorageStatus } from './types';
+
+const BATCH_MS = 200;
+
+const changes = new Map<string, { type: EventType; storage?: string }>();
+const statuses = new Map<string, StorageStatus>();
+let isPausing = false;
+
+const keyOf = (row: StorageStatus) => `${row.node}/${row.storage}`;
+const noteChange = (type: EventType, storage?: string) =>
+  changes.set(`${type}/${storage}`, { type, storage });
+
+function updated(row: StorageStatus): StorageStatus {
+  const next = statuses.get(keyOf(row));
+  if (!next) return row;
+  if (next.state !== row.state) noteChange('state', row.storage);
+  return { ...next, affects: row.affects };
+}
+
+function applyBatch() {
+  isPausing = changes.size > 0;
+  if (!isPausing) return;
+  if (statuses.size > 0) {
+    const overview = { queryKey: ['/cluster/storages'] };
+    queryClient.setQueriesData<StorageStatus[]>(overview, (rows) => rows?.map(updated));
+    // An answer under way may be older than these events.
+    if (queryClient.isFetching(overview)) refresh((route) => route === '/cluster/storages');
+  }
+  const batch = [...changes.values()];
+  refresh((route) => batch.some(({ type, storage }) => isStale(route, type, storage)));
+  changes.clear();
+  statuses.clear();
+  setTimeout(applyBatch, BATCH_MS);
+}
+
+export function applyEvent(type: EventType, data: { storage?: string }) {
+  if (type === 'status') statuses.set(keyOf(data as StorageStatus), data as StorageStatus);
+  noteChange(type, data.storage);
+  if (!isPausing) applyBatch();
+}

@@ -1,0 +1,28 @@
+// Which answers an event makes stale.
+
+/** Everything but the schema, which is large and changes only with the daemon. */
+const ALL = /^(?!\/schema$)/;
+
+const STALE_AFTER = {
+  hello: /^/,
+  reset: ALL,
+  cluster: ALL,
+  storage: /^\/storage|\/storages?$|\/doctor$|^\/cluster\/(resources|lun)/,
+  status: /^\/nodes\/.+\/(storage|workers)$/,
+  volume: /\/(content|snapshot|holders)$|^\/cluster\/migrate$/,
+  task: /\/tasks|^\/cluster\/lun-setups/,
+  lun: /\/(luns|ports|multipath|doctor)\b/,
+  locks: /\/locks$/,
+  health: /\/ceph\/|\/(health|doctor)$/,
+  alarm: /\/alarms$/,
+  // Not sent by the server: a `status` event that changes more than figures.
+  state: /^\/cluster\/storages$|\/(content|health|doctor)$/,
+};
+
+export type EventType = keyof typeof STALE_AFTER;
+export const EVENT_TYPES = Object.keys(STALE_AFTER) as EventType[];
+
+export function isStale(route: string, type: EventType, storage?: string): boolean {
+  const about = /\/storage\/([^/]+)/.exec(route)?.[1];
+  return STALE_AFTER[type].test(route) && (!storage || !about || about === storage);
+}

@@ -1,0 +1,76 @@
+// One event stream for the page. It also tells whether the daemon can be reached.
+import { now } from '../i18n/format';
+import { createStore } from '../store';
+import { request } from './client';
+import { applyEvent } from './events';
+import { EVENT_TYPES } from './invalidation';
+
+const RETRY_MS = 1000;
+const POLL_MS = 5000;
+/** The server sends a ping every 15 s. */
+const SILENCE_MS = 40_000;
+
+export const disconnectedSince = createStore<number | undefined>(undefined);
+
+/** Resolves when the stream has ended, with whether anything arrived. */
+function readStream(signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve) => {
+    const source = new EventSource('/api2/json/events');
+    let watchdog = setTimeout(end, SILENCE_MS);
+    let hasWorked = false;
+
+    function end() {
+      clearTimeout(watchdog);
+      signal.removeEventListener('abort', end);
+      source.close();
+      resolve(hasWorked);
+    }
+
+    for (const type of [...EVENT_TYPES, 'ping'] as const) {
+      source.addEventListener(type, (event: MessageEvent<string>) => {
+        hasWorked = true;
+        clearTimeout(watchdog);
+        watchdog = setTimeout(end, SILENCE_MS);
+        disconnectedSince.set(undefined);
+        if (type !== 'ping') applyEvent(type, JSON.parse(event.data) as object);
+      });
+    }
+    source.addEventListener('error', end);
+    signal.addEventListener('abort', end);
+  });
+}
+
+/** EventSource hides why it failed. A plain request tells, and also notices an expired login. */
+const isReachable = () =>
+  request('GET', '/version', {}, AbortSignal.timeout(10_000)).then(
+    () => true,
+    () => false,
+  );
+
+async function follow(signal: AbortSignal) {
+  while (!signal.aborted) {
+    const hasWorked = await readStream(signal);
+    const isUp = await isReachable();
+    if (signal.aborted) return;
+    disconnectedSince.set(isUp ? undefined : (disconnectedSince.get() ?? now()));
+    const mustPoll = isUp && !hasWorked;
+    if (mustPoll) applyEvent('reset', {});
+    await new Promise((resolve) => setTimeout(resolve, mustPoll ? POLL_MS : RETRY_MS));
+  }
+}
+
+/** Returns a function that stops it. Hidden tabs pause: browsers allow only six connections to a server. */
+export function startLiveUpdates(): () => void {
+  let controller = new AbortController();
+  function restart() {
+    controller.abort();
+    controller = new AbortController();
+    if (!document.hidden) void follow(controller.signal);
+  }
+  restart();
+  document.addEventListener('visibilitychange', restart);
+  return () => {
+    controller.abort();
+    document.removeEventListener('visibilitychange', restart);
+  };
+}

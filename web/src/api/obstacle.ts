@@ -1,0 +1,34 @@
+import { word } from '../i18n/words';
+import { useStore } from '../store';
+import { useCluster } from './cluster';
+import { disconnectedSince } from './live';
+import { hasPrivilege, type Permissions } from './permissions';
+import { useApi } from './queries';
+
+export interface Need {
+  privilege?: string;
+  path?: string;
+  /** The node that does the work. */
+  node?: string;
+  /** Works without quorum. */
+  readOnly?: boolean;
+}
+
+export const usePermissions = () =>
+  useApi<Permissions>('/access/permissions', {}, { staleTime: 60_000 }).data;
+
+/** Returns a function that tells why an action is not possible now, or undefined if it is. */
+export function useObstacle() {
+  const permissions = usePermissions();
+  const { nodes, quorate } = useCluster();
+  const isDisconnected = useStore(disconnectedSince) !== undefined;
+
+  return ({ privilege, path = '/', node, readOnly }: Need): string | undefined => {
+    if (privilege && permissions && !hasPrivilege(permissions, privilege, path)) {
+      return word('needsPrivilege', { privilege, path });
+    }
+    if (isDisconnected) return word('noConnection');
+    if (nodes.some(({ name, online }) => name === node && !online)) return word('nodeIsOffline', { node });
+    return quorate || readOnly ? undefined : word('noQuorum');
+  };
+}

@@ -1,0 +1,25 @@
+import { reasonText } from '../i18n/reasons';
+import { ApiError, path, request } from './client';
+import type { TaskStatus } from './types';
+
+const RETRY_MS = 1000;
+
+/** If the answer names a task, waits for its result; throws the reason if it fails. */
+export async function finished<T = unknown>(answer: unknown): Promise<T> {
+  const upid: unknown = await answer;
+  if (typeof upid !== 'string' || !upid.startsWith('UPID:')) return upid as T;
+  const route = path`/nodes/${upid.split(':')[1] ?? ''}/tasks/${upid}/status`;
+  let task: TaskStatus | undefined;
+  while (task?.status !== 'stopped') {
+    try {
+      task = await request<TaskStatus>('GET', route, { wait: 30, seen: task?.seq ?? 0 });
+    } catch (error) {
+      // A lost connection says nothing about the task.
+      if (!(error instanceof ApiError) || error.status !== 0) throw error;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    }
+  }
+  const outcome = task.exitstatus ?? '';
+  if (!/^(OK$|WARNINGS)/.test(outcome)) throw new ApiError(500, reasonText(outcome, task.exitstatus_msg));
+  return task.result as T;
+}

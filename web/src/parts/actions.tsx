@@ -1,0 +1,78 @@
+// An action that is not possible stays visible and focusable, and says why.
+import MoreIcon from '@patternfly/react-icons/dist/esm/icons/ellipsis-v-icon';
+import { type ReactNode, useRef, useState } from 'react';
+import { navigate } from 'wouter/use-browser-location';
+import {
+  Button,
+  type ButtonProps,
+  Dropdown,
+  DropdownItem,
+  DropdownList,
+  MenuToggle,
+  type MenuToggleProps,
+  Tooltip,
+} from '../pf';
+
+export interface Action {
+  label: string;
+  run: () => void;
+  obstacle?: string;
+  isDanger?: boolean;
+}
+
+export function ActionButton({
+  obstacle,
+  to,
+  ...props
+}: Omit<ButtonProps, 'ref'> & { obstacle?: string; to?: string }) {
+  const button = useRef<HTMLButtonElement>(null);
+  return (
+    <>
+      <Button
+        ref={button}
+        onClick={to ? () => navigate(to) : undefined}
+        {...props}
+        isAriaDisabled={!!obstacle || props.isLoading || props.isAriaDisabled}
+        aria-description={obstacle}
+      />
+      {obstacle && <Tooltip triggerRef={button} content={obstacle} aria="none" />}
+    </>
+  );
+}
+
+export function Menu({ toggle, children }: { toggle: Omit<MenuToggleProps, 'ref'>; children: ReactNode }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <Dropdown
+      isOpen={isOpen}
+      onOpenChange={setOpen}
+      onSelect={() => setOpen(false)}
+      shouldFocusToggleOnSelect
+      shouldFocusFirstItemOnOpen
+      popperProps={{ position: 'end', preventOverflow: true }}
+      toggle={(ref) => (
+        <MenuToggle ref={ref} isExpanded={isOpen} onClick={() => setOpen(!isOpen)} {...toggle} />
+      )}
+    >
+      {children}
+    </Dropdown>
+  );
+}
+
+export const ActionMenu = ({ label, actions }: { label: string; actions: Action[] }) => (
+  <Menu toggle={{ variant: 'plain', 'aria-label': label, icon: <MoreIcon /> }}>
+    <DropdownList>
+      {actions.map(({ label, run, obstacle, isDanger }) => (
+        <DropdownItem
+          key={label}
+          onClick={() => run()}
+          isAriaDisabled={!!obstacle}
+          description={obstacle}
+          isDanger={isDanger && !obstacle}
+        >
+          {label}
+        </DropdownItem>
+      ))}
+    </DropdownList>
+  </Menu>
+);

@@ -1,0 +1,62 @@
+import type { ReactNode } from 'react';
+import { ApiError } from '../api';
+import { word } from '../i18n/words';
+import { StateText } from './state';
+
+/** The server's own sentences, unchanged. */
+export function errorText(error: Error): string {
+  const fields = error instanceof ApiError ? Object.entries(error.fields) : [];
+  return fields.map(([name, text]) => `${name}: ${text}`).join('\n') || error.message;
+}
+
+export const ErrorNote = ({ error }: { error?: Error | null }) =>
+  error && (
+    <div className="error-note" role="alert">
+      <StateText state="failed">{errorText(error)}</StateText>
+    </div>
+  );
+
+/** The error of a query, unless the frame already tells it: a lost connection or an expired login. */
+export const QueryError = ({ error }: { error: Error | null }) =>
+  error instanceof ApiError && [0, 401].includes(error.status) ? null : <ErrorNote error={error} />;
+
+export const Empty = ({
+  title,
+  action,
+  children,
+}: {
+  title: string;
+  action?: ReactNode;
+  children?: ReactNode;
+}) => (
+  <div className="empty">
+    <h2>{title}</h2>
+    {children && <div className="dim">{children}</div>}
+    {action}
+  </div>
+);
+
+/** Grey lines, which the style sheet shows only after 200 ms. */
+export const Loading = () => (
+  <div className="loading" role="progressbar" aria-label={word('loading')}>
+    {Array.from({ length: 5 }, (_, index) => (
+      <i key={index} />
+    ))}
+  </div>
+);
+
+interface LoadedProps<T> {
+  query: { data: T | undefined; error: Error | null };
+  children: (data: T) => ReactNode;
+}
+
+/** What was loaded before stays visible below an error. */
+export function Loaded<T>({ query: { data, error }, children }: LoadedProps<T>) {
+  if (data === undefined) return error ? <ErrorNote error={error} /> : <Loading />;
+  return (
+    <>
+      <QueryError error={error} />
+      {children(data)}
+    </>
+  );
+}

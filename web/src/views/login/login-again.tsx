@@ -1,0 +1,13 @@
+import { Modal, ModalBody, ModalHeader } from '../../pf';
+import { LoginForm } from './login-form';
+import { t } from './texts';
+
+/** Stands over the page, so that what was typed there survives. */
+export const LoginAgain = ({ user }: { user: string }) => (
+  <Modal isOpen width="25rem" aria-labelledby="login-again" elementToFocus="[autocomplete=current-password]">
+    <ModalHeader title={t('expired')} labelId="login-again" />
+    <ModalBody>
+      <LoginForm knownUser={user} />
+    </ModalBody>
+  </Modal>
+);

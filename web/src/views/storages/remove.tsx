@@ -1,0 +1,55 @@
+import { useQuery } from '@tanstack/react-query';
+import { navigate } from 'wouter/use-browser-location';
+import { path, request } from '../../api';
+import type { RemovalPreview } from '../../api/types';
+import { list, size } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
+import { word } from '../../i18n/words';
+import { Dialog } from '../../parts/dialog';
+import { Loaded } from '../../parts/feedback';
+import { StateText } from '../../parts/state';
+import { guestLabel } from './names';
+import { t } from './texts';
+
+const WhatStays = ({ volumes, size: bytes, guests, unknown }: RemovalPreview) => (
+  <>
+    {volumes > 0 && <p>{t('volumesStay', { n: volumes, size: size(bytes) })}</p>}
+    {guests.length > 0 && (
+      <StateText state="warning">{t('guestsLoseAccess', { guests: list(guests.map(guestLabel)) })}</StateText>
+    )}
+    {unknown.map(({ node, reason, reason_msg }) => (
+      <StateText key={node} state="warning" why={reasonText(reason, reason_msg)}>
+        {t('notCounted', { node })}
+      </StateText>
+    ))}
+  </>
+);
+
+export function RemoveStorage({ id, onClose }: { id: string; onClose: () => void }) {
+  const route = path`/storage/${id}`;
+  const verb = word('removeNamed', { name: id });
+  const preview = useQuery({
+    queryKey: ['removal', id],
+    queryFn: ({ signal }) => request<RemovalPreview>('DELETE', route, { 'dry-run': true }, signal),
+    gcTime: 0,
+  });
+
+  async function remove() {
+    await request('DELETE', route);
+    if (location.pathname !== '/storage') navigate('/storage');
+  }
+
+  return (
+    <Dialog
+      title={`${verb}?`}
+      verb={verb}
+      danger
+      run={remove}
+      onClose={onClose}
+      command={['pvesm', 'remove', id]}
+    >
+      <p>{t('onlyDefinition')}</p>
+      <Loaded query={preview}>{(data) => <WhatStays {...data} />}</Loaded>
+    </Dialog>
+  );
+}

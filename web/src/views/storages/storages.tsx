@@ -1,0 +1,138 @@
+import { useMemo } from 'react';
+import { usePermissions } from '../../api/obstacle';
+import { hasPrivilege } from '../../api/permissions';
+import { sizeOf } from '../../i18n/format';
+import { word } from '../../i18n/words';
+import { type Column, DataTable } from '../../parts/data-table';
+import { Empty, QueryError } from '../../parts/feedback';
+import { FilterBar, NoMatch } from '../../parts/filter';
+import { Head } from '../../parts/head';
+import { Issues } from '../../parts/issues';
+import { useQueryParam } from '../../parts/query';
+import { matches } from '../../parts/search';
+import { Space } from '../../parts/space';
+import { Marks, Named, StateText } from '../../parts/state';
+import { PageSection } from '../../pf';
+import { useStorageActions } from './actions';
+import { AddMenu } from './add-menu';
+import { issueOf } from './issue';
+import { contentLabel, stateOf, type Storage, totalUsage } from './model';
+import { storageAddress } from './names';
+import { t } from './texts';
+import { useStorages } from './use-storages';
+
+const FILTERS = [
+  { value: 'all', accepts: () => true },
+  { value: 'shared', accepts: (storage: Storage) => storage.isShared },
+  { value: 'attention', accepts: (storage: Storage) => !!storage.attention },
+] as const;
+
+function spaceCell({ usage, isShared, working }: Storage) {
+  if (!usage) return <span className="dim">{word('unknown')}</span>;
+  return (
+    <Space
+      {...usage}
+      note={!isShared && working.length > 1 ? t('fullest', { node: usage.node }) : undefined}
+    />
+  );
+}
+
+const nodesCell = ({ rows, working }: Storage) => (
+  <Marks of={rows.map((row) => stateOf(row).state)}>
+    {rows.length > 1 && working.length === rows.length
+      ? t('allNodes', { n: rows.length })
+      : word('partOf', { part: working.length, whole: rows.length })}
+  </Marks>
+);
+
+const columns = (): Column<Storage>[] => [
+  {
+    title: word('storage'),
+    width: 25,
+    sortBy: ({ id }) => id,
+    cell: ({ id, description }) => <Named to={storageAddress(id)} name={id} what={description} />,
+  },
+  {
+    title: word('state'),
+    width: 19,
+    cell: ({ condition }) => <StateText {...condition}>{condition.label}</StateText>,
+  },
+  {
+    title: word('space'),
+    width: 21,
+    sortBy: ({ usage }) => (usage ? usage.used / usage.total : -1),
+    cell: spaceCell,
+  },
+  { title: word('nodes'), width: 12, wideOnly: true, cell: nodesCell },
+  { title: word('content'), wideOnly: true, cell: ({ content }) => content.map(contentLabel).join(', ') },
+];
+
+function NoStorages() {
+  const permissions = usePermissions();
+  const need = { privilege: 'Datastore.Audit', path: '/storage' };
+  if (permissions && !hasPrivilege(permissions, need.privilege, need.path)) {
+    return <Empty title={t('notAllowed')}>{word('needsPrivilege', need)}</Empty>;
+  }
+  return (
+    <Empty title={t('empty')} action={<AddMenu />}>
+      {t('emptyHint')}
+    </Empty>
+  );
+}
+
+function summary(storages: Storage[]): string {
+  const { used, total } = totalUsage(storages);
+  return `${t('count', { n: storages.length })} ${total > 0 ? t('totalUsed', { space: sizeOf(used, total) }) : ''}`;
+}
+
+function issuesOf(storage: Storage) {
+  const issue = issueOf(storage);
+  const to = storageAddress(storage.id) + (storage.troubled.length > 0 ? '/nodes' : '');
+  return issue ? [{ ...issue, action: { label: t('seeWhy'), to } }] : [];
+}
+
+export function Storages() {
+  const { storages, error } = useStorages();
+  const { actionsOf, outcome } = useStorageActions();
+  const [query] = useQueryParam('q');
+  const [only] = useQueryParam('only');
+  const [added] = useQueryParam('added');
+  const { accepts } = FILTERS.find(({ value }) => value === only) ?? FILTERS[0];
+  const shown = useMemo(
+    () =>
+      storages?.filter(
+        (storage) => accepts(storage) && matches(query, storage.id, storage.type, storage.description),
+      ),
+    [storages, accepts, query],
+  );
+  const choices = FILTERS.map(({ value, accepts }) => ({
+    value,
+    label: `${t(value)} ${storages?.filter(accepts).length ?? ''}`,
+  }));
+
+  return (
+    <>
+      <Head title={word('storage')} actions={<AddMenu />}>
+        {storages ? summary(storages) : '\u00a0'}
+      </Head>
+      <PageSection className="brief">
+        <QueryError error={error} />
+        {outcome}
+        <Issues issues={storages?.flatMap(issuesOf) ?? []} />
+        <FilterBar label={t('filter')} placeholder={t('filterHint')} choices={choices} />
+        <DataTable
+          label={t('storages')}
+          rows={shown}
+          rowKey={({ id }) => id}
+          columns={columns()}
+          actions={actionsOf}
+          revealKey={added}
+          rowClass={({ id, working }) =>
+            id === added ? 'is-new' : working.length === 0 ? 'is-away' : undefined
+          }
+          empty={storages?.length ? <NoMatch title={t('noMatch')} /> : <NoStorages />}
+        />
+      </PageSection>
+    </>
+  );
+}

@@ -1,0 +1,188 @@
+import { catalogue } from '../../i18n';
+
+export const t = catalogue({
+  storages: ['Storages', 'Speicher', '存储', 'Сховища'],
+  count: [
+    { one: '{n} storage.', other: '{n} storages.' },
+    '{n} Speicher.',
+    '{n} 个存储。',
+    { one: '{n} сховище.', few: '{n} сховища.', other: '{n} сховищ.' },
+  ],
+  totalUsed: [
+    '{space} used on those that answer.',
+    '{space} belegt auf denen, die antworten.',
+    '有响应的存储已用 {space}。',
+    'На тих, що відповідають, зайнято {space}.',
+  ],
+  used: ['{space} used', '{space} belegt', '已用 {space}', 'Зайнято {space}'],
+  fullest: ['fullest, {node}:', 'max. {node}:', '最满 {node}：', 'макс. {node}:'],
+  allNodes: ['all {n}', 'alle {n}', '全部 {n} 个', 'усі {n}'],
+  filter: ['Filter storages', 'Speicher filtern', '筛选存储', 'Фільтр сховищ'],
+  filterHint: ['Name, type, server', 'Name, Typ, Server', '名称、类型、服务器', 'Назва, тип, сервер'],
+  all: ['All', 'Alle', '全部', 'Усі'],
+  shared: ['Shared', 'Gemeinsam', '共享', 'Спільні'],
+  attention: ['Need attention', 'Auffällig', '需要关注', 'Потребують уваги'],
+  noMatch: [
+    'No storage matches the filter',
+    'Kein Speicher passt zum Filter',
+    '没有符合筛选条件的存储',
+    'Жодне сховище не відповідає фільтру',
+  ],
+  empty: ['No storages yet', 'Noch keine Speicher', '尚无存储', 'Сховищ ще немає'],
+  emptyHint: [
+    'Guests need one for their disks.',
+    'Gäste brauchen einen für ihre Disks.',
+    '客户机的磁盘需要存储。',
+    'Гостьовим машинам потрібне сховище для дисків.',
+  ],
+  notAllowed: [
+    'You may not see the storages of this cluster',
+    'Sie dürfen die Speicher dieses Clusters nicht sehen',
+    '您无权查看此集群的存储',
+    'Ви не маєте права бачити сховища цього кластера',
+  ],
+
+  isSilent: ['{name} does not answer', '{name} antwortet nicht', '{name} 无响应', '{name} не відповідає'],
+  isUnusable: ['{name} is not available', '{name} ist nicht verfügbar', '{name} 不可用', '{name} недоступне'],
+  isDegraded: [
+    '{name} is degraded',
+    '{name} ist beeinträchtigt',
+    '{name} 已降级',
+    '{name} працює з обмеженнями',
+  ],
+  isFull: [
+    '{id} is {percent} full',
+    '{id} ist zu {percent} voll',
+    '{id} 已用 {percent}',
+    '{id} заповнено на {percent}',
+  ],
+  onNodes: ['{id} on {nodes}', '{id} auf {nodes}', '{nodes} 上的 {id}', '{id} на {nodes}'],
+  affects: [
+    'Affected guests: {guests}.',
+    'Betroffene Gäste: {guests}.',
+    '受影响的客户机：{guests}。',
+    'Стосується машин: {guests}.',
+  ],
+  affectsNobody: [
+    'No known guest uses it.',
+    'Kein bekannter Gast nutzt ihn.',
+    '没有已知的客户机使用它。',
+    'Жодна відома машина його не використовує.',
+  ],
+  seeWhy: ['See why', 'Ursache ansehen', '查看原因', 'Дізнатися чому'],
+
+  sharedTypes: ['Used by several nodes', 'Von mehreren Knoten genutzt', '多节点共用', 'Для кількох вузлів'],
+  localTypes: ['On one node', 'Auf einem Knoten', '单个节点', 'На одному вузлі'],
+  otherTypes: ['Other plugins', 'Weitere Plugins', '其他插件', 'Інші плагіни'],
+  noPlugin: [
+    'The plugin for this type is not installed',
+    'Das Plugin für diesen Typ ist nicht installiert',
+    '未安装此类型的插件',
+    'Плагін для цього типу не встановлено',
+  ],
+
+  enable: ['Enable', 'Aktivieren', '启用', 'Увімкнути'],
+  disable: ['Disable', 'Deaktivieren', '禁用', 'Вимкнути'],
+  checkNow: ['Check now', 'Jetzt prüfen', '立即检查', 'Перевірити зараз'],
+  onlyDefinition: [
+    'The definition is removed from all nodes. No volume is deleted.',
+    'Die Definition wird von allen Knoten entfernt. Kein Volume wird gelöscht.',
+    '将从所有节点移除该定义，不会删除任何卷。',
+    'Визначення буде вилучено з усіх вузлів. Жоден том не буде видалено.',
+  ],
+  volumesStay: [
+    { one: '{n} volume ({size}) stays on it.', other: '{n} volumes ({size}) stay on it.' },
+    'Verbleibende Volumes: {n} ({size}).',
+    '将保留 {n} 个卷（{size}）。',
+    'Залишиться томів: {n} ({size}).',
+  ],
+  guestsLoseAccess: [
+    'These guests will no longer find their volumes: {guests}',
+    'Diese Gäste finden ihre Volumes dann nicht mehr: {guests}',
+    '这些客户机将无法找到其卷：{guests}',
+    'Ці машини більше не знайдуть своїх томів: {guests}',
+  ],
+  notCounted: [
+    'The volumes on {node} could not be counted',
+    'Die Volumes auf {node} konnten nicht gezählt werden',
+    '无法统计 {node} 上的卷',
+    'Не вдалося порахувати томи на {node}',
+  ],
+});
+
+export const states = catalogue({
+  active: ['Active', 'Aktiv', '活动', 'Активне'],
+  degraded: ['Degraded', 'Beeinträchtigt', '已降级', 'З обмеженнями'],
+  unresponsive: ['Does not answer', 'Antwortet nicht', '无响应', 'Не відповідає'],
+  broken: ['Not usable', 'Nicht nutzbar', '无法使用', 'Непридатне'],
+  unavailable: ['Not available', 'Nicht verfügbar', '不可用', 'Недоступне'],
+  disabled: ['Disabled', 'Deaktiviert', '已禁用', 'Вимкнено'],
+  unsupported: ['Not served', 'Nicht bedient', '未接管', 'Не обслуговується'],
+  inactive: ['Inactive', 'Inaktiv', '未激活', 'Неактивне'],
+  unknown: ['Not checked yet', 'Noch nicht geprüft', '尚未检查', 'Ще не перевірено'],
+  nodeAway: ['Node does not answer', 'Knoten antwortet nicht', '节点无响应', 'Вузол не відповідає'],
+  differs: ['Sees different data', 'Sieht andere Daten', '看到的数据不同', 'Бачить інші дані'],
+});
+
+export const contents = catalogue({
+  images: ['Disk images', 'Disk-Images', '磁盘映像', 'Образи дисків'],
+  rootdir: ['Containers', 'Container', '容器', 'Контейнери'],
+  iso: ['ISO images', 'ISO-Abbilder', 'ISO 镜像', 'ISO-образи'],
+  vztmpl: ['Templates', 'Vorlagen', '模板', 'Шаблони'],
+  backup: ['Backups', 'Backups', '备份', 'Резервні копії'],
+  snippets: ['Snippets', 'Snippets', '片段', 'Фрагменти'],
+  import: ['Imports', 'Importe', '导入', 'Імпорт'],
+  none: ['None', 'Keiner', '无', 'Немає'],
+});
+
+const everywhere = (name: string) => [name, name, name, name] as const;
+
+export const types = catalogue({
+  lun: ['LUN of a SAN', 'LUN eines SAN', 'SAN 的 LUN', 'LUN у SAN'],
+  dir: ['Directory', 'Verzeichnis', '目录', 'Каталог'],
+  nfs: everywhere('NFS'),
+  rbd: everywhere('Ceph RBD'),
+  cephfs: everywhere('CephFS'),
+  lvm: everywhere('LVM'),
+  lvmthin: everywhere('LVM-thin'),
+});
+
+export const typeSummaries = catalogue({
+  lun: [
+    'A LUN becomes a volume group that all nodes share',
+    'Eine LUN wird zur Volume-Gruppe für alle Knoten',
+    '将 LUN 用作所有节点共享的卷组',
+    'LUN стає спільною групою томів для всіх вузлів',
+  ],
+  nfs: [
+    'An export of a file server',
+    'Ein Export eines Dateiservers',
+    '文件服务器的导出目录',
+    'Експорт файлового сервера',
+  ],
+  rbd: ['Disk images in a pool', 'Disk-Images in einem Pool', '存储池中的磁盘映像', 'Образи дисків у пулі'],
+  cephfs: [
+    'Backups, ISO images and templates',
+    'Backups, ISO-Abbilder und Vorlagen',
+    '备份、ISO 镜像和模板',
+    'Резервні копії, ISO-образи та шаблони',
+  ],
+  dir: [
+    'A path on a local file system',
+    'Ein Pfad in einem lokalen Dateisystem',
+    '本地文件系统中的路径',
+    'Шлях у локальній файловій системі',
+  ],
+  lvm: [
+    'An existing volume group, local or on a LUN',
+    'Eine vorhandene Volume-Gruppe, lokal oder auf einer LUN',
+    '本地或 LUN 上的现有卷组',
+    'Наявна група томів, локальна або на LUN',
+  ],
+  lvmthin: [
+    'Thin volumes with snapshots',
+    'Thin Volumes mit Snapshots',
+    '支持快照的精简卷',
+    'Тонкі томи зі знімками',
+  ],
+});

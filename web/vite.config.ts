@@ -1,0 +1,23 @@
+import type { UserConfig } from 'vite';
+import { licenses } from './tools/licenses';
+import { precompress } from './tools/precompress';
+
+export default {
+  plugins: [licenses(), precompress()],
+  build: {
+    outDir: '../build/web',
+    emptyOutDir: true,
+    target: 'es2022',
+    // The content security policy allows no inline fonts.
+    assetsInlineLimit: 0,
+    reportCompressedSize: false,
+    // tests/speed.test.ts limits what the browser really loads.
+    chunkSizeWarningLimit: 1000,
+    rollupOptions: {
+      onwarn(warning, warn) {
+        // "use client" in libraries only matters for server-side rendering.
+        if (!['MODULE_LEVEL_DIRECTIVE', 'SOURCEMAP_ERROR'].includes(warning.code ?? '')) warn(warning);
+      },
+    },
+  },
+} satisfies UserConfig;
