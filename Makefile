@@ -25,12 +25,12 @@ LIBS_COMMON := -ljson-c -lnettle
 # A cluster is known from Corosync where its libraries are; storaged/cluster/corosync-none.c stands in where not.
 HAVE_COROSYNC := $(shell $(PKG) --exists libquorum libcmap 2>/dev/null && echo yes)
 LIBS_COROSYNC := $(if $(HAVE_COROSYNC),$(shell $(PKG) --libs libquorum libcmap))
-LIBS_STORAGED := -lmicrohttpd -lgnutls -lz -lsystemd $(LIBS_COROSYNC) $(LIBS_COMMON)
+LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(LIBS_COMMON)
 LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
 CORE_ROOMS := job config nodes storage volume san ceph doctor
-ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access api
+ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access access/login api
 MAINS := storaged/main.c storaged/host/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c)
 LIB_SRC := $(filter-out $(MAINS) $(NOT_BUILT),$(foreach r,$(ROOMS),$(wildcard storaged/$(r)/*.c)))
@@ -112,6 +112,11 @@ $(B)/storaged: $(B)/obj/storaged/main.o $(B)/libstoraged.a
 
 $(B)/storaged-worker: $(B)/obj/storaged/host/worker-main.o $(B)/libstoraged.a
 	$(link) $^ $(LIBS_WORKER)
+
+all: $(B)/storaged-login
+$(B)/storaged: | $(B)/storaged-login
+$(B)/storaged-login: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/access/verifier/*.c)) $(B)/libstoraged.a
+	$(link) $^ -lcrypt -lpam -lldap -llber $(LIBS_WORKER)
 
 $(B)/pvesm: $(CLI_OBJ) $(B)/libstoraged.a
 	$(link) $^ $(LIBS_PVESM)

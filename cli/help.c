@@ -16,7 +16,8 @@
 
 #define N(a) (sizeof(a) / sizeof((a)[0]))
 
-/* The overview. Commands of one word stand under a subject, which is only a word for `pvesm help`. */
+/* The overview. Commands, and groups whose name says enough, stand under a subject, which is only a word for `pvesm
+ * help`. */
 static const struct {
         const char *name, *commands;
 } subjects[] = {
@@ -26,10 +27,11 @@ static const struct {
         { "Transfer", "export, import, upload" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Access", "activate, deactivate, holders" },
-        { "General", "doctor, schema, apiinfo, version, help" },
+        { "Users", "user, realm, passwd" },
+        { "General", "doctor, config, schema, apiinfo, version, help" },
 };
 
-/* Those of several words, by the first one. */
+/* The other groups. */
 static const struct {
         const char *name, *text;
 } groups[] = {
@@ -41,7 +43,6 @@ static const struct {
         { "rbd", "Detach a linked clone from its template" },
         { "cluster", "Show nodes, quorum, locks and the storages of all nodes" },
         { "task", "List, follow and stop tasks" },
-        { "config", "Check a storage.cfg" },
 };
 
 /* Text that starts at `column`, and continues there on further lines. */
@@ -84,7 +85,6 @@ static void print_overview(FILE *f)
         (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
         for (size_t i = 0; i < N(subjects); i++)
                 (void) fprintf(f, "%-*s%s\n", NAME_COLUMN, subjects[i].name, subjects[i].commands);
-        (void) fputc('\n', f);
         for (size_t i = 0; i < N(groups); i++) {
                 int n = fprintf(f, "%s ...", groups[i].name);
 
@@ -131,7 +131,8 @@ static bool print_subject(FILE *f, const char *word)
                         continue;
                 (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
                 VERB_EACH (v)
-                        if (verb_list_has(subjects[i].commands, v->name, strlen(v->name)))
+                        if (verb_list_has(subjects[i].commands, v->name, strcspn(v->name, " ")) &&
+                            !(v->flags & VERB_ALIAS))
                                 print_summary(f, v);
                 return true;
         }

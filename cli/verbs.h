@@ -22,6 +22,7 @@ extern const Param node_params[];
 extern const Param volume_params[];
 
 extern const Verb pve_verbs[];
+extern const Verb login_verbs[];
 extern const Verb volume_verbs[];
 extern const Verb san_verbs[];
 extern const Verb ceph_verbs[];

@@ -24,6 +24,9 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	install -D -m 0755 hooks/libvirt/qemu $(DESTDIR)$(libdir)/storaged/hooks/libvirt-qemu
 	install -D -m 0644 -t $(DESTDIR)$(libdir)/storaged/plugins $(INSTALLED_PLUGINS:%=$(B)/plugins/%.so)
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/include/storaged storaged/include/storaged/*.h
+	install -m 0755 -t $(DESTDIR)$(libdir)/storaged $(B)/storaged-login
+	test -e $(DESTDIR)$(sysconfdir)/pam.d/storaged || install -D -m 0644 dist/storaged.pam $(DESTDIR)$(sysconfdir)/pam.d/storaged
+	install -D -m 0644 dist/fail2ban.conf $(DESTDIR)$(sysconfdir)/fail2ban/filter.d/storaged.conf
 	install -d $(DESTDIR)$(unitdir)
 	for u in storaged $(if $(HAVE_CLUSTERFS),clusterfs); do \
 	   sed 's|@sbindir@|$(prefix)/sbin|' dist/$$u.service > $(DESTDIR)$(unitdir)/$$u.service && \

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "access/file.h"
+#include "access/login.h"
 #include "access/names.h"
 #include "access/rights.h"
 #include "base/log.h"
@@ -38,6 +39,11 @@ int access_open(Core *c)
 {
         static const AccessFileType *const files[] = {
                 &users_file,
+                &login_domains_file,
+                &login_shadow_file,
+                &login_token_file,
+                &login_tfa_file,
+                &login_keys_file,
                 NULL,
         };
 

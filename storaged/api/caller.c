@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "access/login.h"
 #include "base/strmap.h"
 #include "core/nodes/links.h"
 
@@ -44,11 +45,38 @@ const char *request_header(const Request *r, const char *name)
         return r->get_header ? r->get_header(r->userdata, name) : NULL;
 }
 
+static bool needs_csrf(const Request *r)
+{
+        const char *site;
+
+        if (str_eq(r->method, "GET") || str_eq(r->method, "HEAD"))
+                return false;
+        /* Clients of Proxmox VE send no token with uploads. A browser reveals if another site has made it send one. */
+        site = request_header(r, "Sec-Fetch-Site");
+        return !r->route || !(r->route->flags & ROUTE_UPLOAD) || (site && !str_eq(site, "same-origin"));
+}
+
 /* Sets r->user if the request has valid credentials. */
 static int authenticate(Request *r, struct storaged_error *err)
 {
-        (void) r;
-        return error_set(err, -ENOKEY, "No ticket");
+        const LoginHeaders headers = {
+                .cookie = request_header(r, "Cookie"),
+                .authorization = request_header(r, "Authorization"),
+                .csrf = request_header(r, "CSRFPreventionToken"),
+                .address = r->address,
+                .needs_csrf = needs_csrf(r),
+        };
+        char id[LOGIN_ID_SIZE];
+        int n = login_authenticate(r->core, &headers, id, err);
+
+        return n < 0 ? n : request_set_user(r, id);
+}
+
+bool caller_is_still_valid(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        return !r->is_https || authenticate(r, &err) >= 0;
 }
 
 static void admit_https(Request *r)

@@ -15,7 +15,8 @@
 
 static const Route *const tables[] = { schema_routes, storage_routes, node_routes,    content_routes, volume_routes,
                                        task_routes,   scan_routes,    config_routes,  action_routes,  migrate_routes,
-                                       lun_routes,    ceph_routes,    cluster_routes, vg_routes };
+                                       lun_routes,    ceph_routes,    cluster_routes, vg_routes,      login_routes,
+                                       realm_routes,  tfa_routes };
 
 /* The parameters in paths; each means the same in all routes. */
 static const ParamSpec path_params[] = {
@@ -33,6 +34,7 @@ static const ParamSpec path_params[] = {
         { .name = "roleid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of a role." },
         { .name = "poolid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of a resource pool." },
         { .name = "realm", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of a realm." },
+        { .name = "id", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Id of the entry." },
         { .name = "upid", .flags = PARAM_REQUIRED, .max_length = 512, .description = "Task id." },
         { .name = "type", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Storage type." },
         { .name = "action",

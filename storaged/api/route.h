@@ -38,6 +38,7 @@ typedef struct Route {
 extern const Route storage_routes[], node_routes[], content_routes[], volume_routes[], task_routes[], scan_routes[],
         config_routes[], schema_routes[], action_routes[], migrate_routes[], lun_routes[], ceph_routes[],
         cluster_routes[], vg_routes[];
+extern const Route login_routes[], realm_routes[], tfa_routes[];
 
 /* Iterates over all rows. */
 typedef struct RouteIterator {

@@ -13,6 +13,7 @@
 
 #include "access/access.h"
 #include "access/file.h"
+#include "access/login.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/guard.h"
@@ -371,6 +372,8 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = worker_pool_new(&c->workers, c->event, o->worker_path, &limits);
         if (r >= 0)
                 r = access_open(c);
+        if (r >= 0)
+                r = login_open(c, o->worker_path);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = load_plugins(c, o, err);
@@ -490,6 +493,7 @@ Core *daemon_free(Core *c)
         c->recovery = recovery_free(c->recovery); /* after all callbacks that may use it */
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
+        login_close(c);
         access_files_close(c);
         (void) cluster_locks_free(c->locks);
         (void) membership_free(c->members);

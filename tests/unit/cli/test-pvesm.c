@@ -468,8 +468,8 @@ static bool overview_has(const char *overview, const char *name)
 
         for (const char *p = overview; *p; p += strcspn(p, "\n") + 1) {
                 (void) snprintf(line, sizeof(line), "%.*s", (int) strcspn(p, "\n"), p);
-                if (name[len] ? strncmp(line, name, len) == 0 && str_skip(line + len, " ...")
-                              : strlen(line) > 12 && verb_list_has(line + 12, name, len))
+                if (strstr(line, " ...") ? name[len] && strncmp(line, name, len) == 0 && str_skip(line + len, " ...")
+                                         : strlen(line) > 12 && verb_list_has(line + 12, name, len))
                         return true;
         }
         return false;

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* `run` and `show` of the commands in verbs-login.c. */
+#include "cli/cli.h"
+
+int run_passwd(Cli *c);
+int run_tfa_add(Cli *c);
+int run_tfa_delete(Cli *c);
+int run_tfa_list(Cli *c);
+void show_realms(Cli *c, json_object *data);
+void show_realm(Cli *c, json_object *data);
+void show_factors(Cli *c, json_object *data);
+void show_new_factor(Cli *c, json_object *data);

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Who is calling: passwords, second factors, tickets and API tokens. The parts are in access/login/. */
+#include "access/file.h"
+#include "access/users.h"
+
+#define LOGIN_ID_SIZE (USER_ID_MAX + 256) /* of a user or token */
+#define LOGIN_SECRET_SIZE 37
+
+extern const AccessFileType login_domains_file, login_shadow_file, login_token_file, login_tfa_file, login_keys_file;
+
+/* Sets Core.login. storaged-login is expected in the directory of storaged-worker. */
+int login_open(Core *c, const char *worker_path);
+/* After all jobs have ended. */
+void login_close(Core *c);
+
+/* --- each request */
+
+typedef struct LoginHeaders {
+        const char *cookie, *authorization, *csrf; /* NULL if absent */
+        const char *address;
+        bool needs_csrf;
+} LoginHeaders;
+
+/*
+ * Stores the user or token, which exists and is enabled. Never waits. -ENOKEY: there are no credentials; -EKEYREJECTED:
+ * they are invalid, and `err` has the reason phrase that clients expect.
+ */
+int login_authenticate(Core *c, const LoginHeaders *h, char ret[static LOGIN_ID_SIZE], struct storaged_error *err);
+
+/* --- logging in */
+
+typedef struct LoginAttempt {
+        const char *username, *password, *address;
+        const char *realm, *otp, *challenge; /* or NULL */
+        const char *path, *privileges;       /* or NULL; if set, they are checked and no ticket is issued */
+} LoginAttempt;
+
+/* The answer of POST /access/ticket. Every refusal is the same -EKEYREJECTED; only the log has the reason. */
+int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_error *err);
+/* Checks the password of a user who is logged in, and refuses like job_login(). */
+int job_login_confirm(Job *j, const char *userid, const char *password, const char *address,
+                      struct storaged_error *err);
+
+/* --- secrets of users and tokens; each job takes its file's lock */
+
+int login_check_new_password(Core *c, const char *userid, const char *password, struct storaged_error *err);
+int job_login_set_password(Job *j, const char *userid, const char *password, struct storaged_error *err);
+/* Removes the password, the token secrets and the second factors. The lock of user.cfg must not be held. */
+int job_login_forget_user(Job *j, const char *userid, struct storaged_error *err);
+/* Replaces the secret if the token has one. */
+int job_login_new_token(Job *j, const char *tokenid, char ret[static LOGIN_SECRET_SIZE], struct storaged_error *err);
+int job_login_forget_token(Job *j, const char *tokenid, struct storaged_error *err);
+
+/* Borrowed; NULL if there is no such realm. */
+const char *login_get_realm_type(Core *c, const char *realm);
+/* Adds "totp-locked" and "tfa-locked-until" if they apply. */
+int login_add_tfa_locks(Core *c, const char *userid, json_object *row);

@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* One attempt to log in: by password, by a ticket that is still valid, or by the answer to a challenge. */
+#include <time.h>
+
+#include "access/access.h"
+#include "access/login/domains.h"
+#include "access/login/realm.h"
+#include "access/login/state.h"
+#include "access/login/tfa.h"
+#include "access/names.h"
+#include "access/rights.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+
+typedef struct Outcome {
+        char user[LOGIN_ID_SIZE];
+        json_object *challenge; /* set if the second factor is still missing */
+        bool is_renewal;
+} Outcome;
+
+static void outcome_deinit(Outcome *o)
+{
+        json_putp(&o->challenge);
+}
+
+static int refuse(int r, const char *address, const char *user, struct storaged_error *err)
+{
+        if (r == -ECANCELED)
+                return r;
+        login_log_failure(address, user, err->text[0] ? err->text : strerror(-r));
+        return error_set(err, -EKEYREJECTED, "authentication failure");
+}
+
+/* Replaces the name by its spelling in user.cfg. */
+static int match_case(const UserConfig *u, char *user, struct storaged_error *err)
+{
+        const char *found = NULL;
+
+        for (size_t i = 0; i < u->users.n; i++) {
+                const char *id = ((const Record *) u->users.items[i])->id;
+
+                if (strcasecmp(id, user) != 0 || !str_eq(user_id_get_realm(id), user_id_get_realm(user)))
+                        continue;
+                if (found)
+                        return error_set(err, -EKEYREJECTED, "the users '%s' and '%s' differ only in case", found, id);
+                found = id;
+        }
+        if (found)
+                (void) strcpy(user, found);
+        return 0;
+}
+
+static int check_user(Core *c, char *user, struct storaged_error *err)
+{
+        json_object *realm;
+        const char *obstacle;
+
+        if (!user_id_is_valid(user))
+                return error_set(err, -EKEYREJECTED, "invalid user name: use NAME@REALM");
+        realm = realm_find(c, user_id_get_realm(user), err);
+        if (!realm || access_check_known(c, err) < 0)
+                return err->code;
+        if (!domain_get_flag(realm, "case-sensitive", true) && match_case(access_get_users(c), user, err) < 0)
+                return err->code;
+        obstacle = rights_get_obstacle(access_get_users(c), user, time(NULL));
+        return obstacle ? error_set(err, -EKEYREJECTED, "the user %s", obstacle) : 0;
+}
+
+/* -EBADMSG: the password is not a ticket. An expired one must not reach the realm, which may lock the account. */
+static int renew(Core *c, const char *ticket, Outcome *o, struct storaged_error *err)
+{
+        KeyRing ring = login_get_keys(c);
+        char owner[LOGIN_ID_SIZE];
+        int r = signed_check_ticket(&ring, (Slice) { ticket, strlen(ticket) }, time(NULL), owner, sizeof(owner));
+
+        if (r == -EBADMSG)
+                return r;
+        if (r < 0)
+                return error_set(err, r, "the ticket %s", r == -EKEYEXPIRED ? "has expired" : "is invalid");
+        o->is_renewal = str_eq(owner, o->user);
+        if (!o->is_renewal && !str_eq(owner, ROOT_USER))
+                return error_set(err, -EKEYREJECTED, "the ticket belongs to '%s'", owner);
+        r = check_user(c, owner, err);
+        if (r >= 0 && !o->is_renewal)
+                log_info(ROOT_USER " asks for a ticket of user '%s'", o->user);
+        return r;
+}
+
+static int prove(Job *j, const LoginAttempt *a, Outcome *o, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r;
+
+        if (a->challenge) {
+                KeyRing ring = login_get_keys(c);
+
+                if (signed_check(&ring, SIGNED_CHALLENGE, o->user, (Slice) { a->challenge, strlen(a->challenge) },
+                                 time(NULL)) < 0)
+                        return error_set(err, -EKEYREJECTED, "the tfa-challenge is invalid or has expired");
+                return job_tfa_verify(j, o->user, a->password, err);
+        }
+        r = renew(c, a->password, o, err);
+        if (r != -EBADMSG)
+                return r;
+        r = job_check_password(j, o->user, a->password, a->address, err);
+        if (r < 0)
+                return r;
+        return a->otp && a->otp[0] ? job_tfa_verify(j, o->user, a->otp, err)
+                                   : tfa_get_challenge(c, o->user, &o->challenge, err);
+}
+
+static int check_privileges(Core *c, const LoginAttempt *a, const Outcome *o, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        char path[ACL_PATH_MAX];
+        bool has_all =
+                acl_path_normalize(a->path, path) && strlist_split(&names, a->privileges, ",; ") >= 0 && names.n > 0;
+
+        if (o->challenge)
+                return error_set(err, -EKEYREJECTED, "the second factor is missing");
+        for (size_t i = 0; has_all && i < names.n; i++)
+                has_all = access_get_privileges(c, o->user, path, NULL) & privilege_from_name(names.items[i]);
+        return has_all ? 0 : error_set(err, -EKEYREJECTED, "the user lacks the privileges that were asked for");
+}
+
+static int add_ticket(Core *c, const Outcome *o, json_object *answer)
+{
+        KeyRing ring = login_get_keys(c);
+        const char *factors = o->challenge ? json_text(o->challenge) : "";
+        AUTO(freep) char *csrf = signed_make(&ring, SIGNED_CSRF, o->user, NULL, time(NULL));
+        AUTO(freep)
+        char *ticket = factors ? signed_make(&ring, o->challenge ? SIGNED_CHALLENGE : SIGNED_TICKET, o->user, factors,
+                                             time(NULL))
+                               : NULL;
+
+        if (!ticket || !csrf || json_add_string(answer, "ticket", ticket) < 0)
+                return -ENOMEM;
+        return json_add_string(answer, "CSRFPreventionToken", csrf);
+}
+
+static json_object *make_answer(Core *c, const Outcome *o, bool has_ticket)
+{
+        AUTO_JSON *answer = json_object_new_object();
+        int r = json_add_string(answer, "username", o->user);
+
+        if (r >= 0 && has_ticket)
+                r = add_ticket(c, o, answer);
+        if (r >= 0)
+                r = o->challenge ? json_add_int(answer, "NeedTFA", 1)
+                                 : json_add_new(answer, "cap", access_get_capabilities(c, o->user));
+        if (r >= 0 && !o->challenge && membership_is_cluster(c->members) &&
+            access_may(c, o->user, PRIV_SYS_AUDIT, "/", NULL))
+                r = json_add_string(answer, "clustername", membership_get_name(c->members));
+        return r < 0 ? NULL : TAKE(answer);
+}
+
+int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_error *err)
+{
+        AUTO(outcome_deinit) Outcome o = { 0 };
+        const char *at = strrchr(a->username, '@');
+        bool adds_realm = a->realm && a->realm[0] && !(at && str_eq(at + 1, a->realm));
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) snprintf(o.user, sizeof(o.user), "%s%s%s", a->username, adds_realm ? "@" : "",
+                        adds_realm ? a->realm : "");
+        r = check_user(c, o.user, err);
+        if (r >= 0)
+                r = prove(j, a, &o, err);
+        if (r >= 0 && a->path)
+                r = check_privileges(c, a, &o, err);
+        if (r < 0)
+                return refuse(r, a->address, o.user, err);
+        job_login_prepare_key(j);
+        *ret = make_answer(c, &o, !a->path);
+        if (!*ret)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!o.challenge)
+                log_full(o.is_renewal ? LOG_DEBUG : LOG_INFO, 0, NULL, "successful auth for user '%s' from %s", o.user,
+                         a->address[0] ? a->address : "this node");
+        return 0;
+}
+
+int job_login_confirm(Job *j, const char *userid, const char *password, const char *address, struct storaged_error *err)
+{
+        int r = job_check_password(j, userid, password, address, err);
+
+        return r < 0 ? refuse(r, address, userid, err) : 0;
+}

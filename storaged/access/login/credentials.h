@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Finds the ticket or API token in the headers of a request. Pure; fuzzed. */
+#include "wire/http.h"
+
+typedef enum CredentialsKind {
+        CREDENTIALS_NONE,
+        CREDENTIALS_TICKET,
+        CREDENTIALS_TOKEN, /* USER@REALM!NAME=SECRET */
+} CredentialsKind;
+
+/* Either header may be NULL. *ret points into one of them, and may be percent-encoded. */
+CredentialsKind credentials_find(const char *cookie, const char *authorization, Slice *ret);

@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A user's factors are arrays of entries {"id", "created", "enable", "description", "entry"} by type, and "recovery":
+ * {"secret", "created", "entries": [a key's HMAC, or null once it is used]}. What is not understood never admits
+ * anybody.
+ */
+#include "access/login/factors.h"
+
+#include <nettle/base16.h>
+#include <nettle/hmac.h>
+
+#include "access/login/crypto.h"
+#include "access/login/totp.h"
+
+#define RECOVERY_KEYS 10
+#define HASH_SIZE (2 * SHA256_DIGEST_SIZE + 1)
+
+static bool is_object(const json_object *o)
+{
+        return json_object_is_type(o, json_type_object);
+}
+
+static size_t count(const json_object *array)
+{
+        return json_object_is_type(array, json_type_array) ? json_object_array_length(array) : 0;
+}
+
+static char first_character(const char *text)
+{
+        return text[strspn(text, " \t\r\n")];
+}
+
+bool factors_is_old_format(const char *text)
+{
+        return first_character(text) && first_character(text) != '{';
+}
+
+/* USERID:TYPE:DATA */
+static int parse_old_format(const char *text, json_object *users)
+{
+        AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
+        int r = strlist_split(&lines, text, "\r\n");
+
+        for (size_t i = 0; r >= 0 && i < lines.n; i++) {
+                char *user = lines.items[i] + strspn(lines.items[i], " \t"), *rest = strchrnul(user, ':');
+
+                if (!*user || *user == '#')
+                        continue;
+                if (!str_skip(rest, ":oath:") && !str_skip(rest, ":u2f:") && !str_skip(rest, ":yubico:"))
+                        return -EBADMSG;
+                *rest = '\0';
+                r = json_add_new(users, user, json_tokener_parse("{\"old-format\":{}}"));
+        }
+        return r;
+}
+
+int factors_parse(const char *text, json_object **ret)
+{
+        AUTO_JSON *file = NULL;
+        const char *json = first_character(text) == '{' ? text : "{}";
+        int r = json_parse(json, strlen(json), &file);
+
+        if (r >= 0 && !json_object_object_get_ex(file, "users", NULL))
+                r = json_add_new(file, "users", json_object_new_object());
+        if (r >= 0 && factors_is_old_format(text))
+                r = parse_old_format(text, json_get(file, "users"));
+        if (r < 0 || !is_object(json_get(file, "users")))
+                return r == -ENOMEM ? r : -EBADMSG;
+        json_object_object_foreach (json_get(file, "users"), user, factors) {
+                (void) user;
+                if (!is_object(factors))
+                        return -EBADMSG;
+        }
+        *ret = TAKE(file);
+        return 0;
+}
+
+static bool is_enabled(json_object *entry)
+{
+        return json_get_bool(entry, "enable", true);
+}
+
+bool factors_are_required(json_object *factors)
+{
+        if (!factors)
+                return false;
+        json_object_object_foreach (factors, type, entries) {
+                (void) type;
+                if (is_object(entries) || json_object_is_type(entries, json_type_string))
+                        return true;
+                for (size_t i = 0; i < count(entries); i++)
+                        if (is_enabled(json_object_array_get_idx(entries, i)))
+                                return true;
+        }
+        return false;
+}
+
+/* "entry" is the URI until its first use, then {"totp": URI, "last-count": period}. NULL if it is disabled. */
+static const char *get_uri(json_object *entry)
+{
+        if (!is_enabled(entry))
+                return NULL;
+        return json_get_string(entry, "entry") ?: json_get_string(json_get(entry, "entry"), "totp");
+}
+
+int factors_get_challenge(json_object *factors, json_object **ret)
+{
+        AUTO_JSON *challenge = json_object_new_object();
+        AUTO_JSON *unused = json_object_new_array();
+        const json_object *totps = json_get(factors, "totp"),
+                          *keys = json_get(json_get(factors, "recovery"), "entries");
+        int r = challenge && unused ? 0 : -ENOMEM;
+        Totp totp;
+
+        for (size_t i = 0; r >= 0 && i < count(totps); i++)
+                if (totp_parse(get_uri(json_object_array_get_idx(totps, i)), &totp) >= 0)
+                        r = json_add_new(challenge, "totp", json_object_new_boolean(true));
+        for (size_t i = 0; r >= 0 && i < count(keys); i++)
+                if (json_object_array_get_idx(keys, i))
+                        r = json_push(unused, json_object_new_uint64(i));
+        if (r >= 0 && count(unused) > 0)
+                r = json_add(challenge, "recovery", TAKE(unused));
+        if (r < 0)
+                return r;
+        if (json_object_object_length(challenge) == 0)
+                return -ENOKEY;
+        *ret = TAKE(challenge);
+        return 0;
+}
+
+static int mark_used(json_object *entry, json_object *used, int64_t period)
+{
+        json_object *old = json_get(entry, "entry");
+        AUTO_JSON *state = is_object(old) ? json_object_get(old) : json_object_new_object();
+        int r;
+
+        if (period <= json_get_int(state, "last-count", -1) || period <= json_get_int(used, get_uri(entry), -1))
+                return -EALREADY;
+        r = json_add_int(used, get_uri(entry), period);
+        if (r >= 0 && state != old)
+                r = json_add_string(state, "totp", get_uri(entry));
+        if (r >= 0)
+                r = json_add_int(state, "last-count", period);
+        return r < 0 ? r : json_add(entry, "entry", TAKE(state));
+}
+
+int factors_use_totp(json_object *factors, json_object *used, const char *code, int64_t now)
+{
+        const json_object *entries = json_get(factors, "totp");
+
+        for (size_t i = 0; i < count(entries); i++) {
+                json_object *entry = json_object_array_get_idx(entries, i);
+                Totp totp;
+                int64_t period = totp_parse(get_uri(entry), &totp) < 0 ? -1 : totp_check(&totp, code, now);
+
+                if (period >= 0)
+                        return mark_used(entry, used, period);
+        }
+        return -EKEYREJECTED;
+}
+
+static void hash_key(const char *secret, const char *key, char ret[static HASH_SIZE])
+{
+        uint8_t digest[SHA256_DIGEST_SIZE];
+        struct hmac_sha256_ctx hmac;
+
+        hmac_sha256_set_key(&hmac, strlen(secret), (const uint8_t *) secret);
+        hmac_sha256_update(&hmac, strlen(key), (const uint8_t *) key);
+        hmac_sha256_digest(&hmac, sizeof(digest), digest);
+        base16_encode_update(ret, sizeof(digest), digest);
+        ret[HASH_SIZE - 1] = '\0';
+}
+
+int factors_use_recovery(json_object *factors, const char *key)
+{
+        json_object *recovery = json_get(factors, "recovery"), *hashes = json_get(recovery, "entries");
+        const char *secret = json_get_string(recovery, "secret");
+        char hash[HASH_SIZE];
+
+        if (!secret)
+                return -EKEYREJECTED;
+        hash_key(secret, key, hash);
+        for (size_t i = 0; i < count(hashes); i++)
+                if (crypto_is_equal(hash, HASH_SIZE - 1,
+                                    json_object_get_string(json_object_array_get_idx(hashes, i)) ?: ""))
+                        return json_object_array_put_idx(hashes, i, NULL) < 0 ? -ENOMEM : 0;
+        return -EKEYREJECTED;
+}
+
+static int push_row(json_object *rows, const char *type, json_object *entry)
+{
+        AUTO_JSON *row = json_object_new_object();
+
+        if (json_add_string(row, "type", type) < 0 ||
+            json_add_string(row, "id", json_get_string(entry, "id") ?: type) < 0 ||
+            json_add_int(row, "created", json_get_int(entry, "created", 0)) < 0 ||
+            json_add_bool01(row, "enable", is_enabled(entry)) < 0 ||
+            json_add_string(row, "description", json_get_string(entry, "description") ?: "") < 0)
+                return -ENOMEM;
+        return json_push(rows, TAKE(row));
+}
+
+json_object *factors_list(json_object *factors)
+{
+        AUTO_JSON *rows = json_object_new_array();
+
+        if (!factors || !rows)
+                return TAKE(rows);
+        json_object_object_foreach (factors, type, entries) {
+                if (is_object(entries) && push_row(rows, type, entries) < 0)
+                        return NULL;
+                for (size_t i = 0; i < count(entries); i++)
+                        if (push_row(rows, type, json_object_array_get_idx(entries, i)) < 0)
+                                return NULL;
+        }
+        return TAKE(rows);
+}
+
+/* The type of the entry, or NULL. */
+static const char *locate(json_object *factors, const char *id, size_t *ret_index)
+{
+        if (!factors)
+                return NULL;
+        json_object_object_foreach (factors, type, entries) {
+                for (size_t i = 0; i < count(entries); i++)
+                        if (str_eq(json_get_string(json_object_array_get_idx(entries, i), "id"), id)) {
+                                *ret_index = i;
+                                return type;
+                        }
+        }
+        return NULL;
+}
+
+json_object *factors_find(json_object *factors, const char *id)
+{
+        size_t index = 0;
+        const char *type = locate(factors, id, &index);
+
+        return type ? json_object_array_get_idx(json_get(factors, type), index) : NULL;
+}
+
+bool factors_remove(json_object *factors, const char *id)
+{
+        size_t index = 0;
+        const char *type = is_object(json_get(factors, id)) ? id : locate(factors, id, &index);
+
+        if (!type)
+                return false;
+        if (count(json_get(factors, type)) > 1)
+                (void) json_object_array_del_idx(json_get(factors, type), index, 1);
+        else
+                json_object_object_del(factors, type);
+        return true;
+}
+
+int factors_add_totp(json_object *factors, const char *id, const char *uri, const char *description, int64_t now)
+{
+        AUTO_JSON *entry = json_object_new_object();
+
+        if (json_add_string(entry, "id", id) < 0 || json_add_text(entry, "description", description ?: "") < 0 ||
+            json_add_int(entry, "created", now) < 0 || json_add_string(entry, "entry", uri) < 0)
+                return -ENOMEM;
+        if (count(json_get(factors, "totp")) == 0 && json_add_new(factors, "totp", json_object_new_array()) < 0)
+                return -ENOMEM;
+        return json_push(json_get(factors, "totp"), TAKE(entry));
+}
+
+static int push_key(const char *secret, json_object *keys, json_object *hashes)
+{
+        char key[sizeof("0000-0000-0000-0000")], hash[HASH_SIZE];
+        int r = crypto_make_hex(key, sizeof(key));
+
+        if (r < 0)
+                return r;
+        key[4] = key[9] = key[14] = '-';
+        hash_key(secret, key, hash);
+        r = json_push(keys, json_object_new_string(key));
+        return r < 0 ? r : json_push(hashes, json_object_new_string(hash));
+}
+
+int factors_add_recovery(json_object *factors, int64_t now, json_object **ret_keys)
+{
+        AUTO_JSON *recovery = json_object_new_object();
+        AUTO_JSON *keys = json_object_new_array();
+        AUTO_JSON *hashes = json_object_new_array();
+        char secret[17];
+        int r = keys && hashes ? crypto_make_hex(secret, sizeof(secret)) : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < RECOVERY_KEYS; i++)
+                r = push_key(secret, keys, hashes);
+        if (r < 0)
+                return r;
+        if (json_add_string(recovery, "secret", secret) < 0 || json_add(recovery, "entries", TAKE(hashes)) < 0 ||
+            json_add_int(recovery, "created", now) < 0 || json_add(factors, "recovery", TAKE(recovery)) < 0)
+                return -ENOMEM;
+        *ret_keys = TAKE(keys);
+        return 0;
+}

@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Copies the users and groups of a directory into user.cfg, as NAME@REALM and NAME-REALM. The directory is read before
+ * the file is locked. A user who has vanished keeps their second factors: they may return, with their ACLs.
+ */
+#include "access/access.h"
+#include "access/login/domains.h"
+#include "access/login/realm.h"
+#include "access/login/state.h"
+#include "access/names.h"
+#include "base/parse.h"
+
+#define LIST_TIMEOUT_S 600
+
+typedef struct Sync {
+        char *realm;
+        bool has_users, has_groups, enables_new, is_dry_run;
+        bool removes_entries, removes_acls, removes_properties;
+        json_object *found; /* the answer of "ldap-list" */
+} Sync;
+
+static void sync_free(void *data)
+{
+        Sync *s = data;
+
+        json_putp(&s->found);
+        free(s->realm);
+        free(s);
+}
+
+/* NAME if `id` is NAME, the separator and the realm; else NULL. The caller frees it. */
+static char *name_in_realm(const char *id, char separator, const char *realm)
+{
+        size_t len = strlen(id), suffix = strlen(realm) + 1;
+
+        return len > suffix && id[len - suffix] == separator && str_ends_with(id, realm) ? strndup(id, len - suffix)
+                                                                                         : NULL;
+}
+
+/* "ops-eu-office" is a group of the realm "eu-office", if there is one, and not of "office". */
+static bool is_foreign_group(const Job *j, const Sync *s, const char *id)
+{
+        for (const char *p = strchr(id, '-'); p && !str_eq(p + 1, s->realm); p = strchr(p + 1, '-'))
+                if (login_get_realm_type(job_get_core(j), p + 1))
+                        return true;
+        return false;
+}
+
+static void remove_entry(UserConfig *u, const char *id, bool is_group)
+{
+        Records acls;
+
+        for (size_t i = u->tokens.n; !is_group && i-- > 0;) {
+                const Token *token = u->tokens.items[i];
+                char token_id[LOGIN_ID_SIZE];
+
+                (void) snprintf(token_id, sizeof(token_id), "%s", token->record.id);
+                if (id_belongs_to(token_id, id))
+                        users_remove_token(u, token_id);
+        }
+        /* Whether the entry's ACLs are removed is an option of its own. */
+        acls = u->acls;
+        u->acls = (Records) { 0 };
+        (is_group ? users_remove_group : users_remove_user)(u, id);
+        u->acls = acls;
+}
+
+static int remove_vanished(const Job *j, UserConfig *u, const Sync *s, bool is_group)
+{
+        const Records *records = is_group ? &u->groups : &u->users;
+        json_object *found = json_get(s->found, is_group ? "groups" : "users");
+
+        for (size_t i = records->n; i-- > 0;) {
+                const char *id = ((const Record *) records->items[i])->id, *kind = is_group ? "group" : "user";
+                AUTO(freep) char *name = name_in_realm(id, is_group ? '-' : '@', s->realm), *subject = NULL;
+
+                if (!name || json_get(found, name) || (is_group && is_foreign_group(j, s, id)))
+                        continue;
+                if (str_printf(&subject, "%s%s", is_group ? "@" : "", id) < 0)
+                        return -ENOMEM;
+                job_log(j, "%s '%s' has vanished: %s it, %s its ACLs", kind, id,
+                        s->removes_entries ? "removing" : "keeping", s->removes_acls ? "removing" : "keeping");
+                if (s->removes_acls)
+                        users_remove_acls(u, NULL, subject, NULL);
+                if (s->removes_entries)
+                        remove_entry(u, subject + is_group, is_group);
+        }
+        return 0;
+}
+
+static int set_fields(User *user, json_object *fields, const Sync *s)
+{
+        const struct {
+                const char *name;
+                char **text;
+                bool is_plain; /* user.cfg has no encoding for it */
+        } texts[] = {
+                { "firstname", &user->firstname },    { "lastname", &user->lastname },
+                { "comment", &user->record.comment }, { "email", &user->email, true },
+                { "keys", &user->keys, true },
+        };
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < sizeof(texts) / sizeof(texts[0]); i++) {
+                const char *value = json_get_string(fields, texts[i].name);
+                bool is_tfa_mark = texts[i].text == &user->keys && str_eq(user->keys, "x");
+
+                if (value &&
+                    (strlen(value) > 2048 || str_has_control(value) || (texts[i].is_plain && strchr(value, ':'))))
+                        continue;
+                if (value || (s->removes_properties && !is_tfa_mark))
+                        r = record_set_text(texts[i].text, value);
+        }
+        if (s->removes_properties)
+                user->expire = 0;
+        /* Invalid values change nothing. */
+        if (!str_skip(json_get_string(fields, "expire") ?: "-", "-"))
+                (void) parse_i64(json_get_string(fields, "expire"), &user->expire);
+        if (json_get(fields, "enable"))
+                (void) parse_bool(json_get_string(fields, "enable"), &user->is_enabled);
+        return r;
+}
+
+static int skip(const Job *j, const char *kind, const char *id)
+{
+        char shown[128];
+
+        job_log(j, "skipping %s '%s': this name can't be used", kind, str_show(id, strlen(id), shown, sizeof(shown)));
+        return 0;
+}
+
+static int sync_user(const Job *j, UserConfig *u, const Sync *s, const char *name, json_object *fields)
+{
+        AUTO(freep) char *id = NULL;
+        User *user;
+        bool is_new;
+
+        if (str_printf(&id, "%s@%s", name, s->realm) < 0)
+                return -ENOMEM;
+        if (!user_id_is_valid(id) || !user_id_is_safe(id))
+                return skip(j, "user", id);
+        is_new = !records_find(&u->users, id);
+        user = users_ensure_user(u, id);
+        if (!user || set_fields(user, fields, s) < 0)
+                return -ENOMEM;
+        if (is_new) {
+                user->is_enabled &= s->enables_new;
+                job_log(j, "adding user '%s'", id);
+        }
+        return 0;
+}
+
+static int sync_group(const Job *j, UserConfig *u, const Sync *s, const char *name, json_object *members)
+{
+        AUTO(freep) char *id = NULL;
+        Group *group;
+        int r = str_printf(&id, "%s-%s", name, s->realm);
+
+        if (r < 0)
+                return r;
+        if (!group_id_is_valid(id) || is_foreign_group(j, s, id))
+                return skip(j, "group", id);
+        if (!records_find(&u->groups, id))
+                job_log(j, "adding group '%s'", id);
+        group = users_ensure_group(u, id);
+        if (!group)
+                return -ENOMEM;
+        strlist_deinit(&group->users);
+        if (s->removes_properties)
+                r = record_set_text(&group->record.comment, NULL);
+        for (size_t i = 0; r >= 0 && i < json_object_array_length(members); i++) {
+                AUTO(freep) char *user = NULL;
+
+                r = str_printf(&user, "%s@%s", json_object_get_string(json_object_array_get_idx(members, i)), s->realm);
+                if (r >= 0 && records_find(&u->users, user) && user_id_is_safe(user))
+                        r = members_set(&group->users, user, true);
+        }
+        return r;
+}
+
+static int sync_all(const Job *j, UserConfig *u, const Sync *s, bool is_group)
+{
+        const char *kind = is_group ? "groups" : "users";
+        json_object *found = json_get(s->found, kind);
+        int r = remove_vanished(j, u, s, is_group);
+
+        json_object_object_foreach (found, name, value) {
+                if (r >= 0)
+                        r = (is_group ? sync_group : sync_user)(j, u, s, name, value);
+        }
+        job_log(j, "%s in the directory: %d", kind, json_object_object_length(found));
+        return r;
+}
+
+static int edit(Job *j, UserConfig *u, void *data, struct storaged_error *err)
+{
+        const Sync *s = data;
+
+        if ((s->has_users && sync_all(j, u, s, false) < 0) || (s->has_groups && sync_all(j, u, s, true) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+static int edit_copy(Job *j, Sync *s, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO(users_freep) UserConfig *copy = NULL;
+        int r = access_check_known(job_get_core(j), err);
+
+        if (r >= 0)
+                r = users_format(access_get_users(job_get_core(j)), &text);
+        if (r >= 0)
+                r = users_parse(text.data ?: "", text.len, &copy);
+        job_log(j, "dry run: nothing is changed");
+        return r < 0 ? r : edit(j, copy, s, err);
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Sync *s = data;
+        Core *c = job_get_core(j);
+        json_object *realm = realm_find(c, s->realm, err);
+        AUTO_JSON *args = realm_make_args(c, s->realm, realm);
+        const VerifierCall call = { "ldap-list", args, s->realm, .timeout_s = LIST_TIMEOUT_S };
+        int r = realm ? json_add_bool01(args, "groups", s->has_groups) : err->code;
+
+        (void) ret;
+        if (r >= 0)
+                r = job_verify(j, c->login->verifiers, &call, &s->found, err);
+        if (r < 0)
+                return r;
+        return s->is_dry_run ? edit_copy(j, s, err) : job_edit_users(j, edit, s, err);
+}
+
+static const char *get_option(json_object *options, json_object *realm, const char *name,
+                              char buf[static DOMAIN_PART_SIZE])
+{
+        return json_get_string(options, name) ?: domain_get_part(realm, "sync-defaults-options", name, buf);
+}
+
+static bool get_flag(json_object *options, json_object *realm, const char *name, bool value)
+{
+        char buf[DOMAIN_PART_SIZE];
+
+        (void) parse_bool(get_option(options, realm, name, buf) ?: "", &value);
+        return value;
+}
+
+static int read_options(Sync *s, json_object *options, json_object *realm, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        char buffers[2][DOMAIN_PART_SIZE];
+        const char *scope = get_option(options, realm, "scope", buffers[0]);
+        const char *vanished = get_option(options, realm, "remove-vanished", buffers[1]);
+
+        if (!domain_is_directory(realm))
+                return error_set_param(err, -EINVAL, "realm",
+                                       "realm '%s' can't be synced: its type is neither ldap nor ad", s->realm);
+        s->has_users = str_eq(scope, "users") || str_eq(scope, "both");
+        s->has_groups = str_eq(scope, "groups") || str_eq(scope, "both");
+        if (!s->has_users && !s->has_groups)
+                return error_set_param(err, -EINVAL, "scope",
+                                       "the realm has no default scope: use users, groups or both");
+        s->enables_new = get_flag(options, realm, "enable-new", true);
+        s->is_dry_run = get_flag(options, NULL, "dry-run", false);
+        if (!vanished) {
+                s->removes_entries = s->removes_properties = get_flag(options, realm, "full", false);
+                s->removes_acls = get_flag(options, realm, "purge", false);
+                return 0;
+        }
+        if (strlist_split(&words, vanished, ";,") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        s->removes_entries = strlist_has(&words, "entry");
+        s->removes_acls = strlist_has(&words, "acl");
+        s->removes_properties = strlist_has(&words, "properties");
+        if (!str_eq(vanished, "none") &&
+            words.n != (size_t) s->removes_entries + s->removes_acls + s->removes_properties)
+                return error_set_param(err, -EINVAL, "remove-vanished",
+                                       "invalid value '%s': use none, or some of acl;entry;properties", vanished);
+        return 0;
+}
+
+void realm_sync_begin(Core *c, const char *name, json_object *options, const char *user, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        json_object *realm = realm_find(c, name, &err);
+        AUTO(freep) Sync *s = calloc(1, sizeof(*s));
+        AUTO(freep) char *copy = strdup(name);
+        JobSpec spec = { .id = copy, .has_task = true, .user = user, .run = run, .free_data = sync_free };
+
+        if (s && copy)
+                s->realm = copy;
+        else
+                (void) error_set(&err, -ENOMEM, "out of memory");
+        if (!s || err.code < 0 || read_options(s, options, realm, &err) < 0) {
+                fn(userdata, NULL, &err);
+                return;
+        }
+        s->realm = TAKE(copy);
+        spec.name = s->is_dry_run ? "auth-realm-sync-test" : "auth-realm-sync";
+        spec.data = TAKE(s);
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The password of a realm's bind_dn is kept in priv/realm/NAME.pw. Only storaged-login reads it. */
+#include "access/login/realm.h"
+
+#include <regex.h>
+
+#include "access/login/domains.h"
+#include "access/login/state.h"
+#include "access/names.h"
+#include "base/digest.h"
+
+typedef struct Realms {
+        json_object *all;
+        char digest[DIGEST_SHA1_HEX];
+} Realms;
+
+static int parse_file(const char *text, size_t len, void **ret)
+{
+        AUTO(freep) Realms *realms = calloc(1, sizeof(*realms));
+        int r = !realms ? -ENOMEM : strlen(text) != len ? -EBADMSG : domains_parse(text, &realms->all);
+
+        if (r < 0)
+                return r;
+        digest_sha1_hex(text, len, realms->digest);
+        *ret = TAKE(realms);
+        return 0;
+}
+
+static void free_file(void *realms)
+{
+        json_putp(&((Realms *) realms)->all);
+        free(realms);
+}
+
+const AccessFileType login_domains_file = { "domains.cfg", "file-domains_cfg", parse_file, free_file };
+
+json_object *realm_get_all(Core *c, struct storaged_error *err)
+{
+        const Realms *realms = access_file_get(c, &login_domains_file);
+
+        if (!realms)
+                (void) login_fail_unread(&login_domains_file, err);
+        return realms ? realms->all : NULL;
+}
+
+static json_object *find_in(json_object *all, const char *name, struct storaged_error *err)
+{
+        json_object *realm = realm_id_is_valid(name) ? json_get(all, name) : NULL;
+
+        if (all && !realm)
+                (void) error_set_param(err, -ENOENT, "realm", "realm '%s' does not exist", name);
+        return realm;
+}
+
+json_object *realm_find(Core *c, const char *name, struct storaged_error *err)
+{
+        return find_in(realm_get_all(c, err), name, err);
+}
+
+const char *realm_get_digest(Core *c)
+{
+        return ((const Realms *) access_file_get(c, &login_domains_file))->digest;
+}
+
+const char *login_get_realm_type(Core *c, const char *realm)
+{
+        return json_get_string(realm_find(c, realm, NULL), "type");
+}
+
+json_object *realm_make_args(const Core *c, const char *name, json_object *realm)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        if (json_add(args, "config", json_object_get(realm)) < 0 || json_add_string(args, "realm", name) < 0 ||
+            json_add_string(args, "root", c->paths.root) < 0 || json_add_string(args, "priv", c->paths.priv) < 0)
+                return NULL;
+        return TAKE(args);
+}
+
+/* --- changes */
+
+#define ATTRIBUTE "[A-Za-z0-9][A-Za-z0-9.-]*"
+#define LIST_OF(item, separator) "^(" item ")(" separator "(" item "))*$"
+#define VANISHED "(acl|entry|properties)"
+
+static const struct {
+        const char *keys[3], *pattern, *advice;
+} forms[] = {
+        { { "server1", "server2" },
+          "^([A-Za-z0-9_.-]+|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$",
+          "a host name or an IP address, without scheme or port" },
+        { { "user_attr", "group_name_attr" }, "^" ATTRIBUTE "$", "the name of an LDAP attribute" },
+        { { "user_classes", "group_classes" }, LIST_OF(ATTRIBUTE, "[,; ]+"), "a list of object classes" },
+        { { "capath", "cert", "certkey" }, "^/", "an absolute path" },
+        { { "domain" }, "^[^ ]+$", "a name like example.org" },
+        { { "tfa" },
+          "^((digits=[678]|step=[1-9][0-9]{1,3}),)*type=oath(,(digits=[678]|step=[1-9][0-9]{1,3}))*$",
+          "type=oath, which requires TOTP" },
+        { { "sync_attributes" },
+          LIST_OF("(comment|email|enable|expire|firstname|keys|lastname)=" ATTRIBUTE, ", *"),
+          "a list like email=mail,firstname=givenName" },
+        { { "sync-defaults-options" },
+          LIST_OF("scope=(users|groups|both)|(enable-new|full|purge)=[01]|remove-vanished=(none|" VANISHED "(;" VANISHED
+                  ")*)",
+                  ","),
+          "a list like scope=both,enable-new=1,remove-vanished=acl;entry" },
+};
+
+static int check_forms(json_object *options, struct storaged_error *err)
+{
+        for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++)
+                for (size_t k = 0; k < 3 && forms[i].keys[k]; k++) {
+                        const char *key = forms[i].keys[k], *value = json_get_string(options, key);
+                        regex_t pattern;
+                        bool is_valid;
+
+                        if (!value)
+                                continue;
+                        if (regcomp(&pattern, forms[i].pattern, REG_EXTENDED | REG_NOSUB) != 0)
+                                return -ENOMEM;
+                        is_valid = regexec(&pattern, value, 0, NULL, 0) == 0;
+                        regfree(&pattern);
+                        if (!is_valid)
+                                return error_set_param(err, -EINVAL, key, "invalid value '%s': use %s", value,
+                                                       forms[i].advice);
+                }
+        return 0;
+}
+
+/* `realm` is the result of the change. */
+static int check_options(json_object *realm, const RealmChange *change, struct storaged_error *err)
+{
+        static const char *const of_ldap[] = { "server1", "base_dn", "user_attr", NULL }, *const of_ad[] = { "server1",
+                                                                                                             "domain",
+                                                                                                             NULL };
+        const char *type = json_get_string(realm, "type");
+        bool is_directory = domain_is_directory(realm), is_ad = str_eq(type, "ad");
+
+        json_object_object_foreach (change->options, key, value) {
+                bool is_common = str_eq(key, "comment") || str_eq(key, "default") || str_eq(key, "tfa");
+
+                if (value && !is_common && (!is_directory || (str_eq(key, "domain") && !is_ad)))
+                        return error_set_param(err, -EINVAL, key, "a realm of type '%s' has no such option", type);
+        }
+        if (!is_directory && (change->password || change->checks_connection))
+                return error_set_param(err, -EINVAL, change->password ? "password" : "check-connection",
+                                       "a realm of type '%s' has no such option", type);
+        for (const char *const *needed = is_ad ? of_ad : of_ldap; is_directory && *needed; needed++)
+                if (!json_get(realm, *needed))
+                        return error_set_param(err, -EINVAL, *needed, "a realm of type '%s' needs this option", type);
+        return check_forms(change->options, err);
+}
+
+static int store_password(Core *c, void *data, struct storaged_error *err)
+{
+        const RealmChange *change = data;
+        AUTO(freep) char *directory = NULL, *path = NULL, *old_path = NULL;
+        int r;
+
+        if (str_printf(&directory, "%s/realm", c->paths.priv) < 0 ||
+            str_printf(&path, "%s/%s.pw", directory, change->name) < 0 ||
+            str_printf(&old_path, "%s/ldap/%s.pw", c->paths.priv, change->name) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (change->password && change->password[0])
+                r = fs_mkdir_p(directory, 0700)
+                            ?: fs_write_atomic(path, change->password, strlen(change->password), 0600);
+        else
+                r = fs_unlink(path) ?: fs_unlink(old_path);
+        return r < 0 ? error_set(err, r, "can't change %s: %s", path, fs_strerror(r)) : 0;
+}
+
+static int probe(Job *j, json_object *realm, const RealmChange *change, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO_JSON *args = realm_make_args(c, change->name, realm);
+
+        if (!args || json_add_string(args, "bind-password", change->password ?: change->type ? "" : NULL) < 0)
+                return -ENOMEM;
+        return job_verify(j, c->login->verifiers, &(VerifierCall) { "ldap-probe", args, change->name }, NULL, err);
+}
+
+static int check_target(const char *text, size_t len, const RealmChange *change, struct storaged_error *err)
+{
+        AUTO_JSON *all = NULL;
+        char digest[DIGEST_SHA1_HEX];
+        int r = domains_parse(text, &all);
+
+        if (r < 0)
+                return r;
+        if (strlen(text) != len)
+                return error_set(err, -EBADMSG, "domains.cfg contains a NUL byte: repair it first");
+        digest_sha1_hex(text, len, digest);
+        if (change->digest && !str_eq(change->digest, digest))
+                return error_set_param(err, -EBUSY, "digest", "domains.cfg was changed meanwhile: read it again");
+        if (!change->type)
+                return find_in(all, change->name, err) ? 0 : err->code;
+        if (!realm_id_is_valid(change->name))
+                return error_set_param(err, -EINVAL, "realm",
+                                       "invalid name '%s': use a letter, followed by letters, digits, '.', '-' or '_'",
+                                       change->name);
+        if (json_get(all, change->name))
+                return error_set_param(err, -EEXIST, "realm", "realm '%s' already exists", change->name);
+        return 0;
+}
+
+static int edit_realm(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+{
+        const RealmChange *change = data;
+        AUTO_JSON *all = NULL;
+        int r = check_target(text, len, change, err);
+
+        /* Only pam and pve exist without a section, and their names are their types. */
+        if (r >= 0)
+                r = domains_set(text, change->name, change->type ?: change->name, change->options, to);
+        if (r >= 0)
+                r = domains_parse(to->data, &all);
+        if (r >= 0)
+                r = check_options(json_get(all, change->name), change, err);
+        if (r >= 0 && change->checks_connection)
+                r = probe(j, json_get(all, change->name), change, err);
+        /* A new realm must not inherit the password of a former one. */
+        if (r >= 0 && (change->password || change->type))
+                r = job_aside(j, store_password, data, err);
+        return r;
+}
+
+int job_realm_change(Job *j, const RealmChange *change, struct storaged_error *err)
+{
+        return job_edit_file(j, &login_domains_file, edit_realm, (void *) change, err);
+}
+
+static int remove_realm(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+{
+        const RealmChange *change = data;
+        int r = check_target(text, len, change, err);
+
+        if (r >= 0)
+                r = domains_remove(text, change->name, to);
+        return r < 0 ? r : job_aside(j, store_password, data, err);
+}
+
+int job_realm_remove(Job *j, const char *name, struct storaged_error *err)
+{
+        if (str_eq(name, "pam") || str_eq(name, "pve"))
+                return error_set_param(err, -EINVAL, "realm", "realm '%s' is built in and can't be removed", name);
+        return job_edit_file(j, &login_domains_file, remove_realm, &(RealmChange) { .name = name }, err);
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The state of logins, and the signing key. The first login creates the key; whichever node first finds it a day old
+ * replaces it. Without quorum the old key stays in use, or, if there is none, one that only this process knows.
+ */
+#include "access/login/state.h"
+
+#include "access/login/crypto.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "wire/json.h"
+
+#define ROTATION_CHECK_USEC (900 * USEC_PER_SEC)
+
+static int parse_keys(const char *text, size_t len, void **ret)
+{
+        KeyRing *ring = calloc(1, sizeof(*ring));
+
+        (void) len;
+        if (!ring)
+                return -ENOMEM;
+        keyring_parse(ring, text);
+        *ret = ring;
+        return 0;
+}
+
+const AccessFileType login_keys_file = { "priv/storaged/ticket.keys", "storaged-ticket-keys", parse_keys, free };
+
+KeyRing login_get_keys(Core *c)
+{
+        const KeyRing *stored = access_file_get(c, &login_keys_file);
+        KeyRing ring = stored ? *stored : (KeyRing) { 0 };
+
+        ring.local = c->login->local_key;
+        return ring;
+}
+
+static int rotate(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf next = STRBUF_INIT;
+        AUTO(freep) char *text = NULL;
+        ClusterLock *lock = NULL;
+        KeyRing ring = { 0 };
+        int r = job_lock(j, login_keys_file.lock, false, LOGIN_LOCK_WAIT_USEC, &lock, err);
+
+        (void) data, (void) ret;
+        if (r >= 0)
+                r = job_read_file(j, &login_keys_file, &text, NULL, err);
+        keyring_parse(&ring, text ?: "");
+        if (r >= 0 && keyring_is_due(&ring, time(NULL))) {
+                r = keyring_rotate(&ring, time(NULL), &next);
+                if (r >= 0)
+                        r = job_write_file(j, &login_keys_file, lock, next.data, err);
+        }
+        (void) cluster_lock_release(lock);
+        access_files_expire(job_get_core(j)); /* another node may have been faster */
+        if (r < 0 && r != -ECANCELED)
+                log_warning("can't store a new key for tickets: %s", err->text[0] ? err->text : strerror(-r));
+        return r;
+}
+
+static void on_rotated(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) reply, (void) err;
+        ((Login *) userdata)->is_rotating = false;
+}
+
+static bool can_write(const Core *c)
+{
+        return c->locks && membership_is_quorate(c->members);
+}
+
+static void rotate_if_due(Core *c)
+{
+        KeyRing ring = login_get_keys(c);
+
+        if (!ring.current.secret[0] || !keyring_is_due(&ring, time(NULL)) || !can_write(c) || c->login->is_rotating)
+                return;
+        c->login->is_rotating = true;
+        job_begin(c, &(JobSpec) { .name = "rotate", .id = "ticket.keys", .run = rotate }, on_rotated, c->login);
+}
+
+void job_login_prepare_key(Job *j)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+
+        if (!login_get_keys(c).current.secret[0] && can_write(c))
+                (void) rotate(j, NULL, NULL, &err);
+        rotate_if_due(c);
+}
+
+static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        (void) usec;
+        rotate_if_due(userdata);
+        (void) sd_event_source_set_time_relative(source, ROTATION_CHECK_USEC);
+        return sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
+}
+
+int login_open(Core *c, const char *worker_path)
+{
+        const char *slash = strrchr(worker_path, '/');
+        AUTO(freep) char *program = NULL;
+        Login *l = c->login = calloc(1, sizeof(*l));
+        int r;
+
+        if (!l)
+                return -ENOMEM;
+        l->attempts = json_object_new_object();
+        r = l->attempts ? crypto_make_hex(l->local_key.secret, sizeof(l->local_key.secret)) : -ENOMEM;
+        if (r >= 0)
+                r = str_printf(&program, "%.*sstoraged-login", slash ? (int) (slash + 1 - worker_path) : 0,
+                               worker_path);
+        if (r >= 0)
+                r = verifiers_new(&l->verifiers, c->event, program);
+        if (r >= 0)
+                r = sd_event_add_time_relative(c->event, &l->rotation_timer, CLOCK_MONOTONIC, ROTATION_CHECK_USEC, 0,
+                                               on_timer, c);
+        return r;
+}
+
+void login_close(Core *c)
+{
+        if (!c->login)
+                return;
+        (void) sd_event_source_disable_unref(c->login->rotation_timer);
+        (void) verifiers_free(c->login->verifiers);
+        json_putp(&c->login->attempts);
+        free(TAKE(c->login));
+}
+
+void login_log_failure(const char *address, const char *user, const char *reason)
+{
+        char name[128], why[512];
+
+        /* A stranger chooses the name: it must not look like more fields, or like another line. */
+        (void) str_show(user, strlen(user), name, sizeof(name));
+        for (char *p = name; (p = strpbrk(p, " =")); p++)
+                *p = '?';
+        log_error("authentication failure; rhost=%s user=%s msg=%s", address ?: "", name,
+                  str_show(reason, strlen(reason), why, sizeof(why)));
+}
+
+int login_fail_unread(const AccessFileType *type, struct storaged_error *err)
+{
+        return error_set(err, -EAGAIN, "%s is damaged or could not be read yet: see the log of storaged", type->name);
+}

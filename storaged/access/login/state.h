@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What the files of access/login/ share. */
+#include "access/login.h"
+#include "access/login/signed.h"
+#include "access/login/verifiers.h"
+
+/* A login does without a write that would take longer: clients wait only 5 s. */
+#define LOGIN_LOCK_WAIT_USEC UINT64_C(2000000)
+
+typedef struct Login {
+        Verifiers *verifiers;
+        SigningKey local_key;
+        sd_event_source *rotation_timer;
+        bool is_rotating;
+        json_object *attempts; /* by user: what this node knows about their second factors (tfa.c) */
+} Login;
+
+KeyRing login_get_keys(Core *c);
+/* Creates the cluster's key if there is none, or begins to replace an old one. Logins go on if that fails. */
+void job_login_prepare_key(Job *j);
+/* The line that dist/fail2ban.conf matches. */
+void login_log_failure(const char *address, const char *user, const char *reason);
+/* -EAGAIN, for a file of which access_file_get() has no content. */
+int login_fail_unread(const AccessFileType *type, struct storaged_error *err);
+/* password.c: asks the user's realm. `err` is for the log only. */
+int job_check_password(Job *j, const char *userid, const char *password, const char *address,
+                       struct storaged_error *err);

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Time-based one-time passwords (RFC 6238), by liboath. Pure; fuzzed. */
+#include <stddef.h>
+#include <stdint.h>
+
+typedef struct Totp {
+        char secret[128];
+        size_t secret_len;
+        unsigned digits, period;
+        int algorithm; /* flags for liboath */
+} Totp;
+
+/* "otpauth://totp/LABEL?secret=BASE32&…". -EINVAL also for what would make tfa.cfg unreadable for Proxmox VE. */
+int totp_parse(const char *uri, Totp *ret);
+/* The URI for a key in user.cfg, where keys were kept before tfa.cfg. -EINVAL: it is not a TOTP key. */
+int totp_convert_key(const char *key, const char *digits, const char *period, char **ret);
+/* The number of the period whose code this is: the current one or a neighbour. Negative if the code is wrong. */
+int64_t totp_check(const Totp *totp, const char *code, int64_t now);

@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Each realm has its own few processes, so one whose server hangs delays no other. A free process goes to the address
+ * with the fewest recent attempts that have not succeeded, and among equals to the user with the fewest: whoever
+ * guesses passwords waits behind everybody else, and is the first to be dropped from a full queue.
+ */
+#include "access/login/verifiers.h"
+
+#include <arpa/inet.h>
+
+#include "base/clock.h"
+#include "host/worker.h"
+
+#define HASHING_MAX 2u /* processes that only compute */
+#define ASKING_MAX 8u  /* of a realm that waits for a server */
+#define WAITING_MAX (JOBS_MAX / 8)
+#define TIMEOUT_S 15u
+#define IDLE_USEC (10 * USEC_PER_SEC)
+#define HALF_LIFE_USEC (60 * USEC_PER_SEC)
+#define COUNTERS 1024u
+
+typedef struct Turn {
+        TAILQ_ENTRY(Turn) entry;
+        const VerifierCall *call;
+        unsigned *by_address, *by_user;
+        uint64_t since_usec;
+        JobCall *waiter; /* NULL unless it is waiting in the queue */
+        bool is_running;
+} Turn;
+
+struct Verifiers {
+        WorkerPool *pool;
+        TAILQ_HEAD(, Turn) turns; /* the oldest first */
+        Worker *spare;            /* an idle process for hashes */
+        sd_event_source *idle_timer;
+        unsigned by_address[COUNTERS], by_user[COUNTERS]; /* by hash, so that strangers can't make them grow */
+        uint64_t halved_usec;
+};
+
+static int on_idle(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Verifiers *v = userdata;
+
+        (void) source, (void) usec;
+        v->spare = worker_free(v->spare);
+        return 0;
+}
+
+int verifiers_new(Verifiers **ret, sd_event *event, const char *program)
+{
+        static const WorkerLimits limits = { .max_workers = 256, .max_abandoned = 32 };
+        Verifiers *v = calloc(1, sizeof(*v));
+        int r;
+
+        if (!v)
+                return -ENOMEM;
+        TAILQ_INIT(&v->turns);
+        r = worker_pool_new(&v->pool, event, program, &limits);
+        if (r >= 0)
+                r = sd_event_add_time(event, &v->idle_timer, CLOCK_MONOTONIC, UINT64_MAX, 0, on_idle, v);
+        if (r < 0)
+                (void) verifiers_free(v);
+        else
+                *ret = v;
+        return r;
+}
+
+Verifiers *verifiers_free(Verifiers *v)
+{
+        if (!v)
+                return NULL;
+        (void) sd_event_source_disable_unref(v->idle_timer);
+        (void) worker_free(v->spare);
+        (void) worker_pool_free(v->pool);
+        free(v);
+        return NULL;
+}
+
+/* --- the queue */
+
+static size_t counter_of(const void *data, size_t len)
+{
+        uint32_t hash = 2166136261u; /* FNV-1a */
+
+        for (size_t i = 0; i < len; i++)
+                hash = (hash ^ ((const uint8_t *) data)[i]) * 16777619u;
+        return hash % COUNTERS;
+}
+
+static void count_attempt(Verifiers *v, Turn *t)
+{
+        const char *address = t->call->address ?: "", *user = t->call->user ?: "";
+        uint64_t halvings = (t->since_usec - v->halved_usec) / HALF_LIFE_USEC;
+        struct in6_addr ip;
+
+        for (size_t i = 0; halvings > 0 && i < COUNTERS; i++) {
+                v->by_address[i] = halvings < 32 ? v->by_address[i] >> halvings : 0;
+                v->by_user[i] = halvings < 32 ? v->by_user[i] >> halvings : 0;
+        }
+        v->halved_usec += halvings * HALF_LIFE_USEC;
+        /* An IPv6 host can choose any address of its /64. */
+        if (inet_pton(AF_INET6, address, &ip) == 1 && !IN6_IS_ADDR_V4MAPPED(&ip))
+                t->by_address = &v->by_address[counter_of(&ip, 8)];
+        else
+                t->by_address = &v->by_address[counter_of(address, strlen(address))];
+        t->by_user = &v->by_user[counter_of(user, strlen(user))];
+        (*t->by_address)++;
+        (*t->by_user)++;
+}
+
+/* Lower comes first. */
+static uint64_t rank(const Turn *t)
+{
+        return (uint64_t) *t->by_address << 32 | *t->by_user;
+}
+
+static void turn_away(Turn *t)
+{
+        job_call_fail(TAKE(t->waiter), -EAGAIN, "too many logins are waiting for realm '%s': try again later",
+                      t->call->realm);
+}
+
+/* Called whenever one turn has come or gone. */
+static void advance(Verifiers *v, const VerifierCall *changed)
+{
+        unsigned n_running = 0, n_waiting = 0;
+        Turn *t, *first = NULL, *last = NULL;
+        uint64_t now = now_usec();
+
+        TAILQ_FOREACH (t, &v->turns, entry) {
+                bool is_same_realm = str_eq(t->call->realm, changed->realm);
+
+                n_running += t->is_running && is_same_realm;
+                if (t->waiter && now - t->since_usec > 2 * TIMEOUT_S * USEC_PER_SEC)
+                        turn_away(t);
+                if (!t->waiter)
+                        continue;
+                n_waiting++;
+                if (is_same_realm && (!first || rank(t) < rank(first)))
+                        first = t;
+                if (!last || rank(t) >= rank(last))
+                        last = t;
+        }
+        if (first && n_running < (changed->is_hash ? HASHING_MAX : ASKING_MAX)) {
+                first->is_running = true;
+                job_call_done(TAKE(first->waiter), NULL, NULL);
+        } else if (n_waiting > WAITING_MAX) {
+                turn_away(last);
+        }
+}
+
+static enum job_stop stop_waiting(void *data, bool is_end)
+{
+        (void) is_end;
+        ((Turn *) data)->waiter = NULL;
+        return JOB_STOP_OVER;
+}
+
+/* --- one call */
+
+static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
+{
+        Verifiers *v = userdata;
+
+        (void) why;
+        if (v->spare == w)
+                v->spare = worker_free(w);
+}
+
+static enum job_stop stop_call(void *data, bool is_end)
+{
+        Worker **w = data;
+
+        (void) is_end;
+        *w = worker_free(*w);
+        return JOB_STOP_OVER;
+}
+
+static int run(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret, struct storaged_error *err)
+{
+        /* PAM modules and libldap keep state, so they get a new process each time. */
+        AUTO(worker_freep) Worker *w = call->is_hash ? TAKE(v->spare) : NULL;
+        WorkerSpec spec = { .plugin_path = call->realm,
+                            .label = call->realm,
+                            .is_essential = call->is_hash,
+                            .gone = on_gone,
+                            .userdata = v };
+        WorkerCall request = { .op = call->op,
+                               .args = call->args,
+                               .fd = -1,
+                               .timeout_usec = (call->timeout_s ?: TIMEOUT_S) * USEC_PER_SEC,
+                               .done = job_call_on_body };
+        int r = w ? 0 : worker_new(v->pool, &spec, &w, err);
+
+        if (r < 0)
+                return r;
+        request.userdata = job_call_new(j, err, "asking realm '%s'", call->realm);
+        if (!request.userdata)
+                return err->code;
+        if (worker_call(w, &request, err) < 0)
+                job_call_done(request.userdata, NULL, err);
+        r = job_call_wait(request.userdata, stop_call, &w, ret, err);
+        if (call->is_hash && w && worker_is_idle(w) && !v->spare) {
+                v->spare = TAKE(w);
+                (void) sd_event_source_set_time_relative(v->idle_timer, IDLE_USEC);
+                (void) sd_event_source_set_enabled(v->idle_timer, SD_EVENT_ONESHOT);
+        }
+        return r;
+}
+
+int job_verify(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret, struct storaged_error *err)
+{
+        JobCall *waiter = job_call_new(j, err, "waiting for realm '%s'", call->realm);
+        Turn turn = { .call = call, .since_usec = now_usec(), .waiter = waiter };
+        int r;
+
+        if (!waiter)
+                return err->code;
+        count_attempt(v, &turn);
+        TAILQ_INSERT_TAIL(&v->turns, &turn, entry);
+        advance(v, call);
+        r = job_call_wait(waiter, stop_waiting, &turn, NULL, err);
+        if (r >= 0)
+                r = run(j, v, call, ret, err);
+        if (r >= 0) {
+                *turn.by_address -= *turn.by_address > 0;
+                *turn.by_user -= *turn.by_user > 0;
+        }
+        TAILQ_REMOVE(&v->turns, &turn, entry);
+        advance(v, call);
+        return r;
+}

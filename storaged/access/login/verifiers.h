@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The storaged-login processes, which hash passwords and ask PAM and LDAP, and the queue for them. */
+#include "core/job/job.h"
+
+typedef struct Verifiers Verifiers;
+
+typedef struct VerifierCall {
+        const char *op; /* access/verifier/ops.h */
+        json_object *args;
+        const char *realm;
+        const char *address, *user; /* who asks, for the order of the queue; may be NULL */
+        bool is_hash;               /* needs nothing but the CPU */
+        unsigned timeout_s;         /* 0: that of a login */
+} VerifierCall;
+
+int verifiers_new(Verifiers **ret, sd_event *event, const char *program);
+/* After all jobs have ended. */
+Verifiers *verifiers_free(Verifiers *v);
+/* -EAGAIN: too many are waiting. `ret` may be NULL. */
+int job_verify(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret, struct storaged_error *err);

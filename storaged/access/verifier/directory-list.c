@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Lists the users and groups of a directory, for a sync. An incomplete answer is an error: a sync may remove the rest.
+ */
+#include <ctype.h>
+
+#include "access/login/domains.h"
+#include "access/verifier/directory.h"
+
+#define PAGE_ENTRIES 500
+
+DEFINE_CLEANUP(LDAPControl *, ldap_control_free)
+DEFINE_CLEANUP(LDAPControl **, ldap_controls_free)
+
+static const char *const fields[] = { "enable", "expire", "firstname", "lastname", "email", "comment", "keys" };
+#define N_FIELDS (sizeof(fields) / sizeof(fields[0]))
+
+typedef struct Listing {
+        Directory directory;
+        json_object *users, *groups;
+        json_object *names; /* of the users, by normalized DN */
+} Listing;
+
+typedef struct Search {
+        const char *base, *classes, *filter;
+        const char **attributes;
+        int (*add)(Listing *l, const struct Search *s, LDAPMessage *entry, struct storaged_error *err);
+} Search;
+
+static void listing_deinit(Listing *l)
+{
+        directory_deinit(&l->directory);
+        json_putp(&l->users);
+        json_putp(&l->groups);
+        json_putp(&l->names);
+}
+
+/* The caller frees it. NULL if it is not text. */
+static char *copy_text(const struct berval *value)
+{
+        return value && value->bv_val && json_is_utf8(value->bv_val, value->bv_len)
+                       ? strndup(value->bv_val, value->bv_len)
+                       : NULL;
+}
+
+static char *first_value(LDAP *ldap, LDAPMessage *entry, const char *attribute)
+{
+        AUTO(ldap_value_free_lenp)
+        struct berval **values = entry && attribute ? ldap_get_values_len(ldap, entry, attribute) : NULL;
+
+        return values ? copy_text(values[0]) : NULL;
+}
+
+/* Free it with ldap_memfree(). NULL if it is not a DN. */
+static char *normalize(const char *dn)
+{
+        char *text = NULL;
+
+        if (!dn || ldap_dn_normalize(dn, LDAP_DN_FORMAT_LDAP, &text, LDAP_DN_FORMAT_LDAPV3) != LDAP_SUCCESS)
+                return NULL;
+        for (char *p = text; p && *p; p++)
+                *p = (char) tolower((unsigned char) *p);
+        return text;
+}
+
+static int add_user(Listing *l, const Search *s, LDAPMessage *entry, struct storaged_error *err)
+{
+        LDAP *ldap = l->directory.ldap;
+        AUTO(freep) char *name = first_value(ldap, entry, s->attributes[N_FIELDS]);
+        AUTO(ldap_memfreep) char *dn = ldap_get_dn(ldap, entry), *key = normalize(dn);
+        AUTO_JSON *user = json_object_new_object();
+        int r;
+
+        (void) err;
+        if (!name || !key)
+                return 0;
+        r = json_add_string(l->names, key, name);
+        for (size_t i = 0; r >= 0 && i < N_FIELDS; i++) {
+                AUTO(freep) char *value = first_value(ldap, entry, s->attributes[i]);
+
+                r = json_add_string(user, fields[i], value);
+        }
+        return r < 0 ? r : json_add_new(l->users, name, TAKE(user));
+}
+
+static char *name_from_dn(const char *dn)
+{
+        LDAPDN parts = NULL;
+        char *name;
+
+        if (!dn || ldap_str2dn(dn, &parts, LDAP_DN_FORMAT_LDAP) != LDAP_SUCCESS || !parts)
+                return NULL;
+        name = copy_text(&parts[0][0]->la_value);
+        ldap_dnfree(parts);
+        return name;
+}
+
+static int add_members(const Listing *l, LDAPMessage *entry, const char *attribute, json_object *members)
+{
+        AUTO(ldap_value_free_lenp) struct berval **values = ldap_get_values_len(l->directory.ldap, entry, attribute);
+
+        for (size_t i = 0; values && values[i]; i++) {
+                AUTO(freep) char *dn = copy_text(values[i]);
+                AUTO(ldap_memfreep) char *key = normalize(dn);
+                json_object *name = key ? json_get(l->names, key) : NULL;
+
+                if (name && json_push(members, json_object_get(name)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* Active Directory sends only the first 1500 members of a group, as "member;range=0-1499". */
+static bool is_truncated(LDAP *ldap, LDAPMessage *entry)
+{
+        BerElement *position = NULL;
+        bool has_range = false;
+
+        for (char *name = ldap_first_attribute(ldap, entry, &position); name;
+             name = ldap_next_attribute(ldap, entry, position)) {
+                has_range |= strcasestr(name, ";range=") != NULL;
+                ldap_memfree(name);
+        }
+        ber_free(position, 0);
+        return has_range;
+}
+
+static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct storaged_error *err)
+{
+        LDAP *ldap = l->directory.ldap;
+        AUTO(ldap_memfreep) char *dn = ldap_get_dn(ldap, entry);
+        AUTO(freep) char *name = first_value(ldap, entry, s->attributes[2]) ?: name_from_dn(dn);
+        AUTO_JSON *members = json_object_new_array();
+
+        if (!name)
+                return 0;
+        if (is_truncated(ldap, entry))
+                return error_set(err, -EIO, "%s lists only some members of group '%s': exclude it with group_filter",
+                                 l->directory.url, name);
+        if (!members || add_members(l, entry, s->attributes[0], members) < 0 ||
+            add_members(l, entry, s->attributes[1], members) < 0)
+                return -ENOMEM;
+        return json_add(l->groups, name, TAKE(members));
+}
+
+/* Replaces `cookie` by that of the next page, which is empty after the last one. */
+static int search_page(Listing *l, const Search *s, const char *filter, struct berval *cookie,
+                       struct storaged_error *err)
+{
+        AUTO(ldap_control_freep) LDAPControl *page = NULL;
+        AUTO(ldap_controls_freep) LDAPControl **controls = NULL;
+        AUTO(ldap_msgfreep) LDAPMessage *result = NULL;
+        LDAP *ldap = l->directory.ldap;
+        LDAPControl *next;
+        int total, r = 0, status = ldap_create_page_control(ldap, PAGE_ENTRIES, cookie, 0, &page);
+
+        ber_memfree(cookie->bv_val);
+        *cookie = (struct berval) { 0 };
+        if (status == LDAP_SUCCESS)
+                status = ldap_search_ext_s(ldap, s->base, LDAP_SCOPE_SUBTREE, filter, (char **) s->attributes, 0,
+                                           (LDAPControl *[]) { page, NULL }, NULL, NULL, 0, &result);
+        if (status == LDAP_SUCCESS)
+                status = ldap_parse_result(ldap, result, NULL, NULL, NULL, NULL, &controls, 0);
+        next = ldap_control_find(LDAP_CONTROL_PAGEDRESULTS, controls, NULL);
+        if (status == LDAP_SUCCESS && next)
+                status = ldap_parse_pageresponse_control(ldap, next, &total, cookie);
+        if (status != LDAP_SUCCESS)
+                return directory_fail(&l->directory, status, s->add == add_user ? "list the users" : "list the groups",
+                                      err);
+        for (LDAPMessage *entry = ldap_first_entry(ldap, result); r >= 0 && entry; entry = ldap_next_entry(ldap, entry))
+                r = s->add(l, s, entry, err);
+        return r;
+}
+
+static int search(Listing *l, const Search *s, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList classes = STRLIST_INIT;
+        AUTO(strbuf_deinit) StrBuf filter = STRBUF_INIT;
+        struct berval cookie = { 0 };
+        int r = strlist_split(&classes, s->classes, ",; ");
+
+        strbuf_addf(&filter, !s->filter[0] || s->filter[0] == '(' ? "(&%s(|" : "(&(%s)(|", s->filter);
+        for (size_t i = 0; i < classes.n; i++)
+                strbuf_addf(&filter, "(objectClass=%s)", classes.items[i]);
+        strbuf_adds(&filter, "))");
+        if (r < 0 || strbuf_error(&filter) < 0)
+                return -ENOMEM;
+        do
+                r = search_page(l, s, filter.data, &cookie, err);
+        while (r >= 0 && cookie.bv_len > 0);
+        ber_memfree(cookie.bv_val);
+        return r;
+}
+
+static int list_users(Listing *l, const char *base, struct storaged_error *err)
+{
+        json_object *config = l->directory.config;
+        const char *attributes[N_FIELDS + 2] = { NULL };
+        char mapped[N_FIELDS][DOMAIN_PART_SIZE];
+        const Search s = { base, json_get_string(config, "user_classes") ?: "inetOrgPerson posixAccount person user",
+                           op_get(config, "filter"), attributes, add_user };
+
+        for (size_t i = 0; i < N_FIELDS; i++)
+                attributes[i] = domain_get_part(config, "sync_attributes", fields[i], mapped[i]) ?: fields[i];
+        attributes[N_FIELDS] = json_get_string(config, "user_attr")
+                                       ?: domain_is_type(config, "ad") ? "sAMAccountName"
+                                                                       : "uid";
+        return search(l, &s, err);
+}
+
+static int list_groups(Listing *l, const char *base, struct storaged_error *err)
+{
+        json_object *config = l->directory.config;
+        const char *attributes[] = { "member", "uniqueMember", json_get_string(config, "group_name_attr"), NULL };
+        const Search s = { json_get_string(config, "group_dn") ?: base,
+                           json_get_string(config, "group_classes")
+                                   ?: "groupOfNames group univentionGroup ipaUserGroup",
+                           op_get(config, "group_filter"), attributes, add_group };
+
+        return search(l, &s, err);
+}
+
+static char *find_base(const Directory *d)
+{
+        char *attributes[] = { "defaultNamingContext", NULL };
+        AUTO(ldap_msgfreep) LDAPMessage *result = NULL;
+
+        if (json_get(d->config, "base_dn"))
+                return strdup(op_get(d->config, "base_dn"));
+        if (ldap_search_ext_s(d->ldap, "", LDAP_SCOPE_BASE, NULL, attributes, 0, NULL, NULL, NULL, 0, &result) !=
+            LDAP_SUCCESS)
+                return NULL;
+        return first_value(d->ldap, ldap_first_entry(d->ldap, result), attributes[0]);
+}
+
+int op_ldap_list(json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(listing_deinit)
+        Listing l = { .users = json_object_new_object(),
+                      .groups = json_object_new_object(),
+                      .names = json_object_new_object() };
+        AUTO_JSON *result = json_object_new_object();
+        AUTO(freep) char *base = NULL;
+        int r = directory_open(&l.directory, args, err);
+
+        if (r < 0)
+                return r;
+        base = find_base(&l.directory);
+        if (!base)
+                return error_set(err, -EINVAL, "%s has no default naming context: set base_dn", l.directory.url);
+        r = list_users(&l, base, err);
+        if (r >= 0 && json_get_int(args, "groups", 0))
+                r = list_groups(&l, base, err);
+        if (r < 0)
+                return r;
+        if (json_add_new(result, "users", TAKE(l.users)) < 0 || json_add_new(result, "groups", TAKE(l.groups)) < 0)
+                return -ENOMEM;
+        *ret = TAKE(result);
+        return 0;
+}

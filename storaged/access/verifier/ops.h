@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What storaged-login does for the daemon. Each may block. -EKEYREJECTED: the password or the account was refused. */
+#include <storaged/error.h>
+
+#include "wire/json.h"
+
+typedef int verifier_op(json_object *args, json_object **ret, struct storaged_error *err);
+
+verifier_op op_hash_check; /* {"password", "hash"} */
+verifier_op op_hash_make;  /* {"password"} → the hash */
+verifier_op op_pam_check;  /* {"user", "password", "address", "root"} */
+verifier_op op_pam_change; /* the same, with the new password */
+/* These take {"config": the realm's section of domains.cfg, "realm", "priv", "bind-password" if it is not stored}. */
+verifier_op op_ldap_probe;
+verifier_op op_ldap_check; /* also {"user", "password"} */
+verifier_op
+        op_ldap_list; /* also {"groups": 0 or 1} → {"users": {NAME: {FIELD: text}}, "groups": {NAME: [user's NAME]}} */
+
+static inline const char *op_get(json_object *args, const char *key)
+{
+        return json_get_string(args, key) ?: "";
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Realm pam: the node's own accounts, through the PAM service "storaged". */
+#include <security/pam_appl.h>
+
+#include "access/verifier/ops.h"
+
+#define SERVICE "storaged"
+
+static int converse(int n, const struct pam_message **messages, struct pam_response **ret, void *args)
+{
+        struct pam_response *responses;
+
+        /* The answer to a visible prompt may be logged, so it must not be the password. */
+        for (int i = 0; i < n; i++)
+                if (messages[i]->msg_style == PAM_PROMPT_ECHO_ON)
+                        return PAM_CONV_ERR;
+        responses = n > 0 ? calloc((size_t) n, sizeof(*responses)) : NULL;
+        if (!responses)
+                return PAM_BUF_ERR;
+        for (int i = 0; i < n; i++)
+                if (messages[i]->msg_style == PAM_PROMPT_ECHO_OFF)
+                        responses[i].resp = strdup(op_get(args, "password"));
+        *ret = responses;
+        return PAM_SUCCESS;
+}
+
+/* The daemon delays refusals itself, without occupying a process. */
+static void skip_delay(int status, unsigned usec, void *args)
+{
+        (void) status, (void) usec, (void) args;
+}
+
+static int authenticate(pam_handle_t *pam)
+{
+        /* Debian's stack has "nullok", which would admit an account without a password whatever was typed. */
+        int status = pam_authenticate(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
+
+        return status == PAM_SUCCESS ? pam_acct_mgmt(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK) : status;
+}
+
+static int transact(json_object *args, bool is_change, struct storaged_error *err)
+{
+        const struct pam_conv conversation = { converse, args };
+        const char *root = op_get(args, "root"), *address = op_get(args, "address");
+        AUTO(freep) char *directory = NULL;
+        pam_handle_t *pam = NULL;
+        bool is_private;
+        int status, r = str_printf(&directory, "%s/etc/pam.d", root);
+
+        if (r < 0)
+                return r;
+        is_private = root[0] && access(directory, F_OK) == 0;
+        if (is_change && root[0] && !is_private)
+                return error_set(err, -EPERM,
+                                 "with --root, storaged does not change this machine's passwords: use passwd(1)");
+        status = pam_start_confdir(SERVICE, op_get(args, "user"), &conversation, is_private ? directory : NULL, &pam);
+        if (status != PAM_SUCCESS)
+                return error_set(err, -EIO, "can't start the PAM service '" SERVICE "': %s",
+                                 pam_strerror(NULL, status));
+        status = pam_set_item(pam, PAM_FAIL_DELAY, (const void *) skip_delay);
+        if (status == PAM_SUCCESS && address[0])
+                status = pam_set_item(pam, PAM_RHOST, address);
+        if (status == PAM_SUCCESS)
+                status = is_change ? pam_chauthtok(pam, PAM_SILENT) : authenticate(pam);
+        if (status != PAM_SUCCESS)
+                r = error_set(err, is_change ? -EIO : -EKEYREJECTED, "PAM: %s", pam_strerror(pam, status));
+        (void) pam_end(pam, status);
+        return r;
+}
+
+int op_pam_check(json_object *args, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return transact(args, false, err);
+}
+
+int op_pam_change(json_object *args, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return transact(args, true, err);
+}
