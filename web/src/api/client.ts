@@ -43,10 +43,8 @@ export function urlOf(route: string, params: Params = {}): string {
   return `/api2/json${route}${query && '?'}${query}`;
 }
 
-export const csrfHeader = () => ({ CSRFPreventionToken: session.get()?.csrf ?? '' });
-
 /** The data of an answer; throws its error. */
-export function unwrap<T>(status: number, body: string): T {
+function unwrap<T>(status: number, body: string): T {
   let envelope: Envelope;
   try {
     envelope = JSON.parse(body) as Envelope;
@@ -61,27 +59,24 @@ export function unwrap<T>(status: number, body: string): T {
   throw new ApiError(envelope.code ?? status, message, fields);
 }
 
-export async function request<T>(
-  method: Method,
-  route: string,
-  params: Params = {},
-  signal?: AbortSignal,
-): Promise<T> {
-  const hasBody = method === 'POST' || method === 'PUT';
+export async function send<T>(route: string, query: Params, init: RequestInit): Promise<T> {
   const sentIn = session.get();
   let response, body;
   try {
-    response = await fetch(urlOf(route, hasBody ? {} : params), {
-      method,
-      signal,
-      headers: csrfHeader(),
-      body: hasBody ? encode(params) : undefined,
+    response = await fetch(urlOf(route, query), {
+      ...init,
+      headers: { CSRFPreventionToken: sentIn?.csrf ?? '' },
     });
     body = await response.text();
   } catch (error) {
-    throw signal?.aborted ? error : new ApiError(0, word('noConnection'));
+    throw init.signal?.aborted ? error : new ApiError(0, word('noConnection'));
   }
   // The server delays refusals, so one may arrive after the next login.
   if (response.status === 401 && sentIn === session.get()) expireSession();
   return unwrap(response.status, body);
 }
+
+export const request = <T>(method: Method, route: string, params: Params = {}, signal?: AbortSignal) =>
+  method === 'POST' || method === 'PUT'
+    ? send<T>(route, {}, { method, signal, body: encode(params) })
+    : send<T>(route, params, { method, signal });

@@ -17,7 +17,7 @@ export const queryClient = new QueryClient({
   },
 });
 
-type Options<T> = Pick<UseQueryOptions<T, ApiError>, 'refetchInterval' | 'staleTime' | 'gcTime'>;
+type Options<T> = Pick<UseQueryOptions<T, ApiError>, 'refetchInterval' | 'staleTime' | 'gcTime' | 'enabled'>;
 
 export const apiQuery = <T>(route: string, params: Params = {}) =>
   queryOptions<T, ApiError>({

@@ -124,3 +124,57 @@ export interface StorageType {
   scan?: { params: Property[] };
   features?: { format: string; base: boolean; current: string[]; snap: string[] }[];
 }
+export interface NodeCheck {
+  node: string;
+  ok: number;
+  offline?: number;
+  reason?: string;
+  reason_msg?: Message;
+  fix?: string;
+  fix_msg?: Message;
+  warning?: string;
+  warning_msg?: Message;
+  tried?: 'write' | 'read' | 'config';
+  ms?: number;
+  total?: number;
+  avail?: number;
+}
+export interface AddCheck {
+  ok: number;
+  errors: Record<string, string>;
+  errors_msg: Record<string, Message>;
+  shared?: number;
+  nodes: NodeCheck[];
+}
+export interface Revision {
+  revision: string;
+  config: Definition;
+  user?: string;
+  time?: number;
+}
+export interface Sample {
+  time: number;
+  used?: number;
+  latency?: number;
+}
+export interface Forecast {
+  growth?: number;
+  span?: number;
+  full?: number;
+}
+export interface Snapshot {
+  name: string;
+  parent?: string;
+  ctime?: number;
+}
+export interface PartialUpload {
+  offset: number;
+  piece: number;
+}
+export interface HealthFinding {
+  severity: string;
+  summary: string;
+  summary_msg?: Message;
+  action?: string;
+  action_msg?: Message;
+}

@@ -34,6 +34,8 @@ export function ApiForm({ id, error, objections, onSubmit, children }: Props) {
       noValidate={false}
       onSubmit={(event) => {
         event.preventDefault();
+        // React passes the event from a dialog's form to the form that opened it.
+        event.stopPropagation();
         onSubmit();
       }}
     >

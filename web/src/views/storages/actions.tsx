@@ -1,7 +1,7 @@
 import { lazy, Suspense, useState } from 'react';
 import { navigate } from 'wouter/use-browser-location';
 import { type Need, path, request, useChange, useObstacle } from '../../api';
-import { refresh } from '../../api/queries';
+import { clockTime } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
 import { ErrorNote } from '../../parts/feedback';
@@ -16,12 +16,20 @@ export const MANAGE_STORAGES: Need = { privilege: 'Datastore.Allocate', path: '/
 const toggle = ({ id, isDisabled }: Storage) =>
   request('PUT', path`/storage/${id}`, isDisabled ? { delete: 'disable' } : { disable: true });
 
+const checkNow = ({ id, rows }: Storage) =>
+  Promise.all(
+    rows
+      .filter((row) => !row.node_reason && row.state !== 'disabled')
+      .map(({ node }) => request('GET', path`/nodes/${node}/storage/${id}/status`, { fresh: true })),
+  );
+
 /** A storage's menu. `outcome` shows the dialogs and errors of its actions. */
 export function useStorageActions() {
   const obstacleOf = useObstacle();
   const obstacle = obstacleOf(MANAGE_STORAGES);
   const [removing, setRemoving] = useState<string>();
   const change = useChange(toggle);
+  const check = useChange(checkNow);
 
   const actionsOf = (storage: Storage): Action[] => [
     { label: word('edit'), obstacle, run: () => navigate(`${storageAddress(storage.id)}/settings`) },
@@ -29,16 +37,21 @@ export function useStorageActions() {
     {
       label: t('checkNow'),
       obstacle: obstacleOf({ privilege: 'Datastore.Audit', path: `/storage/${storage.id}`, readOnly: true }),
-      run: () => {
-        refresh((route) => route.endsWith(`/storage/${storage.id}/health`));
-        navigate(`${storageAddress(storage.id)}/nodes`);
-      },
+      run: () => check.mutate(storage),
     },
     { label: `${word('remove')}…`, obstacle, isDanger: true, run: () => setRemoving(storage.id) },
   ];
   const outcome = (
     <Suspense>
-      <ErrorNote error={change.error} />
+      <ErrorNote error={change.error ?? check.error} />
+      {(check.isPending || check.isSuccess) && (
+        <p className="dim check-note" role="status">
+          {t(check.isPending ? 'checking' : 'checkedAt', {
+            id: check.variables.id,
+            time: clockTime(check.submittedAt / 1000),
+          })}
+        </p>
+      )}
       {removing && <RemoveStorage id={removing} onClose={() => setRemoving(undefined)} />}
     </Suspense>
   );

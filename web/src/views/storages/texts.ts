@@ -84,6 +84,13 @@ export const t = catalogue({
   enable: ['Enable', 'Aktivieren', '启用', 'Увімкнути'],
   disable: ['Disable', 'Deaktivieren', '禁用', 'Вимкнути'],
   checkNow: ['Check now', 'Jetzt prüfen', '立即检查', 'Перевірити зараз'],
+  checking: ['Checking {id}…', '{id} wird geprüft…', '正在检查 {id}…', 'Триває перевірка {id}…'],
+  checkedAt: [
+    '{id} was checked at {time}.',
+    '{id} wurde um {time} geprüft.',
+    '已于 {time} 检查 {id}。',
+    '{id} перевірено о {time}.',
+  ],
   onlyDefinition: [
     'The definition is removed from all nodes. No volume is deleted.',
     'Die Definition wird von allen Knoten entfernt. Kein Volume wird gelöscht.',

@@ -1,0 +1,45 @@
+import { QueryObserver } from '@tanstack/react-query';
+import { expect, test } from 'vitest';
+import { path, urlOf } from './client';
+import { isStale } from './invalidation';
+import { hasPrivilege } from './permissions';
+import { queryClient, refresh } from './queries';
+
+test('names are encoded in paths and queries', () => {
+  expect(urlOf(path`/content/${'s:iso/a?b'}`, { x: 'a&b', on: true, absent: undefined })).toBe(
+    '/api2/json/content/s%3Aiso%2Fa%3Fb?x=a%26b&on=1',
+  );
+});
+
+test('the nearest path decides about a privilege', () => {
+  const permissions = { '/': { Audit: 1, Modify: 0 }, '/storage/secret': {} };
+  expect(hasPrivilege(permissions, 'Audit', '/storage/other')).toBe(true);
+  expect(hasPrivilege(permissions, 'Audit', '/storage/secret')).toBe(false);
+  expect(hasPrivilege(permissions, 'Modify', '/')).toBe(true);
+  expect(hasPrivilege(permissions, 'Modify', '/storage')).toBe(false);
+  expect(hasPrivilege({}, 'Audit', '/')).toBe(false);
+});
+
+test('an event about one storage leaves the others alone', () => {
+  expect(isStale('/nodes/n1/storage/aa/content', 'volume', 'aa')).toBe(true);
+  expect(isStale('/nodes/n1/storage/aa2/content', 'volume', 'aa')).toBe(false);
+  expect(isStale('/cluster/storages', 'storage', 'aa')).toBe(true);
+});
+
+test('changes during a request cause exactly one more request', async () => {
+  const pending: ((answer: string) => void)[] = [];
+  const observer = new QueryObserver(queryClient, {
+    queryKey: ['/slow'],
+    queryFn: () => new Promise<string>((resolve) => pending.push(resolve)),
+  });
+  const unsubscribe = observer.subscribe(() => undefined);
+  refresh();
+  refresh();
+  expect(pending).toHaveLength(1);
+  pending[0]?.('old');
+  await expect.poll(() => pending.length).toBe(2);
+  pending[1]?.('new');
+  await expect.poll(() => observer.getCurrentResult().data).toBe('new');
+  expect(pending).toHaveLength(2);
+  unsubscribe();
+});

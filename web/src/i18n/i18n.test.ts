@@ -1,0 +1,63 @@
+import { afterEach, expect, test } from 'vitest';
+import { catalogue, language, matchLanguage, type Translations } from '.';
+import { duration, size, sizeOf } from './format';
+import { loadReasons, reasonText } from './reasons';
+
+afterEach(() => language.set('en'));
+
+const t = catalogue({
+  nodes: [
+    '{n} nodes',
+    '{n} Knoten',
+    '{n} 个节点',
+    { one: '{n} вузол', few: '{n} вузли', other: '{n} вузлів' },
+  ],
+});
+
+test('plural forms follow the language', () => {
+  language.set('uk');
+  expect([1, 3, 5, 21].map((n) => t('nodes', { n }))).toEqual(['1 вузол', '3 вузли', '5 вузлів', '21 вузол']);
+});
+
+test('values are inserted literally', () => {
+  expect(t('nodes', { n: '$& {n}' })).toBe('$& {n} nodes');
+  expect(t.has('constructor')).toBe(false);
+});
+
+test('the first known language is chosen', () => {
+  expect(matchLanguage(['', 'fr', 'zh-CN', 'de'])).toBe('zh');
+  expect(matchLanguage(['fr'])).toBe('en');
+});
+
+test('translations have the same placeholders as the English text', () => {
+  const modules = import.meta.glob<Record<string, { texts?: Record<string, Translations> }>>(
+    ['../**/*texts.ts', './words.ts'],
+    { eager: true },
+  );
+  const entries = Object.values(modules)
+    .flatMap((module) => Object.values(module))
+    .flatMap(({ texts = {} }) => Object.entries(texts));
+  // `n` may only select the plural form.
+  const placeholders = (text: unknown) => new Set(JSON.stringify(text).match(/\{(?!n\})\w+\}/g));
+  expect(entries.length).toBeGreaterThan(100);
+  for (const [key, [english, ...others]] of entries) {
+    for (const other of others) expect(placeholders(other), key).toEqual(placeholders(english));
+  }
+});
+
+test('sizes and durations', () => {
+  expect([0, 1023, 1536, 2 ** 60].map(size)).toEqual(['0 B', '1023 B', '1.5 KiB', '1024 PiB']);
+  expect(sizeOf(922 * 2 ** 30, 4 * 2 ** 40)).toBe('922 GiB of 4 TiB');
+  expect([-3, 59, 60, 7200, 3e5].map(duration)).toEqual(['0 s', '59 s', '1 min', '2 h', '3 days']);
+  language.set('de');
+  expect(sizeOf(9.6 * 2 ** 40, 24 * 2 ** 40)).toBe('9,6 von 24 TiB');
+});
+
+test('a reason is translated completely or not at all', async () => {
+  await loadReasons();
+  language.set('de');
+  const offline = (node: unknown) => reasonText('original', { code: 'NODE_OFFLINE', values: { node } });
+  expect(offline('n2')).toBe("Knoten 'n2' ist offline");
+  expect(offline(undefined)).toBe('original');
+  expect(offline({ code: 'FROM_A_NEWER_DAEMON' })).toBe('original');
+});

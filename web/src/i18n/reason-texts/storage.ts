@@ -1,0 +1,167 @@
+import type { ReasonTexts } from '../reasons';
+
+/** Storages, their definitions and volumes. */
+export const storage: ReasonTexts = {
+  ON_STORAGE: [
+    "Speicher '{storage}': {reason}",
+    "存储 '{storage}'：{reason}",
+    "сховище '{storage}': {reason}",
+  ],
+  ON_FILE_STORAGE: [
+    '{type}-Speicher "{storage}": {reason}',
+    '{type} 存储 "{storage}"：{reason}',
+    'сховище {type} "{storage}": {reason}',
+  ],
+  STATE_INACTIVE: ['inaktiv: {reason}', '未激活：{reason}', 'неактивне: {reason}'],
+  STATE_UNRESPONSIVE: ['antwortet nicht: {reason}', '无响应：{reason}', 'не відповідає: {reason}'],
+  STORAGE_EXISTS: [
+    "Speicher '{storage}' gibt es schon: andere ID wählen oder mit `pvesm set {storage}` ändern",
+    "存储 '{storage}' 已存在：请换一个 ID，或用 `pvesm set {storage}` 修改",
+    "сховище '{storage}' вже існує: виберіть інший ID або змініть його через `pvesm set {storage}`",
+  ],
+  STORAGE_NOT_FOUND: [
+    "Speicher '{storage}' existiert nicht",
+    "存储 '{storage}' 不存在",
+    "сховища '{storage}' не існує",
+  ],
+  STORAGE_DISABLED: [
+    "Speicher '{storage}' ist deaktiviert",
+    "存储 '{storage}' 已禁用",
+    "сховище '{storage}' вимкнено",
+  ],
+  STORAGE_BROKEN: [
+    "Speicher '{storage}' ist nicht nutzbar: {reason}",
+    "存储 '{storage}' 无法使用：{reason}",
+    "сховище '{storage}' непридатне: {reason}",
+  ],
+  STORAGE_NOT_ON_NODE: [
+    "Speicher '{storage}' ist auf Knoten '{node}' nicht verfügbar",
+    "存储 '{storage}' 在节点 '{node}' 上不可用",
+    "сховище '{storage}' недоступне на вузлі '{node}'",
+  ],
+  STORAGE_UNRESPONSIVE: [
+    "Speicher '{storage}' antwortet seit {seconds} s nicht: {reason}",
+    "存储 '{storage}' 已 {seconds} 秒无响应：{reason}",
+    "сховище '{storage}' не відповідає вже {seconds} с: {reason}",
+  ],
+  STORAGE_IS_BASE: [
+    "Speicher '{storage}' ist die Basis von '{other}': zuerst diesen entfernen",
+    "存储 '{storage}' 是 '{other}' 的基础存储：请先移除后者",
+    "сховище '{storage}' є основою для '{other}': спершу вилучіть останнє",
+  ],
+  STORAGE_CHANGED: [
+    "Speicher '{storage}' wurde inzwischen geändert: neu laden",
+    "存储 '{storage}' 已被更改：请重新读取",
+    "сховище '{storage}' тим часом змінено: прочитайте його знову",
+  ],
+  STORAGE_CHANGED_BY: [
+    "Speicher '{storage}' wurde inzwischen von {user} geändert: neu laden",
+    "存储 '{storage}' 已被 {user} 更改：请重新读取",
+    "сховище '{storage}' тим часом змінив {user}: прочитайте його знову",
+  ],
+  STORAGE_UNREACHABLE: [
+    "Knoten '{node}' erreicht ihn nicht: {reason}",
+    "节点 '{node}' 无法访问：{reason}",
+    "вузол '{node}' не має до нього доступу: {reason}",
+  ],
+  STORAGE_DIFFERS: [
+    "er erreicht andere Daten als Knoten '{node}'",
+    "访问到的数据与节点 '{node}' 不同",
+    "він бачить інші дані, ніж вузол '{node}'",
+  ],
+  CONFIG_CHANGED: [
+    'die Konfiguration wurde inzwischen geändert: erneut versuchen',
+    '配置已被更改，请重试',
+    'конфігурацію тим часом змінено: спробуйте ще раз',
+  ],
+  NO_PLUGIN: [
+    "für den Typ '{type}' ist kein Plugin installiert",
+    "未安装 '{type}' 类型的插件",
+    "плагін для типу '{type}' не встановлено",
+  ],
+  NO_PLUGIN_HERE: [
+    "auf diesem Knoten fehlt das Plugin für den Typ '{type}'",
+    "此节点未安装 '{type}' 类型的插件",
+    "на цьому вузлі немає плагіна для типу '{type}'",
+  ],
+  NO_PLUGIN_ON_NODE: [
+    "auf Knoten '{node}' fehlt das Plugin für den Typ '{type}'",
+    "节点 '{node}' 未安装 '{type}' 类型的插件",
+    "на вузлі '{node}' немає плагіна для типу '{type}'",
+  ],
+  WORKER_TIMEOUT: [
+    "seit {seconds} s keine Antwort auf '{call}'; der Worker wurde aufgegeben",
+    "'{call}' 已 {seconds} 秒无响应；已放弃该工作进程",
+    "немає відповіді на '{call}' протягом {seconds} с; робочий процес покинуто",
+  ],
+  WORKERS_ABANDONED: [
+    '{count} Worker-Prozesse hängen im Kernel und wurden aufgegeben',
+    '{count} 个工作进程卡在内核中，已被放弃',
+    'покинуто робочих процесів, що зависли в ядрі: {count}',
+  ],
+  DIRECTORY_UNUSABLE: [
+    'Verzeichnis {path} ist nicht nutzbar: {reason}',
+    '无法使用目录 {path}：{reason}',
+    'не вдається використати каталог {path}: {reason}',
+  ],
+  DIRECTORY_NOT_CREATED: [
+    'Verzeichnis {path} lässt sich nicht anlegen: {reason}',
+    '无法创建目录 {path}：{reason}',
+    'не вдається створити каталог {path}: {reason}',
+  ],
+  NOT_A_DIRECTORY: ['{path} ist kein Verzeichnis', '{path} 不是目录', '{path} не є каталогом'],
+  NOT_A_MOUNT_POINT: [
+    '{path} ist kein Einhängepunkt; einhängen oder is_mountpoint auf no setzen',
+    '{path} 不是挂载点；请挂载，或将 is_mountpoint 设为 no',
+    '{path} не є точкою монтування; змонтуйте або задайте is_mountpoint no',
+  ],
+  NOT_MOUNTED: [
+    "nicht auf '{path}' eingehängt: Speicher aktivieren",
+    "未挂载到 '{path}'：请激活存储",
+    "не змонтовано в '{path}': активуйте сховище",
+  ],
+  NOT_WRITABLE: [
+    'dort lässt sich keine Datei schreiben: {reason}',
+    '无法在该处写入文件：{reason}',
+    'не вдається записати туди файл: {reason}',
+  ],
+  MOUNT_FAILED: [
+    "'{value}' lässt sich nicht auf '{path}' einhängen: {reason}",
+    "无法将 '{value}' 挂载到 '{path}'：{reason}",
+    "не вдається змонтувати '{value}' у '{path}': {reason}",
+  ],
+  ON_ROOT_FILE_SYSTEM: [
+    '{path} liegt im Root-Dateisystem, das Volumes füllen können',
+    '{path} 位于根文件系统，卷可能将其占满',
+    '{path} лежить у кореневій файловій системі, яку томи можуть заповнити',
+  ],
+  ERRNO_ACCESS: ['Keine Berechtigung', '权限不够', 'Відмовлено в доступі'],
+  ERRNO_IO: ['Eingabe-/Ausgabefehler', '输入/输出错误', 'Помилка вводу/виводу'],
+  ERRNO_NOT_FOUND: [
+    'Datei oder Verzeichnis nicht gefunden',
+    '没有那个文件或目录',
+    'Немає такого файлу або каталогу',
+  ],
+  ERRNO_NO_SPACE: ['Kein Platz mehr auf dem Gerät', '设备上没有空间', 'На пристрої немає місця'],
+  ERRNO_READ_ONLY: ['Das Dateisystem ist nur lesbar', '只读文件系统', 'Файлова система лише для читання'],
+  VOLUME_NOT_FOUND: [
+    '{type}-Speicher "{storage}" hat kein Volume "{value}"',
+    '{type} 存储 "{storage}" 中没有卷 "{value}"',
+    'у сховищі {type} "{storage}" немає тому "{value}"',
+  ],
+  VOLUME_HELD: [
+    "Volume '{volume}' ist seit {text} auf Knoten '{node}' aktiv: dort deaktivieren oder mit `pvesm migrate` migrieren",
+    "卷 '{volume}' 自 {text} 起在节点 '{node}' 上活动：请在该节点停用，或用 `pvesm migrate` 迁移",
+    "том '{volume}' активний на вузлі '{node}' від {text}: деактивуйте його там або перенесіть через `pvesm migrate`",
+  ],
+  VOLUME_HAS_CLONE: [
+    'Volume "{volume}" ist die Vorlage des verknüpften Klons "{clone}"; zuerst den Klon entfernen oder kopieren',
+    '卷 "{volume}" 是链接克隆 "{clone}" 的模板；请先移除或复制该克隆',
+    'том "{volume}" є шаблоном пов’язаного клона "{clone}"; спершу вилучіть або скопіюйте клон',
+  ],
+  BACKUP_PROTECTED: [
+    'Backup "{volume}" ist geschützt; zuerst den Schutz aufheben',
+    '备份 "{volume}" 受保护；请先取消保护',
+    'резервну копію "{volume}" захищено; спершу зніміть захист',
+  ],
+};

@@ -1,0 +1,137 @@
+// Left: what is wanted. Right: what each node says to it, while one types.
+import { useState } from 'react';
+import { navigate } from 'wouter/use-browser-location';
+import { path, request, useChange, useCluster, useObstacle } from '../../api';
+import type { AddCheck, StorageType } from '../../api/types';
+import { list } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
+import { word } from '../../i18n/words';
+import { ActionButton } from '../../parts/actions';
+import { Empty, Loaded } from '../../parts/feedback';
+import { ApiForm } from '../../parts/form';
+import { Head } from '../../parts/head';
+import { SameAs } from '../../parts/same-as';
+import { PageSection } from '../../pf';
+import { MANAGE_STORAGES } from '../storages/actions';
+import { typeLabel } from '../storages/model';
+import { splitList } from '../storages/names';
+import { useStorageTypes } from '../storages/schema';
+import { t as storagesText } from '../storages/texts';
+import { useStorages } from '../storages/use-storages';
+import { Checks, isRefusal } from './checks';
+import { StorageFields } from './fields';
+import { propertyLabel } from './property-field';
+import { t } from './texts';
+import { type Trial, useTrial } from './trial';
+import { commandOptions, filled, propertyOf, suggestId, type Values } from './values';
+
+function whyNotYet(missing: string[], { data, isRunning }: Trial<AddCheck>): string | undefined {
+  if (missing.length > 0) return t('fillIn', { fields: list(missing.map(propertyLabel)) });
+  if (isRunning) return t('checking');
+  if (data?.ok) return undefined;
+  const wrong = Object.keys(data?.errors ?? {});
+  if (wrong.length > 0) return t('correct', { fields: list(wrong.map(propertyLabel)) });
+  const refused = data?.nodes.filter(isRefusal).map(({ node }) => node) ?? [];
+  return refused.length > 0 ? t('refused', { nodes: list(refused) }) : t('notChecked');
+}
+
+const objectionsOf = (check?: AddCheck) =>
+  Object.fromEntries(
+    Object.entries(check?.errors ?? {}).map(([name, text]) => [
+      name,
+      reasonText(text, check?.errors_msg?.[name]),
+    ]),
+  );
+
+function useAddForm(type: StorageType) {
+  const denied = useObstacle()(MANAGE_STORAGES);
+  const taken = useStorages().storages?.map(({ id }) => id) ?? [];
+  const [typed, setTyped] = useState<Values>({ content: type['default-contents'].join(',') });
+  const values: Values = { storage: suggestId(filled(typed), taken), ...typed };
+  const params: Values = { ...filled(values), type: type.type };
+  const missing = type.form
+    .map(({ property }) => property)
+    .filter((name) => !params[name] && (name === 'storage' || propertyOf(type, name)?.required));
+  const add = useChange(
+    () => request<{ storage: string }>('POST', '/storage', params),
+    ({ storage }) => navigate(path`/storage?added=${storage}`),
+  );
+  const check = useTrial<AddCheck>(
+    '/storage',
+    { ...params, 'dry-run': true },
+    !denied && !add.isPending && missing.length === 0,
+  );
+  const obstacle = denied ?? whyNotYet(missing, check);
+  const set = (name: string, value: string) => setTyped((before) => ({ ...before, [name]: value }));
+
+  function submit() {
+    if (obstacle || add.isPending) return;
+    // The suggestion would move on to the next free ID as soon as the storage appears.
+    set('storage', params.storage ?? '');
+    add.mutate();
+  }
+
+  return { values, set, check, obstacle, add, submit };
+}
+
+function AddForm({ type }: { type: StorageType }) {
+  const { values, set, check, obstacle, add, submit } = useAddForm(type);
+  const members = useCluster().nodes.map(({ name }) => name);
+  const nodes = values.nodes ? splitList(values.nodes) : members;
+  const { storage = 'ID', ...properties } = filled(values);
+  return (
+    <>
+      <PageSection className="two" isFilled>
+        <ApiForm id="add" error={add.error} objections={objectionsOf(check.data)} onSubmit={submit}>
+          <StorageFields type={type} values={values} onChange={set} />
+        </ApiForm>
+        <Checks
+          nodes={nodes}
+          check={check}
+          onLeaveOut={(node) => set('nodes', nodes.filter((other) => other !== node).join(','))}
+          onShare={type.sharing === 'flag' && !values.shared ? () => set('shared', '1') : undefined}
+        />
+      </PageSection>
+      <PageSection className="foot" stickyOnBreakpoint={{ default: 'bottom' }}>
+        <div className="ways">
+          <ActionButton
+            type="submit"
+            form="add"
+            isAriaDisabled={!!obstacle}
+            aria-describedby="add-state"
+            isLoading={add.isPending || undefined}
+          >
+            {t('add')}
+          </ActionButton>
+          <ActionButton variant="link" to="/storage">
+            {word('cancel')}
+          </ActionButton>
+          <span id="add-state" className="dim" role="status">
+            {obstacle ?? t('ready')}
+          </span>
+        </div>
+        <SameAs words={['pvesm', 'add', type.type, storage, ...commandOptions(type, properties)]} />
+      </PageSection>
+    </>
+  );
+}
+
+export function AddStorage({ params }: { params: { type: string } }) {
+  const types = useStorageTypes();
+  const type = types.data?.find(({ type, plugin }) => plugin && type === params.type);
+  return (
+    <>
+      <Head
+        title={t('title', { type: typeLabel(params.type) })}
+        parent={{ label: word('storage'), to: '/storage' }}
+      />
+      {type ? (
+        <AddForm key={type.type} type={type} />
+      ) : (
+        <PageSection>
+          <Loaded query={types}>{() => <Empty title={storagesText('noPlugin')} />}</Loaded>
+        </PageSection>
+      )}
+    </>
+  );
+}

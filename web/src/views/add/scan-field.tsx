@@ -1,0 +1,109 @@
+import { useId } from 'react';
+import { path, useCluster, useObstacle } from '../../api';
+import type { FormEntry, StorageType } from '../../api/types';
+import { size } from '../../i18n/format';
+import { word } from '../../i18n/words';
+import { errorText } from '../../parts/feedback';
+import { type FieldProps, Help, TextField } from '../../parts/field';
+import { Button, Radio } from '../../pf';
+import { MANAGE_STORAGES } from '../storages/actions';
+import { splitList } from '../storages/names';
+import { CreatePool } from './create-pool';
+import { t } from './texts';
+import { useTrial } from './trial';
+import { filled, propertyOf, type Values } from './values';
+
+type Row = Record<string, string | number>;
+
+interface Props extends FieldProps {
+  type: StorageType;
+  scan: NonNullable<FormEntry['scan']>;
+  values: Values;
+}
+
+/** More are offered as completions of the text field. */
+const MAX_RADIOS = 7;
+
+function describeRow({ options, applications, avail, free = avail }: Row): string {
+  const purpose = options === '*' ? t('everyone') : (options ?? applications);
+  return [purpose && t('isFor', { purpose }), free !== undefined && t('free', { size: size(Number(free)) })]
+    .filter(Boolean)
+    .join(', ');
+}
+
+function useScan({ type, scan, values }: Props) {
+  const { local } = useCluster();
+  const node = splitList(values.nodes)[0] ?? local;
+  const sources = Object.entries(scan.params ?? {});
+  const params = filled(
+    Object.fromEntries(sources.map(([param, property]) => [param, values[property] ?? ''])),
+  );
+  const isComplete = sources.every(
+    ([param, property]) => params[param] || !propertyOf(type, property)?.required,
+  );
+  const isAllowed = !useObstacle()({ ...MANAGE_STORAGES, readOnly: true });
+  return {
+    node,
+    ...useTrial<Row[]>(path`/nodes/${node}/scan/${scan.kind}`, params, isComplete && isAllowed),
+  };
+}
+
+/** A value that a scan offers. It can also be typed: servers need not list all that they serve. */
+export function ScanField(props: Props) {
+  const { scan, values, label, value, onChange } = props;
+  const id = useId();
+  const { node, data: rows, error, isRunning, repeat } = useScan(props);
+  const choices = rows?.map((row) => ({ name: String(row[scan.column]), about: describeRow(row) })) ?? [];
+  const isLong = choices.length > MAX_RADIOS;
+
+  return (
+    <TextField {...props} type="text" list={isLong ? id : undefined} help={undefined}>
+      {isRunning && <Help>{t('scanning')}</Help>}
+      {!isRunning && (error || rows?.length === 0) && (
+        <Help variant="warning">
+          {error ? errorText(error) : t('nothingFound', { node })}{' '}
+          <Button variant="link" isInline onClick={repeat}>
+            {word('checkAgain')}
+          </Button>
+        </Help>
+      )}
+      {isLong && <Help>{t('found', { n: choices.length })}</Help>}
+      {isLong && (
+        <datalist id={id}>
+          {choices.map(({ name, about }) => (
+            <option key={name} value={name}>
+              {about}
+            </option>
+          ))}
+        </datalist>
+      )}
+      {!isLong && choices.length > 0 && (
+        <div className="choices scanned" role="radiogroup" aria-label={label}>
+          {choices.map(({ name, about }, index) => (
+            <Radio
+              key={name}
+              id={`${id}-${index}`}
+              name={id}
+              isChecked={name === value}
+              onChange={() => onChange(name)}
+              label={
+                <span className="row">
+                  <b>{name}</b> <span className="dim">{about}</span>
+                </span>
+              }
+            />
+          ))}
+        </div>
+      )}
+      {scan.kind === 'rbd' && rows && !values.monhost && (
+        <CreatePool
+          node={node}
+          onCreated={(pool) => {
+            onChange(pool);
+            repeat();
+          }}
+        />
+      )}
+    </TextField>
+  );
+}

@@ -1,0 +1,58 @@
+import { useState } from 'react';
+import { request } from '../../api';
+import { word } from '../../i18n/words';
+import { Dialog } from '../../parts/dialog';
+import { SelectField, TextField } from '../../parts/field';
+import { t as formText } from '../add/texts';
+import { command, type Site } from './site';
+import { sizeParam } from './size-param';
+import { t } from './texts';
+import { GuestField, SizeField } from './volume-dialogs';
+
+export function CreateVolume({ site, onClose }: { site: Site; onClose: () => void }) {
+  const [vmid, setVmid] = useState('');
+  const [gibibytes, setGibibytes] = useState('');
+  const [format, setFormat] = useState('');
+  const [filename, setFilename] = useState('');
+  const size = sizeParam(gibibytes);
+  const formats = site.type?.formats.map((value) => ({ value, label: value })) ?? [];
+  return (
+    <Dialog
+      title={t('createVolume')}
+      verb={t('createVolume')}
+      onClose={onClose}
+      obstacle={site.obstacle('Datastore.AllocateSpace') ?? (size ? undefined : t('invalidSize'))}
+      run={() =>
+        request('POST', `${site.route}/content`, { vmid, filename, size, format: format || undefined })
+      }
+      command={command(
+        site,
+        'alloc',
+        site.storage.id,
+        vmid,
+        filename,
+        size ?? 'SIZE',
+        ...(format ? ['--format', format] : []),
+      )}
+    >
+      <GuestField value={vmid} onChange={setVmid} />
+      <SizeField label={`${word('size')} (GiB)`} value={gibibytes} onChange={setGibibytes} />
+      {formats.length > 1 && (
+        <SelectField
+          name="format"
+          label={t('format')}
+          value={format}
+          onChange={setFormat}
+          options={[{ value: '', label: formText('default') }, ...formats]}
+        />
+      )}
+      <TextField
+        name="filename"
+        label={word('name')}
+        value={filename}
+        onChange={setFilename}
+        placeholder={t('nextFreeName')}
+      />
+    </Dialog>
+  );
+}

@@ -1,0 +1,63 @@
+import { finished, path, request, useApiEach } from '../../api';
+import type { Volume } from '../../api/types';
+import { dateTime, size } from '../../i18n/format';
+import { word } from '../../i18n/words';
+import { Dialog } from '../../parts/dialog';
+import { guestLabel, shortName } from '../storages/names';
+import { useStorages } from '../storages/use-storages';
+import { Holders } from './holders';
+import { command, isDiskContent } from './site';
+import { t } from './texts';
+import type { DialogProps } from './volume-dialogs';
+
+/** The newest backup of a guest on the storages that answer. */
+function LastBackup({ vmid }: { vmid: number }) {
+  const sources = (useStorages().storages ?? [])
+    .filter(({ content }) => content.includes('backup'))
+    .flatMap(({ working, isShared }) => (isShared ? working.slice(0, 1) : working));
+  const listings = useApiEach<Volume[]>(
+    sources.map(({ node, storage }) => path`/nodes/${node}/storage/${storage}/content`),
+    { content: 'backup', vmid },
+  );
+  const newest = Math.max(0, ...listings.flatMap(({ data = [] }) => data.map(({ ctime = 0 }) => ctime)));
+  if (newest) return dateTime(newest);
+  return listings.some(({ isPending }) => isPending) ? '…' : t('noBackup');
+}
+
+export function RemoveVolume({ site, volume, onClose }: DialogProps) {
+  const name = shortName(volume);
+  const verb = word('removeNamed', { name });
+  return (
+    <Dialog
+      title={`${verb}?`}
+      verb={verb}
+      typeToConfirm={name}
+      onClose={onClose}
+      obstacle={site.obstacle('Datastore.Allocate')}
+      run={() => finished(request('DELETE', site.route + path`/content/${volume.volid}`))}
+      command={command(site, 'free', volume.volid)}
+    >
+      <p>{t('removeWarning', { size: size(volume.size ?? 0) })}</p>
+      {isDiskContent(volume.content) && !!volume.vmid && (
+        <dl className="facts">
+          {!site.storage.isShared && (
+            <div>
+              <dt>{word('node')}</dt>
+              <dd>{site.status.node}</dd>
+            </div>
+          )}
+          <dt>{t('guest')}</dt>
+          <dd>{guestLabel(volume.guest ?? volume)}</dd>
+          <dt>{t('openOn')}</dt>
+          <dd>
+            <Holders site={site} volume={volume} />
+          </dd>
+          <dt>{t('lastBackup')}</dt>
+          <dd>
+            <LastBackup vmid={volume.vmid} />
+          </dd>
+        </dl>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,101 @@
+import { useState } from 'react';
+import { useApi } from '../../api';
+import type { Snapshot, Volume } from '../../api/types';
+import { dateTime } from '../../i18n/format';
+import { word } from '../../i18n/words';
+import { ActionButton } from '../../parts/actions';
+import { QueryError } from '../../parts/feedback';
+import { shortName } from '../storages/names';
+import { Holders } from './holders';
+import { isDiskContent, type Site, supports } from './site';
+import { RemoveSnapshot, RollBack } from './snapshot-dialogs';
+import { t } from './texts';
+import { flattenTree } from './tree';
+import { inUse } from './volume-actions';
+import { Clone } from './volume-dialogs';
+
+interface Props {
+  site: Site;
+  volume: Volume;
+}
+
+const MAX_INDENT = 6;
+
+function SnapshotTree({ site, volume }: Props) {
+  const { data = [], error } = useApi<Snapshot[]>(`${site.route}/snapshot`, { volume: volume.volid });
+  const [open, setOpen] = useState<{ Form: typeof RollBack; snapshot: Snapshot }>();
+  const denied = site.obstacle('Datastore.Allocate');
+  const actions = [
+    { label: t('rollBack'), Form: RollBack, obstacle: inUse(volume) },
+    {
+      label: t('clone'),
+      Form: Clone,
+      obstacle: supports(site, volume, 'clone', 'snap')
+        ? undefined
+        : t('unsupported', { format: volume.format }),
+    },
+    { label: word('remove'), Form: RemoveSnapshot },
+  ];
+  return (
+    <>
+      <QueryError error={error} />
+      <ol className="tree" aria-label={t('snapshotsOf', { name: shortName(volume) })}>
+        {flattenTree(data).map(({ snapshot, depth }) => (
+          <li key={snapshot.name}>
+            <b
+              className={depth > 0 ? 'is-child' : undefined}
+              style={{ marginInlineStart: `${Math.min(depth, MAX_INDENT) * 1.2}rem` }}
+            >
+              {snapshot.name}
+            </b>
+            <time className="dim">{!!snapshot.ctime && dateTime(snapshot.ctime)}</time>
+            <span className="inline">
+              {actions.map(({ label, Form, obstacle }) => (
+                <ActionButton
+                  key={label}
+                  variant="link"
+                  isInline
+                  aria-label={`${label}: ${snapshot.name}`}
+                  obstacle={denied ?? obstacle}
+                  onClick={() => setOpen({ Form, snapshot })}
+                >
+                  {label}
+                </ActionButton>
+              ))}
+            </span>
+          </li>
+        ))}
+      </ol>
+      {open && (
+        <open.Form site={site} volume={volume} snapshot={open.snapshot} onClose={() => setOpen(undefined)} />
+      )}
+    </>
+  );
+}
+
+export function VolumeDetails({ site, volume }: Props) {
+  const facts = [
+    [t('volumeId'), volume.volid],
+    [t('format'), volume.format],
+    [t('cloneOf'), volume.parent],
+    [t('notes'), volume.notes],
+    [t('openOn'), site.isWorking && isDiskContent(volume.content) && <Holders site={site} volume={volume} />],
+  ] as const;
+  const hasSnapshots = supports(site, volume, 'snapshot') || supports(site, volume, 'copy', 'snap');
+  return (
+    <div className="stack">
+      {site.isWorking && hasSnapshots && <SnapshotTree site={site} volume={volume} />}
+      <dl className="facts">
+        {facts.map(
+          ([label, value]) =>
+            value && (
+              <div key={label}>
+                <dt>{label}</dt>
+                <dd>{value}</dd>
+              </div>
+            ),
+        )}
+      </dl>
+    </div>
+  );
+}

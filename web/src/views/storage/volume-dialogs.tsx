@@ -1,0 +1,126 @@
+import { useState } from 'react';
+import { finished, type Params, request } from '../../api';
+import type { Method } from '../../api/client';
+import type { Snapshot, Volume } from '../../api/types';
+import { size } from '../../i18n/format';
+import { word } from '../../i18n/words';
+import { Dialog } from '../../parts/dialog';
+import { type FieldProps, TextField } from '../../parts/field';
+import { shortName } from '../storages/names';
+import { command, type Site } from './site';
+import { sizeParam } from './size-param';
+import { t } from './texts';
+
+export interface DialogProps {
+  site: Site;
+  volume: Volume;
+  onClose: () => void;
+}
+
+/** What the dialogs that run a task on a volume have in common. */
+export const volumeTask = (
+  { site, volume, onClose }: DialogProps,
+  verb: string,
+  method: Method,
+  action: string,
+  params?: Params,
+) => ({
+  title: `${verb}: ${shortName(volume)}`,
+  verb,
+  onClose,
+  obstacle: site.obstacle('Datastore.Allocate'),
+  run: () => finished(request(method, `${site.route}/${action}`, { volume: volume.volid, ...params })),
+});
+
+export const GuestField = (props: Pick<FieldProps, 'value' | 'onChange'>) => (
+  <TextField name="vmid" label={t('guestId')} inputMode="numeric" isRequired {...props} />
+);
+
+export const SizeField = (props: Omit<FieldProps, 'name'>) => (
+  <TextField
+    name="size"
+    inputMode="decimal"
+    isRequired
+    error={props.value && !sizeParam(props.value) ? t('invalidSize') : undefined}
+    {...props}
+  />
+);
+
+export function Resize(props: DialogProps) {
+  const [typed, setTyped] = useState('');
+  const amount = sizeParam(typed);
+  const growth = `+${amount ?? 'SIZE'}`;
+  const task = volumeTask(props, t('resize'), 'PUT', 'resize', { size: growth });
+  return (
+    <Dialog
+      {...task}
+      obstacle={amount ? task.obstacle : t('invalidSize')}
+      command={command(props.site, 'resize', props.volume.volid, growth)}
+    >
+      <SizeField
+        label={t('growBy')}
+        value={typed}
+        onChange={setTyped}
+        help={t('currentSize', { size: size(props.volume.size ?? 0) })}
+      />
+    </Dialog>
+  );
+}
+
+export function Clone({ snapshot, ...props }: DialogProps & { snapshot?: Snapshot }) {
+  const [vmid, setVmid] = useState('');
+  return (
+    <Dialog
+      {...volumeTask(props, t('clone'), 'POST', 'clone', { vmid, snapname: snapshot?.name })}
+      command={command(
+        props.site,
+        'clone',
+        props.volume.volid,
+        vmid,
+        ...(snapshot ? ['--snapname', snapshot.name] : []),
+      )}
+    >
+      <GuestField value={vmid} onChange={setVmid} />
+    </Dialog>
+  );
+}
+
+export const MakeTemplate = (props: DialogProps) => (
+  <Dialog
+    {...volumeTask(props, t('template'), 'POST', 'template')}
+    danger
+    command={command(props.site, 'template', props.volume.volid)}
+  >
+    <p>
+      {t('templateWarning')} {t('configUnchanged')}
+    </p>
+  </Dialog>
+);
+
+export function Rename(props: DialogProps) {
+  const [vmid, setVmid] = useState(String(props.volume.vmid ?? ''));
+  const [name, setName] = useState('');
+  return (
+    <Dialog
+      {...volumeTask(props, t('rename'), 'POST', 'rename', { vmid, name: name || undefined })}
+      command={command(
+        props.site,
+        'rename',
+        props.volume.volid,
+        '--vmid',
+        vmid,
+        ...(name ? ['--name', name] : []),
+      )}
+    >
+      <GuestField value={vmid} onChange={setVmid} />
+      <TextField
+        name="name"
+        label={word('name')}
+        value={name}
+        onChange={setName}
+        placeholder={t('nextFreeName')}
+        help={t('configUnchanged')}
+      />
+    </Dialog>
+  );
+}

@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import type { StorageStatus } from '../../api/types';
+import { groupStorages, totalUsage } from './model';
+
+const row = (storage: string, node: string, more: Partial<StorageStatus> = {}): StorageStatus => ({
+  storage,
+  node,
+  type: 'dir',
+  shared: 0,
+  active: 1,
+  state: 'active',
+  used: 10,
+  total: 100,
+  ...more,
+});
+
+test('problems come first, even if only one node has them', () => {
+  const rows = [
+    row('a', 'n1'),
+    row('b', 'n1', { used: 85 }),
+    row('c', 'n1'),
+    row('c', 'n2', { identity: 'differs' }),
+  ];
+  expect(groupStorages(rows).map(({ id, attention }) => [id, attention])).toEqual([
+    ['c', 'failed'],
+    ['b', 'warning'],
+    ['a', undefined],
+  ]);
+});
+
+test('the last answer of an offline node does not count as current', () => {
+  const [storage] = groupStorages([
+    row('a', 'n1'),
+    row('a', 'n2', { used: 99, node_reason: 'offline', node_since: 5 }),
+  ]);
+  expect(storage).toMatchObject({ working: [{ node: 'n1' }], usage: { node: 'n1' }, attention: undefined });
+});
+
+test('a storage whose only node is offline is not called disabled', () => {
+  const [storage] = groupStorages([
+    row('a', 'n1', { state: 'disabled', total: 0 }),
+    row('a', 'n2', { node_reason: 'offline', node_since: 5 }),
+  ]);
+  expect(storage).toMatchObject({ condition: { label: 'Node does not answer' }, usage: { staleSince: 5 } });
+});
+
+test('shared space counts once', () => {
+  const rows = ['n1', 'n2'].flatMap((node) => [row('own', node), row('common', node, { shared: 1 })]);
+  expect(totalUsage(groupStorages(rows))).toEqual({ used: 30, total: 300 });
+});
