@@ -1,0 +1,21 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The unit tests of the web interface: web/src/**/*.test.ts."""
+import os
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from browser import needs_web, vitest
+from harness import main
+
+
+@needs_web
+class Logic(unittest.TestCase):
+    def test_vitest(self):
+        with vitest("--dir", "src") as process:
+            process.wait()
+
+
+if __name__ == "__main__":
+    main()

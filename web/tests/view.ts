@@ -1,0 +1,82 @@
+import axe from 'axe-core';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import pixelmatch from 'pixelmatch';
+import type { Page } from 'playwright-core';
+import { PNG } from 'pngjs';
+import { expect } from 'vitest';
+import { setting } from './control';
+
+/** The share of pixels that may differ: about three lines of text. */
+const TOLERANCE = 0.004;
+
+/** Colours in the middle of a transition would be taken for poor contrast. */
+const finishAnimations = (page: Page) =>
+  page.evaluate(() => {
+    for (const animation of document.getAnimations()) {
+      if (animation.effect?.getComputedTiming().endTime !== Infinity) animation.finish();
+    }
+  });
+
+/** Fails on serious and critical findings of axe. */
+export async function checkAccessibility(page: Page) {
+  if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
+  await finishAnimations(page);
+  const violations = await page.evaluate<axe.Result[]>(
+    'axe.run({ resultTypes: ["violations"] }).then((results) => results.violations)',
+  );
+  const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
+  expect(
+    serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html}: ${node.failureSummary}`)),
+  ).toEqual([]);
+}
+
+/** Paints the reference over what depends on the time or the machine. */
+async function mask(page: Page, actual: PNG, reference: PNG) {
+  const boxes = await page
+    .locator('time, .varies')
+    .evaluateAll((elements) =>
+      elements.map((element) => element.getBoundingClientRect().toJSON() as DOMRect),
+    );
+  const clamp = (value: number, max: number) => Math.min(Math.max(Math.round(value), 0), max);
+  for (const { left, top, right, bottom } of boxes) {
+    const [x, y] = [clamp(left - 16, actual.width), clamp(top - 2, actual.height)];
+    PNG.bitblt(
+      reference,
+      actual,
+      x,
+      y,
+      clamp(right + 16, actual.width) - x,
+      clamp(bottom + 2, actual.height) - y,
+      x,
+      y,
+    );
+  }
+}
+
+const capture = async (page: Page) => PNG.sync.read(await page.screenshot({ animations: 'disabled' }));
+const save = (file: string | URL, image: PNG) =>
+  writeFileSync(file, PNG.sync.write(image, { colorType: 2, filterType: 0, deflateStrategy: 0 }));
+
+async function difference(page: Page, reference: PNG, name: string): Promise<number> {
+  const actual = await capture(page);
+  const { width, height } = reference;
+  await mask(page, actual, reference);
+  const share =
+    pixelmatch(actual.data, reference.data, undefined, width, height, { threshold: 0.15 }) / (width * height);
+  if (share > TOLERANCE) save(join(setting('FAILURES'), `${name}.png`), actual);
+  return share;
+}
+
+/** Compares the page with docs/web/NAME.png, which UPDATE_SCREENSHOTS=1 rewrites, and checks it with axe. */
+export async function checkView(page: Page, name: string) {
+  const file = new URL(`../../docs/web/${name}.png`, import.meta.url);
+  await page.mouse.move(0, 0);
+  await page.locator('.loading').first().waitFor({ state: 'detached' });
+  await checkAccessibility(page);
+  if (process.env.UPDATE_SCREENSHOTS) return save(file, await capture(page));
+  const reference = PNG.sync.read(readFileSync(file));
+  await expect
+    .poll(() => difference(page, reference, name), { message: `${name}.png`, interval: 1000 })
+    .toBeLessThanOrEqual(TOLERANCE);
+}

@@ -1,0 +1,13 @@
+import { defineConfig } from 'vitest/config';
+
+// Deadlines only catch hangs, also on a busy machine.
+export default defineConfig({
+  test: {
+    testTimeout: 600_000,
+    hookTimeout: 180_000,
+    expect: { poll: { timeout: 60_000, interval: 100 } },
+    fileParallelism: false,
+    isolate: false,
+    disableConsoleIntercept: true,
+  },
+});
