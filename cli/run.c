@@ -219,6 +219,20 @@ int run_warned(Cli *c)
         return r != 0 ? r : cli_show(c, a.data);
 }
 
+static int run_trial(Cli *c)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        int r = cli_call_verb(c, &a);
+
+        if (r != 0)
+                return r;
+        if (c->format == OUTPUT_TEXT)
+                show_trial(c, a.data);
+        else
+                r = cli_show(c, a.data);
+        return r == CLI_OK && !json_get_bool(a.data, "ok", false) ? CLI_FOUND : r;
+}
+
 int run_add(Cli *c)
 {
         int r = 0;
@@ -231,7 +245,9 @@ int run_add(Cli *c)
                 else if (arg->param && arg->param->type == PARAM_SECRET)
                         r = take_secret(c, arg);
         }
-        return r != 0 ? r : run_warned(c);
+        if (r != 0)
+                return r;
+        return args_get_bool(&c->args, "dry-run") ? run_trial(c) : run_warned(c);
 }
 
 /* --- config check */

@@ -352,6 +352,35 @@ void show_holders(Cli *c, json_object *data)
         table(columns, N(columns), data, false);
 }
 
+static const char *cell_trial_result(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        (void) buf;
+        return json_get_bool(row, "ok", false) ? "ok" : json_get(row, "offline") ? "offline" : "failed";
+}
+
+static const char *cell_trial_found(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        (void) buf;
+        return json_get_string(row, json_get(row, "reason")    ? "reason"
+                                    : json_get(row, "warning") ? "warning"
+                                                               : "detail");
+}
+
+void show_trial(Cli *c, json_object *data)
+{
+        static const Column columns[] = {
+                { .title = "Node", .key = "node", .fits_title = true },
+                { .title = "Result", .cell = cell_trial_result, .fits_title = true },
+                { .title = "Found", .cell = cell_trial_found },
+        };
+        json_object *errors = json_get(data, "errors");
+
+        if (json_object_is_type(errors, json_type_object) && json_object_object_length(errors) > 0)
+                show_object(c, errors);
+        else
+                table(columns, N(columns), json_get(data, "nodes"), false);
+}
+
 void show_migration(Cli *c, json_object *data)
 {
         static const Column columns[] = {

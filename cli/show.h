@@ -22,3 +22,4 @@ void show_status(Cli *c, json_object *data);
 void show_task_log(Cli *c, json_object *data);
 void show_tasks(Cli *c, json_object *data);
 void show_text(Cli *c, json_object *data);
+void show_trial(Cli *c, json_object *data);

@@ -106,6 +106,9 @@ static const Param add_params[] = {
         { .name = "type", .flags = POS, .complete = "type", .text = "Storage type: dir, nfs, lvm, rbd, ..." },
         P_STORAGE,
         P_FORCE,
+        { .name = "dry-run",
+          .type = PARAM_BOOLEAN,
+          .text = "Only try it on each node; exit with 1 if it does not work." },
         P_PROPERTIES,
         P_END,
 };

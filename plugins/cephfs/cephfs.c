@@ -358,6 +358,28 @@ static int cephstore_identify(void *self, const struct storaged_identify_spec *s
         return 0;
 }
 
+static int mount_for_trial(FileStore *files, const char *path, STORAGED_ERR)
+{
+        CephStore *s = (CephStore *) files;
+
+        return cephfs_mount_make(&s->fs, path, s->is_fuse, s->options, false, err);
+}
+
+static int cephstore_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                                 struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        const struct storaged_identify_spec no_mark = { .size = sizeof(no_mark) };
+        CephStore *s = self;
+        int id, r = cephstore_identify(s, &no_mark, ret_identity, err);
+
+        if (r < 0 || spec->mark != STORAGED_MARK_NONE) /* its id is proof enough */
+                return r;
+        r = find_mount(s, &id, err); /* something else may be mounted on its path */
+        if (r >= 0)
+                r = filestore_mount_for_trial(&s->files, mount_for_trial, err);
+        return r < 0 ? r : filestore_try(&s->files, spec, ret, &ret_identity->mark, err);
+}
+
 /* --- what it is */
 
 static const struct storaged_property properties[] = {
@@ -383,6 +405,18 @@ static const struct storaged_property properties[] = {
         { 0 },
 };
 
+static const struct storaged_field form[] = {
+        { .property = "monhost" },
+        { .property = "username" },
+        { .property = "keyring" },
+        { .property = "fs-name", .scan = "cephfs", .column = "name", .params = "monhost=monhost username=username" },
+        { .property = "subdir" },
+        { .property = "storage" },
+        { .property = "content" },
+        { .property = "nodes" },
+        { 0 },
+};
+
 static struct storaged_plugin cephfs_plugin = {
         .name = "cephfs",
         .version = "1.0",
@@ -396,6 +430,7 @@ static struct storaged_plugin cephfs_plugin = {
         .formats = STORAGED_FORMAT_RAW,
         .default_format = STORAGED_FORMAT_RAW,
         .properties = properties,
+        .form = form,
         .features = filestore_features_no_subvol,
         .scan_schema = &cephfs_scan_schema,
 
@@ -403,6 +438,7 @@ static struct storaged_plugin cephfs_plugin = {
         .scan = cephfs_scan,
         .start = cephstore_start,
         .stop = cephstore_stop,
+        .try_storage = cephstore_try_storage,
         .activate_storage = cephstore_activate_storage,
         .deactivate_storage = cephstore_deactivate_storage,
         .status = cephstore_status,

@@ -76,6 +76,15 @@ int filestore_activate(FileStore *fs, STORAGED_ERR);
 /* The marks of `identify`, called after reach(); *ret is an enum storaged_mark. */
 int filestore_mark(FileStore *fs, const struct storaged_identify_spec *spec, uint32_t *ret, STORAGED_ERR);
 
+/*
+ * For try_storage of types that mount: `mount` mounts the storage on `path`, a temporary place. Only the data tree
+ * keeps that mount alive, so it ends with this process at the latest.
+ */
+int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR);
+/* The rest of try_storage. It needs the control tree and, except for MARK_LOOK, the data tree. */
+int filestore_try(FileStore *fs, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                  uint32_t *ret_mark, STORAGED_ERR);
+
 /* Operations, for the plugin's table. */
 int filestore_status(void *self, struct storaged_status *ret, STORAGED_ERR);
 int filestore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);

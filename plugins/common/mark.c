@@ -28,8 +28,20 @@ static int mark_look(FileStore *fs, const char *rel, const char *name, uint32_t 
         return 0;
 }
 
+/* Writes or removes it. */
+static int mark_change(Tree *tree, const char *name, bool is_written)
+{
+        char rel[64];
+        int r;
+
+        (void) snprintf(rel, sizeof(rel), MARK_PREFIX "%.32s", name);
+        r = is_written ? tree->ops->write(tree, rel, name, strlen(name), MARK_MODE) : tree->ops->unlink(tree, rel);
+        return r == (is_written ? -EEXIST : -ENOENT) ? 0 : r;
+}
+
 int filestore_mark(FileStore *fs, const struct storaged_identify_spec *spec, uint32_t *ret, struct storaged_error *err)
 {
+        bool is_written = spec->mark == STORAGED_MARK_WRITE;
         char rel[64];
         int r;
 
@@ -40,16 +52,37 @@ int filestore_mark(FileStore *fs, const struct storaged_identify_spec *spec, uin
         (void) snprintf(rel, sizeof(rel), MARK_PREFIX "%.32s", spec->name);
         if (spec->mark == STORAGED_MARK_LOOK)
                 return mark_look(fs, rel, spec->name, ret, err);
-        if (spec->mark == STORAGED_MARK_WRITE) {
-                r = fs->control->ops->write(fs->control, rel, spec->name, strlen(spec->name), MARK_MODE);
-                if (r < 0 && r != -EEXIST)
-                        return store_fail(fs, err, r, "write", rel);
-        } else {
-                r = fs->control->ops->unlink(fs->control, rel);
-                if (r < 0 && r != -ENOENT)
-                        return store_fail(fs, err, r, "remove", rel);
-        }
+        r = mark_change(fs->control, spec->name, is_written);
+        if (r < 0)
+                return store_fail(fs, err, r, is_written ? "write" : "remove", rel);
         *ret = spec->mark;
+        return 0;
+}
+
+int filestore_try(FileStore *fs, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                  uint32_t *ret_mark, STORAGED_ERR)
+{
+        TreeSpace space = { 0 };
+        int r = 0, removed = 0;
+
+        if (spec->mark == STORAGED_MARK_LOOK)
+                return filestore_mark(fs, spec, ret_mark, err);
+        if (spec->mark != STORAGED_MARK_REMOVE)
+                r = mark_change(fs->data, spec->name, true);
+        if (spec->mark != STORAGED_MARK_WRITE || r < 0)
+                removed = mark_change(fs->data, spec->name, false);
+        if (r < 0)
+                return error_set(err, r, "can't write a file there: %s", strerror(-r));
+        if (removed < 0)
+                return error_set(err, removed, "can't remove the file " MARK_PREFIX "%s there: %s", spec->name,
+                                 strerror(-removed));
+        r = fs->control->ops->space(fs->control, &space);
+        if (r < 0)
+                return store_fail(fs, err, r, "get the free space of", "");
+        ret->has_written = true;
+        ret->total_bytes = space.total_bytes;
+        ret->avail_bytes = space.avail_bytes;
+        *ret_mark = spec->mark;
         return 0;
 }
 

@@ -245,6 +245,39 @@ static int dir_identify(void *self, const struct storaged_identify_spec *spec, s
         return 0;
 }
 
+/* A trial creates no directory. It uses the one in which the activation would create the path. */
+static void shorten_to_existing(char *path)
+{
+        struct stat st;
+
+        while (path[1] && lstat(path, &st) < 0 && errno == ENOENT) {
+                char *slash = strrchr(path, '/');
+
+                slash[slash == path] = '\0';
+        }
+}
+
+static int dir_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                           struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        const struct storaged_identify_spec no_mark = { .size = sizeof(no_mark) };
+        Dir *d = self;
+        struct stat root;
+        int r;
+
+        if (d->store.is_creating_base)
+                shorten_to_existing(d->store.path);
+        r = dir_identify(d, &no_mark, ret_identity, err);
+        if (r < 0) {
+                (void) snprintf(err->param, sizeof(err->param), "path");
+                return r;
+        }
+        if (stat("/", &root) == 0 && root.st_dev == d->root_dev)
+                (void) snprintf(ret->warning, sizeof(ret->warning),
+                                "%.190s is on the root file system, which volumes can fill up", d->store.path);
+        return filestore_try(&d->store, spec, ret, &ret_identity->mark, err);
+}
+
 static const struct storaged_property dir_properties[] = {
         { .name = "path", .flags = STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED },
         { .name = "content" },
@@ -265,6 +298,11 @@ static const struct storaged_property dir_properties[] = {
         { .name = NULL },
 };
 
+static const struct storaged_field form[] = {
+        { .property = "path" },  { .property = "storage" }, { .property = "content" },
+        { .property = "nodes" }, { .property = "shared" },  { 0 },
+};
+
 static struct storaged_plugin dir_plugin = {
         .name = "dir",
         .version = "1.0",
@@ -277,10 +315,12 @@ static struct storaged_plugin dir_plugin = {
         .formats = STORAGED_FORMAT_RAW | STORAGED_FORMAT_QCOW2 | STORAGED_FORMAT_VMDK | STORAGED_FORMAT_SUBVOL,
         .default_format = STORAGED_FORMAT_RAW,
         .properties = dir_properties,
+        .form = form,
         .features = filestore_features,
         .check_config = dir_check_config,
         .start = dir_start,
         .stop = dir_stop,
+        .try_storage = dir_try_storage,
         .activate_storage = dir_activate_storage,
         .deactivate_storage = dir_deactivate_storage,
         .status = filestore_status,

@@ -153,6 +153,28 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
         return 0;
 }
 
+/* Only reads: a change of the group needs its locks, which a trial must not start. */
+static int lvm_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                           struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        struct storaged_status status = { .size = sizeof(status) };
+        Lvm *l = self;
+        int r = lvm_identify(l, spec, ret_identity, err);
+
+        if (r == 0 && l->base)
+                r = lvm_check_base(l, l->base, err);
+        if (r == 0)
+                r = lvm_status(l, &status, err);
+        if (r < 0)
+                return r;
+        if (!status.is_active)
+                return error_set(err, -ENODEV, "%s", status.reason);
+        ret->total_bytes = status.total_bytes;
+        ret->avail_bytes = status.avail_bytes;
+        (void) snprintf(ret->warning, sizeof(ret->warning), "%s", status.reason);
+        return 0;
+}
+
 static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
 {
         Lvm *l = self;
@@ -266,6 +288,15 @@ static const struct storaged_feature_row features[] = {
         { 0 },
 };
 
+static const struct storaged_field form[] = {
+        { .property = "vgname", .scan = "lvm", .column = "vg" },
+        { .property = "storage" },
+        { .property = "content" },
+        { .property = "nodes" },
+        { .property = "shared" },
+        { 0 },
+};
+
 static struct storaged_plugin lvm_plugin = {
         .name = "lvm",
         .version = "1",
@@ -277,6 +308,7 @@ static struct storaged_plugin lvm_plugin = {
         .formats = STORAGED_FORMAT_RAW | STORAGED_FORMAT_QCOW2,
         .default_format = STORAGED_FORMAT_RAW,
         .properties = properties,
+        .form = form,
         .features = features,
         .scan_schema = &lvm_scan_schema,
 
@@ -284,6 +316,7 @@ static struct storaged_plugin lvm_plugin = {
         .scan = lvm_scan,
         .start = lvm_start,
         .stop = lvm_stop,
+        .try_storage = lvm_try_storage,
         .activate_storage = lvm_activate_storage,
         .status = lvm_status,
         .health = lvm_health,

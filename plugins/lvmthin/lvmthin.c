@@ -64,10 +64,8 @@ static int find_pool(Lvm *l, struct storaged_error *err)
                 l->vg, lv ? "no thin pool but another volume called" : "no thin pool", l->pool, l->vg);
 }
 
-static int thin_activate_storage(void *self, struct storaged_error *err)
+static int find_group(Lvm *l, struct storaged_error *err)
 {
-        Lvm *l = self;
-        PoolState p = { 0 };
         int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0 && vg_is_shared(&l->state))
@@ -75,6 +73,34 @@ static int thin_activate_storage(void *self, struct storaged_error *err)
                                        "storage \"%s\": volume group \"%s\" is shared by %s locks, but a thin pool can "
                                        "only be used by a single node; use type lvm for shared groups",
                                        l->storage, l->vg, l->state.lock_type);
+        return r;
+}
+
+static int thin_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                            struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        Lvm *l = self;
+        PoolState p = { 0 };
+        int r = find_group(l, err);
+
+        (void) spec, (void) ret_identity; /* never shared */
+        if (r == 0)
+                r = find_pool(l, err);
+        if (r == 0)
+                r = pool_look(l->vg, l->pool, &p, err);
+        if (r < 0)
+                return r;
+        ret->total_bytes = p.bytes; /* 0 while the pool is inactive */
+        ret->avail_bytes = p.bytes - p.used_bytes;
+        return 0;
+}
+
+static int thin_activate_storage(void *self, struct storaged_error *err)
+{
+        Lvm *l = self;
+        PoolState p = { 0 };
+        int r = find_group(l, err);
+
         if (r == 0)
                 r = lvm_reach(l, err);
         if (r == 0)
@@ -227,6 +253,15 @@ static const struct storaged_feature_row features[] = {
         { 0 },
 };
 
+static const struct storaged_field form[] = {
+        { .property = "vgname", .scan = "lvm", .column = "vg" },
+        { .property = "thinpool", .scan = "lvmthin", .column = "lv", .params = "vg=vgname" },
+        { .property = "storage" },
+        { .property = "content" },
+        { .property = "nodes" },
+        { 0 },
+};
+
 static struct storaged_plugin lvmthin_plugin = {
         .name = "lvmthin",
         .version = "1",
@@ -238,12 +273,14 @@ static struct storaged_plugin lvmthin_plugin = {
         .formats = STORAGED_FORMAT_RAW,
         .default_format = STORAGED_FORMAT_RAW,
         .properties = properties,
+        .form = form,
         .features = features,
         .scan_schema = &thin_scan_schema,
 
         .scan = thin_scan,
         .start = thin_start,
         .stop = thin_stop,
+        .try_storage = thin_try_storage,
         .activate_storage = thin_activate_storage,
         .status = thin_status,
         .health = thin_health,

@@ -279,8 +279,9 @@ static int nfs_start(const struct storaged_host *host, const struct storaged_con
 
 /* --- the storage */
 
-static int mount_export(Nfs *n, STORAGED_ERR)
+static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
 {
+        Nfs *n = (Nfs *) fs;
         AUTO(freep) char *source = server_source(&n->server, n->export_path);
         struct storaged_error why = STORAGED_ERROR_INIT;
         char modules[128];
@@ -295,7 +296,7 @@ static int mount_export(Nfs *n, STORAGED_ERR)
         r = n->fs.host->fault(n->fs.host->handle, "nfs.activate.before-mount");
         if (r < 0)
                 return error_set(err, r, "storage '%s': %s", n->fs.storage, strerror(-r));
-        r = nfs_mount_make(n->fs.path, source, n->options, n->fs.is_creating_base, &why);
+        r = nfs_mount_make(path, source, n->options, n->fs.is_creating_base, &why);
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
 
@@ -328,7 +329,7 @@ static int nfs_activate_storage(void *self, STORAGED_ERR)
         was_mounted = r == 1;
         was_there = was_mounted || access(n->fs.path, F_OK) == 0;
         if (!was_mounted) {
-                r = mount_export(n, err);
+                r = mount_export(&n->fs, n->fs.path, err);
                 if (r < 0)
                         return r;
                 if (mount_find(MOUNT_TABLE, n->fs.path, &m, NULL) == 1)
@@ -422,6 +423,21 @@ static int nfs_identify(void *self, const struct storaged_identify_spec *spec, s
                         n->link.addr, n->link.version);
         *ret = id;
         return 0;
+}
+
+static int nfs_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                           struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        const struct storaged_identify_spec no_mark = { .size = sizeof(no_mark) };
+        AUTO(mount_info_deinit) MountInfo m = { 0 };
+        Nfs *n = self;
+        int r = nfs_identify(n, &no_mark, ret_identity, err);
+
+        if (r >= 0)
+                r = find_mount(n, false, &m, err); /* something else may be mounted on its path */
+        if (r >= 0 && spec->mark != STORAGED_MARK_LOOK)
+                r = filestore_mount_for_trial(&n->fs, mount_export, err);
+        return r < 0 ? r : filestore_try(&n->fs, spec, ret, &ret_identity->mark, err);
 }
 
 /* --- scan */
@@ -554,6 +570,12 @@ static const struct storaged_property properties[] = {
         { 0 },
 };
 
+static const struct storaged_field form[] = {
+        { .property = "server" },  { .property = "export", .scan = "nfs", .column = "path", .params = "server=server" },
+        { .property = "storage" }, { .property = "content" },
+        { .property = "nodes" },   { 0 },
+};
+
 static struct storaged_plugin nfs_plugin = {
         .name = "nfs",
         .version = "1.0",
@@ -567,6 +589,7 @@ static struct storaged_plugin nfs_plugin = {
         .formats = STORAGED_FORMAT_RAW | STORAGED_FORMAT_QCOW2 | STORAGED_FORMAT_VMDK,
         .default_format = STORAGED_FORMAT_RAW,
         .properties = properties,
+        .form = form,
         .features = filestore_features_no_subvol,
         .scan_schema = &scan_schema,
 
@@ -574,6 +597,7 @@ static struct storaged_plugin nfs_plugin = {
         .scan = nfs_scan,
         .start = nfs_start,
         .stop = nfs_stop,
+        .try_storage = nfs_try_storage,
         .activate_storage = nfs_activate_storage,
         .deactivate_storage = nfs_deactivate_storage,
         .status = nfs_status,

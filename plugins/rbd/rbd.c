@@ -255,6 +255,57 @@ static int rbdstore_identify(void *self, const struct storaged_identify_spec *sp
         return 0;
 }
 
+/* A trial writes nothing into the pool of another application. */
+static int check_application(RbdStore *s, STORAGED_ERR)
+{
+        char names[1024] = "";
+        size_t len = sizeof(names);
+        int r = rados_application_list(s->io, names, &len);
+
+        if (r < 0)
+                return ceph_fail(&s->cluster, r, err, "read pool '%s'", s->pool);
+        for (const char *name = names; name < names + len && *name; name += strlen(name) + 1)
+                if (strcmp(name, "rbd") == 0)
+                        return 0;
+        return names[0] ? error_set_param(err, -EINVAL, "pool", "pool '%s' is for %s, not for rbd", s->pool, names) : 0;
+}
+
+static int try_image(RbdStore *s, const char *suffix, STORAGED_ERR)
+{
+        char name[64];
+        int r;
+
+        CEPH_WATCH(&s->cluster.watch, 3 * CEPH_SHORT_MS, "create and remove an image in pool '%s'", s->pool);
+        (void) snprintf(name, sizeof(name), "storaged-trial-%s", suffix);
+        r = volume_create(s, name, UINT64_C(1) << 20, err);
+        if (r < 0)
+                return r;
+        r = rbd_remove(s->io, name);
+        return r < 0 ? image_fail(s, r, "remove", name, err) : 0;
+}
+
+static int rbdstore_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                                struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        struct storaged_status status = { .size = sizeof(status) };
+        int r = rbdstore_identify(self, spec, ret_identity, err);
+
+        if (r < 0 || spec->mark != STORAGED_MARK_NONE)
+                return r;
+        r = check_application(self, err);
+        if (r >= 0)
+                r = rbdstore_status(self, &status, err);
+        if (r >= 0)
+                r = try_image(self, spec->name, err);
+        if (r < 0)
+                return r;
+        ret->has_written = true;
+        ret->total_bytes = status.total_bytes;
+        ret->avail_bytes = status.avail_bytes;
+        (void) snprintf(ret->warning, sizeof(ret->warning), "%s", status.reason);
+        return 0;
+}
+
 /* --- paths */
 
 /* In QEMU's URI, ':' ends a word and '\' escapes the next character. */
@@ -357,6 +408,11 @@ static const struct storaged_feature_row features[] = {
         { 0 },
 };
 
+static const struct storaged_field form[] = {
+        { .property = "monhost" }, { .property = "username" }, { .property = "keyring" }, { .property = "pool" },
+        { .property = "storage" }, { .property = "content" },  { .property = "nodes" },   { 0 },
+};
+
 static struct storaged_plugin rbd_plugin = {
         .name = "rbd",
         .version = "1.0",
@@ -369,11 +425,13 @@ static struct storaged_plugin rbd_plugin = {
         .formats = STORAGED_FORMAT_RAW,
         .default_format = STORAGED_FORMAT_RAW,
         .properties = properties,
+        .form = form,
         .features = features,
 
         .check_config = rbdstore_check_config,
         .start = rbdstore_start,
         .stop = rbdstore_stop,
+        .try_storage = rbdstore_try_storage,
         .activate_storage = rbdstore_activate_storage,
         .status = rbdstore_status,
         .health = rbdstore_health,

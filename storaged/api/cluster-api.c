@@ -5,6 +5,7 @@
 #include "core/doctor/doctor.h"
 #include "core/storage/identity.h"
 #include "core/storage/overview.h"
+#include "core/storage/trial.h"
 
 static void list_storages(Request *r)
 {
@@ -26,6 +27,17 @@ static void tell_identity(Request *r)
                               .is_undone = params_get_bool(&r->params, "undo", false) };
 
         identity_tell(r->core, &call, request_on_reply, r);
+}
+
+static void try_storage(Request *r)
+{
+        TrialCall call = { .storage = request_get(r, "storage"),
+                           .section = request_get(r, "config"),
+                           .secrets = request_get(r, "secrets"),
+                           .mark = request_get(r, "mark"),
+                           .name = request_get(r, "name") };
+
+        trial_run_here(r->core, &call, request_on_reply, r);
 }
 
 static void examine_node(Request *r)
@@ -76,6 +88,28 @@ static const ParamSpec identity_params[] = {
         { 0 },
 };
 
+static const ParamSpec trial_params[] = {
+        { .name = "storage", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Storage id." },
+        { .name = "config",
+          .flags = PARAM_REQUIRED | PARAM_MULTILINE,
+          .max_length = 65536,
+          .description = "Section of storage.cfg that would define it." },
+        { .name = "secrets",
+          .flags = PARAM_REQUIRED,
+          .max_length = 262144,
+          .description = "Its secrets, as a JSON object." },
+        { .name = "mark",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = marks,
+          .description = "Write a mark to the storage, look for one, or remove it." },
+        { .name = "name",
+          .flags = PARAM_REQUIRED,
+          .max_length = 32,
+          .description = "Name of the mark: 32 hexadecimal digits." },
+        { 0 },
+};
+
 const Route cluster_routes[] = {
         { "GET", "/cluster/storages", .permission = PERMIT("/storage", PRIV_DATASTORE_AUDIT),
           .description = "State of the storages on all nodes, with the age of the information.",
@@ -97,5 +131,7 @@ const Route cluster_routes[] = {
           .description = "Data of an export or import whose other end is on this node.", .handler = stream_end },
         { "POST", "/nodes/{node}/identity", identity_params, .permission = PERMIT("/storage", PRIV_DATASTORE_ALLOCATE),
           .description = "Identity of what a storage reaches from this node.", .handler = tell_identity },
+        { "POST", "/nodes/{node}/trial", trial_params, .permission = PERMIT_NODES,
+          .description = "This node's part of the dry run of adding a storage.", .handler = try_storage },
         { 0 },
 };

@@ -23,6 +23,7 @@
 #include "core/nodes/links.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/stream.h"
+#include "wire/catalog.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -113,6 +114,7 @@ char *request_error_body(RequestFormat format, int status, const struct storaged
                 jsonw_string(&b, err->text);
                 jsonw_object_end(&b);
         }
+        catalog_write(&b, "msg", err->text);
         jsonw_object_end(&b);
         *ret_len = b.len;
         text = strbuf_take(&b);

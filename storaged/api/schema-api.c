@@ -7,6 +7,7 @@
 #include "core/config/config.h"
 #include "core/doctor/doctor.h"
 #include "core/nodes/nodes.h"
+#include "wire/catalog.h"
 #include "wire/json.h"
 
 #define REPOID "storaged"
@@ -65,6 +66,11 @@ static void get_schema(Request *r)
                 request_fail(r, n, NULL);
 }
 
+static void list_messages(Request *r)
+{
+        request_reply_take(r, catalog_to_json());
+}
+
 static void get_locks(Request *r)
 {
         locks_query(r->core, request_on_reply, r);
@@ -84,6 +90,8 @@ const Route schema_routes[] = {
           .handler = get_schema },
         { "GET", "/cluster", .permission = PERMIT_USER, .description = "List the paths below.",
           .handler = get_cluster },
+        { "GET", "/messages", .permission = PERMIT_USER,
+          .description = "The sentences that have a fixed code, for translating them.", .handler = list_messages },
         { "GET", "/cluster/locks", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Cluster locks: who holds them, since when and why, and how many wait.",
           .handler = get_locks },

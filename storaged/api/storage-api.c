@@ -8,6 +8,7 @@
 #include "core/config/config.h"
 #include "core/config/pairs.h"
 #include "core/storage/definition.h"
+#include "core/storage/trial.h"
 #include "wire/json.h"
 
 /* Collects the parameters that are properties of the storage. The strings belong to the request. */
@@ -18,7 +19,7 @@ static int collect_pairs(const Request *r, Pairs *ret)
 
         for (size_t i = 0; i < r->params.n; i++) {
                 struct storaged_pair pair = { r->params.items[i].name, r->params.items[i].value };
-                bool is_word = false;
+                bool is_word = !is_update && str_eq(pair.key, "dry-run");
 
                 for (size_t k = is_update; words[k]; k++) /* core refuses `type` in an update */
                         is_word = is_word || str_eq(words[k], pair.key);
@@ -40,7 +41,12 @@ static void add_storage(Request *r)
         } else {
                 change.pairs = pairs.items;
                 change.n_pairs = pairs.n;
-                definition_add(r->core, &change, request_on_reply, r);
+                if (params_get_bool(&r->params, "dry-run", false))
+                        trial_run(r->core, &change, request_on_reply, r);
+                else if (!change.id)
+                        request_fail_status(r, 400, "storage", "property is missing and it is not optional");
+                else
+                        definition_add(r->core, &change, request_on_reply, r);
         }
         VEC_DEINIT(&pairs);
 }
@@ -130,7 +136,8 @@ static void list_storages(Request *r)
 
 static const ParamSpec add_params[] = {
         { .name = "type", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Type of storage." },
-        { .name = "storage", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Id of the new storage." },
+        { .name = "storage", .max_length = 255, .description = "Id of the new storage; only a dry run may omit it." },
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only check all fields and try it on each node." },
         PROPERTY_LISTS,
         PROPERTY_FILES,
         FORCE,

@@ -89,6 +89,7 @@ struct Core {
         Proofs *proofs;                      /* core/storage/proof.h */
         struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */
         Gather *gather;                      /* core/nodes/gather.h */
+        json_object *onsets;                 /* wire/onset.h */
         VolumeUse *uses;                     /* core/volume/volume-busy.c */
         Recovery *recovery;                  /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s; /* DaemonOptions */

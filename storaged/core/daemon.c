@@ -487,6 +487,7 @@ Core *daemon_free(Core *c)
         (void) links_free(c->links); /* ends all waits for other nodes */
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
+        json_object_put(TAKE(c->onsets));
         c->streams = streams_free(c->streams);
         (void) storage_table_free(c->storages);
         c->storages = NULL;

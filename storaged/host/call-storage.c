@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Calls about a storage as a whole, and calls that need none. */
 #include "host/call.h"
+#include "wire/catalog.h"
 
 #include <errno.h>
 #include <string.h>
@@ -115,6 +116,8 @@ static int finding_row(void *userdata, const struct storaged_finding *f)
         call_add_text(b, "severity", f->severity);
         call_add_text(b, "summary", f->summary);
         call_add_text(b, "action", f->action);
+        catalog_write(b, "summary_msg", f->summary);
+        catalog_write(b, "action_msg", f->action);
         call_add_int(b, "repairable", f->is_repairable);
         jsonw_object_end(b);
         return strbuf_error(b);
@@ -187,28 +190,39 @@ static bool is_mark_name(const char *name)
         return name && strlen(name) == 32 && strspn(name, "0123456789abcdef") == 32;
 }
 
+int call_get_mark(Call *c, bool needs_name, struct storaged_identify_spec *ret)
+{
+        *ret = (struct storaged_identify_spec) { .size = sizeof(*ret),
+                                                 .mark = mark_of(json_get_string(c->args, "mark")) };
+        if (ret->mark == STORAGED_MARK_NONE && !needs_name)
+                return 0;
+        ret->name = json_get_string(c->args, "name");
+        if (!is_mark_name(ret->name))
+                return error_set_param(c->err, -EINVAL, "name", "the name of a mark must be 32 hexadecimal digits");
+        return 0;
+}
+
+void call_add_identity(StrBuf *b, struct storaged_identity *id)
+{
+        id->kind[sizeof(id->kind) - 1] = id->id[sizeof(id->id) - 1] = id->detail[sizeof(id->detail) - 1] = '\0';
+        call_add_text(b, "kind", id->kind);
+        call_add_text(b, "id", id->id);
+        call_add_text(b, "detail", id->detail);
+        call_add_text(b, "mark", id->mark <= STORAGED_MARK_MISSING ? mark_words[id->mark] : "none");
+}
+
 int call_identify(Call *c)
 {
-        struct storaged_identify_spec spec = { .size = sizeof(spec),
-                                               .mark = mark_of(json_get_string(c->args, "mark")) };
         struct storaged_identity id = { .size = sizeof(id) };
-        int r;
+        struct storaged_identify_spec spec;
+        int r = call_get_mark(c, false, &spec);
 
-        if (spec.mark != STORAGED_MARK_NONE) {
-                spec.name = json_get_string(c->args, "name");
-                if (!is_mark_name(spec.name))
-                        return error_set_param(c->err, -EINVAL, "name",
-                                               "the name of a mark must be 32 hexadecimal digits");
-        }
-        r = c->ops->identify(c->self, &spec, &id, c->err);
+        if (r >= 0)
+                r = c->ops->identify(c->self, &spec, &id, c->err);
         if (r < 0)
                 return r;
-        id.kind[sizeof(id.kind) - 1] = id.id[sizeof(id.id) - 1] = id.detail[sizeof(id.detail) - 1] = '\0';
         jsonw_object_begin(c->reply);
-        call_add_text(c->reply, "kind", id.kind);
-        call_add_text(c->reply, "id", id.id);
-        call_add_text(c->reply, "detail", id.detail);
-        call_add_text(c->reply, "mark", id.mark <= STORAGED_MARK_MISSING ? mark_words[id.mark] : "none");
+        call_add_identity(c->reply, &id);
         jsonw_object_end(c->reply);
         return 0;
 }

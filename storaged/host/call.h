@@ -57,6 +57,12 @@ int call_survey(Call *c);
 int call_health(Call *c);
 int call_repair(Call *c);
 int call_identify(Call *c);
+/* The arguments "mark" and "name"; the members of the reply. */
+int call_get_mark(Call *c, bool needs_name, struct storaged_identify_spec *ret);
+void call_add_identity(StrBuf *b, struct storaged_identity *id);
+
+/* call-try.c */
+int call_try(Call *c);
 
 /* call-action.c */
 int call_act(Call *c);

@@ -68,6 +68,7 @@ static const struct {
         { CALL(act, act), false },
         { CALL(identify, identify), true },
         { CALL(fence, fence), true },
+        { CALL(try, start), false },
 };
 
 /* Gives every failure a code and a message, even if the plugin forgot them. */

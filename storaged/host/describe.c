@@ -166,6 +166,38 @@ static void add_actions(StrBuf *b, const struct storaged_action *a)
         jsonw_array_end(b);
 }
 
+static void add_field_scan(StrBuf *b, const struct storaged_field *f)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+
+        if (f->params && strlist_split(&words, f->params, " =") < 0)
+                b->error = -ENOMEM;
+        jsonw_key(b, "scan");
+        jsonw_object_begin(b);
+        add_text(b, "kind", f->scan);
+        add_text(b, "column", f->column);
+        jsonw_key(b, "params");
+        jsonw_object_begin(b);
+        for (size_t i = 0; i + 1 < words.n; i += 2)
+                add_text(b, words.items[i], words.items[i + 1]);
+        jsonw_object_end(b);
+        jsonw_object_end(b);
+}
+
+static void add_form(StrBuf *b, const struct storaged_field *f)
+{
+        jsonw_key(b, "form");
+        jsonw_array_begin(b);
+        for (; f->property; f++) {
+                jsonw_object_begin(b);
+                add_text(b, "property", f->property);
+                if (f->scan && f->column)
+                        add_field_scan(b, f);
+                jsonw_object_end(b);
+        }
+        jsonw_array_end(b);
+}
+
 static void add_operations(StrBuf *b, const struct storaged_plugin *ops)
 {
         jsonw_key(b, "operations");
@@ -198,6 +230,8 @@ void describe_plugin(const struct storaged_plugin *ops, StrBuf *b)
                 add_scan(b, ops->scan_schema);
         if (ops->act)
                 add_actions(b, ops->actions);
+        if (ops->form)
+                add_form(b, ops->form);
         add_operations(b, ops);
         if (ops->capabilities)
                 add_words(b, "capabilities", ops->capabilities);

@@ -57,6 +57,7 @@ const PluginOperation plugin_operations[] = {
         { OP(fence), false, true },
         { OP(export_difference), false, true },
         { OP(list_stamp), false, false },
+        { OP(try_storage), false, false },
         { 0 },
 };
 

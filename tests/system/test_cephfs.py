@@ -35,6 +35,19 @@ class Files(CephFsTest):
         self.on_mount("sh", "-c", f"head -c {size} /dev/urandom > {self.tmp}/mnt/files/template/iso/{name}")
         return f"files:iso/{name}"
 
+    def test_a_dry_run_mounts_it_and_keeps_nothing(self):
+        def left():
+            return self.on_mount("sh", "-c", f"ls -A {self.tmp}/mnt {self.tmp}/mnt/files; ls {self.d.root}/run/storaged | grep trial; "
+                                 "grep -c ceph-fuse /proc/self/mounts").out, sorted(self.fuses())
+        before = left()
+        row, = self.d.post("/storage", dry_run=1, type="cephfs", monhost=self.ADDRESSES[0], fuse=1, keyring=mds_key(self.admin_keyring()),
+                           path=self.tmp + "/mnt/new")["nodes"]
+        self.assertEqual((row["ok"], row.get("tried")), (1, "write"), row)
+        wait_until(lambda: left() == before, "its ceph-fuse has ended")
+        row, = self.d.post("/storage", dry_run=1, type="rbd", monhost=self.ADDRESSES[0], keyring=self.admin_keyring(),
+                           pool=self.mon("fs ls")[0]["metadata_pool"])["nodes"]
+        self.assertEqual(row["reason_msg"]["code"], "CEPH_POOL_OF_OTHERS")
+
     def test_life_of_a_file(self):
         volid = self.put("a.iso", 4096)
         rows = {r["volid"]: r for r in self.d.content("files")}

@@ -92,6 +92,7 @@ class Publication(Nodes):
             rows = {(r["node"], r["storage"]): r for r in rows}
             self.assertEqual(rows["n2", "own"]["state"], "active")
             self.assertIn("n2", rows["n2", "own"]["node_reason"])
+            self.assertIn("node_since", rows["n2", "own"])
             self.assertNotIn("node_reason", rows["n3", "pool"])
             out = n1.d.pvesm("cluster", "status").out
             self.assertIn("quorate", out)
@@ -103,6 +104,10 @@ class Publication(Nodes):
             rows = {(r["node"], r["storage"]): r for r in n3.d.get("/cluster/storages")}
             self.assertEqual(rows["n2", "own"]["state"], "unknown")
             self.assertIn("offline", rows["n2", "own"]["node_reason"])
+            self.assertEqual(rows["n2", "own"]["node_reason_msg"], {"code": "NODE_OFFLINE", "values": {"node": "n2"}})
+            wait_until(lambda: [r["name"] for r in n3.d.get("/cluster/status") if "since" in r] == ["n2"], "since when n2 is offline")
+            verdict = n3.d.post("/storage", dry_run=1, type="dir", path=self.tmp + "/new")
+            self.assertEqual((verdict["ok"], [r.get("offline") for r in verdict["nodes"]]), (1, [None, 1, None]))
 
 
 @needs_corosync
@@ -115,6 +120,14 @@ class Proof(Nodes):
         wait_until(lambda: len(n1.online()) == 3 and n1.quorate(), "n1 sees all")
         self.connected()
         definition = {"type": "dir", "storage": "pool", "path": self.pool, "shared": 1}
+        with self.subTest("a dry run answers for each node"):
+            verdict = n2.d.post("/storage", dry_run=1, **definition)
+            self.assertEqual([(r["node"], r["ok"], r["identity"]) for r in verdict["nodes"]], [("n1", 1, "same"), ("n2", 1, "same"), ("n3", 0, "differs")])
+            self.assertEqual((verdict["ok"], verdict["shared"]), (0, 0))
+            for nodes, shared in (("n1,n2", 1), ("n2,n3", 0)):
+                verdict = n3.d.post("/storage", dry_run=1, type="dir", path=self.pool, nodes=nodes)
+                self.assertEqual((verdict["ok"], verdict["shared"]), (1, shared))
+            self.assertEqual(os.listdir(self.pool), [])
         for n in (n1, n3):
             message = self.fails(n.d.request("POST", "/storage", definition))
             self.assertIn("n3", message)

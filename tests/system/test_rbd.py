@@ -30,6 +30,19 @@ class Volumes(CephTest):
         self.d.done(self.d.delete(self.d.at("kube", f"/content/{volid}")))
         self.assertEqual(self.d.volids("kube"), ["kube:vm-100-disk-1"])
 
+    def test_a_dry_run_writes_an_image_and_keeps_nothing(self):
+        pool = self.fresh_pool()
+
+        def trial(**more):
+            return self.d.post("/storage", dry_run=1, type="rbd", monhost="127.0.0.1", **{"pool": pool, "keyring": self.admin_keyring(), **more})["nodes"][0]
+        row = trial()
+        self.assertEqual((row["ok"], row.get("tried")), (1, "write"), row)
+        self.assertEqual(self.python("print(rbd.RBD().list(cluster.open_ioctx(sys.argv[1])))", pool).stdout.strip(), "[]")
+        reader = self.new_key("reader", mon="profile rbd", osd=f"profile rbd-read-only pool={pool}")
+        self.assertIn("permission denied", trial(username="reader", keyring=reader)["reason"])
+        self.assertEqual(trial(pool="none")["reason_msg"]["code"], "CEPH_NO_POOL")
+        self.assertFalse(os.path.exists(self.d.root + "/etc/pve/priv/ceph"))
+
     def test_a_key_that_comes_later(self):
         """A change of the key alone leaves storage.cfg as it is, and reaches those who use the storage all the same."""
         pool = self.fresh_pool()

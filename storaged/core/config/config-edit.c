@@ -92,53 +92,62 @@ static bool is_settled(const StorageConfig *s, const char *key)
         return storage_config_get(s, key) && (!p->is_default || str_eq(s->id, CONFIG_LOCAL_ID));
 }
 
-/* Checks the given pairs, normalises them, and adds them to `s`. */
+/* Checks one given pair, normalises it, and adds it to `s`. */
+static int take_pair(const Edit *e, size_t i, StorageConfig *s, struct storaged_error *err)
+{
+        const char *key = e->pairs[i].key;
+        const Property *p = type_find_property(e->type, key);
+        AUTO(freep) char *value = NULL;
+        int r;
+
+        if (!p)
+                return error_set_param(err, -EINVAL, show(key).text, "storage type '%s' has no property '%s'",
+                                       e->type->name, show(key).text);
+        if (find_given(e, key) != &e->pairs[i])
+                return error_set_param(err, -EINVAL, key, "property '%s' is given twice", key);
+        if (p->flags & STORAGED_PROPERTY_SECRET)
+                return error_set_param(err, -EINVAL, key,
+                                       "property '%s' is a secret: it does not belong in storage.cfg", key);
+        if (e->old && (p->flags & STORAGED_PROPERTY_FIXED) &&
+            (is_settled(e->old, key) || !(p->flags & STORAGED_PROPERTY_REQUIRED)))
+                return error_set_param(
+                        err, -EINVAL, key,
+                        "property '%s' of storage '%s' can't be changed: remove the storage and add it again", key,
+                        e->id);
+        if (e->remove && strlist_has(e->remove, key))
+                return error_set_param(err, -EINVAL, "delete", "property '%s' can't be set and deleted at once", key);
+        r = property_normalize(p, e->pairs[i].value, &value, err);
+        if (r == 0)
+                r = check_meaning(e, key, value, err);
+        return r < 0 ? r : storage_config_add(s, key, value, 0, 0);
+}
+
 static int take_pairs(const Edit *e, StorageConfig *s, struct storaged_error *err)
 {
-        for (size_t i = 0; i < e->n_pairs; i++) {
-                const char *key = e->pairs[i].key;
-                const Property *p = type_find_property(e->type, key);
-                AUTO(freep) char *value = NULL;
-                int r;
+        int r = 0;
 
-                if (!p)
-                        return error_set_param(err, -EINVAL, show(key).text, "storage type '%s' has no property '%s'",
-                                               e->type->name, show(key).text);
-                if (find_given(e, key) != &e->pairs[i])
-                        return error_set_param(err, -EINVAL, key, "property '%s' is given twice", key);
-                if (p->flags & STORAGED_PROPERTY_SECRET)
-                        return error_set_param(err, -EINVAL, key,
-                                               "property '%s' is a secret: it does not belong in storage.cfg", key);
-                if (e->old && (p->flags & STORAGED_PROPERTY_FIXED) &&
-                    (is_settled(e->old, key) || !(p->flags & STORAGED_PROPERTY_REQUIRED)))
-                        return error_set_param(
-                                err, -EINVAL, key,
-                                "property '%s' of storage '%s' can't be changed: remove the storage and add it again",
-                                key, e->id);
-                if (e->remove && strlist_has(e->remove, key))
-                        return error_set_param(err, -EINVAL, "delete", "property '%s' can't be set and deleted at once",
-                                               key);
-                r = property_normalize(p, e->pairs[i].value, &value, err);
-                if (r == 0)
-                        r = check_meaning(e, key, value, err);
-                if (r == 0)
-                        r = storage_config_add(s, key, value, 0, 0);
-                if (r < 0)
-                        return r;
-        }
+        for (size_t i = 0; r >= 0 && i < e->n_pairs; i++)
+                r = take_pair(e, i, s, err);
+        return r;
+}
+
+static int check_present(const StorageConfig *s, const Property *p, struct storaged_error *err)
+{
+        if ((p->flags & STORAGED_PROPERTY_REQUIRED) && !(p->flags & STORAGED_PROPERTY_SECRET) &&
+            !storage_config_get(s, p->name))
+                return error_set_param(err, -EINVAL, p->name,
+                                       "property '%s' is missing: a storage of type '%s' needs it", p->name,
+                                       s->type->name);
         return 0;
 }
 
 static int check_required(const StorageConfig *s, struct storaged_error *err)
 {
         for (size_t i = 0; i < s->type->n_properties; i++) {
-                const Property *p = &s->type->properties[i];
+                int r = check_present(s, &s->type->properties[i], err);
 
-                if ((p->flags & STORAGED_PROPERTY_REQUIRED) && !(p->flags & STORAGED_PROPERTY_SECRET) &&
-                    !storage_config_get(s, p->name))
-                        return error_set_param(err, -EINVAL, p->name,
-                                               "property '%s' is missing: a storage of type '%s' needs it", p->name,
-                                               s->type->name);
+                if (r < 0)
+                        return r;
         }
         if (s->broken)
                 return error_set_param(err, -EINVAL, "content", "storage '%s' can't be used: %s", s->id, s->broken);
@@ -169,6 +178,46 @@ static int refuse_type(const Schema *schema, const char *type, struct storaged_e
                                show(type).text, known.len ? known.data : "none");
 }
 
+static int check_new_id(const Config *c, const char *id, struct storaged_error *err)
+{
+        if (!storage_id_is_valid(id, strlen(id)))
+                return error_set_param(err, -EINVAL, "storage", "invalid storage id '%s': " STORAGE_ID_RULE,
+                                       show(id).text);
+        if (config_find(c, id))
+                return error_set_param(err, -EEXIST, "storage",
+                                       "storage '%s' is already defined: choose another id, or change it "
+                                       "with `pvesm set %s`",
+                                       id, id);
+        return 0;
+}
+
+int config_check_fields(const Config *c, const Type *type, const char *id, const struct storaged_pair *pairs,
+                        size_t n_pairs, void (*fn)(void *userdata, const struct storaged_error *err), void *userdata)
+{
+        Edit e = { .type = type, .id = id, .pairs = pairs, .n_pairs = n_pairs };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(storage_config_freep) StorageConfig *s = NULL;
+
+        if (storage_config_new(&s, id, type->name, type, 0) < 0)
+                return -ENOMEM;
+        if (check_new_id(c, id, &err) < 0)
+                fn(userdata, &err);
+        for (size_t i = 0; i < n_pairs; i++) {
+                int r = take_pair(&e, i, s, &err);
+
+                if (r == -ENOMEM)
+                        return r;
+                if (r < 0)
+                        fn(userdata, &err);
+        }
+        if ((!find_given(&e, "path") && storage_config_add_path(s, 0) < 0) || storage_config_finish(s, false) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < type->n_properties; i++)
+                if (!find_given(&e, type->properties[i].name) && check_present(s, &type->properties[i], &err) < 0)
+                        fn(userdata, &err);
+        return 0;
+}
+
 int config_add(const Config *c, const Schema *schema, const char *type, const char *id,
                const struct storaged_pair *pairs, size_t n_pairs, char **ret_text, struct storaged_error *err)
 {
@@ -185,15 +234,9 @@ int config_add(const Config *c, const Schema *schema, const char *type, const ch
                 return error_set_param(err, -EOPNOTSUPP, "type",
                                        "there is no plugin for storage type '%s' on this node%s%s%s", e.type->name,
                                        *dir ? " (looked in " : "", dir, *dir ? ")" : "");
-        if (!storage_id_is_valid(id, strlen(id)))
-                return error_set_param(err, -EINVAL, "storage", "invalid storage id '%s': " STORAGE_ID_RULE,
-                                       show(id).text);
-        if (config_find(c, id))
-                return error_set_param(err, -EEXIST, "storage",
-                                       "storage '%s' is already defined: choose another id, or change it "
-                                       "with `pvesm set %s`",
-                                       id, id);
-        r = storage_config_new(&s, id, e.type->name, e.type, 0);
+        r = check_new_id(c, id, err);
+        if (r == 0)
+                r = storage_config_new(&s, id, e.type->name, e.type, 0);
         if (r == 0)
                 r = take_pairs(&e, s, err);
         if (r == 0 && !find_given(&e, "path"))

@@ -78,6 +78,10 @@ int config_update(const Config *c, const Schema *schema, const char *id, const s
                   size_t n_pairs, const StrList *remove, char **ret_text, struct storaged_error *err);
 int config_remove(const Config *c, const char *id, char **ret_text, struct storaged_error *err);
 
+/* Where config_add() stops at the first wrong field, this calls `fn` for each. 0 or -ENOMEM. */
+int config_check_fields(const Config *c, const Type *type, const char *id, const struct storaged_pair *pairs,
+                        size_t n_pairs, void (*fn)(void *userdata, const struct storaged_error *err), void *userdata);
+
 /* {"type", properties} with content and nodes as sorted arrays and booleans as 0 or 1. New reference. */
 json_object *storage_config_to_json(const StorageConfig *s);
 /* As in GET /storage/{id}: with the digest, and with content and nodes as text separated by commas. */

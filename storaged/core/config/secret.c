@@ -119,6 +119,17 @@ static int make_text(const SecretKind *k, const char *value, char **ret)
         return 0;
 }
 
+int secret_to_text(const char *type, const char *key, const char *value, char **ret, struct storaged_error *err)
+{
+        const SecretKind *k = kind_find(type, key);
+        int r = value_check(k, key, value, err);
+
+        if (r < 0)
+                return r;
+        r = make_text(k, value, ret);
+        return r < 0 ? error_set_param(err, r, key, "can't read the %s: %s", key, strerror(-r)) : 0;
+}
+
 int secret_store(const Paths *p, const char *type, const char *id, const char *key, const char *value,
                  const Fence *fence, struct storaged_error *err)
 {

@@ -18,6 +18,8 @@ int secret_prepare_file(const Paths *p, const char *type, const char *id, const 
  */
 int secret_store(const Paths *p, const char *type, const char *id, const char *key, const char *value,
                  const Fence *fence, struct storaged_error *err);
+/* Checks a value, and returns what secret_store() would write. The caller overwrites and frees it. */
+int secret_to_text(const char *type, const char *key, const char *value, char **ret, struct storaged_error *err);
 /* The current text of the file, for secret_restore(); NULL: there is none. The caller overwrites and frees it. */
 int secret_save(const Paths *p, const char *type, const char *id, const char *key, char **ret,
                 struct storaged_error *err);

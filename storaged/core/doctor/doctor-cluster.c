@@ -181,6 +181,7 @@ static void examine_cluster(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
+        d->report = "cluster";
         ask_storages(d);
         (void) job_both(d->job, doctor_examine_nodes, compare_clocks, d, &err);
 }

@@ -76,6 +76,7 @@ static int doctor_job(Job *j, void *data, json_object **ret, struct storaged_err
         doctor_take_answers(d);
         if (d->core->is_stopping)
                 return error_set(err, -ECANCELED, "doctor: storaged is stopping");
+        doctor_annotate(d);
         *err = d->err;
         *ret = json_object_get(d->rows);
         return err->code;
@@ -111,6 +112,7 @@ void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata)
 
 static void run_checks(Doctor *d)
 {
+        d->report = "node";
         for (const DoctorCheck *k = doctor_checks; k->name && !d->core->is_stopping; k++) {
                 d->check = k->name;
                 k->run(d);

@@ -19,6 +19,7 @@ struct Doctor {
         Core *core;
         Job *job;
         const char *node, *check; /* of the next row */
+        const char *report;       /* the name under which its problems are remembered; or NULL */
         json_object *rows;
         VEC(DoctorQuestion) questions;
         struct storaged_error err; /* with a code: the whole examination has failed */
@@ -60,6 +61,10 @@ void doctor_ask_nodes(Job *j, const char *path, void (*here)(Core *c, void *here
                       Answers *ret);
 /* Adds the rows of each node's own checks. A job_part whose data is the Doctor. */
 int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err);
+
+/* doctor-since.c */
+bool doctor_is_problem(json_object *row);
+void doctor_annotate(Doctor *d);
 
 /* Runs `run` in a job and answers with its rows. */
 void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata);

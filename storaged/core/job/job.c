@@ -28,7 +28,7 @@ struct Job {
         Two *two;   /* both parts */
         char *name; /* as shown: "add c2" */
         Fiber *fiber;
-        JobSpec spec; /* its name, id and user are valid only in job_begin() */
+        JobSpec spec; /* its strings but `lock` are valid only in job_begin() */
         job_part part;
         void *data;
         ClusterLock *lock;
@@ -369,6 +369,8 @@ static int job_open_task(Job *j, struct storaged_error *err)
 
         if (r < 0)
                 return r;
+        if (spec->storage)
+                task_set_storage(j->task, spec->storage, spec->volname);
         task_set_step(j->task, j->step);
         task_on_cancel(j->task, job_stop, j);
         return 0;
@@ -475,7 +477,21 @@ void job_progress(const Job *j, uint64_t done, uint64_t total)
                 task_progress(job_whole(j)->task, done, total);
 }
 
+void job_plan(const Job *j, const char *const *steps)
+{
+        if (job_whole(j)->task)
+                task_plan(job_whole(j)->task, steps);
+}
+
+void job_reach(const Job *j, const char *step)
+{
+        if (job_whole(j)->task)
+                task_reach(job_whole(j)->task, step);
+}
+
 void job_undo(Job *j)
 {
         j->is_undoing = true;
+        if (j->task)
+                task_set_unstoppable(j->task);
 }

@@ -28,12 +28,13 @@
 #define JOBS_MAX 1024 /* more are refused with -EAGAIN */
 
 typedef struct JobSpec {
-        const char *name; /* "add", "vgcreate": what it does, and the type of its task */
-        const char *id;   /* what it works on */
-        bool has_task;    /* it replies with a UPID at once; without a task, with its result at the end */
-        bool is_sync;     /* with a task, too, it replies with its result at the end */
-        const char *user; /* who owns the task; NULL: root@pam */
-        const char *lock; /* a string literal: the cluster lock that `run` is called under; NULL: none */
+        const char *name;              /* "add", "vgcreate": what it does, and the type of its task */
+        const char *id;                /* what it works on */
+        const char *storage, *volname; /* the object of its task, if that is a storage or a volume; or NULL */
+        bool has_task;                 /* it replies with a UPID at once; without a task, with its result at the end */
+        bool is_sync;                  /* with a task, too, it replies with its result at the end */
+        const char *user;              /* who owns the task; NULL: root@pam */
+        const char *lock;              /* a string literal: the cluster lock that `run` is called under; NULL: none */
         uint64_t lock_wait_usec;
         int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err);
         void *data;
@@ -55,6 +56,9 @@ const ClusterLock *job_get_lock(const Job *j);
 /* A line in the log of its task, if it has one; the task's progress. */
 void job_log(const Job *j, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void job_progress(const Job *j, uint64_t done, uint64_t total);
+/* The steps that its task shows (NULL ends), of which the first begins now; the step that begins now. */
+void job_plan(const Job *j, const char *const *steps);
+void job_reach(const Job *j, const char *step);
 /* What `pvesm task status` and gdb show. Every wait sets it. */
 void job_set_step(Job *j, const char *step);
 /* From now on stopping the task has no effect: the job undoes its work, or finishes what must not stay half done. */

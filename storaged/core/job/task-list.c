@@ -10,6 +10,7 @@
 
 #include "base/fs.h"
 #include "core/job/task-record.h"
+#include "wire/catalog.h"
 #include "wire/json.h"
 
 /* A task's id is the guest's id, or the name of a volume that contains -ID-. */
@@ -39,6 +40,16 @@ static bool filter_matches(const TaskFilter *f, const Task *t)
         return (!f->since || t->fields.start >= f->since) && (!f->until || t->fields.start <= f->until);
 }
 
+static int progress_add(json_object *o, const Task *t)
+{
+        AUTO_JSON *p = json_object_new_object();
+        int r = p ? json_add_uint(p, "done", t->done) : -ENOMEM;
+
+        if (r >= 0)
+                r = json_add_uint(p, "total", t->total);
+        return r < 0 ? r : json_add(o, "progress", TAKE(p));
+}
+
 static int fields_add(json_object *o, const Task *t)
 {
         AUTO(freep) char *id = strdup(t->fields.id);
@@ -62,7 +73,9 @@ static int fields_add(json_object *o, const Task *t)
                 r = json_add_string(o, "id", id);
         if (r >= 0)
                 r = json_add_string(o, "user", t->fields.user);
-        return r;
+        if (r >= 0 && t->is_running && t->step && t->step[0])
+                r = json_add_string(o, "step", t->step);
+        return r < 0 ? r : task_add_outline(t, o);
 }
 
 static int row_add(json_object *rows, const Task *t)
@@ -72,8 +85,10 @@ static int row_add(json_object *rows, const Task *t)
 
         if (r >= 0 && !t->is_running)
                 r = json_add_int(row, "endtime", t->end_time);
+        if (r >= 0 && t->is_running && t->has_progress)
+                r = progress_add(row, t);
         if (r >= 0)
-                r = json_add_string(row, "status", t->is_running ? "RUNNING" : t->exit_status);
+                r = catalog_add(row, "status", t->is_running ? "RUNNING" : t->exit_status);
         return r < 0 ? r : json_push(rows, TAKE(row));
 }
 
@@ -102,16 +117,6 @@ int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64
         return 0;
 }
 
-static int progress_add(json_object *o, const Task *t)
-{
-        AUTO_JSON *p = json_object_new_object();
-        int r = p ? json_add_uint(p, "done", t->done) : -ENOMEM;
-
-        if (r >= 0)
-                r = json_add_uint(p, "total", t->total);
-        return r < 0 ? r : json_add(o, "progress", TAKE(p));
-}
-
 int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct storaged_error *err)
 {
         const Task *t = task_store_find(s, upid);
@@ -124,11 +129,9 @@ int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct 
         if (r >= 0)
                 r = json_add_string(o, "status", t->is_running ? "running" : "stopped");
         if (r >= 0 && !t->is_running)
-                r = json_add_string(o, "exitstatus", t->exit_status);
+                r = catalog_add(o, "exitstatus", t->exit_status);
         if (r >= 0 && t->has_progress)
                 r = progress_add(o, t);
-        if (r >= 0 && t->is_running && t->step && t->step[0])
-                r = json_add_string(o, "step", t->step);
         if (r >= 0 && t->result)
                 r = json_add(o, "result", json_object_get(t->result));
         if (r >= 0)

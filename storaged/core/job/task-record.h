@@ -10,6 +10,7 @@
 
 #define TASK_LOG_MAX (4u << 20) /* maximum size of a log; then follow a note and the last line */
 #define TASK_LINE_MAX 4096
+#define TASK_STOPPED "received interrupt"
 #define TASK_INTERRUPTED "interrupted: storaged was stopped while the task ran"
 
 struct Task {
@@ -28,7 +29,10 @@ struct Task {
         bool has_progress;
         uint64_t done, total;
         json_object *result;
-        const char *step; /* borrowed; NULL: unknown */
+        const char *step;    /* borrowed; NULL: unknown */
+        json_object *object; /* {"type", "id"}; NULL: what its type and id imply */
+        json_object *steps;  /* [{"name", "state"}], or NULL */
+        bool is_unstoppable;
         void (*cancel)(void *userdata);
         void *cancel_userdata;
 };
@@ -83,3 +87,7 @@ void task_results_save(const TaskStore *s);
 void task_store_trim(TaskStore *s);
 /* Call this after every change: increases seq and wakes those who wait for news. */
 void task_news(Task *t);
+/* task-outline.c: adds "object", "steps", "can_stop" and "stopped" to a row or a status. */
+int task_add_outline(const Task *t, json_object *o);
+/* Gives the running step its last state. */
+void task_end_step(Task *t, const char *state);

@@ -47,6 +47,8 @@ Task *task_record_free(Task *t)
                 return NULL;
         closep(&t->fd);
         free(t->exit_status);
+        (void) json_object_put(t->object);
+        (void) json_object_put(t->steps);
         (void) json_object_put(t->result);
         free(t);
         return NULL;
@@ -97,6 +99,7 @@ static void task_end(Task *t, const char *exit_status)
                 task_log_clean(t->exit_status);
         }
         task_log_end(t, t->exit_status ? t->exit_status : "out of memory");
+        task_end_step(t, str_eq(exit_status, "OK") ? "done" : "failed");
         t->is_running = false;
         t->cancel = NULL;
         t->step = NULL;
@@ -289,7 +292,7 @@ static const char *exit_status_of(const struct storaged_error *err)
         if (!err)
                 return "OK";
         if (err->code == -ECANCELED)
-                return "received interrupt";
+                return TASK_STOPPED;
         return err->text[0] ? err->text : strerror(err->code < 0 ? -err->code : EIO);
 }
 

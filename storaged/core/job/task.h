@@ -34,6 +34,14 @@ void task_progress(Task *t, uint64_t done, uint64_t total);
 void task_set_result(Task *t, json_object *result);
 /* What the work is doing, shown by status as "step". The text stays the caller's and is read until the task ends. */
 void task_set_step(Task *t, const char *step);
+/* The task works on this storage, or on this volume of it (NULL or "": none). */
+void task_set_storage(Task *t, const char *storage, const char *volname);
+/* Announces the steps of the work; NULL ends. */
+void task_plan(Task *t, const char *const *steps);
+/* This step runs now: those before it are done, those after it wait. */
+void task_reach(Task *t, const char *step);
+/* Tells clients that a stop has no effect any more. */
+void task_set_unstoppable(Task *t);
 /* `fn` is called at most once, when somebody stops the task; the work must then call task_finish(). */
 void task_on_cancel(Task *t, void (*fn)(void *userdata), void *userdata);
 /* Ends the task. err NULL: OK; -ECANCELED: "received interrupt", as in Proxmox VE. Don't use `t` afterwards. */

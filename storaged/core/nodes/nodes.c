@@ -122,6 +122,9 @@ static int node_to_status_json(const Member *m, json_object **ret)
                 r = json_add_bool01(o, "online", m->is_online);
         if (r >= 0)
                 r = json_add_bool01(o, "local", m->is_local);
+        if (r >= 0 && m->gone_usec)
+                r = json_add_uint(o, "since",
+                                  (clock_usec(CLOCK_REALTIME) - (now_usec() - m->gone_usec)) / USEC_PER_SEC);
         if (r >= 0)
                 *ret = TAKE(o);
         return r;

@@ -264,6 +264,7 @@ static int do_step(Job *j, LunJob *l, enum step step, Answers *ret, struct stora
         int r = fault_point(steps[step].fault);
 
         assert(step != DELETE || is_flushed(l));
+        job_reach(j, steps[step].name);
         if (r < 0)
                 return error_set(err, r, "%s: %s", steps[step].name, strerror(-r));
         if (step == PROVE) {
@@ -421,6 +422,7 @@ static int remove_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         enum step next = BLOCK;
         int r = lun_journal_read(job_get_core(j), l->wwid, &l->journal, err);
 
+        job_plan(j, (const char *const[]) { "check", "block", "flush", "delete", "unmap", "prove", NULL });
         if (r == -ENOENT)
                 r = begin(j, l, err);
         else if (r >= 0)
@@ -446,11 +448,13 @@ static int remove_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
                 r = journal_write(j, l, BLOCK, err);
                 if (r >= 0)
                         r = take_from_nodes(j, l, err);
-                if (r >= 0)
-                        r = error_set(err, -EBUSY,
-                                      "the array still shows LUN %s to %s; unmap it there, then run pvesm lun remove "
-                                      "%s again",
-                                      l->wwid, seen_by.data, l->wwid);
+                if (r < 0)
+                        return r;
+                job_reach(j, steps[UNMAP].name);
+                return error_set(err, -EBUSY,
+                                 "the array still shows LUN %s to %s; unmap it there, then run pvesm lun remove "
+                                 "%s again",
+                                 l->wwid, seen_by.data, l->wwid);
         }
         if (r >= 0)
                 r = forget(j, l, true, err);

@@ -109,8 +109,10 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         AUTO_JSON *matrix = NULL;
         json_object *lun = NULL;
         uint64_t old, size = 0;
-        int r = lun_job_read(j, l, &matrix, &lun, err);
+        int r;
 
+        job_plan(j, (const char *const[]) { "rescan", "map", "pv", NULL });
+        r = lun_job_read(j, l, &matrix, &lun, err);
         if (r >= 0)
                 r = find_nodes(matrix, lun, &nodes, err);
         if (r < 0)
@@ -122,10 +124,13 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         assert(nodes.n > 0); /* none would mean all */
         old = json_get_uint(lun, "size", 0);
         r = rescan(j, l, &nodes, old, &size, err);
-        if (r >= 0)
-                r = resize_maps(j, l, &nodes, size, err);
         if (r < 0)
                 return r;
+        job_reach(j, "map");
+        r = resize_maps(j, l, &nodes, size, err);
+        if (r < 0)
+                return r;
+        job_reach(j, "pv");
         r = resize_pv(j, l, lun, &why);
         if (r < 0)
                 return error_set(err, r,

@@ -108,6 +108,8 @@ static int open_task(ActionJob *j, const ActionCall *call, struct storaged_error
 
         if (r < 0)
                 return r;
+        if (call->storage)
+                task_set_storage(j->task, call->storage, NULL);
         task_on_cancel(j->task, on_cancel, j);
         upid = json_object_new_string(task_get_upid(j->task));
         job_answer(j, &(Reply) { .data = upid }, NULL);

@@ -33,17 +33,18 @@ static void tell_free(void *data)
         free(t);
 }
 
-static const StorageConfig *find_given(const Core *c, const Tell *t, struct storaged_error *err)
+const StorageConfig *identity_find_given(const Core *c, const Config *parsed, const char *storage,
+                                         struct storaged_error *err)
 {
-        const StorageConfig *s = config_find(t->parsed, t->storage);
+        const StorageConfig *s = config_find(parsed, storage);
 
         if (!s || s->line == 0)
-                (void) error_set_param(err, -EINVAL, "config", "the section does not define storage '%s'", t->storage);
+                (void) error_set_param(err, -EINVAL, "config", "the section does not define storage '%s'", storage);
         else if (!s->type || !s->type->has_plugin)
                 (void) error_set(err, -EOPNOTSUPP, "storage '%s': no plugin for type '%s' is installed on node '%s'",
-                                 t->storage, s->type_name, c->node);
+                                 storage, s->type_name, c->node);
         else if (s->broken)
-                (void) error_set(err, -EINVAL, "storage '%s' can't be used: %s", t->storage, s->broken);
+                (void) error_set(err, -EINVAL, "storage '%s' can't be used: %s", storage, s->broken);
         else
                 return s;
         return NULL;
@@ -70,7 +71,8 @@ static int tell(Job *j, void *data, json_object **ret, struct storaged_error *er
 {
         const Tell *t = data;
         Core *c = job_get_core(j);
-        const StorageConfig *s = t->parsed ? find_given(c, t, err) : core_find_usable(c, t->storage, err);
+        const StorageConfig *s =
+                t->parsed ? identity_find_given(c, t->parsed, t->storage, err) : core_find_usable(c, t->storage, err);
         StorageCall call = { .op = "identify", .args = t->args, .fd = -1, .timeout_usec = TIMEOUT_USEC };
         int r;
 

@@ -19,3 +19,6 @@ void identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdat
  * memory.
  */
 char *identity_section(const StorageConfig *s);
+/* The storage in such a section, if this node can use it; else NULL with `err`. */
+const StorageConfig *identity_find_given(const Core *c, const Config *parsed, const char *storage,
+                                         struct storaged_error *err);

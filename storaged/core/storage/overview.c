@@ -8,6 +8,7 @@
 #include "core/config/config.h"
 #include "core/nodes/gather.h"
 #include "core/storage/status.h"
+#include "wire/catalog.h"
 #include "wire/json.h"
 
 static int add_age(json_object *row, json_object *said, uint64_t more_usec)
@@ -32,7 +33,10 @@ static int add_said(json_object *rows, const char *node, const Gathered *s, json
         if (r >= 0)
                 r = add_age(row, said, now_usec() - s->usec);
         if (r >= 0 && s->err.code)
-                r = json_add_string(row, "node_reason", s->err.text);
+                r = catalog_add(row, "node_reason", s->err.text);
+        if (r >= 0 && s->err.code)
+                r = json_add_uint(row, "node_since",
+                                  (clock_usec(CLOCK_REALTIME) - (now_usec() - s->usec)) / USEC_PER_SEC);
         return r < 0 ? r : json_push(rows, TAKE(row));
 }
 
@@ -59,7 +63,7 @@ static int add_unknown(json_object *rows, const Core *c, const char *node, const
                 if (r >= 0)
                         r = json_add_string(row, "state", "unknown");
                 if (r >= 0)
-                        r = json_add_string(row, "node_reason", reason);
+                        r = catalog_add(row, "node_reason", reason);
                 if (r >= 0)
                         r = json_push(rows, TAKE(row));
         }

@@ -16,6 +16,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "core/storage/preflight.h"
+#include "wire/catalog.h"
 #include "wire/json.h"
 
 #define SETTLE_USEC (2 * USEC_PER_SEC) /* time for connections and storages to come up */
@@ -55,6 +56,7 @@ void proof_add_to_row(const Core *c, const char *storage, StrBuf *row)
         }
         jsonw_add_string(row, "identity", state);
         jsonw_add_string(row, "identity_reason", reason);
+        catalog_write(row, "identity_reason_msg", reason);
 }
 
 /* --- after joining */

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
+#include "wire/catalog.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -82,6 +83,20 @@ static const char *reason_without_name(const char *reason, const char *id)
         return rest ? rest : reason;
 }
 
+static void add_trouble(StrBuf *row, const StorageStatus *known)
+{
+        jsonw_add_uint(row, "since", known->since);
+        if (known->state == STORAGE_ACTIVE || known->last.time == 0)
+                return;
+        jsonw_key(row, "last");
+        jsonw_object_begin(row);
+        jsonw_add_uint(row, "total", known->last.total_bytes);
+        jsonw_add_uint(row, "used", known->last.used_bytes);
+        jsonw_add_uint(row, "avail", known->last.avail_bytes);
+        jsonw_add_uint(row, "time", known->last.time);
+        jsonw_object_end(row);
+}
+
 /* The state, its reason, and, if it is active, the figures. */
 static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
 {
@@ -106,8 +121,13 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
                 word = "degraded";
         jsonw_add_uint(row, "active", active);
         jsonw_add_string(row, "state", word);
-        if (reason && *reason)
-                jsonw_add_string(row, "reason", reason_without_name(reason, s->id));
+        if (reason && *reason) {
+                reason = reason_without_name(reason, s->id);
+                jsonw_add_string(row, "reason", reason);
+                catalog_write(row, "reason_msg", reason);
+        }
+        if (asked && known->since && (!active || *known->reason))
+                add_trouble(row, known);
         jsonw_add_uint(row, "total", active ? known->total_bytes : 0);
         jsonw_add_uint(row, "used", active ? known->used_bytes : 0);
         jsonw_add_uint(row, "avail", active ? known->avail_bytes : 0);

@@ -105,6 +105,8 @@ static void runtime_set_state(StorageRuntime *rt, enum storage_state state, cons
         StorageStatus *s = &rt->status;
         LogContext context = { .storage = rt->id };
 
+        if (s->state != state || (s->reason[0] != '\0') != (reason && *reason))
+                s->since = (uint64_t) time(NULL);
         s->checked_usec = now_usec();
         (void) snprintf(s->reason, sizeof(s->reason), "%s", reason ? reason : "");
         if (s->state == state)
@@ -364,10 +366,11 @@ static void runtime_set_active(StorageRuntime *rt, json_object *status)
 {
         const char *repairs = json_get_string(status, "repairs");
 
-        rt->status.total_bytes = json_get_uint(status, "total", 0);
-        rt->status.avail_bytes = json_get_uint(status, "avail", 0);
-        rt->status.used_bytes = json_get_uint(status, "used", 0);
         rt->status.latency_usec = json_get_uint(status, "usec", 0);
+        rt->status.last.total_bytes = rt->status.total_bytes = json_get_uint(status, "total", 0);
+        rt->status.last.avail_bytes = rt->status.avail_bytes = json_get_uint(status, "avail", 0);
+        rt->status.last.used_bytes = rt->status.used_bytes = json_get_uint(status, "used", 0);
+        rt->status.last.time = (uint64_t) time(NULL);
         (void) snprintf(rt->status.repairs, sizeof(rt->status.repairs), "%s", repairs ? repairs : "");
         runtime_set_state(rt, STORAGE_ACTIVE, json_get_string(status, "reason"));
         runtime_repair(rt);

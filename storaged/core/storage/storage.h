@@ -25,6 +25,11 @@ typedef struct StorageStatus {
         char reason[STORAGED_ERROR_TEXT]; /* also of an active one, if something is wrong */
         uint64_t latency_usec;            /* how long the plugin took for the last status */
         char repairs[128];                /* codes of health checks that can be repaired automatically */
+        uint64_t since;                   /* in this state, or degraded; seconds since 1970 */
+        struct {
+                uint64_t total_bytes, avail_bytes, used_bytes;
+                uint64_t time; /* seconds since 1970; 0: it was never active */
+        } last;                /* the figures when it was last active */
 } StorageStatus;
 
 typedef struct StorageCall {

@@ -264,6 +264,7 @@ void prune_call(Core *c, const PruneCall *call, reply_fn fn, void *userdata)
                 job_begin(c,
                           &(JobSpec) { .name = "prunebackups",
                                        .id = id ? id : call->storage,
+                                       .storage = call->storage,
                                        .has_task = !call->is_dry_run,
                                        .user = call->user,
                                        .run = prune_run,

@@ -348,6 +348,8 @@ void volume_copy_begin(VolumeJob *request)
         job_begin(request->core,
                   &(JobSpec) { .name = request->op->task,
                                .id = request->volname,
+                               .storage = request->storage,
+                               .volname = request->volname,
                                .has_task = true,
                                .is_sync = request->is_sync,
                                .user = request->user,

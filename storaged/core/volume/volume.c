@@ -322,6 +322,9 @@ static int job_open_task(VolumeJob *j, struct storaged_error *err)
         r = task_new(j->core->tasks, j->op->task, j->volname[0] ? j->volname : j->storage, j->user, &j->task, err);
         if (r < 0)
                 return r;
+        task_set_storage(j->task, j->storage, j->volname);
+        if (!volume_op_has(j->op, OP_LONG))
+                task_set_unstoppable(j->task);
         task_on_cancel(j->task, on_cancel, j);
         if (j->is_sync)
                 return 0;

@@ -229,6 +229,22 @@ struct storaged_action {
 /* Receives the answer of an action: one JSON value as text, which is copied. 0, or -EINVAL if it is not valid JSON. */
 typedef int (*storaged_json_fn)(void *userdata, const char *json, size_t len);
 
+/* A field of the form for adding a storage. */
+struct storaged_field {
+        const char *property; /* or "storage", for the id; NULL ends the table */
+        const char *scan;     /* the type whose scan offers values for it; or NULL */
+        const char *column;   /* of that scan's rows */
+        const char *params;   /* the properties that fill the scan's parameters: "PARAMETER=PROPERTY …"; or NULL */
+};
+
+/* What `try_storage` has found. */
+struct storaged_trial {
+        uint32_t size;
+        bool has_written; /* it has created something, and removed it again */
+        uint64_t total_bytes, avail_bytes;
+        char warning[256]; /* it works, but the administrator should know this; or "" */
+};
+
 #define STORAGED_ERR struct storaged_error *err
 #define STORAGED_VOL const struct storaged_volname *vol
 
@@ -359,6 +375,17 @@ struct storaged_plugin {
          * keeps all capabilities of storaged.
          */
         const char *capabilities;
+
+        /*
+         * Tries a storage that is not defined yet, after `start` and without activate_storage. It must leave nothing
+         * behind and clean nothing up: the storage may be in use elsewhere. With MARK_NONE it shows that this node can
+         * use the storage, if possible by creating and removing something named after spec->name, which is always set.
+         * The other marks and `ret_identity` are as for `identify`. Without this operation a dry run only identifies.
+         */
+        int (*try_storage)(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                           struct storaged_identity *ret_identity, STORAGED_ERR);
+        /* The fields that a form shows at once, in their order. NULL: required properties, id, content and nodes. */
+        const struct storaged_field *form;
         /* append only */
 };
 

@@ -221,6 +221,7 @@ static int play_teardown(void **state)
 {
         Core *c = &play->core;
 
+        json_object_put(c->onsets);
         (void) task_store_free(c->tasks);
         (void) cluster_locks_free(c->locks);
         (void) membership_free(c->members);

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a task works on, its steps, and whether it can be stopped. If memory runs out, these are only not shown. */
+#include "core/job/task-record.h"
+#include "wire/json-rows.h"
+
+/* Tasks whose id is their object. */
+static const struct {
+        const char *task, *object;
+} objects[] = {
+        { "cephcreatepool", "pool" },  { "lunremove", "lun" }, { "lunresize", "lun" }, { "lunsetup", "storage" },
+        { "lunsetupundo", "storage" }, { "vgconvert", "vg" },  { "vgcreate", "vg" },   { "vgdestroy", "vg" },
+        { "vgextend", "vg" },          { "vgreduce", "vg" },   { "vgstart", "vg" },
+};
+
+static json_object *object_new(const char *type, const char *id)
+{
+        AUTO_JSON *o = json_object_new_object();
+
+        return json_add_string(o, "type", type) < 0 || json_add_string(o, "id", id) < 0 ? NULL : TAKE(o);
+}
+
+void task_set_storage(Task *t, const char *storage, const char *volname)
+{
+        AUTO(freep) char *volid = NULL;
+
+        if (volname && *volname && str_printf(&volid, "%s:%s", storage, volname) < 0)
+                return;
+        json_object_put(t->object);
+        t->object = volid ? object_new("volume", volid) : object_new("storage", storage);
+}
+
+void task_plan(Task *t, const char *const *steps)
+{
+        json_object_put(t->steps);
+        t->steps = json_object_new_array();
+        for (const char *const *name = steps; *name; name++)
+                (void) json_add_string(json_push_object(t->steps), "name", *name);
+        task_reach(t, steps[0]);
+}
+
+void task_reach(Task *t, const char *step)
+{
+        const char *state = "done";
+
+        for (size_t i = 0; i < json_count_rows(t->steps); i++) {
+                json_object *row = json_get_row(t->steps, i);
+                bool is_reached = str_eq(json_get_string(row, "name"), step);
+
+                (void) json_add_string(row, "state", is_reached ? "running" : state);
+                if (is_reached)
+                        state = "waiting";
+        }
+        task_news(t);
+}
+
+void task_end_step(Task *t, const char *state)
+{
+        for (size_t i = 0; i < json_count_rows(t->steps); i++)
+                if (str_eq(json_get_string(json_get_row(t->steps, i), "state"), "running"))
+                        (void) json_add_string(json_get_row(t->steps, i), "state", state);
+}
+
+void task_set_unstoppable(Task *t)
+{
+        if (t->is_unstoppable)
+                return;
+        t->is_unstoppable = true;
+        task_news(t);
+}
+
+int task_add_outline(const Task *t, json_object *o)
+{
+        json_object *object = json_object_get(t->object);
+        int r;
+
+        for (size_t i = 0; !object && i < sizeof(objects) / sizeof(objects[0]); i++)
+                if (str_eq(objects[i].task, t->fields.type))
+                        object = object_new(objects[i].object, t->fields.id);
+        r = object ? json_add(o, "object", object) : 0;
+        if (r >= 0 && t->steps)
+                r = json_add(o, "steps", json_object_get(t->steps));
+        if (r >= 0 && str_eq(t->exit_status, TASK_STOPPED))
+                r = json_add_bool01(o, "stopped", true);
+        return r < 0 ? r : json_add_bool01(o, "can_stop", t->is_running && !t->is_stopping && !t->is_unstoppable);
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The dry run of adding a storage: every node tries it, and nothing stays. */
+#include "core/storage/definition.h"
+
+/*
+ * Reply: a verdict (verdict.h), also if the storage would be refused. Copies everything; `fn` may be called before this
+ * returns. Without an id the storage is tried under a made-up one.
+ */
+void trial_run(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
+
+/* One node's part. */
+typedef struct TrialCall {
+        const char *storage, *section; /* as identity_section() writes it */
+        const char *secrets;           /* JSON: {property: text of its file} */
+        const char *mark, *name;       /* as in IdentityCall */
+} TrialCall;
+
+/* Reply: that of the worker's "try", or {"reason", "fix", "field"?}; both with "ms". Copies everything. */
+void trial_run_here(Core *c, const TrialCall *call, reply_fn fn, void *userdata);

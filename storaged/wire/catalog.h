@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Fixed codes for sentences, so that a client can translate them (docs/decisions/0052). They are for display: storaged
+ * decides nothing by them. Pure; fuzzed.
+ */
+#include <json-c/json.h>
+
+#include "base/str.h"
+
+/*
+ * {name} in the text stands for one word. {path}, {text} and {value} may have several, and {reason} is a sentence that
+ * may have a code of its own.
+ */
+typedef struct CatalogEntry {
+        const char *code, *text;
+} CatalogEntry;
+
+extern const CatalogEntry catalog_entries[]; /* ends with code NULL */
+
+/* {"code", "values": {NAME: text, or such an object}}; new reference. NULL: no sentence, or one without a code. */
+json_object *catalog_find(const char *sentence);
+/* Adds the member KEY_msg if the sentence in the member `key` has a code. */
+void catalog_annotate(json_object *o, const char *key);
+/* Adds the sentence as `key`, then annotates it. NULL and "" add nothing. 0 or -ENOMEM. */
+int catalog_add(json_object *o, const char *key, const char *sentence);
+/* For the streaming writer: the result of catalog_find() as `key`, if there is one. */
+void catalog_write(StrBuf *b, const char *key, const char *sentence);
+/* [{"code", "text"}]; new reference, NULL: out of memory. */
+json_object *catalog_to_json(void);

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* json-c aborts if an array function gets anything but an array; these check first. */
+#include "wire/json-rows.h"
+
+#include <errno.h>
+
+size_t json_count_rows(json_object *rows)
+{
+        return json_object_is_type(rows, json_type_array) ? json_object_array_length(rows) : 0;
+}
+
+json_object *json_get_row(json_object *rows, size_t i)
+{
+        return i < json_count_rows(rows) ? json_object_array_get_idx(rows, i) : NULL;
+}
+
+json_object *json_push_object(json_object *rows)
+{
+        json_object *row = json_object_is_type(rows, json_type_array) ? json_object_new_object() : NULL;
+
+        return row && json_push(rows, row) >= 0 ? row : NULL;
+}
+
+int json_copy_members(json_object *to, json_object *from, const char *const *keys)
+{
+        int r = to ? 0 : -ENOMEM;
+
+        for (; r >= 0 && *keys; keys++)
+                if (json_get(from, *keys))
+                        r = json_add(to, *keys, json_object_get(json_get(from, *keys)));
+        return r;
+}
+
+int json_increase(json_object *o, const char *key, uint64_t by)
+{
+        return json_add_uint(o, key, json_get_uint(o, key, 0) + by);
+}

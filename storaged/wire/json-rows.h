@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Arrays of objects, as most answers are. All of these take NULL and values of another type, as other nodes may send.
+ */
+#include "wire/json.h"
+
+size_t json_count_rows(json_object *rows);
+/* Borrowed; NULL after the last one. */
+json_object *json_get_row(json_object *rows, size_t i);
+/* Appends an empty object and returns it, borrowed. NULL: out of memory, which json_add() reports in turn. */
+json_object *json_push_object(json_object *rows);
+/* Copies those of the members `keys` (NULL ends) that exist. 0 or -ENOMEM. */
+int json_copy_members(json_object *to, json_object *from, const char *const *keys);
+/* Adds to the number in that member, or to 0. */
+int json_increase(json_object *o, const char *key, uint64_t by);

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Since when a problem exists, for sources that only report the present: the time of the first of the consecutive
+ * reports that had it.
+ */
+#include <json-c/json.h>
+
+/*
+ * Adds "since" to those rows of a report that lack it. Rows are the same problem if their members `keys` (NULL ends)
+ * are equal. *memory, NULL at first, keeps the last report of each `source`.
+ */
+void onset_mark(json_object **memory, const char *source, json_object *rows, const char *const *keys, int64_t now);
