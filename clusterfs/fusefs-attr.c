@@ -193,6 +193,8 @@ void fusefs_do_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
                 walk_reply_error(req, parent, dir ? -ENOENT : -ESTALE);
                 return;
         }
+        if (n->type == NODE_FILE && behind_lookup(req, parent, name))
+                return;
         if (n->type == NODE_FILE)
                 walk_found(fs, fuse_req_ctx(req)->pid, n);
         fusefs_fill_entry(fs, n, fuse_req_ctx(req)->pid, &e);

@@ -21,10 +21,13 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/str.h"
 #include "clusterfs/fusefs-parts.h"
 
 /* For a file that stays open this long, one message to settle which file the name referred to is worth its cost. */
 #define SETTLE_USEC (50 * USEC_PER_MSEC)
+/* How long the kernel may take for one retry. */
+#define RETRY_MAX_USEC (10 * USEC_PER_SEC)
 
 static void by_the_file(Handle *h)
 {
@@ -224,6 +227,51 @@ void behind_refused(Request *q, int result)
         w = walk_of(q->fs, pid);
         if (w && pid != 0 && result == -ENOENT && !q->is_retry)
                 w->is_ordered = true;
+}
+
+/*
+ * After a retry has missed the name, a lookup may belong to that retry or to a new system call.
+ * One that is ordered itself is current in both cases, so the open() that follows needs no ESTALE.
+ */
+bool behind_lookup(fuse_req_t req, uint64_t dir, const char *name)
+{
+        const Walk *w = walk_of(fusefs_of(req), fuse_req_ctx(req)->pid);
+        bool is_missed = w && w->missed_usec && now_usec() - w->missed_usec < RETRY_MAX_USEC;
+        AUTO(freep) char *copy = is_missed && w->dir == dir && str_eq(w->name, name) ? strdup(name) : NULL;
+        Request *q;
+
+        if (!copy)
+                return false;
+        q = request_new(req, REPLY_LOOKUP);
+        if (q) {
+                q->parent = dir;
+                q->name = TAKE(copy);
+                request_order(q);
+        }
+        return true;
+}
+
+void behind_looked_up(Request *q, int result)
+{
+        pid_t pid = fuse_req_ctx(q->req)->pid;
+        const Node *n = fusefs_named(q->fs, q->parent, q->name);
+        Walk *w = walk_of(q->fs, pid);
+        uint64_t missed_usec = w ? w->missed_usec : 0;
+        struct fuse_entry_param e;
+
+        if (!n) {
+                walk_not_found(q->fs, pid);
+                (void) fuse_reply_err(q->req, ENOENT);
+                return;
+        }
+        if (n->type == NODE_FILE)
+                walk_found(q->fs, pid, n);
+        if (missed_usec && result == -ENOENT) {
+                w->is_retry = w->is_ordered = true;
+                w->missed_usec = missed_usec;
+        }
+        fusefs_fill_entry(q->fs, n, pid, &e);
+        (void) fuse_reply_entry(q->req, &e);
 }
 
 void behind_open(fuse_req_t req, uint64_t id, Content *content, const struct fuse_file_info *fi)

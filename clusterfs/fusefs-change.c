@@ -9,6 +9,8 @@
 #include "base/fence.h"
 #include "clusterfs/fusefs-parts.h"
 
+#define CREATES_MAX 8u
+
 static void fusefs_add_handle(FuseFs *fs, Handle *h)
 {
         h->next = fs->handles;
@@ -61,13 +63,30 @@ void fusefs_reply_open(fuse_req_t req, FuseFs *fs, Handle *h, struct fuse_file_i
         fi->noflush = !fusefs_is_writing(fi->flags);
         if (n && fusefs_is_writing(fi->flags)) /* its writer will see another size than everybody else */
                 listed_invalidate(fs, n->ino);
-        walk_end(walk_to(fs, h->pid, h->ino));
+        walk_end(e && h->pid != 0 ? walk_of(fs, h->pid) : walk_to(fs, h->pid, h->ino));
         fusefs_add_handle(fs, h);
         r = e ? fuse_reply_create(req, e, fi) : fuse_reply_open(req, fi);
         if (r == -ENOENT) { /* the caller was interrupted: no release() will follow */
                 fs->handles = h->next;
                 (void) handle_unref(h);
         }
+}
+
+/*
+ * O_CREAT must not fail because somebody removed the file before the answer. True: `q` was submitted again. EEXIST
+ * without a file also means that the VMID is taken, hence the limit.
+ */
+static bool create_again(Request *q, int result)
+{
+        const Node *dir = fusefs_node(q->fs, q->parent);
+        Op op = { .type = OP_CREATE, .name = q->name, .name_len = strlen(q->name) };
+        bool would_open = result == 0 || (result == -EEXIST && !(q->fi.flags & O_EXCL) && ++q->n_creates < CREATES_MAX);
+
+        if (!would_open || !dir || fusefs_named(q->fs, q->parent, q->name))
+                return false;
+        op.ino = dir->ino;
+        request_submit(q, &op);
+        return true;
 }
 
 /* The result of O_CREAT: the new file, or the one that someone else created first. */
@@ -200,8 +219,12 @@ static void on_done(void *userdata, int result, uint64_t ino)
                         request_free(q);
                 return;
         }
+        if (q->reply == REPLY_CREATE && create_again(q, result))
+                return;
         if (q->reply == REPLY_CREATE)
                 reply_create(q, result);
+        else if (q->reply == REPLY_LOOKUP)
+                behind_looked_up(q, result);
         else if (q->reply == REPLY_STALE)
                 behind_refused(q, result);
         else if (result == -ENOENT && q->reply == REPLY_ATTR)

@@ -33,7 +33,8 @@ struct Walk {
         uint64_t id, dir; /* id 0: none */
         uint64_t refused; /* the id for which it got ESTALE, until its next lookup */
         uint64_t usec;
-        Content *removed; /* with `attr`: the last version, if the file has been removed since */
+        uint64_t missed_usec; /* when an ordered retry did not find the name, or 0 */
+        Content *removed;     /* with `attr`: the last version, if the file has been removed since */
         struct stat attr;
         char name[OP_NAME_MAX + 1];
 };
@@ -71,7 +72,8 @@ enum reply {
         REPLY_FLUSH,
         REPLY_DRAFT,
         REPLY_IOCTL,
-        REPLY_STALE, /* these four: once it was ordered */
+        REPLY_LOOKUP, /* these five: once it was ordered */
+        REPLY_STALE,
         REPLY_OPEN,
         REPLY_SIZE,
         REPLY_TIME,
@@ -89,6 +91,7 @@ typedef struct Request {
         bool is_retry, is_ordered; /* as in Walk */
         enum reply again;          /* REPLY_SIZE or REPLY_TIME, if it may be repeated for a successor */
         Content *content;          /* of an open(): the version that was looked up */
+        unsigned n_creates;        /* of O_CREAT: how often the file was removed before the answer */
 } Request;
 
 /*
@@ -217,7 +220,10 @@ void behind_open(fuse_req_t req, uint64_t id, Content *content, const struct fus
 void behind_refuse(fuse_req_t req, uint64_t id);
 void behind_truncate(fuse_req_t req, uint64_t id, uint64_t size);
 void behind_set_time(fuse_req_t req, uint64_t id, int64_t mtime);
+/* True if the lookup of this file has to wait for a round of ordering, and will be answered then. */
+bool behind_lookup(fuse_req_t req, uint64_t dir, const char *name);
 /* The second halves of these. True: `q` was submitted again. */
+void behind_looked_up(Request *q, int result);
 void behind_refused(Request *q, int result);
 void behind_opened(Request *q, int result);
 bool behind_changed(Request *q, int result);

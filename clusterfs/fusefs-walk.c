@@ -38,7 +38,7 @@ void walk_end(Walk *w)
 {
         if (!w)
                 return;
-        w->id = w->refused = 0;
+        w->id = w->refused = w->missed_usec = 0;
         w->is_retry = w->is_ordered = false;
         w->removed = content_unref(w->removed);
 }
@@ -73,8 +73,8 @@ void walk_found(FuseFs *fs, pid_t pid, const Node *n)
 
         if (!w)
                 return;
-        if (w->id && (w->dir != fusefs_id(fs, n->parent) || !str_eq(w->name, n->name)))
-                w->is_retry = w->is_ordered = false; /* another path, so another system call */
+        if (w->missed_usec || (w->id && (w->dir != fusefs_id(fs, n->parent) || !str_eq(w->name, n->name))))
+                walk_end(w); /* another system call */
         w->id = id;
         w->refused = 0;
         w->dir = fusefs_id(fs, n->parent);
@@ -87,8 +87,11 @@ void walk_not_found(FuseFs *fs, pid_t pid)
 {
         Walk *w = walk_of(fs, pid);
 
-        if (w)
-                w->is_ordered = false; /* no open() may follow, and it must not count for a later one */
+        if (!w)
+                return;
+        if (w->is_ordered)
+                w->missed_usec = now_usec();
+        w->is_ordered = false; /* no open() may follow, and it must not count for a later one */
 }
 
 void walk_reply_error(fuse_req_t req, uint64_t id, int error)

@@ -187,6 +187,23 @@ class Default(ClusterCase):
                 replace(self.c[0].path(top, "a"), "whole")
         self.tell(f"{next(opens)} calls of open()")
 
+    def test_open_never_fails_while_the_file_is_removed_and_created(self):
+        top, opens = self.listed(a=""), itertools.count()
+
+        def opener(flags):
+            def action():
+                try:
+                    os.close(os.open(self.c[2].path(top, "a"), flags))
+                except FileNotFoundError:
+                    self.assertFalse(flags & os.O_CREAT)
+                next(opens)
+            return action
+        with repeating(opener(os.O_RDWR | os.O_CREAT), opener(os.O_RDWR), opener(os.O_RDONLY)):
+            for _ in range(scaled(2000)):
+                put(self.c[0].path(top, "a"), "whole")
+                os.unlink(self.c[0].path(top, "a"))
+        self.tell(f"{next(opens)} calls of open()")
+
     def test_utime_and_truncate_succeed_while_the_file_is_replaced(self):
         node, top = self.c[2], self.listed(a="whole")
 
