@@ -152,8 +152,6 @@ class Upgrade(LabCase):
         for n in NODES:
             self.upgrade(n, version)
         self.reinstall_under_callers(1, version)
-        for n in NODES:  # as the manual says: each node takes a certificate from the new authority
-            self.sh(n, "systemctl restart storaged")
         for n in NODES:
             self.downgrade(n)
         for n, writer in self.writers.items():

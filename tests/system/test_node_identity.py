@@ -54,6 +54,9 @@ class Identity(ClusterTest):
                    "-H", "Storaged-User: root@pam", "--cert", pair[0], "--key", pair[1],
                    f"https://{node.ip}:8016/api2/json{path or f'/nodes/{node.name}/storage'}", check=False).out
 
+    def is_signed(self, node):
+        return run("openssl", "verify", "-CAfile", self.keys + "/ca.crt", self.own_pair(node)[0], check=False).rc == 0
+
     def forge(self, kept, name):
         """A certificate for a key of one's own, signed with the authority's key that was kept."""
         mine = os.path.join(self.tmp, f"forged-{name}")
@@ -147,9 +150,6 @@ class Removed(Identity):
         n3.start()
         self.all_reach_all(n1, n2, n3)
         wait_until(lambda: self.is_signed(n3), "n3 has a certificate of the new authority")
-
-    def is_signed(self, node):
-        return run("openssl", "verify", "-CAfile", self.keys + "/ca.crt", self.own_pair(node)[0], check=False).rc == 0
 
     def test_node_that_comes_back_is_accepted(self):
         n1, n2, n3, n4 = self.start_all()
@@ -315,6 +315,12 @@ class Upgrade(Identity):
             for name in ("n1", "n2", "n3"):
                 self.assertEqual(self.ask(n2, n1, [os.path.join(kept, f"nodes/{name}.{end}") for end in ("crt", "key")]), "403")
                 self.assertEqual(self.ask(n2, n1, self.forge(kept, name)), "403")
+            self.all_reach_all()
+        with self.subTest("n1 goes back after all were upgraded"):
+            for n in self.nodes:
+                wait_until(lambda n=n: self.is_signed(n), f"{n.name} has a certificate of the new authority")
+            n1.d.stop()
+            n1.start(build=old)
             self.all_reach_all()
 
 

@@ -318,7 +318,8 @@ static void load_done(Aside *work)
                 links_look_after(l, RETRY_USEC);
                 return;
         }
-        links_look_after(l, LOOK_USEC);
+        /* The last node to be upgraded makes a new authority, and the members don't change when it does. */
+        links_look_after(l, w->found && w->found->previous[0] ? SETTLE_USEC : LOOK_USEC);
         if (!is_due)
                 l->n_steps = 0, l->due_usec = 0;
         if (w->found) {
