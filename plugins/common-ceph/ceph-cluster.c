@@ -348,8 +348,9 @@ static void reason_of_osds(CephCluster *c, char *ret, size_t size)
         else
                 (void) snprintf(ret, size,
                                 "osd silent: no answer, although all %zu OSDs are reported as up (or a client that "
-                                "died still holds the image's lock, for up to 30 s)",
-                                n);
+                                "died still holds the image's lock, for up to 30 s; or client.%s has no osd caps: "
+                                "see `ceph auth get client.%s`)",
+                                n, c->user, c->user);
 }
 
 static void reason_of_timeout(CephCluster *c, char *ret, size_t size)

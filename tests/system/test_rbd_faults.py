@@ -122,10 +122,14 @@ class OneOfEach(FaultCase):
 
     def test_keys_and_names_that_are_wrong(self):
         known = self.new_key("poor", mon="allow r")
+        elsewhere = self.new_key("elsewhere", mon="profile rbd", osd="profile rbd pool=another")
+        # From Ceph 18 on, an OSD does not answer a client without any osd caps.
+        is_ignored = int(run("dpkg-query", "-W", "-f", "${source:Upstream-Version}", "librados2").out.split(".")[0]) >= 18
         strange = "[client.admin]\n\tkey = AQA/nQFrMVPMHxAAjrvL8VXJV+OxtR2m3JPP4A==\n"
         for name, keyring, more, words in (
                 ("strange", strange, {}, "permission denied: needs profile rbd"),
-                ("poor", known, {"username": "poor"}, "permission denied: needs profile rbd"),
+                ("poor", known, {"username": "poor"}, "client.poor has no osd caps" if is_ignored else "permission denied: needs profile rbd"),
+                ("elsewhere", elsewhere, {"username": "elsewhere"}, "permission denied: needs profile rbd"),
                 ("nobody", strange, {"username": "nobody"}, "permission denied: needs profile rbd"),
                 ("nopool", None, {"pool": "nothing-such"}, "no pool 'nothing-such'"),
                 ("nospace", None, {"pool": self.pool, "namespace": "ns1"}, "no namespace 'ns1'"),
