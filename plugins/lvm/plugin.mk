@@ -13,6 +13,7 @@ install: install-lvm
 install-lvm: $(B)/storaged-cut-off
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $(B)/storaged-cut-off
 	install -D -m 0644 dist/lvmlockd-adopt.conf $(DESTDIR)$(unitdir)/lvmlockd.service.d/storaged.conf
+	install -D -m 0644 dist/lvmlocks-wait.conf $(DESTDIR)$(unitdir)/lvmlocks.service.d/storaged.conf
 
 # What a worker says to LVM, for tests/system/test_lvm_*.py.
 test-binaries check-system run-asan: $(B)/tests/lib/lvm-commands

@@ -244,8 +244,12 @@ class ThreeNodes(InstallCase):
         self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
 
     def reboot(self):
+        """The locks outlast storaged, even if it is slow to stop."""
+        self.wait_active("san", 3)
+        self.sh("systemd-run --unit guests --remain-after-exit -p After=storaged.service -p ExecStop='/bin/sleep 5' true", 3)
         systemd.power_off(self.lab, 3)
         self.fault("boot", 3)
+        self.assertRegex(self.sh("journalctl -b -1 -o cat", 3), r"(?s)Stopping lvmlocks.*Stopped storaged\.service.*lvm_san: leaving the lockspace")
         self.assertEqual(self.volumes("filer", 3), ["filer:100/vm-100-disk-0.raw"])
         self.assertEqual(self.volumes("san", 3), ["san:vm-100-disk-0"])
 
