@@ -74,16 +74,16 @@ static void run_action(Request *r)
         VEC_DEINIT(&args);
 }
 
-#define ALLOCATE PERMIT("/storage", PRIV_DATASTORE_ALLOCATE)
-
+/* Actions take host paths, and skip the checks of the jobs whose steps they are. */
 const Route action_routes[] = {
-        { "GET", "/nodes/{node}/actions", .permission = ALLOCATE, .description = "Actions of the plugins on this node.",
-          .handler = list_actions },
+        { "GET", "/nodes/{node}/actions", .permission = PERMIT("/storage", PRIV_DATASTORE_ALLOCATE),
+          .description = "Actions of the plugins on this node.", .handler = list_actions },
         { "GET", "/nodes/{node}/actions/{type}/{action}", .flags = ROUTE_ANY_PROPERTY, .op = ACTION_READ,
-          .permission = ALLOCATE,
+          .permission = PERMIT_NODES,
           .description = "Runs an action that only reads. Parameters: `storage`, and those that the action declares.",
           .handler = run_action },
         { "POST", "/nodes/{node}/actions/{type}/{action}", .flags = ROUTE_ANY_PROPERTY, .op = ACTION_CHANGE,
-          .permission = ALLOCATE, .description = "Runs an action. A long one returns a UPID.", .handler = run_action },
+          .permission = PERMIT_NODES, .description = "Runs an action. A long one returns a UPID.",
+          .handler = run_action },
         { 0 },
 };

@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 
+#include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "base/vec.h"
@@ -166,6 +167,13 @@ static void create_pool(Request *r)
         VEC_DEINIT(&pairs);
 }
 
+static int permit_new_pool(const Request *r, struct storaged_error *err)
+{
+        if (!request_get(r, "add-storage") && !params_get_bool(&r->params, "add_storages", false))
+                return 0;
+        return access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", NULL, err);
+}
+
 static void get_index(Request *r)
 {
         static const struct {
@@ -190,11 +198,18 @@ static void get_index(Request *r)
 #define TEXT(name_, arg_, text_) { .name = (name_), .arg = (arg_), .max_length = 255, .description = (text_) }
 #define NUMBER(name_, arg_, min_, max_, text_) \
         { .name = (name_), .type = PARAM_INTEGER, .arg = (arg_), .min = (min_), .max = (max_), .description = (text_) }
+/* These choose which of the node's keys is used, and where. */
+#define ROOT_TEXT(name_, max_, text_) \
+        { .name = (name_),            \
+          .flags = PARAM_ROOT,        \
+          .arg = (name_),             \
+          .max_length = (max_),       \
+          .description = text_ " Only for root@pam." }
 #define CONNECTION                                                                                                   \
         TEXT("storage", NULL, "Storage whose Ceph cluster is used. Default: the cluster of this node's ceph.conf."), \
-                TEXT("monhost", "monhost", "Monitors of the Ceph cluster."),                                         \
-                TEXT("username", "username", "Ceph user without 'client.'; default: admin."),                        \
-                { .name = "keyring", .arg = "keyring", .description = "File with that user's key, on the node." }
+                ROOT_TEXT("monhost", 255, "Monitors of the Ceph cluster."),                                          \
+                ROOT_TEXT("username", 255, "Ceph user without 'client.'; default: admin."),                          \
+                ROOT_TEXT("keyring", 0, "File with that user's key, on the node.")
 
 static const char *const application_values[] = { "rbd", "cephfs", "rgw", NULL };
 
@@ -343,7 +358,9 @@ const Route ceph_routes[] = {
           .description = "Repairs what health checks report, if that is safe; a task.", .handler = run_ceph },
         { "GET", "/nodes/{node}/ceph/pool", connection_params, .op = CEPH_POOLS, .permission = AUDIT,
           .description = "Pools.", .handler = run_ceph },
-        { "POST", "/nodes/{node}/ceph/pool", create_params, .permission = MODIFY,
+        { "POST", "/nodes/{node}/ceph/pool", create_params,
+          .permission = PERMIT_AND("/", PRIV_SYS_MODIFY, permit_new_pool,
+                                   "adding a storage needs /storage: Datastore.Allocate"),
           .description = "Creates a pool and, if wanted, a user and a storage; a task.", .handler = create_pool },
         { "PUT", "/nodes/{node}/ceph/pool/{pool}", set_params, .op = CEPH_POOL_SET, .permission = MODIFY,
           .description = "Changes a pool.", .handler = run_ceph },

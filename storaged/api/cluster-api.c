@@ -2,6 +2,7 @@
 /* Questions about all nodes: their storages, whether they reach the same ones, the doctor. */
 #include "api/request.h"
 #include "api/route.h"
+#include "api/visible.h"
 #include "core/doctor/doctor.h"
 #include "core/storage/identity.h"
 #include "core/storage/overview.h"
@@ -9,7 +10,7 @@
 
 static void list_storages(Request *r)
 {
-        overview_query(r->core, request_on_reply, r);
+        overview_query(r->core, request_on_storages, r);
 }
 
 static void list_conflicts(Request *r)
@@ -111,7 +112,7 @@ static const ParamSpec trial_params[] = {
 };
 
 const Route cluster_routes[] = {
-        { "GET", "/cluster/storages", .permission = PERMIT("/storage", PRIV_DATASTORE_AUDIT),
+        { "GET", "/cluster/storages", .permission = PERMIT_FILTERED,
           .description = "State of the storages on all nodes, with the age of the information.",
           .handler = list_storages },
         { "GET", "/cluster/conflicts", .permission = PERMIT("/", PRIV_SYS_AUDIT),
@@ -129,7 +130,7 @@ const Route cluster_routes[] = {
           .description = "Time and version of the node, for comparisons.", .handler = tell_clock },
         { "POST", "/nodes/{node}/stream/{token}", .flags = ROUTE_SINK, .permission = PERMIT_NODES,
           .description = "Data of an export or import whose other end is on this node.", .handler = stream_end },
-        { "POST", "/nodes/{node}/identity", identity_params, .permission = PERMIT("/storage", PRIV_DATASTORE_ALLOCATE),
+        { "POST", "/nodes/{node}/identity", identity_params, .permission = PERMIT_NODES,
           .description = "Identity of what a storage reaches from this node.", .handler = tell_identity },
         { "POST", "/nodes/{node}/trial", trial_params, .permission = PERMIT_NODES,
           .description = "This node's part of the dry run of adding a storage.", .handler = try_storage },

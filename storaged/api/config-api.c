@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* /nodes/{node}/config/check: how storaged reads a storage.cfg, and what is wrong with it. */
+#include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
 
@@ -22,6 +23,20 @@ static void check(Request *r)
                 request_reply_take(r, config_check_to_json(parsed));
 }
 
+/* The answer has the whole file, with comments and with any passwords that were written into it. */
+static int permit_check(const Request *r, struct storaged_error *err)
+{
+        const Config *c = r->core->config;
+        int n;
+
+        if (request_get(r, "text"))
+                return 0;
+        n = access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", NULL, err);
+        for (size_t i = 0; n >= 0 && i < c->n_storages; i++)
+                n = access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", c->storages[i]->id, err);
+        return n;
+}
+
 static void get_index(Request *r)
 {
         static const char *const names[] = { "check", NULL };
@@ -40,7 +55,9 @@ static const ParamSpec check_params[] = {
 const Route config_routes[] = {
         { "GET", "/nodes/{node}/config", .permission = PERMIT_USER, .description = "What is below.",
           .handler = get_index },
-        { "POST", "/nodes/{node}/config/check", check_params, .permission = PERMIT("/storage", PRIV_DATASTORE_AUDIT),
+        { "POST", "/nodes/{node}/config/check", check_params,
+          .permission = PERMIT_AND("/storage", PRIV_DATASTORE_AUDIT, permit_check,
+                                   "without a text, Datastore.Allocate on all storages"),
           .description = "Checks a storage.cfg without changing anything.", .handler = check },
         { 0 },
 };

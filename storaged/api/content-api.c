@@ -5,7 +5,9 @@
 #include <unistd.h>
 
 #include "api/upload.h"
+#include "api/visible.h"
 #include "api/volume-api.h"
+#include "api/volume-permission.h"
 #include "core/volume/prune.h"
 #include "wire/json.h"
 #include "wire/volname.h"
@@ -24,7 +26,7 @@ static void prune(Request *r)
                 .user = r->user,
         };
 
-        prune_call(r->core, &call, request_on_reply, r);
+        prune_call(r->core, &call, call.is_dry_run ? request_on_volumes : request_on_reply, r);
 }
 
 /* --- upload */
@@ -204,24 +206,25 @@ static const ParamSpec upload_params[] = {
 #define AUDIT PERMIT("/storage/{storage}", PRIV_SEE_STORAGE)
 #define SPACE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_SPACE)
 #define TEMPLATE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE)
-#define INSIDE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE)
 
 const Route content_routes[] = {
         { "GET", BASE "/content", list_params, .op = VOLUME_LIST, .permission = AUDIT,
           .description = "The volumes on the storage.", .handler = volume_handle_storage },
         { "POST", BASE "/content", alloc_params, .op = VOLUME_ALLOC, .permission = SPACE,
           .description = "Creates a volume and returns its id.", .handler = volume_handle_storage },
-        { "GET", BASE "/content/{volume}", .op = VOLUME_STAT, .permission = INSIDE, .description = "One volume.",
-          .handler = volume_handle },
-        { "PUT", BASE "/content/{volume}", attribute_params, .op = VOLUME_SET_ATTRIBUTES, .permission = INSIDE,
+        { "GET", BASE "/content/{volume}", .op = VOLUME_STAT, .permission = PERMIT_VOLUME(PRIV_SEE_STORAGE),
+          .description = "One volume.", .handler = volume_handle },
+        { "PUT", BASE "/content/{volume}", attribute_params, .op = VOLUME_SET_ATTRIBUTES,
+          .permission = PERMIT_VOLUME(PRIV_DATASTORE_ALLOCATE_SPACE),
           .description = "Changes notes and protection of the volume.", .handler = volume_handle },
         { "POST", BASE "/content/{volume}", copy_params, .op = VOLUME_COPY, .permission = PERMIT_ROOT,
           .description = "Copies the volume.", .handler = volume_handle },
-        { "DELETE", BASE "/content/{volume}", free_params, .op = VOLUME_FREE, .permission = INSIDE,
-          .description = "Removes the volume.", .handler = volume_handle },
+        { "DELETE", BASE "/content/{volume}", free_params, .op = VOLUME_FREE,
+          .permission = PERMIT_REMOVAL(volume_permit_free), .description = "Removes the volume.",
+          .handler = volume_handle },
         { "GET", BASE "/prunebackups", prune_params, .permission = AUDIT,
           .description = "Shows which backups pruning would remove.", .handler = prune },
-        { "DELETE", BASE "/prunebackups", prune_params, .permission = SPACE,
+        { "DELETE", BASE "/prunebackups", prune_params, .permission = PERMIT_REMOVAL(volume_permit_prune),
           .description = "Removes the backups that the rule does not keep.", .handler = prune },
         { "POST", BASE "/upload", upload_params, ROUTE_UPLOAD, .permission = TEMPLATE,
           .description = "Uploads a file (multipart/form-data).", .handler = upload },

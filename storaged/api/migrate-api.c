@@ -2,11 +2,32 @@
 /* Migration of volumes. Each node asks its own storaged; the tickets are in the cluster directory. */
 #include <errno.h>
 
+#include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "core/volume/migrate.h"
+#include "wire/volname.h"
 
 static const char *const ops[] = { "prepare", "commit", "abort", NULL };
+
+static int permit_volume(Core *c, const char *user, const char *volid, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        int n = volid_split(volid, storage, &volname, err);
+
+        return n < 0 ? n : access_require(c, user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
+}
+
+static int permit_migration(const Request *r, struct storaged_error *err)
+{
+        char guest[24];
+
+        if (request_get(r, "volume"))
+                return permit_volume(r->core, r->user, request_get(r, "volume"), err);
+        (void) snprintf(guest, sizeof(guest), "%lld", (long long) params_get_int(&r->params, "vmid", 0));
+        return access_require(r->core, r->user, PRIV_VM_AUDIT, "/vms", guest, err);
+}
 
 static void migrate(Request *r)
 {
@@ -17,6 +38,7 @@ static void migrate(Request *r)
                 .target = target,
                 .life_s = (uint64_t) params_get_int(&r->params, "timeout", 0),
                 .user = r->user,
+                .permit = permit_volume,
         };
 
         while (!str_eq(ops[call.op], op)) /* params.c has checked it */
@@ -50,10 +72,14 @@ static const ParamSpec migrate_params[] = {
         { 0 },
 };
 
+#define MIGRATE                     \
+        PERMIT_IF(permit_migration, \
+                  "/storage/{storage}: Datastore.Allocate for each volume; with vmid also /vms/{vmid}: VM.Audit")
+
 const Route migrate_routes[] = {
-        { "POST", "/cluster/migrate", migrate_params, .permission = PERMIT_ROOT,
+        { "POST", "/cluster/migrate", migrate_params, .permission = MIGRATE,
           .description = "Migrates volumes to another node.", .handler = migrate },
-        { "POST", "/nodes/{node}/migrate", migrate_params, .permission = PERMIT_ROOT,
+        { "POST", "/nodes/{node}/migrate", migrate_params, .permission = MIGRATE,
           .description = "Migrates volumes, on that node: a target asks the source to prepare.", .handler = migrate },
         { 0 },
 };

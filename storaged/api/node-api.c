@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* /nodes: the nodes, and the state of their storages. */
+#include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "core/nodes/nodes.h"
@@ -53,6 +54,13 @@ static uint32_t content_mask(const char *list)
         return mask;
 }
 
+static bool is_visible(void *request, const char *id)
+{
+        const Request *r = request;
+
+        return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", id);
+}
+
 static void list_status(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -64,6 +72,7 @@ static void list_status(Request *r)
                 .with_formats = params_get_bool(&r->params, "format", false),
                 .as_text = true,
                 .target = target,
+                .is_visible = is_visible,
         };
 
         if (target && str_eq(target, "localhost"))

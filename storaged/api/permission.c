@@ -8,6 +8,7 @@
 #include "access/access.h"
 #include "access/names.h"
 #include "api/request.h"
+#include "base/log.h"
 #include "wire/json.h"
 
 #define FAILED "Permission check failed"
@@ -27,7 +28,7 @@ static int check_privilege(const Request *r, const Permission *p, struct storage
         return access_require(r->core, r->user, p->any, parent, value, err);
 }
 
-int permission_check_path(const Request *r, struct storaged_error *err)
+static int check_path(const Request *r, struct storaged_error *err)
 {
         const Permission *p = &r->route->permission;
         int n;
@@ -52,10 +53,10 @@ int permission_check_path(const Request *r, struct storaged_error *err)
         }
 }
 
-int permission_check(const Request *r, struct storaged_error *err)
+static int check_all(const Request *r, struct storaged_error *err)
 {
         const Permission *p = &r->route->permission;
-        int n = permission_check_path(r, err); /* again: a body can take long, and rights may be gone by now */
+        int n = check_path(r, err); /* again: a body can take long, and rights may be gone by now */
 
         if (n < 0 || str_eq(r->user, ROOT_USER))
                 return n;
@@ -64,6 +65,34 @@ int permission_check(const Request *r, struct storaged_error *err)
                         return error_set_param(err, -EACCES, s->name, FAILED ": only " ROOT_USER " may set '%s'",
                                                s->name);
         return p->check ? p->check(r, err) : 0;
+}
+
+/* Without the query, which may contain secrets. */
+static void log_decision(const Request *r, const char *refusal)
+{
+        char path[512];
+
+        log_info("%s: %s %s%s%s", r->user, r->method, str_show(r->target, strcspn(r->target, "?"), path, sizeof(path)),
+                 refusal ? ": " : "", refusal ? refusal : "");
+}
+
+int permission_check_path(const Request *r, struct storaged_error *err)
+{
+        int n = check_path(r, err);
+
+        if (n == -EACCES && r->user)
+                log_decision(r, err->text);
+        return n;
+}
+
+int permission_check(const Request *r, struct storaged_error *err)
+{
+        bool is_remote = r->user && (r->is_https || !str_eq(r->user, ROOT_USER));
+        int n = check_all(r, err);
+
+        if (is_remote && (n == -EACCES || (n >= 0 && !str_eq(r->route->method, "GET"))))
+                log_decision(r, n < 0 ? err->text : NULL);
+        return n;
 }
 
 int permission_verify(const Permission *p, const char *route_path)

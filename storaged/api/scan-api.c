@@ -49,12 +49,27 @@ static void scan(Request *r)
         VEC_DEINIT(&args);
 }
 
-#define ALLOCATE PERMIT("/storage", PRIV_DATASTORE_ALLOCATE)
+/* A plugin gets a secret as the path of a file on the node. */
+static int permit_scan(const Request *r, struct storaged_error *err)
+{
+        const Type *type = schema_find(r->core->schema, request_get(r, "kind"));
+
+        for (size_t i = 0; type && i < r->params.n; i++) {
+                const Property *p = type_find_property(type, r->params.items[i].name);
+
+                if (p && (p->flags & STORAGED_PROPERTY_SECRET))
+                        return error_set_param(err, -EACCES, p->name,
+                                               "Permission check failed: only root@pam may set '%s'", p->name);
+        }
+        return 0;
+}
 
 const Route scan_routes[] = {
         { "GET", "/nodes/{node}/scan", .permission = PERMIT_USER, .description = "What can be scanned for.",
           .handler = list_kinds },
-        { "GET", "/nodes/{node}/scan/{kind}", .flags = ROUTE_ANY_PROPERTY, .permission = ALLOCATE,
+        { "GET", "/nodes/{node}/scan/{kind}", .flags = ROUTE_ANY_PROPERTY,
+          .permission =
+                  PERMIT_AND("/storage", PRIV_DATASTORE_ALLOCATE, permit_scan, "only root@pam may name a key file"),
           .description = "Scans for storage. The plugin declares the parameters.", .handler = scan },
         { 0 },
 };

@@ -3,8 +3,10 @@
  * /storage: definitions of storages. A body may contain any property of the storage's type; core checks them against
  * the schema. Here they are only separated from the parameters of the call itself.
  */
+#include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "api/storage-permission.h"
 #include "core/config/config.h"
 #include "core/config/pairs.h"
 #include "core/storage/definition.h"
@@ -73,7 +75,7 @@ static void update_storage(Request *r)
 
 static void remove_storage(Request *r)
 {
-        definition_remove(r->core, request_get(r, "storage"), request_on_reply, r);
+        definition_remove(r->core, request_get(r, "storage"), request_on_storage_removed, r);
 }
 
 static void get_storage(Request *r)
@@ -102,7 +104,9 @@ static void list_storages(Request *r)
 
                 if (type && !str_eq(type, c->storages[i]->type_name))
                         continue;
-                row = storage_config_to_api(c->storages[i], c->digest);
+                if (!access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", c->storages[i]->id))
+                        continue;
+                row = storage_to_listed_row(r, c->storages[i]);
                 if (!row || json_object_array_add(rows, row) < 0) {
                         request_fail(r, -ENOMEM, NULL);
                         return;
@@ -163,11 +167,11 @@ static const ParamSpec list_params[] = {
 const Route storage_routes[] = {
         { "GET", "/storage", list_params, .permission = PERMIT_FILTERED, .description = "All definitions.",
           .handler = list_storages },
-        { "POST", "/storage", add_params, ROUTE_ANY_PROPERTY, .permission = ALLOCATE,
+        { "POST", "/storage", add_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
           .description = "Adds a storage. All properties of its type are accepted, too.", .handler = add_storage },
         { "GET", "/storage/{storage}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition.", .handler = get_storage },
-        { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = ALLOCATE,
+        { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
           .description = "Changes a storage. All properties of its type that can be changed are accepted, too.",
           .handler = update_storage },
         { "DELETE", "/storage/{storage}", .permission = ALLOCATE,

@@ -2,15 +2,35 @@
 /* /nodes/{node}/tasks: lists, shows and stops tasks. */
 #include <errno.h>
 
+#include "access/access.h"
+#include "access/names.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "base/clock.h"
 #include "base/parse.h"
 #include "core/job/task.h"
+#include "core/job/upid.h"
 
 static uint64_t get_uint(const Request *r, const char *name, uint64_t dflt)
 {
         return (uint64_t) params_get_int(&r->params, name, (int64_t) dflt);
+}
+
+static bool is_visible(void *request, const char *owner)
+{
+        const Request *r = request;
+
+        return access_may_see_task(r->core, r->user, r->core->node, owner);
+}
+
+static int permit_task(const Request *r, struct storaged_error *err)
+{
+        Privileges needed = str_eq(r->route->method, "GET") ? PRIV_SYS_AUDIT : PRIV_SYS_MODIFY;
+        Upid upid;
+
+        if (upid_parse(request_get(r, "upid"), &upid) >= 0 && id_belongs_to(upid.user, r->user))
+                return 0;
+        return access_require(r->core, r->user, needed, "/nodes", r->core->node, err);
 }
 
 static void list_tasks(Request *r)
@@ -26,6 +46,8 @@ static void list_tasks(Request *r)
                 .until = get_uint(r, "until", 0),
                 .start = get_uint(r, "start", 0),
                 .limit = get_uint(r, "limit", 50),
+                .is_visible = is_visible,
+                .userdata = r,
         };
         json_object *rows = NULL;
         uint64_t total = 0;
@@ -141,13 +163,13 @@ static const ParamSpec log_params[] = {
 };
 
 #define BASE "/nodes/{node}/tasks"
-#define OWN PERMIT("/nodes/{node}", PRIV_SYS_AUDIT)
+#define OWN PERMIT_IF(permit_task, "own tasks, or /nodes/{node}: Sys.Audit")
 
 const Route task_routes[] = {
-        { "GET", BASE, list_params, .permission = OWN, .description = "List tasks, newest first.",
+        { "GET", BASE, list_params, .permission = PERMIT_FILTERED, .description = "List tasks, newest first.",
           .handler = list_tasks },
         { "GET", BASE "/{upid}", .permission = OWN, .description = "List the paths below.", .handler = get_task },
-        { "DELETE", BASE "/{upid}", .permission = PERMIT("/nodes/{node}", PRIV_SYS_MODIFY),
+        { "DELETE", BASE "/{upid}", .permission = PERMIT_IF(permit_task, "own tasks, or /nodes/{node}: Sys.Modify"),
           .description = "Stop a task.", .handler = stop_task },
         { "GET", BASE "/{upid}/status", status_params, .flags = ROUTE_POLL, .permission = OWN,
           .description = "State of a task.", .handler = get_status },

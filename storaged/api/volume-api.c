@@ -7,6 +7,8 @@
 
 #include <errno.h>
 
+#include "api/visible.h"
+#include "api/volume-permission.h"
 #include "base/parse.h"
 #include "wire/json.h"
 
@@ -22,7 +24,7 @@ void volume_handle_args(Request *r, enum volume_op op, const char *volname, json
         };
 
         if (args)
-                volume_call(r->core, &call, request_on_reply, r);
+                volume_call(r->core, &call, op == VOLUME_LIST ? request_on_volumes : request_on_reply, r);
         else
                 request_fail(r, -ENOMEM, NULL);
         (void) json_object_put(args);
@@ -290,17 +292,18 @@ static const ParamSpec repair_params[] = {
 
 #define BASE "/nodes/{node}/storage/{storage}"
 #define AUDIT PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT)
+#define READ PERMIT_VOLUME(PRIV_DATASTORE_AUDIT)
 #define CHANGE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE)
 #define ROW(method, name, table, operation, who, what, fn) \
         { method, BASE name, table, .op = operation, .permission = who, .description = what, .handler = fn }
 
 const Route volume_routes[] = {
-        ROW("GET", "/path", path_params, VOLUME_PATH, AUDIT, "Where the volume is on this node.", volume_handle),
+        ROW("GET", "/path", path_params, VOLUME_PATH, READ, "Where the volume is on this node.", volume_handle),
         ROW("GET", "/info", volume_params, 0, AUDIT, "What the volume's name means, without access to the storage.",
             get_info),
-        ROW("GET", "/holders", volume_params, VOLUME_HOLDERS, AUDIT, "Which nodes and processes use the volume.",
+        ROW("GET", "/holders", volume_params, VOLUME_HOLDERS, READ, "Which nodes and processes use the volume.",
             volume_handle),
-        ROW("GET", "/snapshot", volume_params, VOLUME_LIST_SNAPSHOTS, AUDIT, "Snapshots of the volume.", volume_handle),
+        ROW("GET", "/snapshot", volume_params, VOLUME_LIST_SNAPSHOTS, READ, "Snapshots of the volume.", volume_handle),
         ROW("POST", "/snapshot", snapshot_params, VOLUME_SNAPSHOT, CHANGE, "Takes a snapshot.", volume_handle),
         ROW("DELETE", "/snapshot", snapshot_params, VOLUME_DELETE_SNAPSHOT, CHANGE, "Removes a snapshot.",
             volume_handle),

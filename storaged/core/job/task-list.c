@@ -33,6 +33,8 @@ static bool filter_matches(const TaskFilter *f, const Task *t)
                 return false;
         if (f->user && !strcasestr(t->fields.user, f->user))
                 return false;
+        if (f->is_visible && !f->is_visible(f->userdata, t->fields.user))
+                return false;
         if (f->vmid && !is_about_guest(t->fields.id, f->vmid))
                 return false;
         if (f->only_errors && (t->is_running || str_eq(t->exit_status, "OK")))
@@ -48,6 +50,15 @@ static int progress_add(json_object *o, const Task *t)
         if (r >= 0)
                 r = json_add_uint(p, "total", t->total);
         return r < 0 ? r : json_add(o, "progress", TAKE(p));
+}
+
+/* USER@REALM, or USER@REALM!TOKEN. */
+static int owner_add(json_object *o, const char *owner)
+{
+        const char *realm = strrchr(owner, '@'), *end = strchrnul(realm ? realm : owner, '!');
+        int r = json_add_new(o, "user", json_object_new_string_len(owner, (int) (end - owner)));
+
+        return r < 0 || !*end ? r : json_add_string(o, "tokenid", end + 1);
 }
 
 static int fields_add(json_object *o, const Task *t)
@@ -72,7 +83,7 @@ static int fields_add(json_object *o, const Task *t)
         if (r >= 0)
                 r = json_add_string(o, "id", id);
         if (r >= 0)
-                r = json_add_string(o, "user", t->fields.user);
+                r = owner_add(o, t->fields.user);
         if (r >= 0 && t->is_running && t->step && t->step[0])
                 r = json_add_string(o, "step", t->step);
         return r < 0 ? r : task_add_outline(t, o);

@@ -61,6 +61,8 @@ typedef struct TaskFilter {
         bool only_errors;
         uint64_t since, until; /* seconds, 0: any */
         uint64_t start, limit;
+        bool (*is_visible)(void *userdata, const char *owner); /* NULL: all */
+        void *userdata;
 } TaskFilter;
 int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64_t *ret_total,
                     struct storaged_error *err);

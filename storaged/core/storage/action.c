@@ -249,7 +249,6 @@ int job_act(Job *j, const JobAction *a, Answers *ret, struct storaged_error *err
         const char *node[] = { a->node, NULL };
         EverywhereCall ask = { .nodes = a->node ? node : a->nodes,
                                .method = a->is_question ? "GET" : "POST",
-                               .user = a->user,
                                .here = act_here,
                                .here_data = (void *) a };
 

@@ -37,7 +37,7 @@ typedef struct JobAction {
         const char *type, *action;
         const char *node;         /* the only one; or NULL */
         const char *const *nodes; /* several, ends with NULL; or NULL: all members */
-        const char *user;         /* whose rights count on the other nodes; NULL: root@pam */
+        const char *user;         /* on this node; the others are asked as root@pam */
         bool is_question;         /* changes nothing */
         struct storaged_pair args[8];
 } JobAction;

@@ -53,7 +53,7 @@ static bool storage_is_wanted(const StatusQuery *q, const StorageConfig *s)
         if (q->target && !str_eq(q->target, q->core->node) &&
             (!s->is_shared || !storage_config_is_enabled_on(s, q->target)))
                 return false;
-        return true;
+        return !q->filter.is_visible || q->filter.is_visible(q->userdata, s->id);
 }
 
 static void add_formats(StrBuf *row, const StorageConfig *s)

@@ -10,6 +10,7 @@ typedef struct StatusFilter {
         bool with_formats;
         bool as_text;       /* reply with `raw` instead of `data`: much faster for many storages */
         const char *target; /* only storages that this node shares with that one; NULL: all */
+        bool (*is_visible)(void *userdata, const char *id); /* gets the userdata of the query; NULL: all */
 } StatusFilter;
 
 /*

@@ -31,6 +31,7 @@
 typedef struct Migration {
         const char *step; /* prepare, commit, abort */
         char *target, *user;
+        migrate_permit_fn permit;
         uint64_t life_s;
         uint32_t vmid; /* all disks of this guest; 0: one volume */
         StrList volumes;
@@ -153,6 +154,8 @@ static int migrate_run(Job *j, void *data, json_object **ret, struct storaged_er
         Migration *m = data;
         int r = m->vmid ? job_aside(j, read_disks, m, err) : 0;
 
+        for (size_t i = 0; m->permit && i < m->volumes.n && r >= 0; i++)
+                r = m->permit(job_get_core(j), m->user, m->volumes.items[i], err);
         if (r < 0)
                 return r;
         *ret = json_object_new_array();
@@ -177,6 +180,7 @@ void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata)
                 *m = (Migration) { .step = steps[call->op],
                                    .target = call->target ? strdup(call->target) : NULL,
                                    .user = strdup(call->user ? call->user : "root@pam"),
+                                   .permit = call->permit,
                                    .life_s = call->life_s,
                                    .vmid = call->vmid };
                 if ((m->target || !call->target) && m->user &&

@@ -11,6 +11,8 @@ enum migrate_op {
         MIGRATE_ABORT,
 };
 
+typedef int (*migrate_permit_fn)(Core *c, const char *user, const char *volid, struct storaged_error *err);
+
 typedef struct MigrateCall {
         enum migrate_op op;
         const char *volume; /* id; or NULL and vmid */
@@ -18,6 +20,7 @@ typedef struct MigrateCall {
         const char *target; /* node; NULL only for commit and abort */
         uint64_t life_s;    /* when the ticket expires; 0: the default */
         const char *user;
+        migrate_permit_fn permit; /* asked for all volumes before the first one is touched; or NULL */
 } MigrateCall;
 
 /*

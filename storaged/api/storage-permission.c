@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Workers use a storage's directory as root, so a storage in /etc would hand out the node. Paths are compared as text,
+ * because they must be refused for all nodes, and looking at one may hang.
+ */
+#include "api/storage-permission.h"
+
+#include "access/access.h"
+#include "core/config/config.h"
+#include "core/job/job.h"
+#include "wire/json.h"
+
+/* Skips slashes and "." parts; returns the length of the part that follows. */
+static size_t next_part(const char **path)
+{
+        while ((*path)[0] == '/' || ((*path)[0] == '.' && (!(*path)[1] || (*path)[1] == '/')))
+                (*path)++;
+        return strcspn(*path, "/");
+}
+
+/* Whether one of the directories is, or contains, the other. */
+static bool overlap(const char *a, const char *b)
+{
+        for (;;) {
+                size_t n = next_part(&a), m = next_part(&b);
+
+                if (n == 0 || m == 0)
+                        return true;
+                if (n != m || memcmp(a, b, n) != 0)
+                        return false;
+                a += n;
+                b += n;
+        }
+}
+
+static bool is_system_directory(const Paths *own, const char *path)
+{
+        const char *const reserved[] = { "/bin",         "/boot",         "/dev",          "/etc",
+                                         "/lib",         "/lib64",        "/proc",         "/root",
+                                         "/run",         "/sbin",         "/sys",          "/usr",
+                                         "/var/backups", "/var/lib/ceph", "/var/lib/dpkg", "/var/lib/pve-cluster",
+                                         "/var/lock",    "/var/log",      "/var/run",      "/var/spool",
+                                         own->cluster,   own->lib,        own->run };
+
+        for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+                if (overlap(path, reserved[i]))
+                        return true;
+        return strstr(path, "/../") || str_ends_with(path, "/..");
+}
+
+int storage_permit_paths(const Request *r, struct storaged_error *err)
+{
+        static const char *const keys[] = { "path", "mountpoint" };
+        const char *id = request_get(r, "storage");
+        /* These make more of an existing storage's directory accessible. */
+        bool widens = id && (request_get(r, "content-dirs") || request_get(r, "content"));
+        const StorageConfig *s = widens ? config_find(r->core->config, id) : NULL;
+
+        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+                const char *path = request_get(r, keys[i]);
+
+                if (!path && s)
+                        path = storage_config_get(s, keys[i]);
+                if (path && path[0] == '/' && is_system_directory(&r->core->paths, path))
+                        return error_set_param(err, -EACCES, keys[i],
+                                               "Permission check failed: only root@pam may use the system directory "
+                                               "'%s' for a storage; choose one below /mnt or /srv",
+                                               path);
+        }
+        return 0;
+}
+
+json_object *storage_to_listed_row(const Request *r, const StorageConfig *s)
+{
+        static const char *const common[] = { "storage", "type", "digest", "content", "nodes", "shared", "disable" };
+        AUTO_JSON *all = storage_config_to_api(s, r->core->config->digest), *row = NULL;
+
+        if (!all || s->type || access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", s->id))
+                return TAKE(all);
+        /* Any other property of an unknown type may be a password. */
+        row = json_object_new_object();
+        for (size_t i = 0; i < sizeof(common) / sizeof(common[0]); i++)
+                if (json_get(all, common[i]) && json_add(row, common[i], json_object_get(json_get(all, common[i]))) < 0)
+                        return NULL;
+        return TAKE(row);
+}
+
+static int forget_storage(Job *j, UserConfig *u, void *request, struct storaged_error *err)
+{
+        (void) j, (void) err;
+        users_remove_storage(u, request_get(request, "storage"));
+        return 0;
+}
+
+static int run_forget(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int n = job_edit_users(j, forget_storage, request, &why);
+
+        (void) ret;
+        if (n < 0)
+                return error_set(err, n,
+                                 "storage '%s' was removed, but its ACLs remain; remove them with pvesm acl delete: %s",
+                                 request_get(request, "storage"), why.text);
+        return 0;
+}
+
+void request_on_storage_removed(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        const char *id = request_get(r, "storage");
+        const UserConfig *u = err ? NULL : access_get_users(r->core);
+        char path[ACL_PATH_MAX];
+
+        (void) snprintf(path, sizeof(path), "/storage/%s", id);
+        /* 'local' still exists after its removal. */
+        if (!u || !records_find(&u->places, path) || str_eq(id, "local"))
+                request_on_reply(r, reply, err);
+        else
+                job_begin(r->core, &(JobSpec) { .name = "remove", .id = id, .run = run_forget, .data = r },
+                          request_on_reply, r);
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What access control means for the definitions of storages. */
+#include "api/request.h"
+
+int storage_permit_paths(const Request *r, struct storaged_error *err);
+#define PERMIT_DEFINITION                                                     \
+        PERMIT_AND("/storage", PRIV_DATASTORE_ALLOCATE, storage_permit_paths, \
+                   "only root@pam may use a system directory")
+
+/* The definition for GET /storage. New reference; NULL: out of memory. */
+json_object *storage_to_listed_row(const Request *r, const StorageConfig *s);
+/* Like request_on_reply(); first removes the ACLs and pool memberships of the request's storage. */
+void request_on_storage_removed(void *userdata, const Reply *reply, const struct storaged_error *err);

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A volume's name tells its kind and its owner, so no storage has to be asked who may see it. */
+#include "api/visible.h"
+
+#include "access/access.h"
+#include "core/config/config.h"
+#include "wire/json.h"
+#include "wire/volname.h"
+
+void volume_classify(const Request *r, const char *volname, uint32_t *ret_content, uint32_t *ret_vmid)
+{
+        const StorageConfig *s = config_find(r->core->config, request_get(r, "storage"));
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        struct storaged_volname name = { 0 };
+        bool is_known = s && s->type && volname && volname_parse(s->type->naming, volname, &name, &err) >= 0;
+
+        *ret_content = is_known ? name.content : 0;
+        *ret_vmid = is_known ? name.vmid : 0;
+}
+
+bool volume_is_visible(const Request *r, const char *volname)
+{
+        uint32_t content, vmid;
+
+        volume_classify(r, volname, &content, &vmid);
+        return access_may_see_volume(r->core, r->user, request_get(r, "storage"), content_to_string(content), vmid);
+}
+
+static bool shows_storage(const Request *r, json_object *row)
+{
+        return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", json_get_string(row, "storage"));
+}
+
+static bool shows_volume(const Request *r, json_object *row)
+{
+        const char *volid = json_get_string(row, "volid"), *colon = volid ? strchr(volid, ':') : NULL;
+
+        return colon && volume_is_visible(r, colon + 1);
+}
+
+static bool sees_all_volumes(const Request *r)
+{
+        return access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", request_get(r, "storage"));
+}
+
+static json_object *filter(const Request *r, json_object *rows, bool (*shows)(const Request *r, json_object *row))
+{
+        size_t n = json_object_is_type(rows, json_type_array) ? json_object_array_length(rows) : 0;
+        AUTO_JSON *shown = json_object_new_array();
+
+        for (size_t i = 0; i < n; i++) {
+                json_object *row = json_object_array_get_idx(rows, i);
+
+                if (shows(r, row) && json_push(shown, json_object_get(row)) < 0)
+                        return NULL;
+        }
+        return TAKE(shown);
+}
+
+json_object *visible_storages(const Request *r, json_object *rows)
+{
+        return filter(r, rows, shows_storage);
+}
+
+json_object *visible_volumes(const Request *r, json_object *rows)
+{
+        return sees_all_volumes(r) ? json_object_get(rows) : filter(r, rows, shows_volume);
+}
+
+static void reply_filtered(Request *r, const Reply *reply, bool (*shows)(const Request *r, json_object *row))
+{
+        AUTO_JSON *parsed = NULL;
+
+        if (reply->raw && json_parse(reply->raw, reply->raw_len, &parsed) < 0)
+                request_fail(r, -EPROTO, NULL);
+        else
+                request_reply_take(r, filter(r, reply->raw ? parsed : reply->data, shows));
+}
+
+void request_on_storages(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        if (err || !reply)
+                request_on_reply(userdata, reply, err);
+        else
+                reply_filtered(userdata, reply, shows_storage);
+}
+
+void request_on_volumes(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        if (err || !reply || sees_all_volumes(userdata))
+                request_on_reply(userdata, reply, err);
+        else
+                reply_filtered(userdata, reply, shows_volume);
+}

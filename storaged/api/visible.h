@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Lists without the rows that the caller may not see. */
+#include "api/request.h"
+
+/* Of rows with `storage`. New reference; NULL: out of memory. */
+json_object *visible_storages(const Request *r, json_object *rows);
+/* The same of rows with `volid`, on the request's storage. */
+json_object *visible_volumes(const Request *r, json_object *rows);
+/* Whether the caller may see that volume of the request's storage. */
+bool volume_is_visible(const Request *r, const char *volname);
+/* Kind and owner of a volume of the request's storage; both 0 if its name does not tell. */
+void volume_classify(const Request *r, const char *volname, uint32_t *ret_content, uint32_t *ret_vmid);
+
+/* Like request_on_reply(). */
+void request_on_storages(void *userdata, const Reply *reply, const struct storaged_error *err);
+void request_on_volumes(void *userdata, const Reply *reply, const struct storaged_error *err);
