@@ -16,8 +16,7 @@
 
 #define N(a) (sizeof(a) / sizeof((a)[0]))
 
-/* The overview. Commands, and groups whose name says enough, stand under a subject, which is only a word for `pvesm
- * help`. */
+/* The overview. Commands and self-explanatory groups stand under a subject, which is only a word for `pvesm help`. */
 static const struct {
         const char *name, *commands;
 } subjects[] = {
@@ -27,7 +26,7 @@ static const struct {
         { "Transfer", "export, import, upload" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Access", "activate, deactivate, holders" },
-        { "Users", "user, realm, passwd" },
+        { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "General", "doctor, config, schema, apiinfo, version, help" },
 };
 

@@ -25,5 +25,6 @@ extern const Verb pve_verbs[];
 extern const Verb login_verbs[];
 extern const Verb volume_verbs[];
 extern const Verb san_verbs[];
+extern const Verb access_verbs[];
 extern const Verb ceph_verbs[];
 extern const Verb cluster_verbs[];

@@ -35,6 +35,7 @@ typedef struct Route {
 } Route;
 
 /* One table for each file of handlers; ends with method NULL. */
+extern const Route user_routes[], token_routes[], group_routes[], role_routes[], acl_routes[], pool_routes[];
 extern const Route storage_routes[], node_routes[], content_routes[], volume_routes[], task_routes[], scan_routes[],
         config_routes[], schema_routes[], action_routes[], migrate_routes[], lun_routes[], ceph_routes[],
         cluster_routes[], vg_routes[];

@@ -16,7 +16,9 @@
 
 static void get_root(Request *r)
 {
-        static const char *const names[] = { "cluster", "nodes", "schema", "storage", "version", NULL };
+        static const char *const names[] = {
+                "access", "cluster", "nodes", "pools", "schema", "storage", "version", NULL
+        };
 
         request_reply_index(r, "subdir", names);
 }

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Shared by the routes for the objects of user.cfg. */
+#include "access/access.h"
+#include "api/request.h"
+
+typedef struct UsersChange {
+        const Request *request;
+        Job *job;
+        UserConfig *users;   /* a private copy, under the lock */
+        json_object *result; /* the answer; owned */
+} UsersChange;
+
+/* -ENOMEM needs no message. */
+typedef int (*users_change_fn)(UsersChange *c, struct storaged_error *err);
+
+/* Changes user.cfg in a job, and answers the request. */
+void request_change_users(Request *r, users_change_fn fn);
+/* user.cfg; NULL if it is not known, and then the request has failed. */
+const UserConfig *request_get_users(Request *r);
+/* Answers with the JSON text in `b`, and frees it. */
+void request_reply_written(Request *r, StrBuf *b);
+
+/* The object that a parameter names; `kind` is "user", "group", …. NULL: -ENOENT in `err`. */
+void *record_lookup(const Records *records, const char *kind, const char *param, const char *id,
+                    struct storaged_error *err);
+/* The same for the request's parameter; NULL: the request has failed. */
+const void *request_find_record(Request *r, const Records *records, const char *kind, const char *param);
+/* Sets the text if the parameter was given. */
+int request_copy_text(const Request *r, const char *param, char **field);
+/* The words of a list parameter; none if it was not given. */
+int request_get_words(const Request *r, const char *param, StrList *ret);
+/* Adds a member whose value is the words, joined by commas. */
+void jsonw_add_joined(StrBuf *b, const char *key, const StrList *words);
+/* Adds a member whose value is an array of the words. */
+void jsonw_add_words(StrBuf *b, const char *key, const StrList *words);
+
+/* Needs one of `any` on a group of the user `userid`, or on all groups. Changing root@pam needs more. */
+int request_require_user(const Request *r, Privileges any, struct storaged_error *err);
+/* token-api.c: adds the tokens of a user, as an array or as an object by name. */
+void tokens_write(StrBuf *b, const UserConfig *u, const User *user, bool as_array);
+
+#define NAME_RULE "use letters, digits, '.', '-' and '_'"
+#define COMMENT_PARAM \
+        { .name = "comment", .flags = PARAM_EMPTY | PARAM_MULTILINE, .max_length = 2048, .description = "A comment." }
+#define EXPIRE_PARAM             \
+        { .name = "expire",      \
+          .type = PARAM_INTEGER, \
+          .max = INT64_MAX,      \
+          .description = "When it expires, as Unix time; 0: never." }
+#define WORDS_PARAM(name_, text_) { .name = (name_), .flags = PARAM_LIST | PARAM_EMPTY, .description = (text_) }
+#define FLAG_PARAM(name_, text_) { .name = (name_), .type = PARAM_BOOLEAN, .description = (text_) }
