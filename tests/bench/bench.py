@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
-    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory noquorum allocs migrate lvm
+    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory noquorum allocs migrate permissions lvm
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
@@ -309,6 +309,20 @@ class Bench:
         record("alloc on lvm, of lvcreate", "", [a / b for a, b in zip(f["alloc"], f["lvcreate"])], 1.3)
         record("alloc on lvm, of lvcreate in one process", "", [a / b for a, b in zip(f["alloc"], f["lvcreate_in_process"])])
 
+    def permissions(self):
+        """Each storage is in a pool and has ACLs of others. The caller is in five groups and inherits from /, so no check ends early."""
+        root = os.path.join(self.top, "permissions")
+        lines = [f"user:u{i}@pve:1:0::::::" for i in range(200)] + ["token:u0@pve!ci:0:1::", "acl:1:/:@g0,u0@pve!ci:PVEAuditor:"]
+        lines += [f"group:g{i}:u0@pve::" for i in range(5)] + [f"pool:p{i % 10}:::st{i}:" for i in range(200)]
+        lines += [f"acl:1:/storage/st{i % 200}:u{1 + i % 199}@pve:PVEDatastoreUser:" for i in range(799)]
+        lines += [f"acl:1:/vms/{100 + i}:@g{i % 5}:PVEVMUser:" for i in range(200)]
+        os.makedirs(root + "/etc/pve")
+        with open(root + "/etc/pve/user.cfg", "w", encoding="ascii") as f:
+            f.write("\n".join(lines))
+        for kind, caller in ("user", "u0@pve"), ("token", "u0@pve!ci"):
+            out = subprocess.check_output([os.path.join(BUILD, "tests/bench/permissions"), root, caller])
+            record(f"permission check of a {kind}, 1000 ACL lines", "µs", list(map(float, out.split())), 2)
+
     def rbd(self):
         import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.figures(self, record)
@@ -337,7 +351,7 @@ def client(path, k, seconds):
 
 
 def main():
-    names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "noquorum", "allocs", "migrate", "lvm", "rbd"]
+    names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "noquorum", "allocs", "migrate", "permissions", "lvm", "rbd"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))

@@ -208,9 +208,25 @@ static void descriptions_show_the_parameters_of_the_path_too(void **state)
         assert_string_equal(json_get_string(o, "method"), "POST");
 }
 
+static void incomplete_permissions_are_rejected(void **state)
+{
+        static const Permission invalid[] = {
+                { 0 },
+                PERMIT("/", 0),
+                PERMIT("/storages", PRIV_SYS_AUDIT),
+                PERMIT("/storage/{storage}", PRIV_SYS_AUDIT),
+                PERMIT_IF(NULL, "a condition"),
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++)
+                assert_int_equal(permission_verify(&invalid[i], "/nodes/{node}"), -EINVAL);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(incomplete_permissions_are_rejected),
                 cmocka_unit_test(paths_find_their_row),
                 cmocka_unit_test(volumes_keep_their_slashes_in_any_spelling),
                 cmocka_unit_test(invalid_path_parameters_are_named),
