@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * UPIDs as text. Node, type and user are words. The id may contain any byte; those that would break the fields, a URL
- * or a file name are written as \xHH. upid_parse() accepts only what upid_format() writes, because the text is used as
- * a file name.
+ * UPIDs as text. Node and type are words. The id and the user may contain any byte; those that would break the fields,
+ * a URL or a file name are written as ~HH. Release 0.1 wrote \xHH, which is still read: URL parsers turn a backslash
+ * into a slash. upid_parse() accepts no other characters, because the text is used as a file name.
  */
 #include "core/job/upid.h"
 
@@ -23,28 +23,31 @@ static bool is_word(const char *s, const char *extra)
         return true;
 }
 
-static bool is_plain(unsigned char c)
+#define ID_PLAIN "._-@+"
+#define USER_PLAIN "._-@+!"
+
+static bool is_plain(int c, const char *extra)
 {
-        return c < 0x80 && (isalnum(c) || (c && strchr("._-@+~", c)));
+        return c > 0 && c < 0x80 && (isalnum(c) || strchr(extra, c));
 }
 
-/* Appends as much of the id as fits into `size` bytes, without cutting an escape. */
-static size_t id_escape(const char *id, char *ret, size_t size)
+/* Writes as much as fits into `size` bytes, without cutting an escape. True if that was all. */
+static bool escape(const char *s, const char *extra, char *ret, size_t size)
 {
         size_t n = 0;
 
-        for (; *id; id++) {
-                bool plain = is_plain((unsigned char) *id);
+        for (; *s; s++) {
+                bool plain = is_plain(*s, extra);
 
-                if (n + (plain ? 1 : 4) >= size)
+                if (n + (plain ? 1 : 3) >= size)
                         break;
                 if (plain)
-                        ret[n++] = *id;
+                        ret[n++] = *s;
                 else
-                        n += (size_t) snprintf(ret + n, size - n, "\\x%02x", (unsigned) (unsigned char) *id);
+                        n += (size_t) snprintf(ret + n, size - n, "~%02x", (unsigned) (unsigned char) *s);
         }
         ret[n] = '\0';
-        return n;
+        return !*s;
 }
 
 static int hex_digit(char c)
@@ -54,48 +57,48 @@ static int hex_digit(char c)
         return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-static int id_unescape(const char *s, size_t len, char *ret, size_t size)
+/* The byte that two hex digits stand for; 0 if there are none, or if it needs no escape. */
+static int escaped_byte(const char *s, const char *extra)
 {
+        int hi = hex_digit(s[0]), lo = hi < 0 ? -1 : hex_digit(s[1]);
+
+        return lo < 0 || is_plain(hi * 16 + lo, extra) ? 0 : hi * 16 + lo;
+}
+
+/* Reads a field up to its colon. */
+static int take_text(const char **text, const char *extra, char *ret, size_t size)
+{
+        const char *s = *text;
         size_t n = 0;
 
-        for (size_t i = 0; i < len; i++) {
-                unsigned char c = (unsigned char) s[i];
+        while (*s != ':') {
+                size_t mark = *s == '~' ? 1 : *s == '\\' && s[1] == 'x' ? 2 : 0;
+                int byte = mark > 0 ? escaped_byte(s + mark, extra) : 0;
 
-                if (n + 1 >= size)
+                if (n + 1 >= size || (byte == 0 && *s != '~' && !is_plain(*s, extra)))
                         return -EINVAL;
-                if (c == '\\') {
-                        int hi, lo;
-
-                        if (len - i < 4 || s[i + 1] != 'x')
-                                return -EINVAL;
-                        hi = hex_digit(s[i + 2]);
-                        lo = hex_digit(s[i + 3]);
-                        if (hi < 0 || lo < 0 || hi * 16 + lo == 0 || is_plain((unsigned char) (hi * 16 + lo)))
-                                return -EINVAL; /* each id has only one text */
-                        c = (unsigned char) (hi * 16 + lo);
-                        i += 3;
-                } else if (!is_plain(c)) {
-                        return -EINVAL;
-                }
-                ret[n++] = (char) c;
+                ret[n++] = byte > 0 ? (char) byte : *s;
+                s += byte > 0 ? mark + 2 : 1;
         }
         ret[n] = '\0';
+        *text = s + 1;
         return 0;
 }
 
 int upid_format(const Upid *u, char ret[static UPID_MAX])
 {
-        char id[UPID_MAX];
+        char id[UPID_MAX], user[UPID_MAX];
         size_t fixed;
         int n;
 
-        if (!is_word(u->node, "._-") || !is_word(u->type, "._-") || !is_word(u->user, "._-@!+") ||
-            u->pstart > 0xfffffffffULL)
+        if (!is_word(u->node, "._-") || !is_word(u->type, "._-") || !u->user[0] || u->pstart > 0xfffffffffULL)
                 return -EINVAL;
-        fixed = strlen("UPID::00000000:000000000:00000000::::") + strlen(u->node) + strlen(u->type) + strlen(u->user);
-        (void) id_escape(u->id, id, UPID_MAX - fixed);
+        fixed = strlen("UPID::00000000:000000000:00000000::::") + strlen(u->node) + strlen(u->type);
+        if (!escape(u->user, USER_PLAIN, user, UPID_MAX - fixed))
+                return -EINVAL;
+        (void) escape(u->id, ID_PLAIN, id, UPID_MAX - fixed - strlen(user));
         n = snprintf(ret, UPID_MAX, "UPID:%s:%08X:%08llX:%08X:%s:%s:%s:", u->node, u->pid,
-                     (unsigned long long) u->pstart, u->start, u->type, id, u->user);
+                     (unsigned long long) u->pstart, u->start, u->type, id, user);
         return n > 0 && n < UPID_MAX ? 0 : -EINVAL;
 }
 
@@ -147,15 +150,15 @@ int upid_parse(const char *text, Upid *ret)
 {
         uint64_t pid, pstart, start;
         Upid u = { 0 };
-        const char *s, *id;
-        size_t n;
+        const char *s;
 
         if (strncmp(text, "UPID:", 5) != 0 || strlen(text) >= UPID_MAX)
                 return -EINVAL;
         s = text + 5;
         if (take_word(&s, "._-", u.node) < 0 || take_hex(&s, 8, &pid) < 0 || take_hex(&s, 9, &pstart) < 0 ||
-            take_hex(&s, 8, &start) < 0 || take_word(&s, "._-", u.type) < 0 || !take_field(&s, &id, &n) ||
-            id_unescape(id, n, u.id, sizeof(u.id)) < 0 || take_word(&s, "._-@!+", u.user) < 0 || *s)
+            take_hex(&s, 8, &start) < 0 || take_word(&s, "._-", u.type) < 0 ||
+            take_text(&s, ID_PLAIN, u.id, sizeof(u.id)) < 0 || take_text(&s, USER_PLAIN, u.user, sizeof(u.user)) < 0 ||
+            !u.user[0] || *s)
                 return -EINVAL;
         u.pid = (uint32_t) pid;
         u.pstart = pstart;

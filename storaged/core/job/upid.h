@@ -13,7 +13,7 @@ typedef struct Upid {
         uint32_t start;  /* seconds since the epoch */
         char type[64];
         char id[UPID_MAX]; /* unescaped */
-        char user[64];
+        char user[160];    /* unescaped; may name a token */
 } Upid;
 
 /* A long id is cut. -EINVAL: invalid node, type or user. */

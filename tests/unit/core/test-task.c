@@ -163,18 +163,21 @@ static void upid_is_symmetric(void **state)
                    .start = 0x65000000,
                    .type = "imgdel",
                    .id = "nfs1:100/vm-100-disk-0 \\x41.raw",
-                   .user = "root@pam" },
+                   .user = "o'neil~27@ad!ci" },
              back;
         char text[UPID_MAX];
 
         (void) state;
         assert_int_equal(upid_format(&u, text), 0);
         assert_string_equal(text, "UPID:pve-1:000012AB:123456789:65000000:imgdel:"
-                                  "nfs1\\x3a100\\x2fvm-100-disk-0\\x20\\x5cx41.raw:root@pam:");
+                                  "nfs1~3a100~2fvm-100-disk-0~20~5cx41.raw:o~27neil~7e27@ad!ci:");
         assert_int_equal(upid_parse(text, &back), 0);
         assert_string_equal(back.id, u.id);
         assert_string_equal(back.node, "pve-1");
         assert_int_equal(back.pstart, u.pstart);
+        assert_string_equal(back.user, u.user);
+        assert_int_equal(upid_parse("UPID:n:00000001:00000001:00000001:t:iso\\x2fold~1.iso:u:", &back), 0);
+        assert_string_equal(back.id, "iso/old~1.iso");
 }
 
 static void upid_cuts_a_long_id(void **state)
