@@ -41,6 +41,7 @@ static const struct {
         { "ceph", "Check and repair a Ceph cluster, manage its pools" },
         { "rbd", "Detach a linked clone from its template" },
         { "cluster", "Show nodes, quorum, locks and the storages of all nodes" },
+        { "cert", "Show or replace the certificate for HTTPS" },
         { "task", "List, follow and stop tasks" },
 };
 

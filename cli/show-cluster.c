@@ -121,6 +121,27 @@ static void show_storages(json_object *data)
         table(columns, N(columns), data);
 }
 
+static void show_fingerprints(json_object *members)
+{
+        static const Column columns[] = {
+                { .title = "Node", .key = "name", .fits_title = true },
+                { .title = "HTTPS fingerprint (SHA-256)", .key = "ssl_fingerprint" },
+        };
+        AUTO(freep) json_object **rows = NULL;
+        size_t n = 0, known = 0;
+        int r = output_rows(members, &rows, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (json_get_string(rows[i], "ssl_fingerprint"))
+                        rows[known++] = rows[i];
+        if (known > 0) {
+                (void) fputc('\n', stdout);
+                r = output_table(stdout, columns, N(columns), rows, known, false);
+        }
+        if (r < 0)
+                (void) cli_oom();
+}
+
 void show_cluster(Cli *c, json_object *data)
 {
         json_object *members = json_get(data, "cluster"), *storages = json_get(data, "storages"),
@@ -132,6 +153,7 @@ void show_cluster(Cli *c, json_object *data)
                 (void) fputc('\n', stdout);
                 show_storages(storages);
         }
+        show_fingerprints(members);
         for (size_t i = 0; json_object_is_type(conflicts, json_type_array) && i < json_object_array_length(conflicts);
              i++) {
                 if (i == 0)

@@ -27,4 +27,5 @@ extern const Verb volume_verbs[];
 extern const Verb san_verbs[];
 extern const Verb access_verbs[];
 extern const Verb ceph_verbs[];
+extern const Verb cert_verbs[];
 extern const Verb cluster_verbs[];

@@ -15,9 +15,10 @@
 enum {
         ROUTE_ANY_PROPERTY =
                 1 << 0,        /* also takes parameters that are not in the table; the handler or core checks them */
-        ROUTE_UPLOAD = 1 << 1, /* the body is multipart/form-data with a file, which is spooled while it arrives */
+        ROUTE_UPLOAD = 1 << 1, /* the body is multipart/form-data with a file, which is stored while it arrives */
         ROUTE_HERE = 1 << 2,   /* a parameter names a socket on this machine; needs a bridge if another node answers */
         ROUTE_SINK = 1 << 3,   /* the body is passed to whoever waits for {token}, while it arrives; for nodes only */
+        ROUTE_ETAG = 1 << 12,  /* a long answer that rarely changes: a client that has it gets 304 */
         ROUTE_POLL = 1 << 4,   /* only waits for news, so it can be cut short and repeated */
         ROUTE_NO_TOKEN = 1 << 8, /* API tokens are refused */
 };
@@ -38,7 +39,7 @@ typedef struct Route {
 extern const Route user_routes[], token_routes[], group_routes[], role_routes[], acl_routes[], pool_routes[];
 extern const Route storage_routes[], node_routes[], content_routes[], volume_routes[], task_routes[], scan_routes[],
         config_routes[], schema_routes[], action_routes[], migrate_routes[], lun_routes[], ceph_routes[],
-        cluster_routes[], vg_routes[];
+        cluster_routes[], cert_routes[], vg_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[];
 
 /* Iterates over all rows. */

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The rows are made from the parsed certificate, never from the file's text, which includes the private key. */
+#include "core/nodes/https-admin.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+
+#include "core/nodes/https-cert.h"
+#include "wire/json.h"
+
+static json_object *names_to_json(gnutls_x509_crt_t cert)
+{
+        AUTO_JSON *names = json_object_new_array();
+
+        for (unsigned i = 0; names; i++) {
+                char name[256] = "", ip[INET6_ADDRSTRLEN];
+                size_t len = sizeof(name) - 1;
+                int type = gnutls_x509_crt_get_subject_alt_name(cert, i, name, &len, NULL);
+                const char *text = type == GNUTLS_SAN_DNSNAME ? name : NULL;
+
+                if (type < 0)
+                        break;
+                if (type == GNUTLS_SAN_IPADDRESS)
+                        text = inet_ntop(len == 4 ? AF_INET : AF_INET6, name, ip, sizeof(ip));
+                if (text && json_push(names, json_object_new_string(text)) < 0)
+                        return NULL;
+        }
+        return TAKE(names);
+}
+
+/* `result`: of the call that has filled `text`. A certificate may have no subject. */
+static int add_datum(json_object *row, const char *key, int result, gnutls_datum_t *text)
+{
+        int r = json_add_string(row, key, result < 0 ? "" : (const char *) text->data);
+
+        if (result >= 0)
+                gnutls_free(text->data);
+        return r;
+}
+
+/* NULL if the file has no certificate, too. */
+static json_object *file_to_json(const Core *c, const char *dir, const char *name)
+{
+        AUTO(https_file_deinit) HttpsFile f = { 0 };
+        AUTO_JSON *row = json_object_new_object();
+        gnutls_datum_t text = { 0 };
+        gnutls_x509_crt_t cert;
+        unsigned bits = 0;
+
+        if (https_file_read(&f, dir, name) < 0)
+                return NULL;
+        cert = f.pair.cert;
+        if (json_add_string(row, "filename", name) < 0 || json_add_string(row, "fingerprint", f.fingerprint) < 0 ||
+            json_add_bool01(row, "active", str_eq(f.fingerprint, https_cert_get_fingerprint(c->https_cert))) < 0 ||
+            add_datum(row, "subject", gnutls_x509_crt_get_dn3(cert, &text, 0), &text) < 0 ||
+            add_datum(row, "issuer", gnutls_x509_crt_get_issuer_dn3(cert, &text, 0), &text) < 0 ||
+            json_add_int(row, "notbefore", gnutls_x509_crt_get_activation_time(cert)) < 0 ||
+            json_add_int(row, "notafter", gnutls_x509_crt_get_expiration_time(cert)) < 0 ||
+            json_add_string(row, "public-key-type", gnutls_pk_get_name(gnutls_x509_crt_get_pk_algorithm(cert, &bits))) <
+                    0 ||
+            json_add_uint(row, "public-key-bits", bits) < 0 || json_add_new(row, "san", names_to_json(cert)) < 0 ||
+            add_datum(row, "pem", gnutls_x509_crt_export2(cert, GNUTLS_X509_FMT_PEM, &text), &text) < 0)
+                return NULL;
+        return TAKE(row);
+}
+
+json_object *https_admin_list(const Core *c)
+{
+        static const char *const names[] = { HTTPS_CA, HTTPS_OWN, HTTPS_CUSTOM };
+        AUTO_JSON *rows = json_object_new_array();
+        AUTO(freep) char *dir = NULL;
+
+        if (!rows || str_printf(&dir, HTTPS_CERT_DIR, c->paths.lib) < 0)
+                return NULL;
+        for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+                json_object *row = file_to_json(c, dir, names[i]);
+
+                if (row && json_push(rows, row) < 0)
+                        return NULL;
+        }
+        return TAKE(rows);
+}
+
+int https_admin_set(Core *c, const char *chain, const char *key, bool may_replace, json_object **ret,
+                    struct storaged_error *err)
+{
+        AUTO(https_file_deinit) HttpsFile old = { 0 };
+        AUTO(freep) char *dir = NULL;
+        int r;
+
+        if (str_printf(&dir, HTTPS_CERT_DIR, c->paths.lib) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!may_replace && https_file_read(&old, dir, HTTPS_CUSTOM) != -ENOENT)
+                return error_set_param(err, -EEXIST, "force",
+                                       "a custom certificate already exists on node '%s': use force to replace it",
+                                       c->node);
+        r = https_files_set_custom(dir, chain, key, err);
+        if (r < 0)
+                return r;
+        https_cert_reload(c->https_cert);
+        *ret = file_to_json(c, dir, HTTPS_CUSTOM);
+        return 0;
+}
+
+int https_admin_remove(Core *c, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r;
+
+        if (str_printf(&path, HTTPS_CERT_DIR "/" HTTPS_CUSTOM, c->paths.lib) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = fs_unlink(path);
+        if (r < 0)
+                return error_set(err, r, "can't remove %s: %s", path, fs_strerror(r));
+        https_cert_reload(c->https_cert);
+        return 0;
+}

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Lists, sets and removes the certificates of the HTTPS port, also while the port is off. */
+#include "core/core.h"
+
+/* A row for each file. New reference, or NULL if out of memory. */
+json_object *https_admin_list(const Core *c);
+/* *ret: the new certificate's row, or NULL if out of memory. */
+int https_admin_set(Core *c, const char *chain, const char *key, bool may_replace, json_object **ret,
+                    struct storaged_error *err);
+int https_admin_remove(Core *c, struct storaged_error *err);
