@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Uploads complete files: ISO images, templates, snippets, backups and images to import. Copies them to a temporary,
+ * Uploads files: ISO images, templates, snippets, backups and images to import. Copies them to a temporary,
  * within the kernel if possible, then renames it and replaces an existing file, as Proxmox VE does. Refuses images that
  * refer to other files, because a later conversion as root would read those.
  */
@@ -76,6 +76,36 @@ static int copy(FileStore *fs, int from, int to, uint64_t bytes)
         return fsync(to) < 0 ? -errno : 0;
 }
 
+static int receive(FileStore *fs, const struct storaged_upload_spec *spec, int to)
+{
+        AUTO(freep) char *buf = malloc(COPY_BUFFER);
+        uint32_t filled = 0;
+        uint64_t at = 0;
+
+        if (!buf)
+                return -ENOMEM;
+        for (;;) {
+                int n = spec->read(spec->source, buf + filled, COPY_BUFFER - filled);
+
+                if (n < 0 && n != -EAGAIN)
+                        return n;
+                if (n > 0)
+                        filled += (uint32_t) n;
+                if (n == 0 || filled == COPY_BUFFER) {
+                        int r = import_write_sparse(to, buf, filled, at);
+
+                        if (r < 0)
+                                return r;
+                        at += filled;
+                        filled = 0;
+                }
+                if (fs->host->progress(fs->host->handle, at + filled, n == 0 ? at : spec->bytes) != 0)
+                        return -ECANCELED;
+                if (n == 0)
+                        return ftruncate(to, (off_t) at) < 0 || fsync(to) < 0 ? -errno : 0;
+        }
+}
+
 static int check_content(FileStore *fs, const struct storaged_upload_spec *spec, STORAGED_VOL, const char *rel,
                          const char *tmp, struct storaged_error *err)
 {
@@ -141,7 +171,12 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
         if (fd < 0)
                 return store_fail(fs, err, fd, "write", rel);
         tmp.tree = fs->data;
-        r = copy(fs, spec->fd, fd, spec->bytes);
+        r = spec->size > offsetof(struct storaged_upload_spec, source) && spec->read
+                    ? receive(fs, spec, fd)
+                    : copy(fs, spec->fd, fd, spec->bytes);
+        if (r == -ECONNABORTED)
+                return error_set(err, r, "the upload of \"%s\" was interrupted or refused: nothing was stored",
+                                 vol.volname);
         if (r < 0)
                 return store_fail(fs, err, r, "write", rel);
         r = check_content(fs, spec, &vol, rel, tmp.rel, err);

@@ -8,6 +8,8 @@
 #include "api/visible.h"
 #include "api/volume-api.h"
 #include "api/volume-permission.h"
+#include "core/config/config-file.h"
+#include "core/daemon.h"
 #include "core/volume/prune.h"
 #include "wire/json.h"
 #include "wire/volname.h"
@@ -30,6 +32,8 @@ static void prune(Request *r)
 }
 
 /* --- upload */
+
+static const char *const upload_contents[] = { "iso", "vztmpl", "import", NULL };
 
 /* A file may have any extension with which a listing of that content shows it. */
 static bool has_extension_of(const char *content, const char *name)
@@ -54,11 +58,9 @@ static bool has_extension_of(const char *content, const char *name)
         return false;
 }
 
-static int check_upload(const Request *r, struct storaged_error *err)
+static int check_target(const Request *r, const char *content, const char *name, struct storaged_error *err)
 {
-        const char *content = request_get(r, "content"), *name = request_get(r, "filename"),
-                   *id = request_get(r, "storage");
-        const char *algorithm = request_get(r, "checksum-algorithm"), *checksum = request_get(r, "checksum");
+        const char *id = request_get(r, "storage");
         const StorageConfig *s = config_find(r->core->config, id);
 
         if (!s)
@@ -69,6 +71,60 @@ static int check_upload(const Request *r, struct storaged_error *err)
         if (!has_extension_of(content, name))
                 return error_set_param(err, -EINVAL, "filename",
                                        "'%s' does not have a file name extension of content '%s'", name, content);
+        return 0;
+}
+
+static void on_room(void *userdata)
+{
+        request_wake_stream(userdata);
+}
+
+/* `content` may come after the file. Only one fits the extension, and check_upload() compares them at the end. */
+static int open_pipe(void *userdata, UploadPipeSpec *spec, UploadPipe **ret, struct storaged_error *err)
+{
+        Request *r = userdata;
+        int n;
+
+        for (size_t i = 0; !spec->content && upload_contents[i]; i++)
+                if (has_extension_of(upload_contents[i], spec->filename))
+                        spec->content = upload_contents[i];
+        if (!spec->content)
+                return error_set_param(
+                        err, -EINVAL, "filename",
+                        "'%s' does not have the file name extension of an ISO image, a template or a disk image",
+                        spec->filename);
+        n = param_check(param_spec_find(r->route->params, "content"), spec->content, err);
+        if (n >= 0)
+                n = config_check_known(r->core, err);
+        if (n >= 0)
+                n = check_target(r, spec->content, spec->filename, err);
+        spec->storage = request_get(r, "storage");
+        spec->user = r->user;
+        spec->on_room = on_room;
+        spec->userdata = r;
+        return n < 0 ? n : upload_pipe_new(ret, r->core, spec, err);
+}
+
+int content_begin_upload(Request *r, uint64_t length, struct storaged_error *err)
+{
+        const StorageConfig *s;
+
+        daemon_freshen(r->core);
+        s = config_find(r->core->config, request_get(r, "storage"));
+        /* A storage for guest disks only is refused as soon as the file begins. */
+        if (s && s->type && !s->type->streams_upload &&
+            (s->contents & ~(uint32_t) (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
+                return upload_new(&r->upload, &r->core->paths, length, err);
+        return upload_new_streamed(&r->upload, length, open_pipe, r);
+}
+
+static int check_upload(const Request *r, struct storaged_error *err)
+{
+        const char *algorithm = request_get(r, "checksum-algorithm"), *checksum = request_get(r, "checksum");
+        int n = check_target(r, request_get(r, "content"), request_get(r, "filename"), err);
+
+        if (n < 0)
+                return n;
         if (!checksum != !algorithm)
                 return error_set_param(err, -EINVAL, checksum ? "checksum-algorithm" : "checksum",
                                        "checksum and checksum-algorithm must be given together");
@@ -82,6 +138,10 @@ static void upload(Request *r)
         int n = r->upload ? check_upload(r, &err)
                           : error_set(&err, -EINVAL, "the body of an upload must be multipart/form-data");
 
+        if (n >= 0 && !upload_get_path(r->upload)) {
+                request_reply_take(r, upload_pipe_commit(upload_take_pipe(r->upload)));
+                return;
+        }
         if (n >= 0) {
                 args = params_to_args(&r->params, r->route->params);
                 n = args ? json_add_string(args, "path", upload_get_path(r->upload)) : -ENOMEM;
@@ -97,7 +157,6 @@ static void upload(Request *r)
 /* --- tables */
 
 static const char *const contents[] = { "images", "rootdir", "iso", "vztmpl", "backup", "snippets", "import", NULL };
-static const char *const upload_contents[] = { "iso", "vztmpl", "import", NULL };
 static const char *const formats[] = { "raw", "qcow2", "vmdk", "subvol", NULL };
 static const char *const guest_types[] = { "qemu", "lxc", NULL };
 static const char *const algorithms[] = { "md5", "sha1", "sha224", "sha256", "sha384", "sha512", NULL };
@@ -208,7 +267,7 @@ static const ParamSpec upload_params[] = {
 #define TEMPLATE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE)
 
 const Route content_routes[] = {
-        { "GET", BASE "/content", list_params, .op = VOLUME_LIST, .permission = AUDIT,
+        { "GET", BASE "/content", list_params, ROUTE_ETAG, .op = VOLUME_LIST, .permission = AUDIT,
           .description = "The volumes on the storage.", .handler = volume_handle_storage },
         { "POST", BASE "/content", alloc_params, .op = VOLUME_ALLOC, .permission = SPACE,
           .description = "Creates a volume and returns its id.", .handler = volume_handle_storage },

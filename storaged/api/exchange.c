@@ -19,6 +19,7 @@
 
 #include "api/response.h"
 #include "api/upload.h"
+#include "api/volume-api.h"
 #include "api/web.h"
 #include "base/clock.h"
 #include "base/parse.h"
@@ -157,7 +158,7 @@ static void exchange_begin_upload(Exchange *x)
                 request_fail_status(x->request, 415, NULL, "an upload's body must be multipart/form-data");
                 return;
         }
-        r = upload_new(&x->request->upload, &x->core->paths, announced_length(x->connection), &err);
+        r = content_begin_upload(x->request, announced_length(x->connection), &err);
         if (r < 0) {
                 request_fail(x->request, r, &err);
                 return;
@@ -165,6 +166,24 @@ static void exchange_begin_upload(Exchange *x)
         x->post = MHD_create_post_processor(x->connection, POST_BUFFER, on_part, x->request->upload);
         if (!x->post)
                 request_fail_status(x->request, 400, NULL, "the body's Content-Type has no usable boundary");
+}
+
+/* Returns how much was taken. The library keeps the rest and stops reading from the sender. */
+static size_t exchange_feed_upload(Exchange *x, const char *data, size_t len)
+{
+        Request *r = x->request;
+
+        if (upload_is_full(r->upload)) {
+                exchange_block(x);
+                return 0;
+        }
+        if (MHD_post_process(x->post, data, len) != MHD_YES)
+                upload_fail(r->upload, -EINVAL, NULL, "the body is not well-formed multipart/form-data");
+        if (upload_get_error(r->upload) && r->is_https && r->format == REQUEST_JSON) {
+                request_fail(r, -EINVAL, upload_get_error(r->upload));
+                (void) response_refuse(x);
+        }
+        return len;
 }
 
 /* --- bodies that are forwarded as they arrive */
@@ -305,8 +324,7 @@ static enum MHD_Result exchange_feed(Exchange *x, const char *data, size_t *size
         if (x->sink_io && !r->is_done)
                 return MHD_YES; /* nobody receives it any more: the answer says why */
         if (x->post && !r->is_done) {
-                if (MHD_post_process(x->post, data, len) != MHD_YES)
-                        upload_fail(r->upload, -EINVAL, NULL, "the body is not well-formed multipart/form-data");
+                *size = len - exchange_feed_upload(x, data, len);
                 return MHD_YES;
         }
         if (r->is_done)

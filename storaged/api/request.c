@@ -456,7 +456,8 @@ void request_begin(Request *r)
                 fail_route(r, n, &err);
                 return;
         }
-        r->params.is_lenient = r->is_https;
+        /* Forwarded parameters are in the strict form, except the fields of an upload. */
+        r->params.is_lenient = r->is_https || (r->from_node && (r->route->flags & ROUTE_UPLOAD));
         r->params.n_path = r->params.n;
         if (r->from_node)
                 links_pass_fault(r->method, r->target, false);

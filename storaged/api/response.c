@@ -11,6 +11,7 @@
 
 #include "api/refusal.h"
 #include "base/clock.h"
+#include "base/digest.h"
 
 #define GZIP_MIN 1024u
 #define GZIP_MAX (8u << 20)   /* more would hold up the event loop */
@@ -51,6 +52,22 @@ static bool compress_body(Request *r)
         r->body = TAKE(packed);
         r->body_len = z.total_out;
         return true;
+}
+
+/* The tag is weak because it stands for the compressed body, too. */
+static bool is_unchanged(Request *r)
+{
+        char digest[DIGEST_SHA1_HEX], etag[DIGEST_SHA1_HEX + 4];
+        const char *known;
+
+        if (!r->is_https || r->status != 200 || !r->route || !(r->route->flags & ROUTE_ETAG))
+                return false;
+        digest_sha1_hex(r->body, r->body_len, digest);
+        (void) snprintf(etag, sizeof(etag), "W/\"%s\"", digest);
+        (void) request_add_header(r, MHD_HTTP_HEADER_ETAG, etag); /* without these the client just asks again */
+        (void) request_add_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "private, no-cache");
+        known = request_header(r, MHD_HTTP_HEADER_IF_NONE_MATCH);
+        return known && strstr(known, digest);
 }
 
 static ssize_t on_read(void *userdata, uint64_t offset, char *buf, size_t size)
@@ -174,6 +191,8 @@ enum MHD_Result response_queue(Exchange *x)
                                                                length > 0 ? BLOCK_SIZE : CHUNKED_BLOCK_SIZE, on_read, x,
                                                                NULL),
                              false);
+        if (is_unchanged(r))
+                return queue(x, MHD_HTTP_NOT_MODIFIED, from_buffer(NULL, 0), false);
         is_packed = compress_body(r);
         return queue(x, r->status, from_buffer(TAKE(r->body), r->body_len), is_packed);
 }

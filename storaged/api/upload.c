@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The file may be larger than memory, so it is written to the spool piece by piece; the other fields are small and
+ * The file may be larger than memory, so it is passed on piece by piece; the other fields are small and
  * become ordinary parameters. libmicrohttpd can't answer before the body has ended. So the first failure is kept, the
- * spool file is removed at once, and the rest of the body is dropped. Invariant: while an Upload has a path, the file
+ * file is discarded at once, and the rest of the body is dropped. Invariant: while an Upload has a path, the file
  * there is its own and has mode 0600.
  */
 #include "api/upload.h"
@@ -27,7 +27,10 @@
 struct Upload {
         char *path; /* of the spool file, which it owns; NULL: none, or handed over */
         int fd;
-        uint64_t size;
+        upload_open_fn open_pipe; /* NULL: it is spooled */
+        void *userdata;
+        UploadPipe *pipe;
+        uint64_t expected, size;
         char *file_name; /* normalized; set when the file begins */
         char *sent_name; /* as received */
         Params fields;
@@ -92,8 +95,24 @@ int upload_new(Upload **ret, const Paths *paths, uint64_t length, struct storage
         return 0;
 }
 
-static void remove_spool(Upload *u)
+int upload_new_streamed(Upload **ret, uint64_t length, upload_open_fn open_pipe, void *userdata)
 {
+        Upload *u = malloc(sizeof(*u));
+
+        if (!u)
+                return -ENOMEM;
+        *u = (Upload) { .fd = -EBADF,
+                        .open_pipe = open_pipe,
+                        .userdata = userdata,
+                        .expected = length,
+                        .err = STORAGED_ERROR_INIT };
+        *ret = u;
+        return 0;
+}
+
+static void discard_file(Upload *u)
+{
+        u->pipe = upload_pipe_free(u->pipe);
         if (u->path)
                 (void) unlink(u->path); /* if this fails, the next start cleans up */
         free(TAKE(u->path));
@@ -105,7 +124,7 @@ Upload *upload_free(Upload *u)
 {
         if (!u)
                 return NULL;
-        remove_spool(u);
+        discard_file(u);
         free(u->file_name);
         free(u->sent_name);
         free(u->field_name);
@@ -121,7 +140,7 @@ void upload_fail(Upload *u, int code, const char *param, const char *text)
         if (u->err.code < 0)
                 return;
         (void) error_set_param(&u->err, code, param, "%s", text);
-        remove_spool(u);
+        discard_file(u);
 }
 
 /* The field that was arriving is complete. */
@@ -179,6 +198,15 @@ static bool is_same_file(const Upload *u, const char *file_name)
         return u->sent_name && u->size == 0 && str_eq(u->sent_name, file_name);
 }
 
+static void begin_pipe(Upload *u)
+{
+        UploadPipeSpec spec = { .content = params_get(&u->fields, "content"),
+                                .filename = u->file_name,
+                                .expected = u->expected };
+
+        (void) u->open_pipe(u->userdata, &spec, &u->pipe, &u->err);
+}
+
 static void begin_file(Upload *u, const char *name, const char *file_name)
 {
         int r;
@@ -200,12 +228,18 @@ static void begin_file(Upload *u, const char *name, const char *file_name)
                 upload_fail(u, -EINVAL, "filename", "is not a valid file name, or too long");
         else
                 begin_hash(u);
+        if (u->open_pipe && u->err.code >= 0)
+                begin_pipe(u);
 }
 
 static void take_file(Upload *u, const char *data, size_t len)
 {
-        int r = fs_write_all(u->fd, data, len);
+        int r = 0;
 
+        if (u->pipe)
+                upload_pipe_write(u->pipe, data, len);
+        else
+                r = fs_write_all(u->fd, data, len);
         if (r == -ENOSPC || r == -EDQUOT)
                 upload_fail(u, -ENOSPC, NULL, "no space left in the spool directory for uploads");
         else if (r < 0)
@@ -265,6 +299,21 @@ int upload_verify(const Upload *u, const char *algorithm, const char *checksum, 
                 return error_set_param(err, -EINVAL, "checksum", "the %s of the received file is %s, not %s", algorithm,
                                        hex, checksum);
         return 0;
+}
+
+bool upload_is_full(const Upload *u)
+{
+        return u->pipe && upload_pipe_is_full(u->pipe);
+}
+
+const struct storaged_error *upload_get_error(const Upload *u)
+{
+        return u->err.code < 0 ? &u->err : NULL;
+}
+
+UploadPipe *upload_take_pipe(Upload *u)
+{
+        return TAKE(u->pipe);
 }
 
 const char *upload_get_path(const Upload *u)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The body of an upload (multipart/form-data). Its file is spooled to <lib>/upload while it arrives, and its checksum
- * is computed. The spool file is removed with the Upload, unless upload_hand_over() was called.
+ * The body of an upload (multipart/form-data). Its file is passed to the storage while it arrives, and its checksum is
+ * computed. For plugins that need a complete file, it is spooled to <lib>/upload instead. The file is discarded with
+ * the Upload, unless it was handed over.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -12,10 +13,15 @@
 
 #include "api/params.h"
 #include "base/paths.h"
+#include "core/volume/upload-pipe.h"
 
 typedef struct Upload Upload;
 
-/* `length`: the Content-Length, or 0. -ENOSPC if there is not enough space for it. */
+/* The file begins. `spec` has its name, the expected size, and `content` if that came before it. */
+typedef int (*upload_open_fn)(void *userdata, UploadPipeSpec *spec, UploadPipe **ret, struct storaged_error *err);
+
+int upload_new_streamed(Upload **ret, uint64_t length, upload_open_fn open_pipe, void *userdata);
+/* With a spool file. `length`: the Content-Length, or 0. -ENOSPC if there is not enough space for it. */
 int upload_new(Upload **ret, const Paths *paths, uint64_t length, struct storaged_error *err);
 Upload *upload_free(Upload *u);
 DEFINE_CLEANUP(Upload *, upload_free)
@@ -30,7 +36,13 @@ void upload_fail(Upload *u, int code, const char *param, const char *text);
 int upload_finish(Upload *u, Params *params, struct storaged_error *err);
 /* -EINVAL if the file has another checksum. */
 int upload_verify(const Upload *u, const char *algorithm, const char *checksum, struct storaged_error *err);
-/* The path of the spool file. Borrowed. */
+/* The storage is slower than the client: wait for the pipe's `on_room`. */
+bool upload_is_full(const Upload *u);
+/* The first failure, or NULL. */
+const struct storaged_error *upload_get_error(const Upload *u);
+/* Hands the pipe over; NULL if the file was spooled. */
+UploadPipe *upload_take_pipe(Upload *u);
+/* The path of the spool file, or NULL. Borrowed. */
 const char *upload_get_path(const Upload *u);
 uint64_t upload_get_size(const Upload *u);
 /* From now on the caller has to remove the file. */

@@ -17,3 +17,5 @@ void volume_handle_args(Request *r, enum volume_op op, const char *volname, json
         { .name = "sync",        \
           .type = PARAM_BOOLEAN, \
           .description = "Wait for completion and return the result, not the task." }
+/* Sets r->upload, before the body arrives. `length`: that of the body, or 0. */
+int content_begin_upload(Request *r, uint64_t length, struct storaged_error *err);

@@ -218,6 +218,7 @@ void describe_plugin(const struct storaged_plugin *ops, StrBuf *b)
         add_text(b, "summary", ops->summary);
         add_bool(b, "probed", ops->flags & STORAGED_PLUGIN_PROBED);
         add_bool(b, "pooled", ops->flags & STORAGED_PLUGIN_POOLED);
+        add_bool(b, "streams_upload", ops->flags & STORAGED_PLUGIN_STREAMS_UPLOAD);
         add_text(b, "naming", naming_to_string(ops->naming));
         add_text(b, "sharing", sharing_to_string(ops->sharing));
         add_mask(b, "contents", ops->contents, content_to_string);

@@ -304,6 +304,7 @@ int type_new_plugin(Type **ret, const Schema *s, const char *path, json_object *
         t->has_plugin = true;
         t->is_probed = json_get_bool(d, "probed", false);
         t->is_pooled = json_get_bool(d, "pooled", false);
+        t->streams_upload = json_get_bool(d, "streams_upload", false);
         r = read_masks(t, path, d, err);
         if (r == 0)
                 r = read_properties((TypeEntry *) t, s, path, d, err);

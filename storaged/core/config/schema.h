@@ -45,7 +45,7 @@ typedef struct Type {
         Feature *features;
         size_t n_features;
         bool has_plugin;
-        bool is_probed, is_pooled;
+        bool is_probed, is_pooled, streams_upload;
         bool has_check_config;
         bool has_identify;
         char *plugin_path;        /* of the shared object, or NULL */

@@ -40,6 +40,7 @@ typedef struct VolumeCall {
         const char *user;    /* NULL: root@pam */
         bool is_part;        /* of a larger task: it gets no task of its own */
         bool is_sync;        /* with a task: the reply is the result, not the UPID */
+        int *stream_fd;      /* for the worker, or NULL; set to -EBADF if it was taken */
 } VolumeCall;
 
 void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);

@@ -154,6 +154,13 @@ struct storaged_upload_spec {
         const char *filename; /* checked by the host; no slash */
         int fd;               /* borrowed; regular file to read from offset 0 */
         uint64_t bytes;
+        /*
+         * Only with STORAGED_PLUGIN_STREAMS_UPLOAD, and if `size` includes it. If set, the file is still arriving: `fd`
+         * is -1, and `bytes` is an estimate or 0. Returns the number of bytes; 0: the file is complete and verified;
+         * -EAGAIN: report progress and call again; another error: keep nothing.
+         */
+        int (*read)(void *source, void *buf, uint32_t size);
+        void *source;
 };
 
 /* What a volume of some format supports. A table, so that the API can answer without calling the plugin. */
@@ -190,6 +197,8 @@ enum storaged_plugin_flags {
          * operations must work after an activate_storage that ran with another `self`, or in another process.
          */
         STORAGED_PLUGIN_POOLED = 1 << 1,
+        /* `upload` supports storaged_upload_spec.read, so files need no space on the node. */
+        STORAGED_PLUGIN_STREAMS_UPLOAD = 1 << 2,
 };
 
 /* Callbacks that receive rows. If one returns non-zero, stop and return that value. */

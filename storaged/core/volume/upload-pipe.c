@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The file goes through a socket in pieces, each after its length (uint32_t). A length of 0 commits it. So the worker
+ * can tell a complete file from a lost client, a wrong checksum or a killed daemon, which all just close the socket.
+ */
+#include "core/volume/upload-pipe.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+
+#include "core/nodes/stream.h"
+#include "core/volume/volume.h"
+#include "wire/json.h"
+
+#define BATCH_SIZE (64u << 10) /* saves waking the worker for each small piece */
+
+struct UploadPipe {
+        sd_event_source *io; /* owns this struct */
+        StrBuf out;
+        json_object *upid;
+        struct storaged_error err; /* why there is no task */
+        bool is_full, is_broken, is_committed;
+        void (*on_room)(void *userdata);
+        void *userdata;
+};
+
+static void on_destroy(void *userdata)
+{
+        UploadPipe *p = userdata;
+
+        strbuf_deinit(&p->out);
+        (void) json_object_put(p->upid);
+        free(p);
+}
+
+UploadPipe *upload_pipe_free(UploadPipe *p)
+{
+        if (p)
+                (void) sd_event_source_disable_unref(p->io);
+        return NULL;
+}
+
+static void flush(UploadPipe *p)
+{
+        ssize_t n = 0;
+
+        if (!p->is_broken && strbuf_error(&p->out) >= 0)
+                n = send(sd_event_source_get_io_fd(p->io), p->out.data, p->out.len, MSG_NOSIGNAL);
+        if (n > 0) {
+                strbuf_remove(&p->out, 0, (size_t) n);
+        } else if (n == 0 || errno != EAGAIN) {
+                p->is_broken = true;
+                strbuf_deinit(&p->out);
+        }
+        p->is_full = p->out.len > 0;
+        (void) sd_event_source_set_enabled(p->io, p->is_full ? SD_EVENT_ON : SD_EVENT_OFF);
+}
+
+static int on_writable(sd_event_source *source, int fd, uint32_t events, void *userdata)
+{
+        UploadPipe *p = userdata;
+
+        (void) fd, (void) events;
+        flush(p);
+        if (!p->is_full && p->is_committed)
+                (void) sd_event_source_set_floating(source, false); /* drops the last reference */
+        else if (!p->is_full)
+                p->on_room(p->userdata);
+        return 0;
+}
+
+static void add_piece(UploadPipe *p, const char *data, uint32_t len)
+{
+        strbuf_add(&p->out, &len, sizeof(len));
+        strbuf_add(&p->out, data, len);
+}
+
+void upload_pipe_write(UploadPipe *p, const char *data, size_t len)
+{
+        if (len == 0 || p->is_broken)
+                return;
+        add_piece(p, data, (uint32_t) len);
+        if (p->out.len >= BATCH_SIZE && !p->is_full)
+                flush(p);
+}
+
+bool upload_pipe_is_full(const UploadPipe *p)
+{
+        return p->is_full;
+}
+
+json_object *upload_pipe_commit(UploadPipe *p)
+{
+        json_object *upid = TAKE(p->upid);
+
+        p->is_committed = true;
+        add_piece(p, "", 0);
+        flush(p);
+        if (p->is_full)
+                (void) sd_event_source_set_floating(p->io, true); /* the loop keeps it until the rest is sent */
+        (void) sd_event_source_unref(p->io);
+        return upid;
+}
+
+/* Called before volume_call() returns. */
+static void on_started(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        UploadPipe *p = userdata;
+
+        if (err)
+                p->err = *err;
+        else
+                p->upid = json_object_get(reply->data);
+}
+
+static int pipe_open(UploadPipe **ret, sd_event *event, int *ret_worker)
+{
+        AUTO(freep) UploadPipe *p = calloc(1, sizeof(*p));
+        AUTO(closep) int fd = -EBADF;
+        int r = p ? stream_pair(ret_worker, &fd) : -ENOMEM;
+
+        if (r >= 0)
+                r = sd_event_add_io(event, &p->io, fd, EPOLLOUT, on_writable, p);
+        if (r < 0)
+                return r;
+        (void) TAKE_FD(fd);
+        (void) sd_event_source_set_io_fd_own(p->io, true); /* these can't fail for a live source */
+        (void) sd_event_source_set_destroy_callback(p->io, on_destroy);
+        (void) sd_event_source_set_enabled(p->io, SD_EVENT_OFF);
+        *ret = TAKE(p);
+        return 0;
+}
+
+int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struct storaged_error *err)
+{
+        AUTO(upload_pipe_freep) UploadPipe *p = NULL;
+        AUTO_JSON *args = json_object_new_object();
+        AUTO(closep) int fd = -EBADF;
+        const VolumeCall call = {
+                .op = VOLUME_UPLOAD, .storage = spec->storage, .args = args, .user = spec->user, .stream_fd = &fd
+        };
+        int r = pipe_open(&p, c->event, &fd);
+
+        if (r < 0)
+                return error_set(err, r, "can't create a stream: %s", strerror(-r));
+        if (json_add_string(args, "content", spec->content) < 0 ||
+            json_add_string(args, "filename", spec->filename) < 0 ||
+            json_add_uint(args, "expected", spec->expected) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        p->on_room = spec->on_room;
+        p->userdata = spec->userdata;
+        volume_call(c, &call, on_started, p);
+        if (p->err.code < 0) {
+                *err = p->err;
+                return err->code;
+        }
+        *ret = TAKE(p);
+        return 0;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Passes a file to a storage's worker while it arrives. The worker keeps it only after upload_pipe_commit(). */
+#include "core/core.h"
+
+typedef struct UploadPipe UploadPipe;
+
+typedef struct UploadPipeSpec {
+        const char *storage, *content, *filename, *user;
+        uint64_t expected;               /* bytes, for the task's progress; 0: unknown */
+        void (*on_room)(void *userdata); /* the pipe is no longer full */
+        void *userdata;
+} UploadPipeSpec;
+
+/* Starts the task. */
+int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struct storaged_error *err);
+/* Aborts the upload. */
+UploadPipe *upload_pipe_free(UploadPipe *p);
+DEFINE_CLEANUP(UploadPipe *, upload_pipe_free)
+
+/* Buffers what the worker can't take yet. If the worker has failed, the data is dropped: its task has the reason. */
+void upload_pipe_write(UploadPipe *p, const char *data, size_t len);
+/* The writer should wait for `on_room`. */
+bool upload_pipe_is_full(const UploadPipe *p);
+/* The file is complete and valid. Takes the pipe, and returns a new reference to the task's UPID. */
+json_object *upload_pipe_commit(UploadPipe *p);
