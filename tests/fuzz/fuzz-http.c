@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "api/params.h"
+#include "api/refusal.h"
 #include "api/route.h"
 #include "wire/http.h"
 #include "wire/json.h"
@@ -74,6 +75,51 @@ static void try_json(const char *data, size_t len)
         params_deinit(&p);
 }
 
+/* As on the HTTPS port: nothing may replace a parameter of the path, which the permission check has used. */
+static void try_lenient(const char *data, size_t len)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Params p = { .is_lenient = true, .n_path = 1 };
+
+        must(params_add(&p, "storage", "st", &err) >= 0);
+        if (params_add_json(&p, data, len, &err) >= 0 || params_add_form(&p, data, len, &err) >= 0)
+                check_params(&p, true);
+        must(str_eq(params_get(&p, "storage"), "st") && !params_get(&p, "_dc"));
+        params_deinit(&p);
+}
+
+static void must_have_lines(const char *response, unsigned wanted)
+{
+        const char *end = strstr(response, "\r\n\r\n");
+        unsigned controls = 0;
+
+        must(end != NULL);
+        for (const char *s = response; s < end; s++)
+                controls += (unsigned char) *s < ' ';
+        must(controls == 2 * (wanted - 1));
+}
+
+/* Text from a client never adds a line to the head of a response. */
+static void try_head(const char *data, size_t len)
+{
+        AUTO(freep) char *text = strndup(data, len), *redirect = NULL;
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf refusal = STRBUF_INIT;
+        Request r = { .status = 404 };
+
+        must(text != NULL);
+        must(!http_accepts_encoding(text, "gzip") || strcasestr(text, "gzip"));
+        if (http_redirect_to_https(text, &redirect) >= 0)
+                must_have_lines(redirect, 4);
+        (void) snprintf(err.text, sizeof(err.text), "%s", text);
+        r.body = request_error_body(REQUEST_JSON, r.status, &err, &r.body_len);
+        must(refusal_translate(&r, &refusal) >= 0 && refusal.data);
+        must_have_lines(refusal.data, 6);
+        free(r.body);
+        http_merge_slashes(text);
+        must(!memmem(text, strcspn(text, "?"), "//", 2));
+}
+
 static void try_path(const char *data, size_t len)
 {
         static const char *const methods[] = { "GET", "POST", "PUT", "DELETE", "HEAD", "X" };
@@ -119,10 +165,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         switch (data[0]) {
         case 'f':
                 try_form(rest, size - 1);
+                try_lenient(rest, size - 1);
                 break;
         case 'j':
                 try_json(rest, size - 1);
+                try_lenient(rest, size - 1);
                 (void) http_json_find_duplicate(rest, size - 1, &name);
+                break;
+        case 'h':
+                try_head(rest, size - 1);
                 break;
         case 'p':
                 try_path(rest, size - 1);

@@ -1,0 +1,64 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Requests over HTTPS for another node run there with the caller's own rights."""
+import os
+import pathlib
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from cluster import ClusterTest, cluster_is_possible
+from harness import MiB, main, run, wait_until
+from https import FORM_TYPE, Https, add_token, form_around
+from release import first_release
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+class TwoNodes(ClusterTest):
+    n_nodes = 2
+
+    def begin(self, old_build=None):
+        """A client of n1 who may use only one of two storages on n2."""
+        n1, n2 = self.nodes
+        run("ip", "addr", "add", "10.77.0.200/24", "dev", "br0")
+        pathlib.Path(self.shared, "storage.cfg").write_text(
+            "".join(f"dir: {name}\n\tpath {self.tmp}/{name}\n\tcontent images,iso\n\tnodes n2\n\n" for name in ("mine", "other")))
+        token = add_token(self.shared, "ann@pve", "PVEDatastoreAdmin", "/storage/mine")
+        n2.start(*(() if old_build else ("--https-listen", f"{n2.ip}:8006")), build=old_build)
+        n1.start("--https-listen", f"{n1.ip}:8006")
+        wait_until(lambda: n1.d.request("GET", "/nodes/n2/workers").status == 200, "n1 can ask n2", 90)
+        c = Https(n1.d, token, ca=self.shared + "/priv/storaged/ca.crt")
+        wait_until(lambda: run("curl", "-s", "--noproxy", "*", "--cacert", c.ca, c.url, check=False).rc == 0, "the cluster's authority has signed")
+        c.node = "n2"
+        return c
+
+    def test_the_other_node_applies_the_callers_rights(self):
+        c, (n1, n2) = self.begin(), self.nodes
+        rows = c.get("/nodes//n2/storage?_dc=1&content=iso&content=images;node=n2")
+        self.assertEqual([row["storage"] for row in rows], ["mine"])
+        self.refused(c.request("GET", c.at("other", "/content")), 403)
+        self.assertEqual(c.request("HEAD", c.at("mine", "/content")).status, 200)
+        self.assertIn("does not exist", self.refused(c.request("GET", c.at("mine", "/content/iso/none.iso")), 500).reason)
+
+        data = os.urandom(4 * MiB)
+        head, tail = form_around("a.iso", {"content": "iso", "node": "n2", "storage": "mine"})
+        upid = c.request("POST", c.at("mine", "/upload?_dc=1"), body=head + data + tail, headers=FORM_TYPE).data
+        self.assertRegex(upid, "^UPID:n2:.*:ann@pve!test:$")
+        c.done(upid)
+        self.assertTrue(pathlib.Path(self.tmp, "mine/template/iso/a.iso").read_bytes() == data)
+        self.refused(c.request("POST", c.at("other", "/upload"), body=head + data + tail, headers=FORM_TYPE), 403)
+
+        wait_until(lambda: all(n.d.get("/nodes")[i]["ssl_fingerprint"] in n1.d.pvesm("cluster", "status").out for i, n in enumerate(self.nodes)),
+                   "n1 shows both fingerprints")
+        n2.d.stop()
+        self.assertEqual(self.refused(c.request("GET", "/nodes/n2/storage"), 500).json["code"], 595)
+
+    def test_a_node_of_the_first_release_never_takes_a_user_for_root(self):
+        c = self.begin(first_release())
+        for r in (c.request("GET", "/nodes/n2/storage"), c.request("POST", c.at("mine", "/content"), {"vmid": 100, "filename": "", "size": 4})):
+            self.assertIn("only serves root@pam: upgrade it", self.refused(r, 403).reason)
+        self.assertEqual(self.nodes[1].d.volids("mine"), [])
+
+
+if __name__ == "__main__":
+    main(namespace=True)
