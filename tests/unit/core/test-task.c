@@ -247,7 +247,7 @@ static void invalid_words(void **state)
 
         assert_int_equal(task_new(f->store, "a:b", "", "root@pam", &t, &err), -EINVAL);
         assert_int_equal(task_new(f->store, "", "", "root@pam", &t, &err), -EINVAL);
-        assert_int_equal(task_new(f->store, "imgdel", "", "root pam", &t, &err), -EINVAL);
+        assert_int_equal(task_new(f->store, "imgdel", "", "", &t, &err), -EINVAL);
         assert_null(t);
         assert_true(err.text[0]);
 }
