@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
-    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory noquorum allocs migrate permissions lvm
+    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions lvm
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
@@ -52,7 +52,7 @@ class Bench:
         self.top = tempfile.mkdtemp(prefix="storaged-bench-")
         self.n = 0
 
-    def daemon(self, config=""):
+    def daemon(self, config="", args=()):
         self.n += 1
         root = os.path.join(self.top, f"r{self.n}")
         os.makedirs(root + "/etc/pve")
@@ -61,7 +61,7 @@ class Bench:
         for path in re.findall(r"\tpath (\S+)", config.replace("%ROOT%", root)):
             if path.startswith(root):
                 os.makedirs(path)
-        return Daemon(root)
+        return Daemon(root, args)
 
     def runs(self, n):
         return max(5, n // 10) if self.quick else n
@@ -220,6 +220,10 @@ class Bench:
         with open(f"/proc/{pid}/smaps_rollup", encoding="ascii") as f:
             return int(re.search(r"Pss:\s+(\d+)", f.read()).group(1)) / 1024
 
+    def https(self):
+        import https_figures  # pylint: disable=import-outside-toplevel
+        https_figures.figures(self, record)
+
     def memory(self):
         d = self.daemon("dir: st\n\tpath %ROOT%/st\n\n")
         d.content("st")
@@ -351,7 +355,7 @@ def client(path, k, seconds):
 
 
 def main():
-    names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "noquorum", "allocs", "migrate", "permissions", "lvm", "rbd"]
+    names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions", "lvm", "rbd"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))
