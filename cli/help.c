@@ -27,7 +27,7 @@ static const struct {
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Access", "activate, deactivate, holders" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
-        { "General", "doctor, config, schema, apiinfo, version, help" },
+        { "General", "doctor, config, cert, schema, apiinfo, version, help" },
 };
 
 /* The other groups. */
@@ -41,7 +41,6 @@ static const struct {
         { "ceph", "Check and repair a Ceph cluster, manage its pools" },
         { "rbd", "Detach a linked clone from its template" },
         { "cluster", "Show nodes, quorum, locks and the storages of all nodes" },
-        { "cert", "Show or replace the certificate for HTTPS" },
         { "task", "List, follow and stop tasks" },
 };
 

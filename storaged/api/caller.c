@@ -13,7 +13,7 @@
 
 #define ROOT "root@pam"
 #define USER_MAX 255u
-#define PREVIOUS_REFUSAL "may send requests here, for root@pam\"}" /* how the answer of release 0.1 ends */
+#define PREVIOUS_REFUSAL "by their certificate, for root@pam\"}" /* how the answer of release 0.1 ends */
 
 typedef struct Name {
         StrMapEntry entry;

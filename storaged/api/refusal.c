@@ -73,6 +73,9 @@ int refusal_translate(Request *r, StrBuf *ret)
                 return 0;
         strbuf_addf(ret, "HTTP/1.1 %d ", status_for_clients(r, r->status));
         add_phrase(ret, message);
+        /* Without the 404, Terraform and Ansible recognise a missing object only by one of these texts. */
+        if (r->status == 404 && r->route && !strstr(message, "does not exist"))
+                strbuf_adds(ret, " (no such resource)");
         strbuf_addf(ret,
                     "\r\nConnection: close\r\nContent-Type: " REQUEST_JSON_TYPE "\r\nCache-Control: no-store\r\n"
                     "X-Content-Type-Options: nosniff\r\nContent-Length: %zu\r\n\r\n%s",

@@ -13,6 +13,12 @@
 #include "core/storage/trial.h"
 #include "wire/json.h"
 
+/* Forms of Proxmox VE's clients send an empty list when no node is selected. */
+static bool means_all_nodes(const Request *r)
+{
+        return r->params.is_lenient && str_eq(request_get(r, "nodes"), "");
+}
+
 /* Collects the parameters that are properties of the storage. The strings belong to the request. */
 static int collect_pairs(const Request *r, Pairs *ret)
 {
@@ -25,7 +31,8 @@ static int collect_pairs(const Request *r, Pairs *ret)
 
                 for (size_t k = is_update; words[k]; k++) /* core refuses `type` in an update */
                         is_word = is_word || str_eq(words[k], pair.key);
-                if (!is_word && VEC_PUSH(ret, pair) < 0)
+                if (!is_word && !(str_eq(r->params.items[i].name, "nodes") && means_all_nodes(r)) &&
+                    VEC_PUSH(ret, pair) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -62,12 +69,13 @@ static void update_storage(Request *r)
         const char *list = request_get(r, "delete");
         Pairs pairs = { 0 };
 
-        if (collect_pairs(r, &pairs) < 0 || (list && strlist_split(&remove, list, ",; ") < 0)) {
+        if (collect_pairs(r, &pairs) < 0 || (list && strlist_split(&remove, list, ",; ") < 0) ||
+            (means_all_nodes(r) && !strlist_has(&remove, "nodes") && strlist_adds(&remove, "nodes") < 0)) {
                 request_fail(r, -ENOMEM, NULL);
         } else {
                 change.pairs = pairs.items;
                 change.n_pairs = pairs.n;
-                change.remove = list ? &remove : NULL;
+                change.remove = remove.n > 0 ? &remove : NULL;
                 definition_update(r->core, &change, request_on_reply, r);
         }
         VEC_DEINIT(&pairs);

@@ -19,7 +19,7 @@ class Errors(HttpsTest):
                 ("GET", "/storage/none", None, 500, 404, "does not exist"),
                 ("GET", "/nothing", None, 501, 404, "not found"),
                 ("OPTIONS", "/storage", None, 501, 405, "not available"),
-                ("PUT", "/storage/st", {"digest": "0" * 40, "shared": 1}, 500, 409, "modified"),
+                ("DELETE", self.c.at("st", "/content/iso/none.iso"), {"delay": 30}, 500, 404, "has no volume"),
                 ("POST", "/storage", {"storage": "x" * (2 << 20)}, 501, 413, "are allowed")):
             with self.subTest(path):
                 r = self.refused(self.c.request(method, path, params), status)
@@ -31,10 +31,10 @@ class Errors(HttpsTest):
         self.refused(self.c.request("GET", "/version", base="/api2/html"), 501)
         self.assertEqual(self.refused(self.c.request("GET", "/version?x=1"), 400, "x").reason, "Parameter verification failed.")
 
-    def test_the_phrase_is_ascii(self):
+    def test_the_phrase_is_ascii_and_marks_missing_objects(self):
         r = self.refused(self.c.request("GET", "/nodes/n1/storage/st/content/iso/%C3%A4.iso"), 500)
         self.assertIn("ä.iso", r.message)
-        self.assertIn("??.iso", r.reason)
+        self.assertIn('??.iso" (no such resource)', r.reason)
 
     def test_extjs(self):
         self.assertEqual(self.c.request("GET", "/version", base="/api2/extjs").json["success"], 1)
@@ -66,6 +66,8 @@ class Requests(HttpsTest):
         self.assertFalse({"nodes", "shared"} & set(self.change(b"delete=nodes&delete=shared")))
         self.change(b"nodes=n1")
         self.assertNotIn("nodes", self.change(b"nodes="))
+        self.change(b"nodes=")
+        self.c.post("/storage", type="dir", storage="new", path=self.tmp + "/new", nodes="")
         self.refused(self.c.request("PUT", "/storage/st", body=b"storage=local&disable=1"), 400, "storage")
         self.refused(self.c.request("PUT", "/storage/st", body=b"disable=1&disable=0"), 400, "disable")
 

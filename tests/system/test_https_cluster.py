@@ -38,7 +38,7 @@ class TwoNodes(ClusterTest):
         self.assertEqual([row["storage"] for row in rows], ["mine"])
         self.refused(c.request("GET", c.at("other", "/content")), 403)
         self.assertEqual(c.request("HEAD", c.at("mine", "/content")).status, 200)
-        self.assertIn("does not exist", self.refused(c.request("GET", c.at("mine", "/content/iso/none.iso")), 500).reason)
+        self.assertIn("no such resource", self.refused(c.request("GET", c.at("mine", "/content/iso/none.iso")), 500).reason)
 
         data = os.urandom(4 * MiB)
         head, tail = form_around("a.iso", {"content": "iso", "node": "n2", "storage": "mine"})
