@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* domains.cfg from any bytes: changing or removing a realm takes effect, and leaves the others as they are. */
+#include <assert.h>
+#include <stdint.h>
+
+#include "access/login/domains.h"
+
+/* If several realms claim to be the default, a removal changes which one is. */
+static json_object *others(const char *text)
+{
+        json_object *all = NULL;
+        char part[DOMAIN_PART_SIZE];
+
+        assert(domains_parse(text, &all) == 0);
+        assert(domain_is_type(json_get(all, "pam"), "pam") && domain_is_type(json_get(all, "pve"), "pve"));
+        json_object_object_del(all, "office");
+        json_object_object_foreach (all, name, realm) {
+                (void) name, (void) domain_get_part(realm, "tfa", "type", part);
+                json_object_object_del(realm, "default");
+        }
+        return all;
+}
+
+static void check(const char *before, const char *after, const char *comment)
+{
+        AUTO_JSON *old = others(before), *new = others(after), *all = NULL;
+
+        assert(json_object_equal(old, new) && domains_parse(after, &all) == 0);
+        assert(str_eq(json_get_string(json_get(all, "office"), "comment"), comment));
+        assert(!json_get(all, "office") == !comment && !json_get(json_get(all, "office"), "port"));
+        assert(domain_get_flag(json_get(all, "office"), "default", false) == (comment != NULL));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+        AUTO(freep) char *text = strndup((const char *) data, size);
+        AUTO_JSON *changes = json_tokener_parse("{\"comment\":\"a:\\n%\",\"default\":\"1\",\"port\":null}");
+        AUTO(strbuf_deinit) StrBuf changed = STRBUF_INIT, removed = STRBUF_INIT;
+
+        assert(domains_set(text, "office", "ldap", changes, &changed) == 0);
+        check(text, changed.data, "a:\n%");
+        assert(domains_remove(text, "office", &removed) == 0);
+        check(text, removed.data, NULL);
+        return 0;
+}
