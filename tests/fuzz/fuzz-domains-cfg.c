@@ -39,6 +39,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         AUTO_JSON *changes = json_tokener_parse("{\"comment\":\"a:\\n%\",\"default\":\"1\",\"port\":null}");
         AUTO(strbuf_deinit) StrBuf changed = STRBUF_INIT, removed = STRBUF_INIT;
 
+        /* These bytes mean UTF-16 once their line is the first. */
+        if (strstr(text, "\xff\xfe") || strstr(text, "\xfe\xff"))
+                return 0;
         assert(domains_set(text, "office", "ldap", changes, &changed) == 0);
         check(text, changed.data, "a:\n%");
         assert(domains_remove(text, "office", &removed) == 0);

@@ -7,6 +7,7 @@
 #include "wire/section.h"
 
 typedef struct Parsed {
+        const char *bytes; /* what the offsets of the lines refer to */
         TextFile text;
         SectionFile file;
 } Parsed;
@@ -21,6 +22,7 @@ static int parsed_init(Parsed *p, const char *text)
 {
         int r = textfile_read(text, strlen(text), 0, &p->text);
 
+        p->bytes = str_eq(p->text.encoding, "UTF-8") ? text : p->text.text;
         return r < 0 ? r : section_file_parse(&p->text, &p->file);
 }
 
@@ -92,15 +94,22 @@ static void print_changes(json_object *changes, StrBuf *ret)
 }
 
 /* Copies the lines after *done, up to and including line `last`. */
-static void copy_lines(const TextFile *text, size_t *done, size_t last, StrBuf *ret)
+static void copy_lines(const Parsed *p, size_t *done, size_t last, StrBuf *ret)
 {
-        for (; *done < last; (*done)++)
-                strbuf_add(ret, text->lines[*done].s, text->lines[*done].len + 1);
+        for (; *done < last; (*done)++) {
+                const char *line = p->bytes + p->text.lines[*done].offset;
+                size_t len = p->text.lines[*done].size;
+
+                while (len > 0 && (line[len - 1] == '\n' || line[len - 1] == '\r'))
+                        len--;
+                strbuf_add(ret, line, len);
+                strbuf_addc(ret, '\n');
+        }
 }
 
-static void drop_line(const TextFile *text, size_t *done, size_t line, StrBuf *ret)
+static void drop_line(const Parsed *p, size_t *done, size_t line, StrBuf *ret)
 {
-        copy_lines(text, done, line - 1, ret);
+        copy_lines(p, done, line - 1, ret);
         *done = line;
 }
 
@@ -120,14 +129,14 @@ int domains_set(const char *text, const char *realm, const char *type, json_obje
                 for (size_t k = 0; k < s->n_pairs; k++)
                         if ((is_ours && json_object_object_get_ex(changes, s->pairs[k].key, NULL)) ||
                             (is_default && str_eq(s->pairs[k].key, "default")))
-                                drop_line(&p.text, &done, s->pairs[k].line, ret);
+                                drop_line(&p, &done, s->pairs[k].line, ret);
                 if (!is_ours)
                         continue;
-                copy_lines(&p.text, &done, s->n_pairs > 0 ? s->pairs[s->n_pairs - 1].line : s->line, ret);
+                copy_lines(&p, &done, s->n_pairs > 0 ? s->pairs[s->n_pairs - 1].line : s->line, ret);
                 print_changes(changes, ret);
                 is_found = true;
         }
-        copy_lines(&p.text, &done, p.text.n_lines, ret);
+        copy_lines(&p, &done, p.text.n_lines, ret);
         if (!is_found) {
                 strbuf_addf(ret, "%s%s: %s\n", ret->len == 0 || str_ends_with(ret->data, "\n\n") ? "" : "\n", type,
                             realm);
@@ -151,14 +160,14 @@ int domains_remove(const char *text, const char *realm, StrBuf *ret)
 
                 if (!str_eq(s->id, realm))
                         continue;
-                drop_line(&p.text, &done, s->line, ret);
+                drop_line(&p, &done, s->line, ret);
                 if (s->n_pairs > 0)
                         done = s->pairs[s->n_pairs - 1].line;
                 if (done < p.text.n_lines && p.text.lines[done].len == 0 &&
                     (ret->len == 0 || str_ends_with(ret->data, "\n\n")))
                         done++;
         }
-        copy_lines(&p.text, &done, p.text.n_lines, ret);
+        copy_lines(&p, &done, p.text.n_lines, ret);
         return strbuf_error(ret);
 }
 
