@@ -14,6 +14,7 @@
 #define HASHING_MAX 2u /* processes that only compute */
 #define ASKING_MAX 8u  /* of a realm that waits for a server */
 #define WAITING_MAX (JOBS_MAX / 8)
+#define SUSPECT_AFTER 8u /* attempts of an address */
 #define TIMEOUT_S 15u
 #define IDLE_USEC (10 * USEC_PER_SEC)
 #define HALF_LIFE_USEC (60 * USEC_PER_SEC)
@@ -114,6 +115,14 @@ static uint64_t rank(const Turn *t)
         return (uint64_t) *t->by_address << 32 | *t->by_user;
 }
 
+/* Guessed passwords occupy one processor at most, and leave a process free for everybody else. */
+static unsigned running_max(const Turn *t)
+{
+        if (!t->call->is_hash)
+                return ASKING_MAX;
+        return *t->by_address > SUSPECT_AFTER ? 1 : HASHING_MAX;
+}
+
 static void turn_away(Turn *t)
 {
         job_call_fail(TAKE(t->waiter), -EAGAIN, "too many logins are waiting for realm '%s': try again later",
@@ -141,7 +150,7 @@ static void advance(Verifiers *v, const VerifierCall *changed)
                 if (!last || rank(t) >= rank(last))
                         last = t;
         }
-        if (first && n_running < (changed->is_hash ? HASHING_MAX : ASKING_MAX)) {
+        if (first && n_running < running_max(first)) {
                 first->is_running = true;
                 job_call_done(TAKE(first->waiter), NULL, NULL);
         } else if (n_waiting > WAITING_MAX) {
