@@ -155,6 +155,9 @@ class Ldap(LoginTest):
             self.admitted("ann@office")
             self.modify("--verify", "--capath", ours, "--sslversion", "tlsv1_3")
             self.admitted("ann@office")
+        run("openssl", "rehash", ours.parent)
+        self.modify("--capath", ours.parent)
+        self.admitted("ann@office")
         self.modify("--server1", "127.0.0.3")  # the same server, under a name that its certificate lacks
         self.denied("certificate", "ann@office")
         with socket.create_server(("127.0.0.2", self.tls_port)):  # never answers
