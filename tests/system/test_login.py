@@ -80,7 +80,8 @@ class Passwords(LoginTest):
         bob.login("bob@pve", PASSWORD)
 
         def change(client, user, own=PASSWORD):
-            return client.request("PUT", "/access/password", {"userid": user, "password": "brand new", **({"confirmation-password": own} if own else {})})
+            return client.request("PUT", "/access/password",
+                                  {"userid": user, "password": "brand new", **({"confirmation-password": own} if own else {})})
         self.refused(change(ann, "bob@pve"), 403)
         self.refused(change(ann, "ann@pve", None), 400, "confirmation-password")
         self.refused(change(ann, "ann@pve", "wrong"), 401)
@@ -119,7 +120,8 @@ class Passwords(LoginTest):
 
 class Tickets(LoginTest):
     def test_headers(self):
-        tokens = "token:ann@pve!ci:0:0::\ntoken:ann@pve!old:1000:0::\ntoken:ann@pve!bare:0:0::\ntoken:bob@pve!ci:0:0::\nacl:1:/:ann@pve,a%41+=@pve:Administrator:\n"
+        tokens = "token:ann@pve!ci:0:0::\ntoken:ann@pve!old:1000:0::\ntoken:ann@pve!bare:0:0::\ntoken:bob@pve!ci:0:0::\n"
+        tokens += "acl:1:/:ann@pve,a%41+=@pve:Administrator:\n"
         write_users(self.d, "ann@pve", "a%41+=@pve", "bob@pve", more=tokens)
         write(self.d, "priv/token.cfg", "".join(f"{name} {SECRET}\n" for name in ("ann@pve!ci", "ann@pve!old", "ann@pve!gone", "bob@pve!ci")))
         ann, odd, bob = (self.admitted(user) for user in ("ann@pve", "a%41+=@pve", "bob@pve"))
@@ -250,7 +252,8 @@ class Pam(LoginTest):
         """Logins of root wait for the returned file to disappear."""
         gate, script, service = self.etc / "gate", self.etc / "hang", self.etc / "pam.d/storaged"
         gate.touch()
-        script.write_text('echo "$PAM_USER $PAM_RHOST" >> /etc/asked; while [ "$PAM_USER" = root -a -e /etc/gate -a -d /proc/$PPID ]; do sleep 0.2; done')
+        script.write_text('echo "$PAM_USER $PAM_RHOST" >> /etc/asked; '
+                          'while [ "$PAM_USER" = root -a -e /etc/gate -a -d /proc/$PPID ]; do sleep 0.2; done')
         service.write_text("auth required pam_exec.so /bin/sh /etc/hang\n" + service.read_text())
         (self.etc / "asked").touch()
         self.addCleanup(gate.unlink, missing_ok=True)

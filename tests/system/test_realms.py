@@ -48,7 +48,8 @@ class Realms(LoginTest):
             self.refused(self.d.request("POST", "/access/domains", {**OFFICE, "password": "hush", key: value}), 400, key)
         for method, path, params, status, key in (
                 ("PUT", "old", {"delete": "server1"}, 400, "server1"), ("PUT", "old", {"delete": "type"}, 400, "delete"),
-                ("PUT", "old", {"digest": "0", "port": 1}, 409, "digest"), ("PUT", "pam", {"port": 1}, 400, "port"), ("PUT", "none", {}, 404, "realm"),
+                ("PUT", "old", {"digest": "0", "port": 1}, 409, "digest"), ("PUT", "pam", {"port": 1}, 400, "port"),
+                ("PUT", "none", {}, 404, "realm"),
                 ("DELETE", "pve", {}, 400, "realm"), ("POST", "pve/sync", {"scope": "both"}, 400, "realm"), ("POST", "old/sync", {}, 400, "scope"),
                 ("POST", "old/sync", {"scope": "both", "remove-vanished": "all"}, 400, "remove-vanished")):
             self.refused(self.d.request(method, "/access/domains/" + path, params), status, key)
@@ -94,11 +95,13 @@ class Ldap(LoginTest):
         config.write_text("".join(f"include /etc/ldap/schema/{name}.schema\n" for name in ("core", "cosine", "inetorgperson")) +
                           f"modulepath /usr/lib/ldap\nmoduleload back_mdb\nallow bind_anon_dn\n{settings}\n"
                           f"database mdb\nsuffix {BASE}\ndirectory {self.tmp}\ndbnosync\naccess to * by users read by * auth\n")
-        entries = (f"dn: {BASE}\nobjectClass: domain\ndc: example\n\ndn: cn=reader,{BASE}\nobjectClass: person\ncn: reader\nsn: r\nuserPassword: hush\n\n" +
+        entries = (f"dn: {BASE}\nobjectClass: domain\ndc: example\n\n"
+                   f"dn: cn=reader,{BASE}\nobjectClass: person\ncn: reader\nsn: r\nuserPassword: hush\n\n" +
                    person("Ann", "ann", "mail: ann@example.test\n") + person("Bob", "bob", "mail: a:b\n") + entries)
         run("slapadd", "-q", "-f", config, stdin=entries.encode())
         urls = f"ldap://127.0.0.1:{self.port} ldaps://127.0.0.1:{self.tls_port} ldaps://127.0.0.3:{self.tls_port}".split()
-        self.slapd = subprocess.Popen(["slapd", "-d", "0", "-f", config, "-h", " ".join(urls if "TLS" in settings else urls[:1])], preexec_fn=die_with_parent)
+        self.slapd = subprocess.Popen(["slapd", "-d", "0", "-f", config, "-h", " ".join(urls if "TLS" in settings else urls[:1])],
+                                      preexec_fn=die_with_parent)
         self.addCleanup(self.slapd.wait)
         self.addCleanup(self.slapd.kill)
         wait_until(lambda: listens(self.port), "slapd listens")

@@ -76,7 +76,8 @@ class SecondFactor(LoginTest):
 
     def test_totp_is_locked_after_eight_wrong_codes(self):
         self.give(totp=[entry()], recovery=RECOVERY)
-        for shift, unlock in ((0, lambda: self.d.pvesm("user", "tfa", "unlock", "ann@pve")), (30, lambda: self.admitted(otp="recovery:" + RECOVERY_KEY))):
+        for shift, unlock in ((0, lambda: self.d.pvesm("user", "tfa", "unlock", "ann@pve")),
+                              (30, lambda: self.admitted(otp="recovery:" + RECOVERY_KEY))):
             with ThreadPoolExecutor(20) as pool:
                 list(pool.map(lambda _: attempt(self.d, otp="1"), range(20)))
             self.assertEqual(sum("wrong TOTP" in line for line in failures(self.d)[-20:]), 8)
@@ -98,7 +99,8 @@ class SecondFactor(LoginTest):
         self.admitted(otp="recovery:" + RECOVERY_KEY)
 
     def test_what_cannot_be_checked_admits_nobody(self):
-        for factors in ({"webauthn": [WEBAUTHN]}, {"u2f": [WEBAUTHN]}, {"yubico": [entry("cccc")]}, {"future": {}}, {"totp": [entry("otpauth://totp/a?secret=")]},
+        for factors in ({"webauthn": [WEBAUTHN]}, {"u2f": [WEBAUTHN]}, {"yubico": [entry("cccc")]}, {"future": {}},
+                        {"totp": [entry("otpauth://totp/a?secret=")]},
                         {"recovery": {**RECOVERY, "entries": [None]}}, {"webauthn": [WEBAUTHN], "totp": [entry(enable=False)]}):
             self.give(**factors)
             self.denied("no usable")
