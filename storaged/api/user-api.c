@@ -157,27 +157,59 @@ static int check_new_id(const char *id, struct storaged_error *err)
                 id);
 }
 
-static int add(UsersChange *c, struct storaged_error *err)
+static int check_new(Job *j, UserConfig *u, void *request, struct storaged_error *err)
 {
-        const Request *r = c->request;
-        const char *id = request_get(r, "userid"), *password = request_get(r, "password");
+        const char *id = request_get(request, "userid"), *password = request_get(request, "password");
         int n = check_new_id(id, err);
+
+        if (n < 0)
+                return n;
+        if (records_find(&u->users, id))
+                return error_set_param(err, -EEXIST, "userid", "user '%s' already exists", id);
+        if (!login_get_realm_type(job_get_core(j), user_id_get_realm(id)))
+                return error_set_param(err, -EINVAL, "userid", "realm '%s' does not exist: see pvesm realm list",
+                                       user_id_get_realm(id));
+        return password ? login_check_new_password(job_get_core(j), id, password, err) : 0;
+}
+
+static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
+{
+        const char *id = request_get(request, "userid"), *password = request_get(request, "password");
+        int n = check_new(j, u, request, err);
         User *user;
 
         if (n < 0)
                 return n;
-        if (records_find(&c->users->users, id))
-                return error_set_param(err, -EEXIST, "userid", "user '%s' already exists", id);
-        if (!login_get_realm_type(r->core, user_id_get_realm(id)))
-                return error_set_param(err, -EINVAL, "userid", "realm '%s' does not exist: see pvesm realm list",
-                                       user_id_get_realm(id));
-        users_remove_user(c->users, id); /* the ACLs and memberships of a former user of that name */
-        user = users_ensure_user(c->users, id);
-        n = user ? set_properties(c, user, err) : -ENOMEM;
-        if (n < 0 || !password)
-                return n;
-        n = login_check_new_password(r->core, id, password, err);
-        return n < 0 ? n : job_login_set_password(c->job, id, password, err);
+        users_remove_user(u, id); /* the ACLs and memberships of a former user of that name */
+        user = users_ensure_user(u, id);
+        n = user ? set_properties(&(UsersChange) { request, j, u }, user, err) : -ENOMEM;
+        return n < 0 || !password ? n : job_login_set_password(j, id, password, err);
+}
+
+/*
+ * A user whose line was removed with an editor leaves its secrets behind. They can't be removed under the lock of
+ * user.cfg, so the job's own lock keeps two requests for the same name apart.
+ */
+static int run_add(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        int n = job_edit_users(j, check_new, request, err);
+
+        (void) ret;
+        if (n >= 0)
+                n = job_login_forget_user(j, request_get(request, "userid"), err);
+        return n < 0 ? n : job_edit_users(j, add, request, err);
+}
+
+static void add_user(Request *r)
+{
+        const JobSpec spec = { .name = "add",
+                               .id = request_get(r, "userid"),
+                               .lock = r->core->locks ? "storaged-new-user" : NULL,
+                               .lock_wait_usec = ACCESS_LOCK_WAIT_USEC,
+                               .run = run_add,
+                               .data = r };
+
+        job_begin(r->core, &spec, request_on_reply, r);
 }
 
 static int modify(UsersChange *c, struct storaged_error *err)
@@ -189,7 +221,7 @@ static int modify(UsersChange *c, struct storaged_error *err)
 
 static void change_user(Request *r)
 {
-        request_change_users(r, str_eq(r->route->method, "POST") ? add : modify);
+        request_change_users(r, modify);
 }
 
 static int disable(Job *j, UserConfig *u, void *request, struct storaged_error *err)
@@ -312,7 +344,7 @@ const Route user_routes[] = {
           .handler = list_users },
         { "POST", "/access/users", add_params,
           .permission = PERMIT_IF(permit_add, ON_REALM "User.Modify on /access/groups or on all given groups"),
-          .description = "Adds a user.", .handler = change_user },
+          .description = "Adds a user.", .handler = add_user },
         { "GET", "/access/users/{userid}", .permission = PERMIT_IF(permit_read, "User.Modify or Sys.Audit" ON_GROUP),
           .description = "One user.", .handler = get_user },
         { "PUT", "/access/users/{userid}", modify_params,
