@@ -129,7 +129,7 @@ static void add_use(json_object *o, const Lun *l, int sys)
 
 /* --- output */
 
-static json_object *path_to_json(const Lun *l, const DiskPath *p)
+static json_object *path_to_json(const Lun *l, const DiskPath *p, int sys)
 {
         const MapPath *m = map_path_of(l, p);
         json_object *o = json_object_new_object();
@@ -140,6 +140,8 @@ static json_object *path_to_json(const Lun *l, const DiskPath *p)
         json_add_int(o, "size", (int64_t) p->bytes);
         json_add_text(o, "state", p->state);
         json_add_int(o, "usable", is_usable(l, p));
+        if (!is_usable(l, p))
+                json_add_uint(o, "timeout", path_read_timeout(p, sys));
         if (m) {
                 json_add_text(o, "dm_state", m->dm_state);
                 json_add_text(o, "checker", m->checker);
@@ -237,7 +239,7 @@ json_object *lun_to_json(const Lun *l, int sys)
         add_content(o, l->content);
         add_use(o, l, sys);
         for (size_t i = 0; i < l->n_paths; i++)
-                json_push(paths, path_to_json(l, l->paths[i]));
+                json_push(paths, path_to_json(l, l->paths[i], sys));
         json_add_new(o, "paths", paths);
         return o;
 }

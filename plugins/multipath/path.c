@@ -87,6 +87,7 @@ static void read_iscsi(int sys, DiskPath *p, const char *session)
         char connection[48], address[56], port[16];
 
         (void) snprintf(p->transport, sizeof(p->transport), "iscsi");
+        (void) snprintf(p->session, sizeof(p->session), "%.31s", session);
         read_class(sys, "iscsi_session", session, "targetname", p->target, sizeof(p->target));
         read_class(sys, "iscsi_session", session, "initiatorname", p->initiator, sizeof(p->initiator));
         (void) snprintf(connection, sizeof(connection), "connection%.20s:0", session + strlen("session"));
@@ -213,6 +214,19 @@ static void read_changing(int sys, int dir, DiskPath *p)
                 (void) sysfs_text(dir, "device/access_state", p->access_state, sizeof(p->access_state));
         if (p->rport[0])
                 read_class(sys, "fc_remote_ports", p->rport, "port_state", p->port_state, sizeof(p->port_state));
+}
+
+uint64_t path_read_timeout(const DiskPath *p, int sys)
+{
+        char text[24] = "";
+
+        if (p->session[0])
+                read_class(sys, "iscsi_session", p->session, "recovery_tmo", text, sizeof(text));
+        if (p->rport[0])
+                read_class(sys, "fc_remote_ports", p->rport, "fast_io_fail_tmo", text, sizeof(text));
+        if (strcmp(text, "off") == 0)
+                read_class(sys, "fc_remote_ports", p->rport, "dev_loss_tmo", text, sizeof(text));
+        return text[0] == '-' ? 0 : strtoull(text, NULL, 10);
 }
 
 typedef struct Round {

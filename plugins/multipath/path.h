@@ -14,6 +14,7 @@ typedef struct DiskPath {
         char transport[12]; /* fc, iscsi, sas, sata, usb, virtio, nvme, scsi */
         char hctl[32];      /* 2:0:0:1; "" for NVMe */
         char rport[32];     /* fc: rport-2:0-1 */
+        char session[32];   /* iscsi: session3 */
         char vendor[16], model[48], serial[72];
         char wwid[WWID_MAX];
         char names[VPD_NAMES_MAX];                    /* SCSI: all its names (vpd.h), as cached by the kernel */
@@ -34,6 +35,9 @@ typedef struct DiskPathList {
         DiskPath *items;
         size_t n, size;
 } DiskPathList;
+
+/* Seconds for which the transport waits for a lost path before it fails its I/O; 0: unknown. */
+uint64_t path_read_timeout(const DiskPath *p, int sys);
 
 void path_list_deinit(DiskPathList *l);
 /* Updates the list, and keeps what is known about existing disks. `sys`: descriptor of /sys. */
