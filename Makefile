@@ -29,7 +29,7 @@ LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(L
 LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
-CORE_ROOMS := job config nodes storage volume san ceph doctor
+CORE_ROOMS := job config nodes storage volume san ceph doctor monitor
 ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access access/login api
 MAINS := storaged/main.c storaged/host/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c)
@@ -65,6 +65,7 @@ include $(wildcard plugins/*/plugin.mk)
 -include $(wildcard tests/*.mk docs/*.mk)
 -include clusterfs/clusterfs.mk
 include udev/udev.mk
+include storaged/notify/notify.mk
 include dist/release.mk
 
 help: ## this list

@@ -27,6 +27,7 @@ static const struct {
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Access", "activate, deactivate, holders" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
+        { "Alarms", "alarm, notify, monitor" },
         { "General", "doctor, config, cert, schema, apiinfo, version, help" },
 };
 

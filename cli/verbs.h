@@ -28,4 +28,5 @@ extern const Verb san_verbs[];
 extern const Verb access_verbs[];
 extern const Verb ceph_verbs[];
 extern const Verb cert_verbs[];
+extern const Verb monitor_verbs[];
 extern const Verb cluster_verbs[];

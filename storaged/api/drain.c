@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/job/task.h"
+#include "core/monitor/monitor.h"
 #include "core/nodes/stream.h"
 #include "wire/json.h"
 
@@ -19,7 +20,8 @@
 
 static unsigned count_requests(const Core *core, const ApiServer *server, uint64_t begun_usec)
 {
-        return api_server_count_requests(server, begun_usec) + streams_count(core->streams);
+        return api_server_count_requests(server, begun_usec) + streams_count(core->streams) +
+               core->monitor->alarms.is_sending;
 }
 
 /* Waits for the work that began at or before begun_usec. */

@@ -16,8 +16,9 @@
 static const Route *const tables[] = { schema_routes, storage_routes, node_routes,    content_routes, volume_routes,
                                        task_routes,   scan_routes,    config_routes,  action_routes,  migrate_routes,
                                        lun_routes,    ceph_routes,    cluster_routes, cert_routes,    vg_routes,
-                                       login_routes,  realm_routes,   tfa_routes,     user_routes,    token_routes,
-                                       group_routes,  role_routes,    acl_routes,     pool_routes };
+                                       events_routes, metrics_routes, alarms_routes,  login_routes,   realm_routes,
+                                       tfa_routes,    user_routes,    token_routes,   group_routes,   role_routes,
+                                       acl_routes,    pool_routes };
 
 /* The parameters in paths; each means the same in all routes. */
 static const ParamSpec path_params[] = {
@@ -52,6 +53,8 @@ static const ParamSpec path_params[] = {
           .max_length = 127,
           .description = "Name of a volume group." },
         { .name = "pool", .flags = PARAM_REQUIRED, .max_length = 128, .description = "Name of a Ceph pool." },
+        { .name = "alarm", .flags = PARAM_REQUIRED, .max_length = 512, .description = "Id of an alarm." },
+        { .name = "name", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of a notification target." },
         { .name = "osdid", .flags = PARAM_REQUIRED, .max_length = 16, .description = "Number of an OSD." },
         { .name = "flag", .flags = PARAM_REQUIRED, .max_length = 64, .description = "A flag of the OSD map." },
         { .name = "token",

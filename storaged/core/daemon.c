@@ -28,6 +28,7 @@
 #include "core/job/aside.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
+#include "core/monitor/monitor.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/gather.h"
 #include "core/nodes/links.h"
@@ -119,6 +120,7 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
         Core *c = userdata;
 
         (void) source;
+        monitor_on_file(c, event->len > 0 ? event->name : NULL);
         if (event->len > 0 && str_skip(event->name, "multipath"))
                 multipath_config_freshen(c);
         access_files_changed(c, event->len > 0 ? event->name : NULL);
@@ -164,6 +166,7 @@ static void on_cluster_change(void *userdata, const char *path)
         else if (str_skip(path, "multipath"))
                 multipath_config_changed(c);
         access_files_changed(c, path);
+        monitor_on_file(c, path);
         if (c->recovery && (!path || str_skip(path, "priv/storaged/tickets")))
                 recovery_look(c->recovery);
 }
@@ -314,6 +317,7 @@ static void on_cluster_answers(Core *c)
         multipath_config_freshen(c);
         access_files_changed(c, NULL);
         links_look(c->links);
+        monitor_on_file(c, NULL);
         recovery_look(c->recovery);
 }
 
@@ -321,6 +325,7 @@ static void on_config_changed(Core *c)
 {
         if (c->storages)
                 storage_table_sync(c->storages);
+        monitor_on_config(c);
 }
 
 /* ASan builds replace the configuration after each wait of a job, so that any use of the old one is reported. */
@@ -336,12 +341,21 @@ static void on_job_waited(Core *c)
 #endif
 }
 
+static void on_members_changed(Core *c)
+{
+        proof_members_changed(c);
+        monitor_on_members(c);
+}
+
 static const CoreEvents events = {
         .job_waited = on_job_waited,
         .config_changed = on_config_changed,
         .cluster_answers = on_cluster_answers,
-        .members_changed = proof_members_changed,
+        .members_changed = on_members_changed,
         .repair_offered = ceph_auto_repair,
+        .status_known = monitor_on_status,
+        .volume_changed = monitor_on_volume,
+        .luns_changed = monitor_on_luns,
 };
 
 static int take_root(Core *c, struct storaged_error *err)
@@ -406,6 +420,8 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 r = gather_new(&c->gather, c);
         if (r >= 0)
                 r = streams_new(&c->streams, c);
+        if (r >= 0)
+                r = monitor_open(c, o->worker_path);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = links_new(&c->links, c, o->listen, o->port, err);
@@ -485,6 +501,7 @@ Core *daemon_free(Core *c)
         c->luns = luns_free(c->luns);
         c->multipath = multipath_config_free(c->multipath);
         (void) links_free(c->links); /* ends all waits for other nodes */
+        monitor_close(c);
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
         json_object_put(TAKE(c->onsets));

@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The cluster's ledger is only locked if a round would change it, and never while a notification is sent. The local one
+ * lives in memory, so that a node with a full disk can still say so.
+ */
+#include "core/monitor/alarms.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/monitor/alarm-checks.h"
+#include "core/monitor/monitor.h"
+#include "core/monitor/shared-file.h"
+#include "wire/json.h"
+
+#define SHARED_FILE "priv/storaged/alarms.json"
+#define LOCAL_FILE "%s/alarms.json"
+#define SENDING_USEC (LEDGER_CLAIM_S / 3 * USEC_PER_SEC)
+
+/* Changes a copy of a ledger. May be called twice. */
+typedef int (*ledger_edit_fn)(json_object *ledger, void *data);
+
+int alarms_init(Monitor *m)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        Alarms *a = &m->alarms;
+        size_t len = 0;
+
+        if (str_printf(&path, LOCAL_FILE, m->core->paths.lib) >= 0)
+                (void) fs_read_file(path, SHARED_FILE_MAX, &text, &len); /* without it, alarms are raised again */
+        a->local = ledger_parse(text ? text : "", len);
+        a->shared = json_object_new_object();
+        return a->local && a->shared ? 0 : -ENOMEM;
+}
+
+void alarms_deinit(Alarms *a)
+{
+        json_object_put(TAKE(a->shared));
+        json_object_put(TAKE(a->local));
+        json_object_put(TAKE(a->suspects));
+}
+
+bool alarms_are_open(const Monitor *m)
+{
+        return json_object_object_length(m->alarms.local) > 0 || ledger_names_node(m->alarms.shared, m->core->node);
+}
+
+void alarms_forget_suspects(Monitor *m)
+{
+        json_object_put(TAKE(m->alarms.suspects));
+}
+
+json_object *alarms_to_json(const Monitor *m)
+{
+        AUTO_JSON *rows = json_object_new_array();
+
+        return ledger_list(m->alarms.local, rows) < 0 || ledger_list(m->alarms.shared, rows) < 0 ? NULL : TAKE(rows);
+}
+
+/* --- the ledgers */
+
+static void log_missing(json_object *these, json_object *from, int level, const char *word)
+{
+        json_object_object_foreach (these, id, alarm) {
+                if (ledger_is_open(these, id) && !ledger_is_open(from, id))
+                        log_full(level, 0, NULL, "alarm %s %s: %s", id, word, json_get_string(alarm, "summary"));
+        }
+}
+
+/* Puts this node's change in force. Takes `new`. */
+static void replace(Monitor *m, json_object **ledger, json_object *old, json_object *new)
+{
+        AUTO_JSON *before = json_object_new_array(), *after = json_object_new_array();
+
+        log_missing(new, old, LOG_WARNING, "raised");
+        log_missing(old, new, LOG_INFO, "ended");
+        if (ledger_list(old, before) < 0 || ledger_list(new, after) < 0 || !json_object_equal(before, after))
+                events_publish(m, EVENT_ALARM, NULL);
+        json_object_put(*ledger);
+        *ledger = new;
+}
+
+/* 1 with *ret if the edit changes something. */
+static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *copy = NULL;
+        int r = json_object_deep_copy(ledger, &copy, NULL) < 0 ? -ENOMEM : edit(copy, data);
+
+        if (r < 0 || !json_text(copy))
+                return error_set(err, r < 0 ? r : -ENOMEM, "out of memory");
+        if (json_object_equal(ledger, copy))
+                return 0;
+        *ret = TAKE(copy);
+        return 1;
+}
+
+typedef struct Saving {
+        BackgroundWork work;
+        char *path, *text;
+        int error;
+} Saving;
+
+static void saving_run(void *userdata)
+{
+        Saving *s = userdata;
+
+        s->error = fs_write_atomic(s->path, s->text, strlen(s->text), 0600);
+}
+
+static void saving_done(void *userdata)
+{
+        Saving *s = userdata;
+
+        if (s->error < 0)
+                log_warning("can't save the alarms, so a restart sends them again: %s", strerror(-s->error));
+        free(s->path);
+        free(s->text);
+        free(s);
+}
+
+static void save_local(Monitor *m)
+{
+        Saving *s = calloc(1, sizeof(*s));
+        int r;
+
+        if (!s)
+                return;
+        s->work = (BackgroundWork) { .run = saving_run, .done = saving_done, .userdata = s };
+        s->text = strdup(json_text(m->alarms.local));
+        r = s->text ? str_printf(&s->path, LOCAL_FILE, m->core->paths.lib) : -ENOMEM;
+        if (r >= 0)
+                r = background_begin(&m->history.files, m->core->event, &s->work);
+        if (r < 0) {
+                s->error = r;
+                saving_done(s);
+        }
+}
+
+static int edit_local(Job *j, ledger_edit_fn edit, void *data, struct storaged_error *err)
+{
+        Monitor *m = job_get_core(j)->monitor;
+        json_object *new = NULL;
+        int r = try_edit(m->alarms.local, edit, data, &new, err);
+
+        if (r <= 0)
+                return r;
+        replace(m, &m->alarms.local, m->alarms.local, new);
+        save_local(m);
+        return 0;
+}
+
+static int read_shared(Job *j, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        Core *c = job_get_core(j);
+        json_object *ledger;
+        int r = membership_is_cluster(c->members) ? job_shared_file_read(j, SHARED_FILE, &text, err) : 0;
+
+        if (r < 0)
+                return r;
+        ledger = ledger_parse(text.data ? text.data : "", text.len);
+        if (!ledger)
+                return error_set(err, -ENOMEM, "out of memory");
+        json_object_put(c->monitor->alarms.shared);
+        c->monitor->alarms.shared = ledger;
+        return 0;
+}
+
+void job_alarms_read(Job *j)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        (void) read_shared(j, &err);
+        job_get_core(j)->monitor->alarms.read_error = err;
+}
+
+static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, void *data, struct storaged_error *err)
+{
+        Monitor *m = job_get_core(j)->monitor;
+        AUTO_JSON *old = NULL, *new = NULL;
+        const char *text;
+        int r = read_shared(j, err);
+
+        if (r < 0)
+                return r;
+        old = json_object_get(m->alarms.shared);
+        r = try_edit(old, edit, data, &new, err);
+        if (r <= 0)
+                return r;
+        text = json_text(new);
+        r = job_shared_file_write(j, SHARED_FILE, lock, text, strlen(text), err);
+        if (r >= 0)
+                replace(m, &m->alarms.shared, old, TAKE(new));
+        return r;
+}
+
+static int edit_shared(Job *j, ledger_edit_fn edit, void *data, struct storaged_error *err)
+{
+        AUTO_JSON *preview = NULL;
+        ClusterLock *lock = NULL;
+        int r = try_edit(job_get_core(j)->monitor->alarms.shared, edit, data, &preview, err);
+
+        if (r <= 0)
+                return r;
+        r = job_lock(j, "storaged-alarms", false, SHARED_FILE_LOCK_WAIT_USEC, &lock, err);
+        if (r >= 0)
+                r = edit_locked(j, lock, edit, data, err);
+        (void) cluster_lock_release(lock);
+        return r;
+}
+
+static int edit_ledger(Job *j, bool is_local, ledger_edit_fn edit, void *data, struct storaged_error *err)
+{
+        return is_local ? edit_local(j, edit, data, err) : edit_shared(j, edit, data, err);
+}
+
+/* --- a round */
+
+typedef struct Update {
+        Monitor *monitor;
+        Report report;
+        json_object *outbox;
+        int n_left_out;
+} Update;
+
+static int merge_and_claim(json_object *ledger, void *data)
+{
+        Update *u = data;
+
+        json_object_put(u->outbox);
+        u->outbox = json_object_new_array();
+        u->report.now = time(NULL);
+        u->n_left_out = u->outbox ? ledger_merge(ledger, &u->report) : -ENOMEM;
+        if (u->n_left_out < 0)
+                return u->n_left_out;
+        return u->monitor->is_config_known ? ledger_claim(ledger, &u->report, &u->monitor->config, u->outbox) : 0;
+}
+
+static int settle(json_object *ledger, void *data)
+{
+        const Update *u = data;
+
+        return ledger_settle(ledger, &u->report, u->outbox);
+}
+
+/* What is not sent stays due, and is tried again in the next round. */
+static void send_all(Job *j, json_object *outbox)
+{
+        AUTO(strlist_deinit) StrList failed = STRLIST_INIT;
+        uint64_t end = now_usec() + SENDING_USEC;
+        size_t n = json_object_array_length(outbox);
+        /* From another one each time, so that a message that a target refuses does not block those behind it. */
+        size_t first = (size_t) job_get_core(j)->monitor->delivery.n_failed;
+
+        for (size_t i = 0; i < n && now_usec() < end && !job_get_core(j)->is_stopping; i++) {
+                json_object *item = json_object_array_get_idx(outbox, (first + i) % n),
+                            *target = json_get(item, "target");
+                struct storaged_error err = STORAGED_ERROR_INIT;
+                const char *name = json_get_string(target, "name");
+
+                if (strlist_has(&failed, name))
+                        continue;
+                if (job_deliver(j, target, json_get_string(item, "event"), json_get(item, "alarm"), &err) >= 0) {
+                        (void) json_add_bool01(item, "is_sent", true);
+                        continue;
+                }
+                log_warning("%s", err.text);
+                (void) strlist_adds(&failed, name);
+        }
+}
+
+static int update_ledger(Job *j, Findings *f, bool is_local, struct storaged_error *err)
+{
+        Update u = { .monitor = job_get_core(j)->monitor, .report = f->report };
+        int r;
+
+        u.report.found = is_local ? f->local : f->shared;
+        r = edit_ledger(j, is_local, merge_and_claim, &u, err);
+        if (r >= 0 && json_object_array_length(u.outbox) > 0) {
+                u.monitor->alarms.is_sending = true;
+                send_all(j, u.outbox);
+                r = edit_ledger(j, is_local, settle, &u, err);
+                u.monitor->alarms.is_sending = false;
+        }
+        json_object_put(u.outbox);
+        f->n_left_out += u.n_left_out > 0 ? u.n_left_out : 0;
+        return r;
+}
+
+int job_alarms_update(Job *j, struct storaged_error *err)
+{
+        AUTO(findings_deinit) Findings f = { 0 };
+        Core *c = job_get_core(j);
+        Alarms *a = &c->monitor->alarms;
+        int r = job_alarm_checks_run(j, &f, err);
+
+        if (r >= 0)
+                r = update_ledger(j, &f, true, err);
+        if (r < 0)
+                return r;
+        a->write_error.code = 0;
+        if (f.is_quorate && membership_is_cluster(c->members) && a->read_error.code == 0)
+                r = update_ledger(j, &f, false, err);
+        if (r < 0 && r != -ECANCELED)
+                log_warning("can't update the alarms: %s", err->text);
+        if (r < 0 && r != -ETIMEDOUT) /* the lock of a dead node expires by itself */
+                a->write_error = *err;
+        if (f.n_left_out > 0 && !a->is_overflowing)
+                log_warning("too many alarms: %d more will be raised when others have ended", f.n_left_out);
+        a->is_overflowing = f.n_left_out > 0;
+        return r;
+}
+
+/* --- acknowledgement */
+
+typedef struct Acknowledgement {
+        const char *id, *user;
+} Acknowledgement;
+
+static int acknowledge(json_object *ledger, void *data)
+{
+        const Acknowledgement *a = data;
+
+        return ledger_acknowledge(ledger, a->id, a->user, time(NULL));
+}
+
+int job_alarms_acknowledge(Job *j, const char *id, const char *user, struct storaged_error *err)
+{
+        Monitor *m = job_get_core(j)->monitor;
+        bool is_local = ledger_is_open(m->alarms.local, id);
+        int r = is_local ? 0 : read_shared(j, err);
+
+        if (r >= 0)
+                r = edit_ledger(j, is_local, acknowledge, &(Acknowledgement) { id, user }, err);
+        if (r == -ENOENT)
+                return error_set_param(err, r, "alarm", "there is no open alarm '%s': see pvesm alarm list", id);
+        if (r < 0)
+                return r;
+        log_info("alarm %s acknowledged by %s", id, user);
+        rounds_request(m);
+        return 0;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The alarms of the cluster: evaluated in each round, recorded in ledgers (ledger.h), and sent. */
+#include "core/job/job.h"
+
+typedef struct Monitor Monitor;
+
+typedef struct Alarms {
+        json_object *shared; /* the cluster's ledger as it was last read */
+        json_object *local;  /* all alarms of a single node; in a cluster those that say why `shared` is out of reach */
+        json_object *suspects;                         /* {id: since when every round has found it, CLOCK_MONOTONIC} */
+        struct storaged_error read_error, write_error; /* of the cluster's ledger */
+        bool is_overflowing;
+        bool is_sending; /* a stop should wait, or the next daemon sends the same again */
+} Alarms;
+
+int alarms_init(Monitor *m);
+void alarms_deinit(Alarms *a);
+/* Whether this node reports one, and so has to go on looking until it ends. */
+bool alarms_are_open(const Monitor *m);
+/* The rounds pause, so nothing is known to last. */
+void alarms_forget_suspects(Monitor *m);
+/* The reply of GET /cluster/alarms from what is known. New reference; NULL: out of memory. */
+json_object *alarms_to_json(const Monitor *m);
+
+/* Reads the cluster's ledger. After a failure the last one stays. */
+void job_alarms_read(Job *j);
+/* Runs the checks, raises and ends alarms, and sends what is due. */
+int job_alarms_update(Job *j, struct storaged_error *err);
+int job_alarms_acknowledge(Job *j, const char *id, const char *user, struct storaged_error *err);

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A script gets the message on its standard input. storaged-notify gets the target there, too, so ps shows no secret.
+ */
+#include "core/monitor/delivery.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/proc.h"
+#include "cluster/membership.h"
+#include "core/monitor/monitor.h"
+#include "wire/json.h"
+
+#define DEADLINE_MS 20000
+
+typedef struct Sending {
+        BackgroundWork work;
+        Delivery *delivery;
+        JobCall *call;
+        char *program, *input;
+        struct storaged_error err;
+} Sending;
+
+static Sending *sending_free(Sending *s)
+{
+        if (s) {
+                free(s->program);
+                free(s->input);
+        }
+        free(s);
+        return NULL;
+}
+DEFINE_CLEANUP(Sending *, sending_free)
+
+int delivery_init(Delivery *d, const char *worker_path)
+{
+        const char *slash = strrchr(worker_path, '/');
+
+        return str_printf(&d->helper_path, "%.*sstoraged-notify", slash ? (int) (slash + 1 - worker_path) : 0,
+                          worker_path);
+}
+
+void delivery_deinit(Delivery *d)
+{
+        atomic_store(&d->is_stopping, true);
+        background_end(&d->processes);
+        free(TAKE(d->helper_path));
+}
+
+static int is_cancelled(void *userdata)
+{
+        Delivery *d = userdata;
+
+        return atomic_load(&d->is_stopping);
+}
+
+static void sending_run(void *userdata)
+{
+        Sending *s = userdata;
+        AUTO(closep)
+        int input = memfd_create("notification", MFD_CLOEXEC), null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        const char *const argv[] = { s->program, NULL };
+        const ProcSpec spec = { .argv = argv,
+                                .stdin_fd = input,
+                                .stdout_fd = null,
+                                .deadline_ms = DEADLINE_MS,
+                                .cancelled = is_cancelled,
+                                .userdata = s->delivery };
+        char shown[300];
+
+        if (input < 0 || dprintf(input, "%s\n", s->input) < 0 || lseek(input, 0, SEEK_SET) < 0)
+                (void) error_set(&s->err, -errno, "can't prepare the message: %m");
+        else if (proc_run(&spec, &result, &s->err) < 0 || result.status == 0)
+                return;
+        else if (result.last_error[0])
+                (void) error_set(&s->err, -EIO, "%s",
+                                 str_show(result.last_error, strlen(result.last_error), shown, sizeof(shown)));
+        else
+                (void) error_set(&s->err, -EIO, "%s exited with status %d", s->program, result.status);
+}
+
+static void sending_done(void *userdata)
+{
+        AUTO(sending_freep) Sending *s = userdata;
+
+        s->delivery->n_sent += s->err.code == 0;
+        s->delivery->n_failed += s->err.code != 0;
+        job_call_done(s->call, NULL, s->err.code ? &s->err : NULL);
+}
+
+/* "text" is the member that chat services show. */
+static json_object *message_new(const Core *c, const char *event, json_object *alarm)
+{
+        const char *cluster = membership_get_name(c->members), *severity = json_get_string(alarm, "severity");
+        bool is_call = str_eq(event, "raised") || str_eq(event, "repeated");
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *o = NULL;
+
+        if (json_object_deep_copy(alarm, &o, NULL) < 0 ||
+            str_printf(&text, "[%s] %s: %s", cluster ? cluster : c->node, is_call ? severity : event,
+                       json_get_string(alarm, "summary")) < 0 ||
+            json_add_string(o, "event", event) < 0 || json_add_string(o, "text", text) < 0 ||
+            json_add_string(o, "cluster", cluster) < 0 || json_add_string(o, "sender", c->node) < 0 ||
+            json_add_int(o, "time", time(NULL)) < 0)
+                return NULL;
+        return TAKE(o);
+}
+
+static Sending *sending_new(Core *c, json_object *target, const char *event, json_object *alarm)
+{
+        AUTO(sending_freep) Sending *s = calloc(1, sizeof(*s));
+        AUTO_JSON *message = message_new(c, event, alarm);
+        const char *script = json_get_string(target, "path"), *text = message ? json_text(message) : NULL;
+
+        if (!s || !text)
+                return NULL;
+        s->work = (BackgroundWork) { .run = sending_run, .done = sending_done, .userdata = s };
+        s->err = (struct storaged_error) STORAGED_ERROR_INIT;
+        s->delivery = &c->monitor->delivery;
+        s->program = strdup(script ? script : s->delivery->helper_path);
+        if (script)
+                s->input = strdup(text);
+        else
+                (void) str_printf(&s->input, "{\"target\":%s,\"message\":%s}", json_text(target), text);
+        return s->program && s->input ? TAKE(s) : NULL;
+}
+
+int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        AUTO(sending_freep) Sending *s = sending_new(c, target, event, alarm);
+        AUTO(freep) char *name = strdup(json_get_string(target, "name"));
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        JobCall *call;
+        int r;
+
+        if (!s || !name)
+                return error_set(err, -ENOMEM, "out of memory");
+        call = s->call = job_call_new(j, err, "notifying '%s'", name);
+        if (!call)
+                return err->code;
+        r = background_begin(&s->delivery->processes, c->event, &s->work);
+        if (r < 0)
+                job_call_fail(call, r, "%s", strerror(-r));
+        else
+                (void) TAKE(s);
+        r = job_call_wait(call, NULL, NULL, NULL, &why);
+        return r < 0 ? error_set(err, r == -ECANCELED ? r : -EIO, "can't notify '%s': %s", name, why.text) : 0;
+}
+
+int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
+{
+        AUTO_JSON *alarm =
+                json_tokener_parse("{\"id\":\"test\",\"code\":\"test\",\"object\":\"test\",\"severity\":\"warning\","
+                                   "\"summary\":\"this is a test notification from storaged\",\"nodes\":[]}");
+
+        if (json_get(target, "error"))
+                return error_set(err, -EINVAL, "notification target '%s' can't be used: %s",
+                                 json_get_string(target, "name"), json_get_string(target, "error"));
+        if (json_add_int(alarm, "since", time(NULL)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_deliver(j, target, "test", alarm, err);
+}

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The history asks no storage and has no timer: it records each status that the daemon gets anyway. Only the current
+ * minute is in memory. It is written when a later sample arrives or the daemon stops, so a crash loses that one point.
+ */
+#include "core/monitor/history.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "core/config/config.h"
+#include "core/monitor/monitor.h"
+#include "wire/json.h"
+
+#define PAGE_BYTES 4096u
+#define KEEP_REMOVED_S (7 * 86400) /* a storage that was removed by mistake gets its history back */
+
+typedef struct FileWork {
+        BackgroundWork work;
+        Monitor *monitor;
+        char *path;
+        uint64_t location;
+        SeriesPoint sample;
+        Forecast forecast;
+        int error;
+
+        /* a query; without `fn` the sample is written */
+        Timeframe timeframe; /* N_TIMEFRAMES: the forecast */
+        bool is_max;
+        StrBuf answer;
+        reply_fn fn;
+        void *userdata;
+} FileWork;
+
+/* --- in the thread */
+
+/* What the file lacks stays zero. */
+static int read_series(const char *path, Series *ret)
+{
+        AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+        if (fd < 0)
+                return errno == ENOENT ? 0 : -errno;
+        return read(fd, ret, sizeof(*ret)) < 0 ? -errno : 0;
+}
+
+static int write_changes(const char *path, const Series *old, const Series *new)
+{
+        AUTO(freep) char *dir = strndup(path, (size_t) (strrchr(path, '/') - path));
+        AUTO(closep) int fd = -EBADF;
+
+        if (dir && old->format == 0)
+                (void) mkdir(dir, 0750); /* open() reports a failure */
+        fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+        if (fd < 0)
+                return -errno;
+        for (size_t at = 0; at < sizeof(*new); at += PAGE_BYTES) {
+                size_t len = sizeof(*new) - at < PAGE_BYTES ? sizeof(*new) - at : PAGE_BYTES;
+                const char *page = (const char *) new + at;
+
+                if (memcmp(page, (const char *) old + at, len) != 0 && pwrite(fd, page, len, (off_t) at) < 0)
+                        return -errno;
+        }
+        return 0;
+}
+
+static void format_forecast(const Forecast *f, StrBuf *to)
+{
+        jsonw_object_begin(to);
+        if (f->span) {
+                jsonw_add_uint(to, "span", (uint64_t) f->span);
+                jsonw_key(to, "growth");
+                jsonw_int(to, f->growth);
+        }
+        if (f->full)
+                jsonw_add_uint(to, "full", (uint64_t) f->full);
+        jsonw_object_end(to);
+}
+
+static void file_run(void *userdata)
+{
+        AUTO(freep) Series *old = calloc(1, sizeof(*old)), *series = malloc(sizeof(*series));
+        int64_t now = time(NULL);
+        FileWork *f = userdata;
+
+        f->error = old && series ? read_series(f->path, old) : -ENOMEM;
+        if (f->error < 0)
+                return;
+        *series = *old;
+        series_validate(series, f->location);
+        series_add(series, &f->sample);
+        f->forecast = series_forecast(series, now);
+        if (f->fn && f->timeframe == N_TIMEFRAMES)
+                format_forecast(&f->forecast, &f->answer);
+        else if (f->fn)
+                series_format(series, f->timeframe, f->is_max, now, &f->answer);
+        f->error = f->fn ? strbuf_error(&f->answer) : write_changes(f->path, old, series);
+}
+
+/* --- in the event loop */
+
+static void file_report(const FileWork *f, const char *storage)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        History *h = &f->monitor->history;
+
+        if (!f->fn) {
+                if (f->error < 0 && !h->is_failing)
+                        log_warning("can't write the history of storage '%s': %s", storage, strerror(-f->error));
+                h->is_failing = f->error < 0;
+        } else if (f->error < 0) {
+                (void) error_set(&err, -EIO, "can't read the history of storage '%s': %s", storage,
+                                 strerror(-f->error));
+                f->fn(f->userdata, NULL, &err);
+        } else {
+                f->fn(f->userdata, &(Reply) { .raw = f->answer.data, .raw_len = f->answer.len }, NULL);
+        }
+}
+
+static void file_done(void *userdata)
+{
+        FileWork *f = userdata;
+        const char *storage = strrchr(f->path, '/') + 1;
+        WatchedStorage *w = storage_watch_find(f->monitor, storage);
+
+        if (w && w->location == f->location)
+                w->forecast = f->forecast;
+        file_report(f, storage);
+        strbuf_deinit(&f->answer);
+        free(f->path);
+        free(f);
+}
+
+static void file_begin(Monitor *m, const WatchedStorage *w, FileWork *spec)
+{
+        FileWork *f = malloc(sizeof(*f));
+
+        spec->work = (BackgroundWork) { .run = file_run, .done = file_done, .userdata = f };
+        spec->monitor = m;
+        spec->location = w->location;
+        spec->sample = w->minute;
+        spec->error = f ? str_printf(&spec->path, "%s/history/%s", m->core->paths.lib, w->id) : -ENOMEM;
+        if (spec->error >= 0) {
+                *f = *spec;
+                spec->error = background_begin(&m->history.files, m->core->event, &f->work);
+        }
+        if (spec->error >= 0)
+                return;
+        file_report(spec, w->id);
+        free(spec->path);
+        free(f);
+}
+
+static void write_minute(Monitor *m, WatchedStorage *w)
+{
+        if (w->minute.n > 0)
+                file_begin(m, w, &(FileWork) { 0 });
+        w->minute = (SeriesPoint) { 0 };
+}
+
+void history_record(Monitor *m, WatchedStorage *w, uint64_t total, uint64_t used, uint64_t latency_usec)
+{
+        float latency = (float) latency_usec / USEC_PER_SEC;
+        int64_t now = time(NULL);
+
+        if ((int64_t) w->minute.time / 60 != now / 60)
+                write_minute(m, w);
+        series_point_merge(&w->minute, &(SeriesPoint) { .time = (double) now,
+                                                        .total = (double) total,
+                                                        .used = (double) used,
+                                                        .used_max = (double) used,
+                                                        .latency = latency,
+                                                        .latency_max = latency });
+}
+
+void history_query(Monitor *m, const char *storage, Timeframe timeframe, bool is_max, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const WatchedStorage *w = storage_watch_find(m, storage);
+
+        if (!w) {
+                (void) error_set_param(&err, -ENOENT, "storage", "storage '%s' does not exist", storage);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        file_begin(m, w, &(FileWork) { .timeframe = timeframe, .is_max = is_max, .fn = fn, .userdata = userdata });
+}
+
+void history_query_forecast(Monitor *m, const char *storage, reply_fn fn, void *userdata)
+{
+        history_query(m, storage, N_TIMEFRAMES, false, fn, userdata);
+}
+
+/* Not on demand: the first write may come at the stop, when the event loop takes no new sources. */
+int history_init(Monitor *m)
+{
+        return offload_new(&m->history.files.offload, m->core->event);
+}
+
+void history_deinit(Monitor *m)
+{
+        WatchedStorage *w;
+
+        LIST_FOREACH (w, &m->storages.items, entry)
+                write_minute(m, w);
+        background_end(&m->history.files);
+}
+
+/* --- files of removed storages */
+
+typedef struct Pruning {
+        BackgroundWork work;
+        char *dir;
+        StrList defined;
+} Pruning;
+
+static void prune_run(void *userdata)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        const Pruning *p = userdata;
+        AUTO(closep) int dir = open(p->dir, O_DIRECTORY | O_CLOEXEC);
+        struct stat st;
+
+        if (dir < 0 || fs_list_dir(p->dir, &names) < 0)
+                return;
+        for (size_t i = 0; i < names.n; i++)
+                if (!strlist_has(&p->defined, names.items[i]) && fstatat(dir, names.items[i], &st, 0) == 0 &&
+                    time(NULL) - st.st_mtime > KEEP_REMOVED_S)
+                        (void) unlinkat(dir, names.items[i], 0);
+}
+
+static void prune_done(void *userdata)
+{
+        Pruning *p = userdata;
+
+        strlist_deinit(&p->defined);
+        free(p->dir);
+        free(p);
+}
+
+void history_prune(Monitor *m)
+{
+        const Config *config = m->core->config;
+        Pruning *p = calloc(1, sizeof(*p));
+        int r;
+
+        if (!p)
+                return;
+        p->work = (BackgroundWork) { .run = prune_run, .done = prune_done, .userdata = p };
+        r = str_printf(&p->dir, "%s/history", m->core->paths.lib);
+        for (size_t i = 0; i < config->n_storages && r >= 0; i++)
+                r = strlist_adds(&p->defined, config->storages[i]->id);
+        if (r < 0 || background_begin(&m->history.files, m->core->event, &p->work) < 0)
+                prune_done(p);
+}

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * One storage at a time, so that a thousand of them need one worker, and in a job of its own, so that a slow one delays
+ * no alarm about the others. Only active storages are asked; none is activated for this.
+ */
+#include "core/monitor/inspection.h"
+
+#include "base/clock.h"
+#include "core/monitor/monitor.h"
+#include "core/monitor/timer.h"
+#include "core/storage/storage.h"
+#include "wire/json.h"
+
+#define DELAY_USEC (200 * USEC_PER_MSEC)
+#define TIMEOUT_USEC (60 * USEC_PER_SEC) /* as for a user's request: a timeout marks the storage as unresponsive */
+#define INTERVALS_WHEN_HEALTHY 10
+#define CHECKS_MAX 32u
+
+static const StorageConfig *find_active(Core *c, const char *id)
+{
+        const StorageConfig *s = config_find(c->config, id);
+
+        return s && storage_get_status(c, s)->state == STORAGE_ACTIVE ? s : NULL;
+}
+
+static void format_checks(WatchedStorage *w, json_object *findings, StrBuf *to)
+{
+        size_t n = json_object_is_type(findings, json_type_array) ? json_object_array_length(findings) : 0;
+
+        w->n_warnings = w->n_errors = 0;
+        jsonw_array_begin(to);
+        for (size_t i = 0; i < n; i++) {
+                json_object *f = json_object_array_get_idx(findings, i);
+                const char *severity = json_get_string(f, "severity"), *code = json_get_string(f, "code"),
+                           *summary = json_get_string(f, "summary");
+                bool is_error = str_eq(severity, "error");
+                char shown[400];
+
+                if (!code || !summary || (!is_error && !str_eq(severity, "warning")))
+                        continue;
+                if ((is_error ? ++w->n_errors : ++w->n_warnings) > CHECKS_MAX)
+                        continue;
+                jsonw_object_begin(to);
+                jsonw_add_string(to, "code", code);
+                jsonw_add_string(to, "severity", severity);
+                jsonw_add_string(to, "summary", str_show(summary, strlen(summary), shown, sizeof(shown)));
+                jsonw_object_end(to);
+        }
+        jsonw_array_end(to);
+}
+
+static void take_health(Monitor *m, WatchedStorage *w, json_object *findings)
+{
+        AUTO(strbuf_deinit) StrBuf checks = STRBUF_INIT, b = STRBUF_INIT;
+
+        format_checks(w, findings, &checks);
+        if (checks.error == 0 && !str_eq(w->health ? w->health : "[]", checks.data)) {
+                jsonw_object_begin(&b);
+                jsonw_add_string(&b, "storage", w->id);
+                jsonw_key(&b, "checks");
+                jsonw_raw(&b, checks.data, checks.len);
+                jsonw_object_end(&b);
+                events_publish(m, EVENT_HEALTH, &b);
+        }
+        free(w->health);
+        w->health = strbuf_take(&checks);
+}
+
+static void inspect_health(Job *j, Monitor *m, const char *id)
+{
+        const StorageCall call = { .op = "health", .fd = -1, .timeout_usec = TIMEOUT_USEC };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const StorageConfig *s = find_active(m->core, id);
+        AUTO_JSON *findings = NULL;
+        WatchedStorage *w;
+        int r;
+
+        if (!s)
+                return;
+        r = type_has_op(s->type, SCHEMA_OP_HEALTH) ? job_storage(j, s, &call, &findings, &err) : 0;
+        w = storage_watch_find(m, id);
+        if (w && r >= 0)
+                take_health(m, w, findings);
+        else if (w)
+                free(TAKE(w->health));
+}
+
+/* The text behind the next occurrence of `key`, or NULL. */
+static const char *find_value(const char *from, const char *end, const char *key)
+{
+        const char *found = memmem(from, (size_t) (end - from), key, strlen(key));
+
+        return found ? found + strlen(key) : NULL;
+}
+
+/*
+ * A tree of ten thousand volumes would double the daemon's memory, so the text of host/rows.c is scanned. A key can't
+ * occur inside a string, where quotes are escaped.
+ */
+static void on_listed(void *call, const char *body, size_t len, const struct storaged_error *err)
+{
+        AUTO_JSON *sums = json_object_new_object();
+        uint64_t n = 0, bytes = 0;
+
+        for (const char *p = body; !err && (p = find_value(p, body + len, "\"volid\":"));)
+                n++;
+        for (const char *p = body; !err && (p = find_value(p, body + len, "\"size\":"));) {
+                uint64_t size = 0;
+
+                for (; p < body + len && *p >= '0' && *p <= '9'; p++)
+                        size = size * 10 + (uint64_t) (*p - '0');
+                bytes += size;
+        }
+        if (json_add_uint(sums, "n", n) < 0 || json_add_uint(sums, "bytes", bytes) < 0)
+                job_call_fail(call, -ENOMEM, "out of memory");
+        else
+                job_call_done(call, sums, err);
+}
+
+static int sum_volumes(Job *j, const StorageConfig *s, json_object **ret)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = json_object_new_object();
+        StorageCall call = { .op = "list", .args = args, .fd = -1, .timeout_usec = TIMEOUT_USEC, .done = on_listed };
+
+        call.userdata = job_call_new(j, &err, "counting the volumes of '%s'", s->id);
+        if (!call.userdata)
+                return err.code;
+        if (storage_submit(job_get_core(j), s, &call, &err) < 0)
+                job_call_done(call.userdata, NULL, &err);
+        return job_call_wait(call.userdata, NULL, NULL, ret, &err);
+}
+
+static void inspect_volumes(Job *j, Monitor *m, const char *id)
+{
+        const StorageConfig *s = find_active(m->core, id);
+        AUTO_JSON *sums = NULL;
+        bool is_known =
+                s && rounds_are_scraped(m) && type_has_op(s->type, SCHEMA_OP_LIST) && sum_volumes(j, s, &sums) >= 0;
+        WatchedStorage *w = storage_watch_find(m, id);
+
+        if (!w)
+                return;
+        w->are_volumes_known = is_known;
+        w->n_volumes = json_get_uint(sums, "n", 0);
+        w->volume_bytes = json_get_uint(sums, "bytes", 0);
+}
+
+static bool is_due(const Monitor *m, const WatchedStorage *w)
+{
+        uint64_t interval = m->config.interval_s * USEC_PER_SEC;
+
+        /* A check that is raised is repeated in every round, so that its alarm rests on more than one answer. */
+        return w->inspected_usec == 0 ||
+               now_usec() - w->inspected_usec >=
+                       (str_eq(w->health, "[]") ? INTERVALS_WHEN_HEALTHY * interval : interval / 2);
+}
+
+static int inspect_all(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList due = STRLIST_INIT;
+        Monitor *m = data;
+        WatchedStorage *w;
+
+        (void) ret, (void) err;
+        LIST_FOREACH (w, &m->storages.items, entry)
+                if (is_due(m, w) && find_active(m->core, w->id) && strlist_adds(&due, w->id) >= 0)
+                        w->inspected_usec = now_usec();
+        for (size_t i = 0; i < due.n && !m->core->is_stopping; i++) {
+                inspect_health(j, m, due.items[i]);
+                inspect_volumes(j, m, due.items[i]);
+        }
+        return 0;
+}
+
+static void on_inspected(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Monitor *m = userdata;
+
+        (void) reply, (void) err;
+        m->inspection.is_running = false;
+        if (m->inspection.is_requested)
+                inspection_request(m);
+}
+
+static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Monitor *m = userdata;
+
+        (void) source, (void) usec;
+        m->inspection.is_running = true;
+        m->inspection.is_requested = false;
+        job_begin(m->core, &(JobSpec) { .name = "inspect", .id = "storages", .run = inspect_all, .data = m },
+                  on_inspected, m);
+        return 0;
+}
+
+void inspection_request(Monitor *m)
+{
+        m->inspection.is_requested = rounds_are_wanted(m);
+        if (m->inspection.is_requested && !m->inspection.is_running)
+                timer_arm(m->core->event, &m->inspection.timer, DELAY_USEC, on_timer, m);
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Events, history, metrics and alarms: the state that they share, and how the other rooms report to them. */
+#include "core/monitor/alarms.h"
+#include "core/monitor/changes.h"
+#include "core/monitor/delivery.h"
+#include "core/monitor/events.h"
+#include "core/monitor/history.h"
+#include "core/monitor/inspection.h"
+#include "core/monitor/lun-watch.h"
+#include "core/monitor/notify-config.h"
+#include "core/monitor/relay.h"
+#include "core/monitor/rounds.h"
+
+struct Monitor {
+        Core *core;
+        uint64_t start_usec; /* CLOCK_MONOTONIC */
+        NotifyConfig config;
+        bool is_config_known;
+        StorageWatch storages;
+        LunWatch luns;
+        Changes changes;
+        Events events;
+        Relay relay;
+        History history;
+        Rounds rounds;
+        Inspection inspection;
+        Alarms alarms;
+        Delivery delivery;
+};
+
+/* Sets Core.monitor. storaged-notify is expected beside the worker. */
+int monitor_open(Core *c, const char *worker_path);
+/* After the jobs and the links to other nodes have ended; before tasks and locks are freed. */
+void monitor_close(Core *c);
+
+/* -EOPNOTSUPP without Core.monitor. */
+int monitor_check(const Core *c, struct storaged_error *err);
+
+/* These do nothing without Core.monitor. */
+void monitor_on_config(Core *c);
+void monitor_on_members(Core *c);
+/* `name` is relative to the cluster directory; NULL: any file may have changed. */
+void monitor_on_file(Core *c, const char *name);
+void monitor_on_status(Core *c, const char *storage);
+void monitor_on_volume(Core *c, const char *storage, const char *action, const char *volname);
+void monitor_on_luns(Core *c, json_object *inventory);
+
+/* A reply_fn for calls that are made for their side effect. */
+void monitor_ignore_reply(void *userdata, const Reply *reply, const struct storaged_error *err);

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Works line by line, so comments and the sections of later releases survive. The result is parsed again to check it.
+ */
+#include "core/monitor/notify-edit.h"
+
+#include <errno.h>
+
+#include "wire/json.h"
+#include "wire/section.h"
+
+static const Section *find_section(const SectionFile *file, const NotifyEdit *edit)
+{
+        for (size_t i = 0; i < file->n_sections; i++) {
+                const Section *s = &file->sections[i];
+                bool is_settings = str_eq(s->type, NOTIFY_SETTINGS_TYPE);
+
+                if (edit->op == NOTIFY_SETTINGS ? is_settings : !is_settings && str_eq(s->id, edit->name))
+                        return s;
+        }
+        return NULL;
+}
+
+static int check_edit(const NotifyEdit *edit, const Section *s, const char *type, struct storaged_error *err)
+{
+        if (edit->op == NOTIFY_ADD && !notify_name_is_valid(edit->name))
+                return error_set_param(err, -EINVAL, "name",
+                                       "invalid name '%s': use up to 32 letters, digits, '-', '_' or '.'", edit->name);
+        if (edit->op == NOTIFY_ADD && s)
+                return error_set_param(err, -EEXIST, "name", "notification target '%s' already exists", edit->name);
+        if ((edit->op == NOTIFY_SET || edit->op == NOTIFY_REMOVE) && !s)
+                return error_set_param(err, -ENOENT, "name", "notification target '%s' does not exist", edit->name);
+        if (str_eq(type, "script") && !edit->is_root)
+                return error_set(err, -EACCES, "Permission check failed: only root@pam may change a script target");
+        json_object_object_foreach (edit->pairs, key, value) {
+                int r = notify_check_property(type, key, json_object_get_string(value), err);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+static void add_pairs(const NotifyEdit *edit, StrBuf *to)
+{
+        json_object_object_foreach (edit->pairs, key, value) {
+                if (value)
+                        strbuf_addf(to, "\t%s %s\n", key, json_object_get_string(value));
+        }
+}
+
+static void rewrite(const NotifyEdit *edit, const TextFile *lines, const Section *s, StrBuf *to)
+{
+        size_t last = s->n_pairs > 0 ? s->pairs[s->n_pairs - 1].line : s->line, pair = 0;
+        bool is_removal = edit->op == NOTIFY_REMOVE;
+
+        for (size_t n = 1; n <= lines->n_lines; n++) {
+                const TextLine *line = &lines->lines[n - 1];
+                bool is_dropped = is_removal && ((n >= s->line && n <= last) || (n + 1 == s->line && line->len == 0));
+
+                if (pair < s->n_pairs && s->pairs[pair].line == n)
+                        is_dropped |= json_object_object_get_ex(edit->pairs, s->pairs[pair++].key, NULL);
+                if (!is_dropped) {
+                        strbuf_add(to, line->s, line->len);
+                        strbuf_addc(to, '\n');
+                }
+                if (n == last && !is_removal)
+                        add_pairs(edit, to);
+        }
+}
+
+static int check_result(const NotifyEdit *edit, const StrBuf *text, struct storaged_error *err)
+{
+        AUTO(notify_config_deinit) NotifyConfig c = { 0 };
+        json_object *target;
+
+        if (notify_config_parse(text->data, text->len, &c) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        target = notify_config_find(&c, edit->name);
+        if (!target)
+                return error_set(
+                        err, -EINVAL,
+                        "target '%s' would be ignored: there can be %u targets of the types webhook, smtp and script",
+                        edit->name, NOTIFY_TARGETS_MAX);
+        json_object_object_foreach (edit->pairs, key, value) {
+                if (!str_eq(json_get_string(target, key), json_object_get_string(value)))
+                        return error_set_param(err, -EINVAL, key,
+                                               "invalid %s: remove blanks at its ends and no-break spaces", key);
+        }
+        return notify_check_target(target, err);
+}
+
+int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err)
+{
+        AUTO(section_file_deinit) SectionFile file = SECTION_FILE_INIT;
+        AUTO(textfile_deinit) TextFile lines = TEXTFILE_INIT;
+        bool is_settings = edit->op == NOTIFY_SETTINGS;
+        const Section *s;
+        const char *type;
+        int r = textfile_read(text, len, 0, &lines);
+
+        if (r >= 0)
+                r = section_file_parse(&lines, &file);
+        if (r < 0)
+                return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
+        s = find_section(&file, edit);
+        type = s ? s->type : is_settings ? NOTIFY_SETTINGS_TYPE : edit->type;
+        r = check_edit(edit, s, type, err);
+        if (r < 0)
+                return r;
+        strbuf_adds(to, ""); /* an empty file is a text, too */
+        if (s) {
+                rewrite(edit, &lines, s, to);
+        } else {
+                strbuf_add(to, lines.text, lines.len);
+                strbuf_addf(to, "%s%s: %s\n", lines.len > 0 ? "\n" : "", type,
+                            is_settings ? NOTIFY_SETTINGS_NAME : edit->name);
+                add_pairs(edit, to);
+        }
+        if (strbuf_error(to) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return is_settings || edit->op == NOTIFY_REMOVE ? 0 : check_result(edit, to, err);
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Carries events to the nodes that have listeners. */
+#include "core/core.h"
+
+typedef struct Monitor Monitor;
+
+typedef struct Relay {
+        LIST_HEAD(, RelayPeer) peers;
+        sd_event_source *timer;
+} Relay;
+
+/* Takes over the subscriptions that the last daemon served. */
+void relay_resume(Monitor *m);
+void relay_deinit(Relay *r);
+/* Sends what is due: there are new events, listeners or members. */
+void relay_advance(Monitor *m);
+/* Whether another node wants this node's events. */
+bool relay_is_feeding(const Monitor *m);
+
+/* Requests of another node. -EINVAL: it is not a member. */
+int relay_subscribe(Monitor *m, const char *node, struct storaged_error *err);
+/* `events` is a JSON array of {type, data}. has_gap: earlier events are missing. */
+int relay_receive(Monitor *m, const char *node, const char *events, bool has_gap, struct storaged_error *err);

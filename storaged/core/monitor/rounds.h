@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The periodic work of a monitored node: it refreshes every status and evaluates the alarms. */
+#include "core/core.h"
+
+typedef struct Monitor Monitor;
+
+typedef struct Rounds {
+        sd_event_source *timer;
+        bool is_running, is_requested;
+        uint64_t scraped_usec; /* until then the metrics count as being in use */
+} Rounds;
+
+/* Whether anybody uses the results. If not, the node has no timer and stays silent. */
+bool rounds_are_wanted(const Monitor *m);
+bool rounds_are_scraped(const Monitor *m);
+/* Somebody has read the metrics. */
+void rounds_note_scrape(Monitor *m);
+/* Reads notifications.cfg and the alarms soon, and makes a round if one is wanted. */
+void rounds_request(Monitor *m);
+/* The same at once, or after the round that is running. */
+void rounds_begin(Monitor *m);

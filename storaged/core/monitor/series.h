@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Usage and latency of one storage at five resolutions, in a fixed size. This is also the layout of its file. Pure. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/str.h"
+
+#define SERIES_POINTS 70 /* of each timeframe, as in Proxmox VE 8 */
+
+typedef enum Timeframe {
+        TIMEFRAME_HOUR,
+        TIMEFRAME_DAY,
+        TIMEFRAME_WEEK,
+        TIMEFRAME_MONTH,
+        TIMEFRAME_YEAR,
+        N_TIMEFRAMES
+} Timeframe;
+
+extern const char *const timeframe_names[N_TIMEFRAMES + 1];
+
+typedef struct SeriesPoint {
+        uint64_t n;  /* samples; 0: unused */
+        double time; /* their mean, in Unix time */
+        double total, used, used_max;
+        float latency, latency_max; /* seconds */
+} SeriesPoint;
+
+typedef struct Series {
+        uint64_t format, location;
+        /* The points that still change are together, so that most updates write one page. */
+        SeriesPoint open[N_TIMEFRAMES];
+        SeriesPoint closed[N_TIMEFRAMES][SERIES_POINTS];
+} Series;
+
+typedef struct Forecast {
+        int64_t span;   /* seconds of history that it rests on; 0: too little for a forecast */
+        int64_t growth; /* bytes a day */
+        int64_t full;   /* Unix time; 0: not within a hundred years */
+} Forecast;
+
+/* Accepts any bytes: drops damaged points, and everything if the format or the location is another one. */
+void series_validate(Series *s, uint64_t location);
+/* `sample` counts as one, whatever its own n is. */
+void series_point_merge(SeriesPoint *p, const SeriesPoint *sample);
+void series_add(Series *s, const SeriesPoint *sample);
+/* Appends the JSON array of GET …/rrddata. */
+void series_format(const Series *s, Timeframe timeframe, bool is_max, int64_t now, StrBuf *to);
+Forecast series_forecast(const Series *s, int64_t now);

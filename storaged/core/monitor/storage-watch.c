@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Compares definitions and statuses with the previous ones, and publishes the differences. */
+#include "core/monitor/storage-watch.h"
+
+#include "base/clock.h"
+#include "core/monitor/fingerprint.h"
+#include "core/monitor/monitor.h"
+#include "core/monitor/timer.h"
+#include "core/storage/status.h"
+#include "core/storage/storage.h"
+#include "wire/json.h"
+
+#define TOUCH_DELAY_USEC (100 * USEC_PER_MSEC)
+/* The usage of a busy storage differs at every probe: changes below a thousandth of its size wait this long. */
+#define SMALL_CHANGE_USEC (30 * USEC_PER_SEC)
+
+WatchedStorage *storage_watch_find(const Monitor *m, const char *id)
+{
+        return strmap_get(&m->storages.by_id, id);
+}
+
+static void watched_remove(StorageWatch *table, WatchedStorage *w)
+{
+        LIST_REMOVE(w, entry);
+        strmap_remove(&table->by_id, &w->by_id);
+        free(w->health);
+        free(w);
+}
+
+static WatchedStorage *watched_add(StorageWatch *table, const char *id)
+{
+        WatchedStorage *w = calloc(1, sizeof(*w) + strlen(id) + 1);
+
+        if (!w)
+                return NULL;
+        memcpy(w->id, id, strlen(id) + 1);
+        LIST_INSERT_HEAD(&table->items, w, entry);
+        strmap_add(&table->by_id, &w->by_id, w->id, w);
+        return w;
+}
+
+void storage_watch_deinit(StorageWatch *table)
+{
+        for (WatchedStorage *w = LIST_FIRST(&table->items), *next; w; w = next) {
+                next = LIST_NEXT(w, entry);
+                watched_remove(table, w);
+        }
+        strmap_deinit(&table->by_id);
+        table->timer = sd_event_source_disable_unref(table->timer);
+}
+
+static void publish_definition(Monitor *m, const char *id, const char *action)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        jsonw_object_begin(&b);
+        jsonw_add_string(&b, "storage", id);
+        jsonw_add_string(&b, "action", action);
+        jsonw_object_end(&b);
+        events_publish(m, EVENT_STORAGE, &b);
+}
+
+static void publish_status(Monitor *m, const StorageConfig *s)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        if (m->events.log && status_add_row(&b, m->core, s) >= 0)
+                events_publish(m, EVENT_STATUS, &b);
+}
+
+static uint64_t definition_of(const StorageConfig *s)
+{
+        uint64_t hash = fingerprint_add(FINGERPRINT_INIT, s->type_name);
+
+        for (size_t i = 0; i < s->n_pairs; i++)
+                hash = fingerprint_add(fingerprint_add(hash, s->pairs[i].key), s->pairs[i].value);
+        return hash;
+}
+
+/* A storage that reuses an id for another place must not inherit its history. Stored in the history's file. */
+static uint64_t location_of(const StorageConfig *s)
+{
+        static const char *const keys[] = { "path", "export", "vgname", "thinpool", "pool", "fs-name" };
+        uint64_t hash = fingerprint_add(FINGERPRINT_INIT, s->type_name);
+
+        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+                hash = fingerprint_add(hash, storage_config_get(s, keys[i]));
+        return hash;
+}
+
+static void take_definition(Monitor *m, const StorageConfig *s)
+{
+        WatchedStorage *old = storage_watch_find(m, s->id), *w = old ? old : watched_add(&m->storages, s->id);
+        uint64_t definition = definition_of(s);
+
+        if (!w || w->definition == definition)
+                return;
+        if (w->location != location_of(s)) {
+                w->minute = (SeriesPoint) { 0 };
+                w->forecast = (Forecast) { 0 };
+        }
+        w->definition = definition;
+        w->location = location_of(s);
+        w->state = 0;
+        publish_definition(m, s->id, old ? "changed" : "added");
+        publish_status(m, s);
+}
+
+void storage_watch_sync(Monitor *m)
+{
+        const Config *config = m->core->config;
+        bool has_removed = false;
+
+        for (WatchedStorage *w = LIST_FIRST(&m->storages.items), *next; w; w = next) {
+                next = LIST_NEXT(w, entry);
+                if (config_find(config, w->id))
+                        continue;
+                publish_definition(m, w->id, "removed");
+                watched_remove(&m->storages, w);
+                has_removed = true;
+        }
+        for (size_t i = 0; i < config->n_storages; i++)
+                take_definition(m, config->storages[i]);
+        if (has_removed)
+                history_prune(m);
+}
+
+static bool has_usage_changed(const WatchedStorage *w, const StorageStatus *now)
+{
+        uint64_t change = now->used_bytes > w->published_used ? now->used_bytes - w->published_used
+                                                              : w->published_used - now->used_bytes;
+
+        return now->total_bytes != w->published_total || change > now->total_bytes / 1000 ||
+               (change > 0 && (w->published_usec == 0 || now_usec() - w->published_usec > SMALL_CHANGE_USEC));
+}
+
+void storage_watch_take_status(Monitor *m, const char *id)
+{
+        const StorageConfig *s = config_find(m->core->config, id);
+        WatchedStorage *w = storage_watch_find(m, id);
+        const StorageStatus *now;
+        uint64_t state;
+
+        if (!s || !w)
+                return;
+        now = storage_get_status(m->core, s);
+        if (now->state == STORAGE_ACTIVE)
+                history_record(m, w, now->total_bytes, now->used_bytes, now->latency_usec);
+        state = fingerprint_add(FINGERPRINT_INIT + now->state, now->reason);
+        if (state == w->state && !has_usage_changed(w, now))
+                return;
+        if (state != w->state) { /* Ceph names its health checks in the reason */
+                w->inspected_usec = 0;
+                inspection_request(m);
+        }
+        w->state = state;
+        w->published_used = now->used_bytes;
+        w->published_total = now->total_bytes;
+        w->published_usec = now_usec();
+        publish_status(m, s);
+}
+
+static void on_refreshed(void *userdata)
+{
+        (void) userdata; /* storage_watch_take_status() has the result */
+}
+
+static int on_touched(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Monitor *m = userdata;
+        WatchedStorage *w;
+
+        (void) source, (void) usec;
+        LIST_FOREACH (w, &m->storages.items, entry) {
+                const StorageConfig *s = w->is_touched ? config_find(m->core->config, w->id) : NULL;
+
+                if (!s)
+                        continue;
+                w->is_touched = false;
+                w->published_usec = 0;
+                storage_refresh(m->core, s, on_refreshed, NULL);
+        }
+        return 0;
+}
+
+void storage_watch_touch(Monitor *m, const char *id)
+{
+        WatchedStorage *w = storage_watch_find(m, id);
+
+        if (!w)
+                return;
+        w->inspected_usec = 0;
+        if (!m->events.log)
+                return;
+        w->is_touched = true;
+        timer_arm(m->core->event, &m->storages.timer, TOUCH_DELAY_USEC, on_touched, m);
+}

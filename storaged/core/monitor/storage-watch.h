@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What monitoring remembers about each storage in storage.cfg. */
+#include "base/strmap.h"
+#include "core/core.h"
+#include "core/monitor/series.h"
+
+typedef struct Monitor Monitor;
+
+typedef struct WatchedStorage {
+        LIST_ENTRY(WatchedStorage) entry;
+        StrMapEntry by_id;
+        uint64_t definition, location, state; /* fingerprints */
+        uint64_t published_used, published_total, published_usec;
+        bool is_touched; /* a volume has changed, so the status is to be refreshed */
+
+        SeriesPoint minute; /* samples that are not in the history yet */
+        Forecast forecast;
+
+        uint64_t inspected_usec; /* 0: an inspection is due */
+        char *health;            /* JSON array of the checks that warn or fail; NULL: unknown */
+        unsigned n_warnings, n_errors;
+        bool are_volumes_known;
+        uint64_t n_volumes, volume_bytes;
+        char id[];
+} WatchedStorage;
+
+typedef struct StorageWatch {
+        LIST_HEAD(, WatchedStorage) items;
+        StrMap by_id;
+        sd_event_source *timer;
+} StorageWatch;
+
+void storage_watch_deinit(StorageWatch *w);
+/* Valid until storage.cfg is read again. NULL if there is none. */
+WatchedStorage *storage_watch_find(const Monitor *m, const char *id);
+/* storage.cfg has changed. */
+void storage_watch_sync(Monitor *m);
+/* The storage's status was refreshed. */
+void storage_watch_take_status(Monitor *m, const char *id);
+/* One of its volumes has changed. */
+void storage_watch_touch(Monitor *m, const char *id);
