@@ -67,6 +67,7 @@ include $(wildcard plugins/*/plugin.mk)
 include udev/udev.mk
 include storaged/notify/notify.mk
 include dist/release.mk
+include web/web.mk
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):[^#]*## /  \1\t/' | expand -t 20 | sort

@@ -13,10 +13,13 @@ deb: ## packages for this machine's Debian release, in build/deb
 apt-repo: ## add them to the apt repository DIR=, signed with the GnuPG key KEY=
 	$(Q)tools/make-apt-repo "$(DEBS)" "$(DIR)" "$(KEY)"
 
-dist: ## source tarball of the last commit, in build/
+dist: ## source tarball of the last commit with the built web interface, in build/
 	$(Q)test -e .git || { echo "make dist needs a git clone" >&2; exit 1; }
-	$(Q)git diff --quiet HEAD || echo "warning: uncommitted changes are not in the tarball" >&2
-	$(Q)mkdir -p $(B) && git archive --prefix=storaged-$(VERSION)/ -o $(TARBALL) HEAD
+	$(Q)git diff --quiet HEAD || echo "warning: uncommitted changes are not in the tarball, except in its built web interface" >&2
+	$(Q)mkdir -p $(B) && git archive --prefix=storaged-$(VERSION)/ -o $(TARBALL:.gz=) HEAD
+	$(Q)tar -rf $(TARBALL:.gz=) --sort=name --owner=root:0 --group=root:0 --mode=u=rwX,go=rX --mtime=@$$(git log -1 --format=%ct) \
+	   --transform='s|^$(WEB)|storaged-$(VERSION)/web/prebuilt|' $(WEB)
+	$(Q)gzip -nf $(TARBALL:.gz=)
 	$(Q)echo $(TARBALL)
 
 # reuse takes the licence of files without an SPDX tag from .reuse/dep5, which has the format of debian/copyright.

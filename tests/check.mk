@@ -13,7 +13,7 @@ asan-programs:
 .PHONY: check-programs asan-programs check-unit check-system check-fault check-fuzz soak-tests
 
 check: check-programs ## all tests; ends with `N passed, N failed, N skipped`
-	$(Q)$(RUN_TESTS) --asan build-asan unit contract abi system fault clusterfs fuzz layers other-debian lab
+	$(Q)$(RUN_TESTS) --asan build-asan unit contract abi system fault clusterfs web fuzz layers other-debian lab
 
 check-fast: all test-binaries contract-binaries $(FUZZ_READY) ## all tests except slow ones and the lab
 	$(Q)$(RUN_TESTS) --fast --fuzz-seconds 1 unit contract abi system fault clusterfs fuzz layers
@@ -64,7 +64,7 @@ run-soak-asan:
 	$(Q)TEST_TIMEOUT=7200 $(RUN_TESTS) system
 
 soak-tests: all ## daemon tests at full counts, without the lab: kill and freeze at every message and step
-	$(Q)COUNT_SCALE=$(or $(COUNT_SCALE),1) TEST_TIMEOUT=7200 $(RUN_TESTS) system fault
+	$(Q)COUNT_SCALE=$(or $(COUNT_SCALE),1) TEST_TIMEOUT=7200 $(RUN_TESTS) system fault web
 
 lint: ## formatting, static checks
 	$(Q)./tools/lint

@@ -12,6 +12,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import debs
+from browser import BUILT, needs_web
 from harness import REPO, main, needs_program, needs_root, run, slow
 from labcase import only_soak
 
@@ -60,6 +61,23 @@ class Release(unittest.TestCase):
             self.assertIn("storagectl ", r.out + r.err)
             self.assertNotIn("pvesm", r.out + r.err)
 
+    @needs_web
+    def test_package_has_the_web_interface(self):
+        run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged_*.deb"), self.dir)
+        run("diff", "-r", BUILT, self.dir / "usr/share/storaged/web")
+        self.assertRegex((self.dir / "usr/share/storaged/web/licenses.txt").read_text(), r"(?s)react-dom .*SIL OPEN FONT LICENSE")
+
+    @needs_clone
+    @needs_web
+    def test_web_interface_is_installed_from_the_tarball_without_node(self):
+        run("tar", "-C", self.dir, "-xf", make("dist", f"B={self.dir}").out.strip())
+        tree = self.dir / f"storaged-{debs.version()}"
+        install = ["install-web", "HAVE_NPM=", f"DESTDIR={self.dir}"]
+        make(*install, cwd=tree)
+        run("diff", "-r", BUILT, self.dir / "usr/share/storaged/web")
+        run("rm", "-r", tree / "web/prebuilt", tree / "build")  # as in a clone
+        self.assertIn("The web interface is left out", make(*install, cwd=tree).err)
+
     @needs_program("apt-ftparchive")
     @needs_program("gpg")
     def test_repository_refuses_bad_input(self):
@@ -83,12 +101,14 @@ class Release(unittest.TestCase):
             self.assertEqual(published.read_text(), "an earlier build")
 
     @needs_clone
+    @needs_web
     @needs_program("reuse")
     def test_bill_of_materials(self):
         text = Path(make("sbom", f"B={self.dir}").out.splitlines()[-1]).read_text(encoding="utf-8")
         entry = text.split("FileName: ./storaged/main.c\n")[1].split("\n\n")[0]
         self.assertIn(hashlib.sha1(run("git", "show", "HEAD:storaged/main.c", cwd=REPO).out.encode()).hexdigest(), entry)
         self.assertEqual(text.count("\nLicenseInfoInFile: GPL-2.0-or-later\n"), text.count("\nFileName: "))
+        self.assertIn("LicenseInfoInFile: MIT\n", text.split("FileName: ./web/prebuilt/index.html\n")[1].split("\n\n")[0])
 
     @needs_clone
     @needs_root()

@@ -1,0 +1,54 @@
+# The web interface (docs/web.md). Only `make web` needs Node.js and the network: the other targets take
+# what it has built, or web/prebuilt, which the source tarball brings.
+WEB := build/web
+WEB_MODULES := web/node_modules/.installed
+WEB_TYPES := web/src/api/openapi.ts
+WEB_SOURCES := $(filter-out $(WEB_TYPES) %.test.ts,$(shell find web/src web/tools -type f)) \
+               web/index.html web/vite.config.ts web/NOTICES.txt
+HAVE_NPM := $(shell command -v npm)
+
+.PHONY: web web-types web-prebuilt web-current install-web check-web
+
+web: $(WEB)/index.html ## build the web interface into build/web (needs Node.js 18 or later, and npm)
+
+web-types: $(WEB_TYPES) ## generate the web interface's types from the OpenAPI document
+
+check-web: all web ## tests of the web interface, in Chromium
+	$(Q)$(RUN_TESTS) web
+
+soak-tests: $(if $(HAVE_NPM),web)
+check-programs: $(if $(HAVE_NPM),web web-types)
+lint: $(if $(HAVE_NPM),web-types)
+
+$(WEB_MODULES): web/package-lock.json
+	$(if $(HAVE_NPM),,$(error The web interface needs Node.js: install the packages nodejs and npm))
+	$(Q)cmp -s $< $@ || (cd web && npm ci >&2)
+	$(Q)cp $< $@
+
+$(WEB)/index.html: $(WEB_SOURCES) $(WEB_MODULES)
+	$(if $(Q),@echo "  VITE    $(WEB)" >&2)
+	$(Q)cd web && node_modules/.bin/vite build --logLevel warn >&2
+
+$(WEB_TYPES): $(B)/openapi.json $(WEB_MODULES)
+	$(Q)web/node_modules/.bin/openapi-typescript $< > $@
+
+all: web-prebuilt
+web-prebuilt:
+ifneq ($(wildcard web/prebuilt),)
+	$(Q)test -e $(WEB)/index.html || { mkdir -p $(WEB) && cp -R web/prebuilt/. $(WEB); }
+else ifeq ($(filter web check check-programs check-web,$(MAKECMDGOALS))$(VARIANT)$(wildcard $(WEB)/index.html),)
+	@echo "The web interface is left out: \`make web\` builds it, with Node.js and npm." >&2
+endif
+
+# Once it has been built here, it is brought up to date before it is installed or packaged.
+WEB_WAS_BUILT := $(and $(HAVE_NPM),$(wildcard $(WEB_MODULES)),$(wildcard $(WEB)/index.html))
+web-current: $(if $(WEB_WAS_BUILT)$(filter web,$(MAKECMDGOALS)),web,web-prebuilt)
+deb: web-current
+dist: web
+install: install-web
+
+install-web: web-current
+	rm -rf $(DESTDIR)$(prefix)/share/storaged/web
+	install -d $(DESTDIR)$(prefix)/share/storaged/web
+	test ! -e $(WEB)/index.html || cp -R $(WEB)/. $(DESTDIR)$(prefix)/share/storaged/web
+	chmod -R u=rwX,go=rX $(DESTDIR)$(prefix)/share/storaged/web
