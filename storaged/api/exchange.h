@@ -34,6 +34,7 @@ typedef struct Exchange {
         bool is_blocked;                    /* suspended until the sink has room, or the answer's stream has data */
         uint64_t progress_usec;             /* when the request, the current piece of its body, or the answer began */
         size_t piece;                       /* bytes since then */
+        bool has_body_ready;                /* the head of the answer is not sent yet, and its body follows at once */
         bool is_translated;                 /* see api/refusal.h */
         uint64_t refused_usec;              /* when an error was sent past the library; 0: none was */
         uint64_t discarded;                 /* bytes of a refused body */

@@ -58,7 +58,7 @@ static void on_peer(void *userdata)
         l->set->wake(l->set->userdata);
 }
 
-/* --- before the first request over TLS */
+/* --- below TLS */
 
 /* Someone has typed http:// instead of https://. */
 static bool link_redirect(Link *l)
@@ -96,12 +96,22 @@ static int on_pull_timeout(gnutls_transport_ptr_t userdata, unsigned ms)
         return 1; /* never wait: on_pull() reports it if there is nothing */
 }
 
-static void link_watch_input(Link *l, gnutls_session_t session)
+/* The library sends head and body as two TCP segments. One costs half as much. */
+static ssize_t on_push(gnutls_transport_ptr_t userdata, const giovec_t *iov, int n)
 {
-        gnutls_transport_ptr_t in, out;
+        const struct msghdr message = { .msg_iov = (struct iovec *) iov, .msg_iovlen = (size_t) n };
+        const Link *l = userdata;
+        bool has_more = l->exchange && l->exchange->has_body_ready;
 
-        gnutls_transport_get_ptr2(session, &in, &out);
-        gnutls_transport_set_ptr2(session, l, out);
+        if (has_more)
+                l->exchange->has_body_ready = false;
+        return sendmsg(l->fd, &message, MSG_NOSIGNAL | (has_more ? MSG_MORE : 0));
+}
+
+static void link_take_transport(Link *l, gnutls_session_t session)
+{
+        gnutls_transport_set_ptr(session, l);
+        gnutls_transport_set_vec_push_function(session, on_push);
         gnutls_transport_set_pull_function(session, on_pull);
         gnutls_transport_set_pull_timeout_function(session, on_pull_timeout);
 }
@@ -179,8 +189,8 @@ Link *link_new(LinkSet *set, struct MHD_Connection *connection)
         if (set->limits) {
                 link_set_address(l,
                                  MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
-                link_watch_input(l,
-                                 MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
+                link_take_transport(
+                        l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
                 limit_strangers(set, &l->origin, set->limits->strangers_per_address);
                 limit_strangers(set, NULL, set->limits->strangers);
         }

@@ -650,6 +650,15 @@ static void request_bridge(Request *r, const char *content_type)
         request_pass_on(r, NULL);
 }
 
+/* Who has just edited a file expects it to be used. The lists of storages, which clients poll, depend on only one. */
+static void freshen(const Request *r)
+{
+        if (r->is_https && !r->to_node && str_eq(r->method, "GET") && str_ends_with(r->route->path, "/storage"))
+                daemon_freshen_storages(r->core);
+        else
+                daemon_freshen(r->core);
+}
+
 void request_dispatch(Request *r, const char *content_type)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -657,7 +666,7 @@ void request_dispatch(Request *r, const char *content_type)
 
         if (r->is_done || r->is_dispatched)
                 return;
-        daemon_freshen(r->core); /* who has just edited storage.cfg expects it to be used */
+        freshen(r);
         if (r->to_node && (r->route->flags & ROUTE_HERE)) {
                 request_bridge(r, content_type);
                 return;

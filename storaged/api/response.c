@@ -194,5 +194,6 @@ enum MHD_Result response_queue(Exchange *x)
         if (is_unchanged(r))
                 return queue(x, MHD_HTTP_NOT_MODIFIED, from_buffer(NULL, 0), false);
         is_packed = compress_body(r);
+        x->has_body_ready = r->body_len > 0 && r->status == MHD_HTTP_OK && !str_eq(r->method, "HEAD");
         return queue(x, r->status, from_buffer(TAKE(r->body), r->body_len), is_packed);
 }

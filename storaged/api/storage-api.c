@@ -97,30 +97,41 @@ static void get_storage(Request *r)
                 request_fail_status(r, 404, "storage", "storage '%s' does not exist", id);
 }
 
+/* The row of a known type is the same for every caller, and a change replaces the whole configuration. */
+static int add_row(const Request *r, StorageConfig *s, StrBuf *rows)
+{
+        AUTO_JSON *row = s->listed ? NULL : storage_to_listed_row(r, s);
+        const char *text = row ? json_text(row) : s->listed;
+
+        if (!text)
+                return -ENOMEM;
+        if (row && s->type)
+                s->listed = strdup(text);
+        jsonw_raw(rows, text, strlen(text));
+        return 0;
+}
+
 static void list_storages(Request *r)
 {
         const char *type = request_get(r, "type");
         const Config *c = r->core->config;
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO(strbuf_deinit) StrBuf rows = STRBUF_INIT;
+        int n = 0;
 
         if (type && !schema_find(r->core->schema, type)) {
                 request_fail_status(r, 400, "type", "unknown storage type '%s'", type);
                 return;
         }
-        for (size_t i = 0; rows && i < c->n_storages; i++) {
-                json_object *row;
-
-                if (type && !str_eq(type, c->storages[i]->type_name))
-                        continue;
-                if (!access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", c->storages[i]->id))
-                        continue;
-                row = storage_to_listed_row(r, c->storages[i]);
-                if (!row || json_object_array_add(rows, row) < 0) {
-                        request_fail(r, -ENOMEM, NULL);
-                        return;
-                }
-        }
-        request_reply_take(r, TAKE(rows));
+        jsonw_array_begin(&rows);
+        for (size_t i = 0; n >= 0 && i < c->n_storages; i++)
+                if ((!type || str_eq(type, c->storages[i]->type_name)) &&
+                    access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", c->storages[i]->id))
+                        n = add_row(r, c->storages[i], &rows);
+        jsonw_array_end(&rows);
+        if (n < 0 || strbuf_error(&rows) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_on_reply(r, &(Reply) { .raw = rows.data, .raw_len = rows.len }, NULL);
 }
 
 /* core checks these properties. They are declared here because some may be JSON arrays, and others are whole files. */

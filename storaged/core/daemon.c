@@ -191,14 +191,25 @@ static int watch(Core *c, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't watch %s: %s", c->paths.cluster, strerror(-r)) : 0;
 }
 
+/*
+ * Without quorum a cluster file system is read-only, so nothing has changed there, and errors should not wait for it.
+ * The next request after that sees the changes.
+ */
+static bool is_read_only(const Core *c)
+{
+        return guard_covers(c->paths.config) && !c->is_config_unknown && !membership_is_quorate(c->members);
+}
+
+void daemon_freshen_storages(Core *c)
+{
+        if (!is_read_only(c))
+                config_freshen(c);
+}
+
 void daemon_freshen(Core *c)
 {
         membership_refresh(c->members);
-        /*
-         * Without quorum a cluster file system is read-only, so nothing has changed there, and errors should not wait
-         * for it. The next request after that sees the changes.
-         */
-        if (guard_covers(c->paths.config) && !c->is_config_unknown && !membership_is_quorate(c->members))
+        if (is_read_only(c))
                 return;
         multipath_config_freshen(c);
         config_freshen(c);

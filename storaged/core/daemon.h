@@ -28,6 +28,8 @@ DEFINE_CLEANUP(Core *, daemon_free)
  * Reads shared files again if they have changed. It checks their times first, so it is cheap enough for every request.
  */
 void daemon_freshen(Core *c);
+/* The same for storage.cfg alone. */
+void daemon_freshen_storages(Core *c);
 /* How many things are not known yet while the daemon starts: states of storages, the members of the cluster. */
 unsigned daemon_count_unknown(const Core *c);
 /* True if Corosync and the cluster file system both have quorum, or if there is no cluster. */

@@ -46,6 +46,7 @@ StorageConfig *storage_config_free(StorageConfig *s)
         free(s->pairs);
         free(s->id);
         free(s->type_name);
+        free(s->listed);
         free(s->broken);
         strlist_deinit(&s->nodes);
         free(s);

@@ -37,6 +37,7 @@ typedef struct StorageConfig {
         bool is_disabled, is_shared;
         bool is_implied; /* `local` with its built-in definition: the file has none, or (`line` is set) a different one
                           */
+        char *listed;    /* its row of GET /storage as text, made on first use */
         StrMapEntry by_id;
 } StorageConfig;
 

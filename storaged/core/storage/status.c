@@ -97,6 +97,15 @@ static void add_trouble(StrBuf *row, const StorageStatus *known)
         jsonw_object_end(row);
 }
 
+/* Exact, and much faster than printing a double. */
+static void add_seconds(StrBuf *row, const char *key, uint64_t usec)
+{
+        jsonw_add_uint(row, key, usec / USEC_PER_SEC);
+        strbuf_addc(row, '.');
+        for (uint64_t unit = USEC_PER_SEC / 10; unit > 0; unit /= 10)
+                strbuf_addc(row, (char) ('0' + usec / unit % 10));
+}
+
 /* The state, its reason, and, if it is active, the figures. */
 static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
 {
@@ -135,7 +144,7 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
                 jsonw_add_double(row, "used_fraction", (double) known->used_bytes / (double) known->total_bytes);
         proof_add_to_row(c, s->id, row);
         if (asked && known->checked_usec)
-                jsonw_add_double(row, "age", (double) (now_usec() - known->checked_usec) / USEC_PER_SEC);
+                add_seconds(row, "age", now_usec() - known->checked_usec);
 }
 
 static int add_row(StrBuf *b, const StatusQuery *q, const StorageConfig *s)
