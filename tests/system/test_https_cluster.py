@@ -12,6 +12,20 @@ from harness import MiB, main, run, wait_until
 from https import FORM_TYPE, Https, add_token, form_around
 from release import first_release
 
+# A slow handshake and an endless header for the port between nodes. Ends when the daemon has closed both.
+UNRULY = r"""
+import contextlib, select, socket, ssl, sys
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+with contextlib.suppress(ConnectionError, ssl.SSLError), context.wrap_socket(socket.create_connection((sys.argv[1], 8016))) as s:
+    s.sendall(b"GET / HTTP/1.1\r\nLong: " + b"a" * (64 << 20))
+    sys.exit("the header was read")
+with socket.create_connection((sys.argv[1], 8016)) as s, contextlib.suppress(ConnectionError):
+    s.sendall(b"\x16\x03\x01\x20\x00")
+    while not select.select([s], [], [], 0.3)[0]:
+        s.send(b"a")
+"""
+
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 class TwoNodes(ClusterTest):
@@ -52,6 +66,11 @@ class TwoNodes(ClusterTest):
                    "n1 shows both fingerprints")
         n2.d.stop()
         self.assertEqual(self.refused(c.request("GET", "/nodes/n2/storage"), 500).json["code"], 595)
+
+    def test_the_port_between_nodes_has_limits_too(self):
+        c = self.begin()
+        run("ip", "netns", "exec", self.nodes[0].netns, sys.executable, "-c", UNRULY, self.nodes[1].ip)
+        self.assertEqual(c.volids("mine"), [])
 
     def test_a_node_of_the_first_release_never_takes_a_user_for_root(self):
         c = self.begin(first_release())

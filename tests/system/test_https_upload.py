@@ -13,6 +13,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import IS_ASAN, GiB, MiB, main, slow, wait_until
 from https import FORM_TYPE, HTTPS_ARGS, Https, HttpsTest, add_token, form_around
+from release import first_release
 
 ISO = {"content": "iso"}
 DATA = os.urandom(MiB)
@@ -105,6 +106,14 @@ class Uploads(HttpsTest):
         self.refused(self.upload(DATA * 8, client=auditor), 403)
         self.refused(self.upload(DATA * 8, name="a.exe"), 400, "filename")
         self.assertEqual(self.d.get("/nodes/n1/tasks", source="all", typefilter="imgupload"), [])
+
+    def test_a_plugin_of_the_first_release_gets_a_complete_file(self):
+        plugins = first_release() + "/plugins"
+        self.d.stop()
+        self.c = Https(self.start_daemon(args=[*HTTPS_ARGS, "--plugin-dir", plugins]), self.token)
+        self.c.done(self.upload(DATA).data)
+        self.assertTrue(self.file.read_bytes() == DATA)
+        self.assertEqual(os.listdir(self.root + "/var/lib/storaged/upload"), [])
 
     def test_a_lost_client_leaves_nothing(self):
         self.begin(2 * MiB).close()
