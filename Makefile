@@ -120,6 +120,10 @@ $(B)/storaged: | $(B)/storaged-login
 $(B)/storaged-login: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/access/verifier/*.c)) $(B)/libstoraged.a
 	$(link) $^ -lcrypt -lpam -lldap -llber $(LIBS_WORKER)
 
+all: $(B)/storaged-fetch
+$(B)/storaged-fetch: $(B)/obj/storaged/fetch/main.o $(B)/libstoraged.a
+	$(link) $^ -lcurl-gnutls -lsystemd $(LIBS_COMMON)
+
 $(B)/pvesm: $(CLI_OBJ) $(B)/libstoraged.a
 	$(link) $^ $(LIBS_PVESM)
 

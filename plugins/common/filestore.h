@@ -115,6 +115,8 @@ int filestore_import_stream(void *self, const struct storaged_import_spec *spec,
                             char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
 int filestore_upload(void *self, const struct storaged_upload_spec *spec, char ret_volname[static STORAGED_VOLNAME_MAX],
                      STORAGED_ERR);
+int filestore_partial(void *self, const struct storaged_partial_spec *spec, int *ret_fd,
+                      char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
 int filestore_set_notes(void *self, STORAGED_VOL, const char *notes, STORAGED_ERR);
 int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGED_ERR);
 
@@ -126,7 +128,8 @@ int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGE
         .delete_snapshot = filestore_delete_snapshot, .list_snapshots = filestore_list_snapshots,               \
         .clone = filestore_clone, .template = filestore_template, .rename = filestore_rename,                   \
         .export_stream = filestore_export_stream, .import_stream = filestore_import_stream,                     \
-        .upload = filestore_upload, .set_notes = filestore_set_notes, .set_protected = filestore_set_protected
+        .upload = filestore_upload, .partial = filestore_partial, .set_notes = filestore_set_notes,             \
+        .set_protected = filestore_set_protected
 
 /* The feature tables; nfs has no subvol. */
 extern const struct storaged_feature_row filestore_features[];

@@ -26,6 +26,7 @@ typedef struct Sweep {
 } Sweep;
 
 static int sweep_dir(Sweep *s, const char *dir);
+static int remove_leftover(void *userdata, const char *rel, bool is_ours);
 
 static int sweep_entry(void *userdata, const char *name, const TreeAttr *attr)
 {
@@ -43,6 +44,8 @@ static int sweep_entry(void *userdata, const char *name, const TreeAttr *attr)
                 guest.is_images = false;
                 return sweep_dir(&guest, rel);
         }
+        if (s->fn == remove_leftover)
+                store_expire_partial(s->fs, name, rel);
         return store_tmp_is_left(s->fs, name, &is_ours) ? s->fn(s->userdata, rel, is_ours) : 0;
 }
 

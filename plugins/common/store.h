@@ -75,3 +75,5 @@ static inline void store_tmp_dropp(StoreTmp *tmp)
 
 /* Removes marks that are older than a day: their checks were killed (mark.c). */
 void store_remove_old_marks(FileStore *fs);
+/* Removes the file `rel` if its name is that of a partial file, and it was abandoned (partial.c). */
+void store_expire_partial(FileStore *fs, const char *name, const char *rel);

@@ -106,20 +106,20 @@ static int receive(FileStore *fs, const struct storaged_upload_spec *spec, int t
         }
 }
 
-static int check_content(FileStore *fs, const struct storaged_upload_spec *spec, STORAGED_VOL, const char *rel,
-                         const char *tmp, struct storaged_error *err)
+int upload_check_content(FileStore *fs, uint32_t content, STORAGED_VOL, const char *rel, const char *tmp,
+                         struct storaged_error *err)
 {
-        uint32_t format = spec->content == STORAGED_CONTENT_IMPORT ? layout_format(vol->format) : 0;
+        uint32_t format = content == STORAGED_CONTENT_IMPORT ? layout_format(vol->format) : 0;
         TreeAttr side;
 
-        if (spec->content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0)
+        if (content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0)
                 return error_set(err, -EPERM, "backup \"%s\" is protected and can't be replaced", vol->volname);
         if (!(format & (STORAGED_FORMAT_QCOW2 | STORAGED_FORMAT_VMDK)))
                 return 0;
         return import_check_image(fs, fs->data, tmp, format, STORAGED_SIZE_UNKNOWN, err);
 }
 
-static int name_volume(FileStore *fs, const struct storaged_upload_spec *spec, struct storaged_volname *ret,
+int upload_name_volume(FileStore *fs, uint32_t content, const char *filename, struct storaged_volname *ret,
                        struct storaged_error *err)
 {
         char volname[STORAGED_VOLNAME_MAX];
@@ -128,18 +128,18 @@ static int name_volume(FileStore *fs, const struct storaged_upload_spec *spec, s
         int n;
 
         for (int i = 0; i < LAYOUT_N_CONTENTS; i++)
-                if (layout_contents[i].content == spec->content && spec->content != STORAGED_CONTENT_IMAGES &&
-                    spec->content != STORAGED_CONTENT_ROOTDIR)
+                if (layout_contents[i].content == content && content != STORAGED_CONTENT_IMAGES &&
+                    content != STORAGED_CONTENT_ROOTDIR)
                         word = layout_contents[i].name;
         if (!word)
                 return error_set_param(err, -EINVAL, "content",
                                        "only iso, vztmpl, backup, snippets and import can be uploaded");
-        n = snprintf(volname, sizeof(volname), "%s/%s", word, spec->filename);
-        if (n < 0 || (size_t) n >= sizeof(volname) || strchr(spec->filename, '/') || spec->filename[0] == '.')
+        n = snprintf(volname, sizeof(volname), "%s/%s", word, filename);
+        if (n < 0 || (size_t) n >= sizeof(volname) || strchr(filename, '/') || filename[0] == '.')
                 return error_set_param(err, -EINVAL, "filename",
                                        "\"%.64s\" is not a valid file name: it must not contain a slash, begin with a "
                                        "dot or be too long",
-                                       spec->filename);
+                                       filename);
         ret->size = (uint32_t) sizeof(*ret);
         if (fs->host->parse_volname(fs->host->handle, volname, ret, &why) < 0)
                 return error_set_param(err, -EINVAL, "filename", "%s", why.text);
@@ -154,7 +154,7 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
         AUTO(closep) int fd = -EBADF;
         struct storaged_volname vol = { .size = sizeof(vol) };
         char rel[TREE_PATH_MAX];
-        int r = name_volume(fs, spec, &vol, err);
+        int r = upload_name_volume(fs, spec->content, spec->filename, &vol, err);
 
         if (r == 0)
                 r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
@@ -179,7 +179,7 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
                                  vol.volname);
         if (r < 0)
                 return store_fail(fs, err, r, "write", rel);
-        r = check_content(fs, spec, &vol, rel, tmp.rel, err);
+        r = upload_check_content(fs, spec->content, &vol, rel, tmp.rel, err);
         if (r == 0)
                 r = store_fault(fs, "upload.written", err);
         if (r < 0)

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -209,4 +210,14 @@ const char *fs_strerror(int r)
         if (r == -ENOTCONN)
                 return "the cluster file system is not running here";
         return strerror(-r);
+}
+
+int fs_open_memory(const void *data, size_t len)
+{
+        AUTO(closep) int fd = memfd_create("storaged", MFD_CLOEXEC);
+        int r = fd < 0 ? -errno : fs_write_all(fd, data, len);
+
+        if (r < 0)
+                return r;
+        return lseek(fd, 0, SEEK_SET) < 0 ? -errno : TAKE_FD(fd);
 }

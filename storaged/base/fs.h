@@ -31,6 +31,8 @@ int fs_write_atomic(const char *path, const void *data, size_t len, mode_t mode)
 int fs_write_fenced(const char *path, const void *data, size_t len, mode_t mode, const Fence *fence);
 /* Writes everything, also when interrupted. */
 int fs_write_all(int fd, const void *data, size_t len);
+/* A descriptor, at offset 0, of a file in memory with this content; or -errno. */
+int fs_open_memory(const void *data, size_t len);
 /* Creates the directory and its parents; existing ones are left as they are. */
 int fs_mkdir_p(const char *path, mode_t mode);
 /* A no-op in the cluster directory: what was changed there is already on the other nodes. */

@@ -146,6 +146,26 @@ int call_import(Call *c)
         return r < 0 ? r : call_reply_volume(c, made);
 }
 
+int call_file_name(Call *c, uint32_t *ret_content, const char **ret_name)
+{
+        const char *content = NULL;
+        int r;
+
+        r = args_string(c->args, "content", &content, c->err);
+        if (r < 0)
+                return r;
+        *ret_content = content_from_string(content);
+        if (!(*ret_content & c->ops->contents & ~(uint32_t) (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
+                return error_set_param(c->err, -EINVAL, "content", "type %s does not accept files of content '%.32s'",
+                                       c->ops->name, content);
+        r = args_name(c->args, "filename", ret_name, c->err);
+        if (r < 0)
+                return r;
+        if (!*ret_name)
+                return error_set_param(c->err, -EINVAL, "filename", "a filename is required");
+        return 0;
+}
+
 /* The uploaded file, given by a descriptor or a path. */
 static int call_upload_file(Call *c, int *ret, uint64_t *ret_bytes)
 {
@@ -203,22 +223,12 @@ int call_upload(Call *c)
 {
         UploadSource source = { .fd = c->fd };
         struct storaged_upload_spec spec = { .size = sizeof(spec) };
-        const char *content = NULL;
         char made[STORAGED_VOLNAME_MAX] = "";
         int r;
 
-        r = args_string(c->args, "content", &content, c->err);
+        r = call_file_name(c, &spec.content, &spec.filename);
         if (r < 0)
                 return r;
-        spec.content = content_from_string(content);
-        if (!(spec.content & c->ops->contents & ~(uint32_t) (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
-                return error_set_param(c->err, -EINVAL, "content", "type %s does not accept files of content '%.32s'",
-                                       c->ops->name, content);
-        r = args_name(c->args, "filename", &spec.filename, c->err);
-        if (r < 0)
-                return r;
-        if (!spec.filename)
-                return error_set_param(c->err, -EINVAL, "filename", "a filename is required");
         if (c->fd >= 0 && json_get(c->args, "expected") && (c->ops->flags & STORAGED_PLUGIN_STREAMS_UPLOAD)) {
                 spec.fd = -1;
                 spec.bytes = json_get_uint(c->args, "expected", 0);

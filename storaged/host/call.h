@@ -94,3 +94,13 @@ int call_set_protected(Call *c);
 int call_export(Call *c);
 int call_import(Call *c);
 int call_upload(Call *c);
+/* The arguments "content" and "filename", checked. */
+int call_file_name(Call *c, uint32_t *ret_content, const char **ret_name);
+
+/* call-partial.c */
+int call_partial_append(Call *c);
+int call_partial_finish(Call *c);
+int call_partial_discard(Call *c);
+
+/* call-fetch.c */
+int call_fetch(Call *c);

@@ -49,6 +49,7 @@ const PluginOperation plugin_operations[] = {
         { OP(export_stream), false, true },
         { OP(import_stream), false, true },
         { OP(upload), false, true },
+        { OP(partial), false, true },
         { OP(set_notes), false, true },
         { OP(set_protected), false, true },
         { OP(act), false, true },

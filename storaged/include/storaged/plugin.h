@@ -148,6 +148,23 @@ struct storaged_difference_spec {
         bool with_snapshots; /* include the snapshots between the two */
 };
 
+enum storaged_partial_step {
+        STORAGED_PARTIAL_OPEN = 1,    /* for reading and writing, if it exists */
+        STORAGED_PARTIAL_CREATE,      /* the same, but a missing one is created */
+        STORAGED_PARTIAL_OPEN_VOLUME, /* the volume that it would become, for reading, if it exists */
+        STORAGED_PARTIAL_PUBLISH,     /* check it like an upload, and make it the volume; -EEXIST */
+        STORAGED_PARTIAL_REPLACE,     /* the same, but an existing volume is replaced */
+        STORAGED_PARTIAL_DISCARD,     /* also succeeds if there is none */
+};
+
+struct storaged_partial_spec {
+        uint32_t size;
+        uint32_t step;        /* enum storaged_partial_step */
+        uint32_t content;     /* as for an upload */
+        const char *filename; /* as for an upload */
+        const char *key;      /* 40 hexadecimal digits; the host never uses one key twice at the same time */
+};
+
 struct storaged_upload_spec {
         uint32_t size;
         uint32_t content;     /* ISO, VZTMPL, SNIPPETS, IMPORT, BACKUP: one bit */
@@ -395,6 +412,13 @@ struct storaged_plugin {
                            struct storaged_identity *ret_identity, STORAGED_ERR);
         /* The fields that a form shows at once, in their order. NULL: required properties, id, content and nodes. */
         const struct storaged_field *form;
+        /*
+         * Keeps a file that the host fills in several calls: a resumable upload or a download. It is not listed until
+         * it is published, and should be removed some time after its last change. A step that opens a regular file sets
+         * *ret_fd, which the host closes. Every step returns the name of the future volume.
+         */
+        int (*partial)(void *self, const struct storaged_partial_spec *spec, int *ret_fd,
+                       char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
         /* append only */
 };
 

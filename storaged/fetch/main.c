@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * storaged-fetch downloads one URL into an open file. It is a program of its own so that neither the daemon nor every
+ * worker carries libcurl, and it runs without capabilities.
+ *
+ * stdin has {"url", "proxy"?, "verify", "checksum"?, "fd"}: a URL may contain a password, so it is not an argument.
+ * stdout gets lines of "DONE TOTAL" in bytes. The last line of stderr says why it failed; the exit status is ENOSPC
+ * if the storage is full.
+ *
+ * A broken transfer is resumed only if parts of two different files can't be joined unnoticed: the server must have
+ * named the file's version (If-Range), or the caller verifies a checksum. Otherwise it starts again.
+ */
+#include <curl/curl.h>
+#include <errno.h>
+#include <linux/capability.h>
+#include <stdio.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <storaged/error.h>
+
+#include "base/clock.h"
+#include "base/fs.h"
+#include "wire/json.h"
+
+#define PROTOCOLS "http,https"
+#define FRUITLESS_ATTEMPTS_MAX 3
+#define REPORT_USEC (500 * USEC_PER_MSEC)
+
+typedef struct Fetch {
+        CURL *curl;
+        int fd;
+        off_t offset;   /* the size of the file */
+        off_t total;    /* 0: unknown */
+        char *if_range; /* the header that names the version in the file; or NULL */
+        bool has_checksum, has_begun, must_restart;
+        uint64_t reported_usec;
+        struct storaged_error err; /* our own failure; it is final */
+        char curl_error[CURL_ERROR_SIZE];
+} Fetch;
+
+/* Valid until the next call; "" if there is none. */
+static const char *get_header(const Fetch *f, const char *name)
+{
+        struct curl_header *h;
+
+        return curl_easy_header(f->curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK ? h->value : "";
+}
+
+static long get_status(const Fetch *f)
+{
+        long status = 0;
+
+        (void) curl_easy_getinfo(f->curl, CURLINFO_RESPONSE_CODE, &status);
+        return status;
+}
+
+static int restart(Fetch *f)
+{
+        f->offset = 0;
+        free(TAKE(f->if_range));
+        if (ftruncate(f->fd, 0) < 0 || lseek(f->fd, 0, SEEK_SET) < 0)
+                return error_set(&f->err, -errno, "can't write to the storage: %m");
+        return 0;
+}
+
+static void note_version(Fetch *f)
+{
+        const char *version = get_header(f, "ETag");
+
+        if (!*version)
+                version = get_header(f, "Last-Modified");
+        if (*version && !str_skip(version, "W/") && !str_has_control(version))
+                (void) str_printf(&f->if_range, "If-Range: %s", version);
+}
+
+/* The headers have arrived: decides where the body belongs. */
+static int begin_body(Fetch *f)
+{
+        long long first, total;
+        curl_off_t length = -1;
+
+        f->has_begun = true;
+        if (get_status(f) == 206 && f->offset > 0) {
+                f->must_restart =
+                        sscanf(get_header(f, "Content-Range"), "bytes %18lld-%*[0-9]/%18lld", &first, &total) != 2 ||
+                        first != f->offset;
+                f->total = f->must_restart ? 0 : total;
+                return f->must_restart ? -ERANGE : 0;
+        }
+        if (get_status(f) != 200)
+                return error_set(&f->err, -EPROTO, "the server answered with status %ld", get_status(f));
+        (void) curl_easy_getinfo(f->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+        f->total = length > 0 ? length : 0;
+        if (restart(f) == 0)
+                note_version(f);
+        return f->err.code;
+}
+
+static size_t on_data(char *data, size_t size, size_t n, void *userdata)
+{
+        Fetch *f = userdata;
+        int r;
+
+        if (!f->has_begun && begin_body(f) < 0)
+                return 0;
+        r = fs_write_all(f->fd, data, size * n);
+        if (r < 0) {
+                (void) error_set(&f->err, r, "can't write to the storage: %s", strerror(-r));
+                return 0;
+        }
+        f->offset += (off_t) (size * n);
+        if (now_usec() - f->reported_usec >= REPORT_USEC) {
+                f->reported_usec = now_usec();
+                if (dprintf(STDOUT_FILENO, "%lld %lld\n", (long long) f->offset, (long long) f->total) < 0)
+                        return 0; /* the worker is gone */
+        }
+        return size * n;
+}
+
+static CURLcode attempt(Fetch *f)
+{
+        struct curl_slist *headers = f->if_range ? curl_slist_append(NULL, f->if_range) : NULL;
+        char range[32];
+        CURLcode code;
+
+        (void) snprintf(range, sizeof(range), "%lld-", (long long) f->offset);
+        f->has_begun = f->must_restart = false;
+        (void) curl_easy_setopt(f->curl, CURLOPT_HTTPHEADER, headers);
+        (void) curl_easy_setopt(f->curl, CURLOPT_RANGE, f->offset > 0 && (headers || f->has_checksum) ? range : NULL);
+        code = curl_easy_perform(f->curl);
+        curl_slist_free_all(headers);
+        if (get_status(f) == 416 && f->offset > 0)
+                f->must_restart = true;
+        else if (code == CURLE_OK && !f->has_begun)
+                (void) begin_body(f);
+        if (f->must_restart) {
+                (void) restart(f);
+                return CURLE_RANGE_ERROR;
+        }
+        return code == CURLE_OK && f->total > 0 && f->offset != f->total ? CURLE_PARTIAL_FILE : code;
+}
+
+static bool is_transient(const Fetch *f, CURLcode code)
+{
+        switch (code) {
+        case CURLE_PARTIAL_FILE:
+        case CURLE_RANGE_ERROR:
+        case CURLE_RECV_ERROR:
+        case CURLE_SEND_ERROR:
+        case CURLE_GOT_NOTHING:
+        case CURLE_HTTP2_STREAM:
+                return true;
+        case CURLE_OPERATION_TIMEDOUT:
+        case CURLE_COULDNT_CONNECT: /* before the first byte, the address is more likely wrong */
+                return f->offset > 0;
+        default:
+                return code == CURLE_HTTP_RETURNED_ERROR && get_status(f) >= 500 && f->offset > 0;
+        }
+}
+
+static int download(Fetch *f)
+{
+        unsigned n_fruitless = 0;
+        off_t farthest = f->offset;
+
+        for (;;) {
+                CURLcode code = attempt(f);
+
+                if (code == CURLE_OK || f->err.code)
+                        return f->err.code;
+                n_fruitless = f->offset > farthest ? 0 : n_fruitless + 1;
+                farthest = f->offset > farthest ? f->offset : farthest;
+                if (code == CURLE_UNSUPPORTED_PROTOCOL)
+                        return error_set(&f->err, -EPROTO, "only http and https are allowed, also after a redirect");
+                if (!is_transient(f, code) || n_fruitless > FRUITLESS_ATTEMPTS_MAX)
+                        return error_set(&f->err, -EIO, "%s",
+                                         f->curl_error[0] ? f->curl_error : curl_easy_strerror(code));
+                (void) sleep(n_fruitless * n_fruitless);
+        }
+}
+
+static int configure(Fetch *f, json_object *order)
+{
+        long verify = json_get_bool(order, "verify", true);
+        CURL *c = f->curl;
+
+        if (!c || curl_easy_setopt(c, CURLOPT_URL, json_get_string(order, "url")) ||
+            curl_easy_setopt(c, CURLOPT_PROXY, json_get_string(order, "proxy")) ||
+            curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, PROTOCOLS) ||
+            curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR, PROTOCOLS) ||
+            curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L) || curl_easy_setopt(c, CURLOPT_MAXREDIRS, 10L) ||
+            curl_easy_setopt(c, CURLOPT_SSL_VERIFYPEER, verify) ||
+            curl_easy_setopt(c, CURLOPT_SSL_VERIFYHOST, 2 * verify) || curl_easy_setopt(c, CURLOPT_FAILONERROR, 1L) ||
+            curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, 30L) || curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L) ||
+            curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, 60L) ||
+            curl_easy_setopt(c, CURLOPT_USERAGENT, "storaged/" STORAGED_VERSION) ||
+            curl_easy_setopt(c, CURLOPT_ERRORBUFFER, f->curl_error) ||
+            curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_data) || curl_easy_setopt(c, CURLOPT_WRITEDATA, f))
+                return error_set(&f->err, -EINVAL, "can't set up libcurl");
+        return 0;
+}
+
+static int run(Fetch *f)
+{
+        struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+        struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = { 0 };
+        AUTO_JSON *order = json_object_from_fd(STDIN_FILENO);
+
+        f->has_checksum = json_get(order, "checksum") != NULL;
+        f->fd = (int) json_get_int(order, "fd", -1);
+        f->offset = lseek(f->fd, 0, SEEK_END);
+        if (f->offset < 0)
+                return error_set(&f->err, -EINVAL, "storaged-fetch is only run by storaged");
+        if (syscall(SYS_capset, &header, none) < 0)
+                return error_set(&f->err, -errno, "can't drop capabilities: %m");
+        f->curl = curl_easy_init();
+        return configure(f, order) < 0 ? f->err.code : download(f);
+}
+
+int main(void)
+{
+        Fetch f = { .err = STORAGED_ERROR_INIT };
+        int r = run(&f);
+
+        if (r < 0)
+                fprintf(stderr, "%s\n", f.err.text);
+        curl_easy_cleanup(f.curl);
+        free(f.if_range);
+        if (r == -ENOSPC || r == -EDQUOT)
+                return ENOSPC;
+        return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+}
