@@ -112,6 +112,10 @@ const struct storaged_action multipath_actions[] = {
         { .name = "lun-prove",
           .summary = "Scan a LUN's former paths, and check whether it still exists",
           .params = prove_params },
+        { .name = "disks",
+          .summary = "List all disks and partitions of this node",
+          .flags = STORAGED_ACTION_READ,
+          .params = no_params },
         { .name = "doctor",
           .summary = "Check this node's LUNs and its multipath",
           .flags = STORAGED_ACTION_READ,
@@ -130,11 +134,20 @@ static const struct {
         const char *name;
         int (*run)(Act *a);
 } runs[] = {
-        { "inventory", act_inventory }, { "lun-check", act_check },           { "lun-scan", act_scan },
-        { "lun-rescan", act_rescan },   { "lun-resize-map", act_resize_map }, { "lun-block", act_block },
-        { "lun-unblock", act_unblock }, { "lun-flush", act_flush },           { "lun-delete", act_delete },
-        { "lun-prove", act_prove },     { "config-apply", act_apply },        { "config-check", act_check_config },
+        { "inventory", act_inventory },
+        { "lun-check", act_check },
+        { "lun-scan", act_scan },
+        { "lun-rescan", act_rescan },
+        { "lun-resize-map", act_resize_map },
+        { "lun-block", act_block },
+        { "lun-unblock", act_unblock },
+        { "lun-flush", act_flush },
+        { "lun-delete", act_delete },
+        { "lun-prove", act_prove },
+        { "config-apply", act_apply },
+        { "config-check", act_check_config },
         { "doctor", act_doctor },
+        { "disks", act_disks },
 };
 
 /* True for all actions except those that only read, or write configuration files. */

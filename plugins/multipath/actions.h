@@ -57,6 +57,9 @@ bool act_is_recorded(const struct storaged_host *host);
 int act_wwid(Act *a, const char **ret);
 int act_inventory(Act *a);
 
+/* --- act-disks.c */
+int act_disks(Act *a);
+
 /* --- act-check.c */
 /* Asks every path of the LUN for its identity; free *ret. */
 int act_ask_paths(json_object *lun, LiveDisk **ret, size_t *ret_n);

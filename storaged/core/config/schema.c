@@ -43,6 +43,7 @@ const char *const schema_operation_names[SCHEMA_OP_MAX] = {
         "get_client",
         "fence",
         "export_difference",
+        "partial",
 };
 
 const char *const schema_sharing_names[SCHEMA_N_SHARINGS] = { "no", "flag", "always" };

@@ -37,6 +37,10 @@ static bool filter_matches(const TaskFilter *f, const Task *t)
                 return false;
         if (f->vmid && !is_about_guest(t->fields.id, f->vmid))
                 return false;
+        if (f->outcomes && !strstr(f->outcomes, t->is_running                  ? "unknown"
+                                                : str_eq(t->exit_status, "OK") ? "ok"
+                                                                               : "error"))
+                return false;
         if (f->only_errors && (t->is_running || str_eq(t->exit_status, "OK")))
                 return false;
         return (!f->since || t->fields.start >= f->since) && (!f->until || t->fields.start <= f->until);

@@ -58,6 +58,7 @@ unsigned task_store_count_running(const TaskStore *s, uint64_t begun_usec);
 typedef struct TaskFilter {
         const char *type, *user, *source; /* source: "active", "archive", "all" */
         uint32_t vmid;
+        const char *outcomes; /* a list of "ok", "error", "unknown" (running); NULL: any */
         bool only_errors;
         uint64_t since, until; /* seconds, 0: any */
         uint64_t start, limit;

@@ -116,6 +116,8 @@ static int node_to_status_json(const Member *m, json_object **ret)
                 r = json_add_string(o, "name", m->name);
         if (r >= 0)
                 r = json_add_uint(o, "nodeid", m->id);
+        if (r >= 0)
+                r = json_add_string(o, "level", ""); /* of a subscription; Prometheus' exporter fails without it */
         if (r >= 0 && m->ip[0])
                 r = json_add_string(o, "ip", m->ip);
         if (r >= 0)

@@ -23,11 +23,12 @@ static int list_dir(enum guests_patience patience, const char *path, StrList *re
         return patience == GUESTS_GLANCE ? fs_glance_dir(path, ret) : fs_list_dir(path, ret);
 }
 
-static int add_node(enum guests_patience patience, const char *nodes, const char *node, VmidVec *vmids)
+static int add_node(enum guests_patience patience, const char *nodes, const char *node, const char *kind,
+                    VmidVec *vmids)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/%s/lxc", nodes, node);
+        int r = str_printf(&path, "%s/%s/%s", nodes, node, kind);
 
         if (r >= 0)
                 r = list_dir(patience, path, &names);
@@ -97,7 +98,8 @@ int guests_find_node(const Paths *p, enum guests_patience patience, uint32_t vmi
         return 0;
 }
 
-int guests_container_vmids(const Paths *p, enum guests_patience patience, uint32_t **ret, size_t *ret_n)
+static int list_vmids(const Paths *p, enum guests_patience patience, const char *const *kinds, uint32_t **ret,
+                      size_t *ret_n)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *nodes = NULL;
@@ -110,8 +112,8 @@ int guests_container_vmids(const Paths *p, enum guests_patience patience, uint32
         if (r == -ENOENT || r == -ENOTDIR)
                 r = 0;
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                if (names.items[i][0] != '.')
-                        r = add_node(patience, nodes, names.items[i], &vmids);
+                for (size_t k = 0; r >= 0 && kinds[k] && names.items[i][0] != '.'; k++)
+                        r = add_node(patience, nodes, names.items[i], kinds[k], &vmids);
         if (r < 0) {
                 VEC_DEINIT(&vmids);
                 return r;
@@ -124,4 +126,14 @@ int guests_container_vmids(const Paths *p, enum guests_patience patience, uint32
         *ret = vmids.items;
         *ret_n = n;
         return 0;
+}
+
+int guests_container_vmids(const Paths *p, enum guests_patience patience, uint32_t **ret, size_t *ret_n)
+{
+        return list_vmids(p, patience, (const char *const[]) { "lxc", NULL }, ret, ret_n);
+}
+
+int guests_all_vmids(const Paths *p, uint32_t **ret, size_t *ret_n)
+{
+        return list_vmids(p, GUESTS_READ, (const char *const[]) { "lxc", "qemu-server", NULL }, ret, ret_n);
 }

@@ -15,6 +15,8 @@ enum guests_patience { GUESTS_READ, GUESTS_GLANCE };
 
 /* The ids of all nodes/<node>/lxc/<vmid>.conf, sorted; the caller frees *ret, which is NULL if there are none. */
 int guests_container_vmids(const Paths *p, enum guests_patience patience, uint32_t **ret, size_t *ret_n);
+/* The same, including virtual machines. */
+int guests_all_vmids(const Paths *p, uint32_t **ret, size_t *ret_n);
 /*
  * The node that has nodes/<node>/{qemu-server,lxc}/<vmid>.conf. `first` (or NULL) is tried first, because a guest may
  * be seen on two nodes while it migrates. -ENOENT: on none; other errors: it can't be read. ret_kind (or NULL): the

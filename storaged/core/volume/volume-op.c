@@ -48,6 +48,11 @@ const VolumeOp volume_ops[VOLUME_OP_MAX] = {
         [VOLUME_HEALTH] = { "health", NULL, SCHEMA_OP_HEALTH, 60, OP_CONTROL },
         [VOLUME_REPAIR] = { "repair", NULL, SCHEMA_OP_REPAIR, 120, OP_DATA | OP_LOCKED | OP_USAGE },
         [VOLUME_HANDOVER] = { "migrate", NULL, -1, 60, OP_VOLUME | OP_DATA | OP_LOCKED | OP_LEASED },
+        [VOLUME_PARTIAL_APPEND] = { "partial_append", NULL, SCHEMA_OP_PARTIAL, 60, OP_DATA },
+        [VOLUME_PARTIAL_FINISH] = { "partial_finish", "imgupload", SCHEMA_OP_PARTIAL, 0,
+                                    OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE },
+        [VOLUME_PARTIAL_DISCARD] = { "partial_discard", NULL, SCHEMA_OP_PARTIAL, 60, OP_DATA },
+        [VOLUME_FETCH] = { "fetch", "download", SCHEMA_OP_PARTIAL, 0, OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE },
 };
 
 int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storaged_error *err)

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* All disks of this node, local ones too, with Proxmox VE's names for what lsblk reports. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "multipath/actions.h"
+
+#define COLUMNS "NAME,TYPE,SIZE,MODEL,VENDOR,SERIAL,WWN,ROTA,TRAN,PTTYPE,FSTYPE,MOUNTPOINT"
+
+/* NULL: nothing. lsblk learns a disk's content from udev; without that, no disk may be called unused. */
+static const char *find_use(json_object *device, bool has_udev)
+{
+        const char *signature = json_get_string(device, "fstype");
+        json_object *children = json_get(device, "children");
+
+        if (signature)
+                return str_eq(signature, "LVM2_member") ? "LVM" : str_eq(signature, "zfs_member") ? "ZFS" : signature;
+        if (json_get(device, "mountpoint"))
+                return "mounted";
+        if (children)
+                return str_eq(act_text(json_object_array_get_idx(children, 0), "type"), "part") ? "partitions"
+                                                                                                : "Device Mapper";
+        return has_udev ? NULL : "unknown";
+}
+
+static const char *find_type(json_object *disk)
+{
+        const char *transport = act_text(disk, "tran");
+
+        if (str_eq(transport, "nvme") || str_eq(transport, "usb"))
+                return transport;
+        return json_get_bool(disk, "rota", false) ? "hdd" : "ssd";
+}
+
+static int add_row(json_object *rows, json_object *device, const char *parent, bool has_udev)
+{
+        static const char *const texts[] = { "model", "vendor", "serial", "wwn" };
+        AUTO_JSON *row = json_object_new_object();
+
+        if (json_add_string(row, "devpath", act_text(device, "name")) < 0 ||
+            json_add_string(row, "parent", parent) < 0 ||
+            json_add_string(row, "type", parent ? "partition" : find_type(device)) < 0 ||
+            json_add_uint(row, "size", json_get_uint(device, "size", 0)) < 0 ||
+            json_add_bool01(row, "gpt", str_eq(act_text(device, "pttype"), "gpt")) < 0 ||
+            json_add_bool01(row, "mounted", json_get(device, "mountpoint") != NULL) < 0 ||
+            json_add_string(row, "used", find_use(device, has_udev)) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+                if (json_add_string(row, texts[i],
+                                    json_get(device, texts[i]) ? act_text(device, texts[i]) : "unknown") < 0)
+                        return -ENOMEM;
+        return json_push(rows, TAKE(row));
+}
+
+static int add_devices(json_object *rows, json_object *devices, const char *parent, bool has_udev)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && devices && i < json_object_array_length(devices); i++) {
+                json_object *device = json_object_array_get_idx(devices, i);
+
+                if (!str_eq(act_text(device, "type"), parent ? "part" : "disk"))
+                        continue;
+                r = add_row(rows, device, parent, has_udev);
+                if (r >= 0 && !parent)
+                        r = add_devices(rows, json_get(device, "children"), act_text(device, "name"), has_udev);
+        }
+        return r;
+}
+
+int act_disks(Act *a)
+{
+        const char *const argv[] = { "lsblk", "--json", "--bytes", "--paths", "--output", COLUMNS, NULL };
+        struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1 };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = a->host->proc_run(a->host->handle, &proc, &result, a->err);
+        AUTO(freep) char *out = result.out;
+        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *report = NULL;
+
+        if (r < 0)
+                return r;
+        if (result.status != 0 || (result.out_len > 0 && json_parse(out, result.out_len, &report) < 0))
+                return error_set(a->err, -EIO, "can't list the disks: %s",
+                                 result.status ? result.last_error : "lsblk printed invalid JSON");
+        r = add_devices(rows, json_get(report, "blockdevices"), NULL, access("/run/udev/data", F_OK) == 0);
+        return r < 0 ? r : json_add_new(a->reply, "disks", TAKE(rows));
+}

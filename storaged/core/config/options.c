@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The options are needed so rarely that the file is read each time. */
+#include "core/config/options.h"
+
+#include <errno.h>
+
+#include "wire/datacenter.h"
+
+#define FILE_MAX (1u << 20)
+
+static int read_options(Core *c, void *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+        int r = str_printf(&path, "%s/datacenter.cfg", c->paths.cluster);
+
+        if (r >= 0)
+                r = fs_read_file(path, FILE_MAX, &text, &len);
+        if (r >= 0 || r == -ENOENT)
+                r = datacenter_parse(text ? text : "", len, ret);
+        return r < 0 ? error_set(err, r, "can't read %s/datacenter.cfg: %s", c->paths.cluster, fs_strerror(r)) : 0;
+}
+
+int job_read_options(Job *j, json_object **ret, struct storaged_error *err)
+{
+        return job_aside(j, read_options, ret, err);
+}

@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The cluster's options in datacenter.cfg. storaged only reads them. */
+#include "core/job/job.h"
+
+/* A missing file has no options. */
+int job_read_options(Job *j, json_object **ret, struct storaged_error *err);

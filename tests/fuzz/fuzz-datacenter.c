@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Any bytes as datacenter.cfg give options that can be sent as JSON. */
+#include <assert.h>
+
+#include "wire/datacenter.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+        AUTO_JSON *options = NULL;
+        const char *text;
+
+        assert(datacenter_parse((const char *) data, size, &options) == 0);
+        text = json_text(options);
+        assert(json_is_utf8(text, strlen(text)));
+        return 0;
+}
