@@ -33,7 +33,7 @@ static void prune(Request *r)
 
 /* --- upload */
 
-static const char *const upload_contents[] = { "iso", "vztmpl", "import", NULL };
+const char *const upload_contents[] = { "iso", "vztmpl", "import", NULL };
 
 /* A file may have any extension with which a listing of that content shows it. */
 static bool has_extension_of(const char *content, const char *name)
@@ -58,7 +58,7 @@ static bool has_extension_of(const char *content, const char *name)
         return false;
 }
 
-static int check_target(const Request *r, const char *content, const char *name, struct storaged_error *err)
+int content_check_target(const Request *r, const char *content, const char *name, struct storaged_error *err)
 {
         const char *id = request_get(r, "storage");
         const StorageConfig *s = config_find(r->core->config, id);
@@ -97,7 +97,7 @@ static int open_pipe(void *userdata, UploadPipeSpec *spec, UploadPipe **ret, str
         if (n >= 0)
                 n = config_check_known(r->core, err);
         if (n >= 0)
-                n = check_target(r, spec->content, spec->filename, err);
+                n = content_check_target(r, spec->content, spec->filename, err);
         spec->storage = request_get(r, "storage");
         spec->user = r->user;
         spec->on_room = on_room;
@@ -121,7 +121,7 @@ int content_begin_upload(Request *r, uint64_t length, struct storaged_error *err
 static int check_upload(const Request *r, struct storaged_error *err)
 {
         const char *algorithm = request_get(r, "checksum-algorithm"), *checksum = request_get(r, "checksum");
-        int n = check_target(r, request_get(r, "content"), request_get(r, "filename"), err);
+        int n = content_check_target(r, request_get(r, "content"), request_get(r, "filename"), err);
 
         if (n < 0)
                 return n;
@@ -159,7 +159,7 @@ static void upload(Request *r)
 static const char *const contents[] = { "images", "rootdir", "iso", "vztmpl", "backup", "snippets", "import", NULL };
 static const char *const formats[] = { "raw", "qcow2", "vmdk", "subvol", NULL };
 static const char *const guest_types[] = { "qemu", "lxc", NULL };
-static const char *const algorithms[] = { "md5", "sha1", "sha224", "sha256", "sha384", "sha512", NULL };
+const char *const checksum_algorithms[] = { "md5", "sha1", "sha224", "sha256", "sha384", "sha512", NULL };
 
 static const ParamSpec list_params[] = {
         { .name = "content",
@@ -255,7 +255,7 @@ static const ParamSpec upload_params[] = {
           .description = "Checksum of the file in hexadecimal digits; must come before the file." },
         { .name = "checksum-algorithm",
           .type = PARAM_ENUM,
-          .values = algorithms,
+          .values = checksum_algorithms,
           .description = "Must come before the file." },
         SYNC_PARAM,
         { 0 },

@@ -4,6 +4,9 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "core/nodes/nodes.h"
+#include "access/access.h"
+#include "core/storage/identity.h"
+#include "core/storage/resources.h"
 #include "core/storage/status.h"
 #include "core/volume/volume.h"
 #include "wire/json.h"
@@ -11,15 +14,38 @@
 
 #include "core/config/config.h"
 
+/* Both lists have the members in the same order. */
+static void on_figures(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        json_object *rows = nodes_to_json(r->core);
+
+        for (size_t i = 0; !err && rows && i < json_object_array_length(rows); i++) {
+                json_object *row = json_object_array_get_idx(rows, i);
+
+                if (!access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", json_get_string(row, "node")))
+                        continue;
+                json_object_object_foreach (json_object_array_get_idx(reply->data, i), key, value) {
+                        (void) json_add(row, key, json_object_get(value)); /* the figures are optional */
+                }
+        }
+        request_reply_take(r, rows);
+}
+
+/* Scripts on the socket rely on an answer that needs no other node. */
 static void list_nodes(Request *r)
 {
-        request_reply_take(r, nodes_to_json(r->core));
+        if (r->is_https)
+                resources_query(r->core, "node", on_figures, r);
+        else
+                request_reply_take(r, nodes_to_json(r->core));
 }
 
 static void get_node(Request *r)
 {
-        static const char *const names[] = { "actions", "ceph", "config",  "info",  "luns",    "multipath",
-                                             "ports",   "scan", "storage", "tasks", "workers", NULL };
+        static const char *const names[] = { "actions", "ceph",      "config",  "disks",   "info",
+                                             "luns",    "multipath", "ports",   "scan",    "status",
+                                             "storage", "tasks",     "version", "workers", NULL };
 
         request_reply_index(r, "name", names);
 }
@@ -31,10 +57,11 @@ static void get_workers(Request *r)
 
 static void get_storage_index(Request *r)
 {
-        static const char *const names[] = { "activate",     "clone",   "content",  "deactivate", "export",
-                                             "health",       "holders", "import",   "info",       "path",
-                                             "prunebackups", "rename",  "repair",   "resize",     "rollback",
-                                             "snapshot",     "status",  "template", "upload",     NULL };
+        static const char *const names[] = { "activate",     "clone",    "content", "deactivate", "download",
+                                             "download-url", "export",   "health",  "holders",    "identity",
+                                             "import",       "info",     "partial", "path",       "prunebackups",
+                                             "rename",       "repair",   "resize",  "rollback",   "snapshot",
+                                             "status",       "template", "upload",  NULL };
         const char *id = request_get(r, "storage");
 
         if (config_find(r->core->config, id))
@@ -104,6 +131,39 @@ static void get_status(Request *r)
         status_query(r->core, &filter, on_one_status, r);
 }
 
+/* A directory has no id of its own, and an empty one would make all directories look the same. */
+static int add_identity(json_object *to, const Core *c, const StorageConfig *s, const char *id)
+{
+        AUTO(freep) char *name = NULL;
+
+        if (id && *id)
+                return json_add_string(to, "id", id);
+        if (s->is_shared)
+                return json_add_string(to, "id", s->id);
+        return str_printf(&name, "%s/%s", c->node, s->id) < 0 ? -ENOMEM : json_add_string(to, "id", name);
+}
+
+static void on_identity(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        const StorageConfig *s = config_find(r->core->config, request_get(r, "storage"));
+        AUTO_JSON *o = json_object_new_object();
+
+        if (err || !s)
+                request_fail(r, -ENOENT, err);
+        else if (json_add_string(o, "type", s->type_name) < 0 ||
+                 add_identity(o, r->core, s, json_get_string(reply->data, "id")) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_reply(r, o);
+}
+
+static void get_identity(Request *r)
+{
+        identity_tell(r->core, &(IdentityCall) { .storage = request_get(r, "storage"), .mark = "none" }, on_identity,
+                      r);
+}
+
 static void get_info(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -165,5 +225,7 @@ const Route node_routes[] = {
           .handler = get_storage_index },
         { "GET", "/nodes/{node}/storage/{storage}/status", .permission = AUDIT,
           .description = "State and usage of a storage.", .handler = get_status },
+        { "GET", "/nodes/{node}/storage/{storage}/identity", .permission = AUDIT,
+          .description = "Identifies what the storage reaches from this node.", .handler = get_identity },
         { 0 },
 };

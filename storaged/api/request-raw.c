@@ -35,6 +35,20 @@ void request_reply_raw(Request *r, int status, const char *content_type, const v
         request_finish(r, status, strbuf_take(&b), len);
 }
 
+void request_name_attachment(Request *r, const char *name)
+{
+        AUTO(freep) char *value = NULL;
+
+        if (str_printf(&value, "attachment; filename=\"%s\"", name) >= 0)
+                (void) request_add_header(r, "Content-Disposition", value); /* without it the browser picks a name */
+}
+
+void request_reply_log_file(Request *r, const char *text, size_t len)
+{
+        request_name_attachment(r, "task.log");
+        request_reply_raw(r, 200, "text/plain;charset=UTF-8", text, len);
+}
+
 bool request_is_unchanged(Request *r, const char *etag)
 {
         const char *known = request_header(r, "If-None-Match");

@@ -378,7 +378,7 @@ static int request_find_node(Request *r, struct storaged_error *err)
         return 0;
 }
 
-static void on_passed_on(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
+void request_on_passed_on(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
 {
         struct storaged_error failure = STORAGED_ERROR_INIT;
         Request *r = userdata;
@@ -397,6 +397,10 @@ static void on_passed_on(void *userdata, int status, const char *body, size_t le
                 request_fail_status(r, 403, NULL,
                                     "node '%s' runs a release of storaged that only serves root@pam: upgrade it",
                                     r->to_node);
+                return;
+        }
+        if (status == 200 && params_get_bool(&r->params, "download", false)) {
+                request_reply_log_file(r, body, len); /* the other node's headers are not forwarded */
                 return;
         }
         copy = malloc(len + 1);
@@ -429,7 +433,7 @@ static void request_pass_on(Request *r, const char *content_type)
         int n;
 
         r->is_dispatched = true;
-        n = links_pass_on(r->core->links, &call, on_passed_on, request_ref(r), &err);
+        n = links_pass_on(r->core->links, &call, request_on_passed_on, request_ref(r), &err);
         if (n < 0)
                 request_fail(r, n, &err);
 }
@@ -464,7 +468,7 @@ void request_begin(Request *r)
         n = permission_check_path(r, &err);
         if (n >= 0 && request_get(r, "node"))
                 n = request_find_node(r, &err);
-        if (n >= 0 && (!r->to_node || r->is_https))
+        if (n >= 0 && (!r->to_node || r->is_https || (r->route->flags & ROUTE_RELAY)))
                 n = params_add_form(&r->params, query.data, query.len, &err);
         if (n < 0)
                 request_fail(r, n, &err);
@@ -499,7 +503,7 @@ static bool read_body(Request *r, const char *content_type)
 
         if (r->upload)
                 n = upload_finish(r->upload, &r->params, &err);
-        else if (r->input.len == 0)
+        else if (r->input.len == 0 || (r->route->flags & ROUTE_BYTES))
                 return true;
         else if (!content_type || http_is_media_type(content_type, "application/x-www-form-urlencoded"))
                 n = params_add_form(&r->params, r->input.data, r->input.len, &err);
@@ -579,7 +583,7 @@ void request_pass_on_stream(Request *r, const char *content_type, int fd)
         if (n >= 0) {
                 call.target = r->target;
                 r->is_dispatched = true;
-                n = links_pass_on(r->core->links, &call, on_passed_on, request_ref(r), &err);
+                n = links_pass_on(r->core->links, &call, request_on_passed_on, request_ref(r), &err);
         }
         if (n >= 0)
                 return;
@@ -671,17 +675,17 @@ void request_dispatch(Request *r, const char *content_type)
                 request_bridge(r, content_type);
                 return;
         }
-        if (r->to_node && r->is_https) {
-                request_pass_on_strict(r, content_type);
-                return;
-        }
-        if (r->to_node) {
-                request_pass_on(r, content_type);
+        if (r->to_node && !(r->route->flags & ROUTE_RELAY)) {
+                if (r->is_https && !(r->route->flags & ROUTE_BYTES))
+                        request_pass_on_strict(r, content_type);
+                else
+                        request_pass_on(r, content_type);
                 return;
         }
         if (!read_body(r, content_type))
                 return;
-        strbuf_deinit(&r->input);
+        if (!(r->route->flags & ROUTE_BYTES))
+                strbuf_deinit(&r->input);
         n = strstr(r->route->path, "storage") ? config_check_known(r->core, &err) : 0;
         if (n >= 0)
                 n = check_params(r, &err);

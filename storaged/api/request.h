@@ -87,6 +87,8 @@ void request_begin(Request *r);
 int request_feed(Request *r, const char *data, size_t len);
 /* Forwards a request whose body is read from `fd`, which is taken; the other node's answer becomes the request's. */
 void request_pass_on_stream(Request *r, const char *content_type, int fd);
+/* A link_fn whose userdata is the Request: the other node's answer becomes its answer. */
+void request_on_passed_on(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err);
 /* The body is complete: reads it, checks the parameters against the route and calls the handler. */
 void request_dispatch(Request *r, const char *content_type);
 
@@ -125,6 +127,9 @@ void request_on_reply(void *userdata, const Reply *reply, const struct storaged_
 /* Adds a header to the answer that follows. -EINVAL if it has control characters. */
 int request_add_header(Request *r, const char *name, const char *value);
 void request_reply_raw(Request *r, int status, const char *content_type, const void *data, size_t len);
+/* Browsers save the answer that follows under this name, which must have passed http_normalize_filename(). */
+void request_name_attachment(Request *r, const char *name);
+void request_reply_log_file(Request *r, const char *text, size_t len);
 /* Adds `etag`, which includes its quotes, to the answer. True: the client has that version and was answered 304. */
 bool request_is_unchanged(Request *r, const char *etag);
 void request_reply_stream(Request *r, const char *content_type, const RequestStream *stream);

@@ -13,12 +13,13 @@
 #include "wire/json.h"
 #include "wire/volname.h"
 
-static const Route *const tables[] = { schema_routes, storage_routes, node_routes,    content_routes, volume_routes,
-                                       task_routes,   scan_routes,    config_routes,  action_routes,  migrate_routes,
-                                       lun_routes,    ceph_routes,    cluster_routes, cert_routes,    vg_routes,
-                                       events_routes, metrics_routes, alarms_routes,  login_routes,   realm_routes,
-                                       tfa_routes,    user_routes,    token_routes,   group_routes,   role_routes,
-                                       acl_routes,    pool_routes };
+static const Route *const tables[] = { schema_routes,  storage_routes, node_routes,     content_routes, volume_routes,
+                                       task_routes,    scan_routes,    config_routes,   action_routes,  migrate_routes,
+                                       lun_routes,     ceph_routes,    cluster_routes,  cert_routes,    vg_routes,
+                                       events_routes,  metrics_routes, alarms_routes,   login_routes,   realm_routes,
+                                       tfa_routes,     user_routes,    token_routes,    group_routes,   role_routes,
+                                       acl_routes,     pool_routes,    resource_routes, machine_routes, transfer_routes,
+                                       download_routes };
 
 /* The parameters in paths; each means the same in all routes. */
 static const ParamSpec path_params[] = {
@@ -267,6 +268,9 @@ json_object *route_to_json(const Route *route)
                 r = json_add_bool01(o, "additionalProperties", route->flags & ROUTE_ANY_PROPERTY);
         if (r >= 0)
                 r = permission_to_json(&route->permission, !(route->flags & ROUTE_NO_TOKEN), o);
+        if (r >= 0 && (route->flags & (ROUTE_UPLOAD | ROUTE_BYTES | ROUTE_SINK)))
+                r = json_add_string(o, "body",
+                                    route->flags & ROUTE_UPLOAD ? "multipart/form-data" : "application/octet-stream");
         if (r >= 0)
                 r = json_add_string(o, "description", route->description);
         return r < 0 ? NULL : TAKE(o);

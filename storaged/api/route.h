@@ -21,6 +21,8 @@ enum {
         ROUTE_ETAG = 1 << 12,  /* a long answer that rarely changes: a client that has it gets 304 */
         ROUTE_POLL = 1 << 4,   /* only waits for news, so it can be cut short and repeated */
         ROUTE_NO_TOKEN = 1 << 8, /* API tokens are refused */
+        ROUTE_BYTES = 1 << 10,   /* the body is data for the handler, in Request.input */
+        ROUTE_RELAY = 1 << 11,   /* is never forwarded: the handler deals with Request.to_node */
 };
 
 typedef struct Route {
@@ -42,6 +44,7 @@ extern const Route storage_routes[], node_routes[], content_routes[], volume_rou
         cluster_routes[], cert_routes[], vg_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[];
 extern const Route events_routes[], metrics_routes[], alarms_routes[];
+extern const Route resource_routes[], machine_routes[], transfer_routes[], download_routes[];
 
 /* Iterates over all rows. */
 typedef struct RouteIterator {

@@ -10,6 +10,7 @@
 #include "base/parse.h"
 #include "core/job/task.h"
 #include "core/job/upid.h"
+#include "wire/json.h"
 
 static uint64_t get_uint(const Request *r, const char *name, uint64_t dflt)
 {
@@ -42,6 +43,7 @@ static void list_tasks(Request *r)
                 .source = request_get(r, "source") ? request_get(r, "source") : "archive",
                 .vmid = (uint32_t) get_uint(r, "vmid", 0),
                 .only_errors = params_get_bool(&r->params, "errors", false),
+                .outcomes = request_get(r, "statusfilter"),
                 .since = get_uint(r, "since", 0),
                 .until = get_uint(r, "until", 0),
                 .start = get_uint(r, "start", 0),
@@ -103,16 +105,33 @@ static void get_status(Request *r)
                 request_fail(r, n, &err);
 }
 
+/* Takes `lines`. */
+static void reply_as_file(Request *r, json_object *lines)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+
+        for (size_t i = 0; i < json_object_array_length(lines); i++)
+                strbuf_addf(&text, "%s\n", json_get_string(json_object_array_get_idx(lines, i), "t"));
+        json_object_put(lines);
+        if (strbuf_error(&text) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_reply_log_file(r, text.data, text.len);
+}
+
 static void get_log(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         json_object *lines = NULL;
+        bool is_download = params_get_bool(&r->params, "download", false);
         uint64_t total = 0;
         int n = task_store_log(r->core->tasks, request_get(r, "upid"), get_uint(r, "start", 0),
-                               get_uint(r, "limit", 50), &lines, &total, &err);
+                               get_uint(r, "limit", is_download ? 0 : 50), &lines, &total, &err);
 
         if (n < 0)
                 request_fail(r, n, &err);
+        else if (is_download)
+                reply_as_file(r, lines);
         else
                 request_reply_list(r, lines, total);
 }
@@ -128,6 +147,7 @@ static void stop_task(Request *r)
                 request_reply(r, NULL);
 }
 
+static const char *const outcomes[] = { "ok", "error", "warning", "unknown", NULL };
 static const char *const sources[] = { "archive", "active", "all", NULL };
 
 #define NUMBER(key, what) { .name = key, .type = PARAM_INTEGER, .min = 0, .max = INT64_MAX, .description = what }
@@ -143,6 +163,11 @@ static const ParamSpec list_params[] = {
           .type = PARAM_ENUM,
           .values = sources,
           .description = "Running tasks, finished ones (archive, the default) or all." },
+        { .name = "statusfilter",
+          .type = PARAM_ENUM,
+          .flags = PARAM_LIST,
+          .values = outcomes,
+          .description = "Only tasks that ended like this; unknown: still running." },
         NUMBER("since", "Started at or after this Unix time."),
         NUMBER("until", "Started at or before this Unix time."),
         { 0 },
@@ -159,6 +184,7 @@ static const ParamSpec status_params[] = {
 static const ParamSpec log_params[] = {
         NUMBER("start", "Number of lines to skip."),
         NUMBER("limit", "Maximum number of lines; 0: all. Default 50."),
+        { .name = "download", .type = PARAM_BOOLEAN, .description = "Send the log as a text file instead of JSON." },
         { 0 },
 };
 

@@ -11,6 +11,10 @@ void volume_handle_storage(Request *r);
 /* For handlers that check something first. Takes `args`; NULL: out of memory. */
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args);
 
+/* content-api.c: whether the request's storage takes a file with that content type and name. */
+int content_check_target(const Request *r, const char *content, const char *name, struct storaged_error *err);
+extern const char *const upload_contents[], *const checksum_algorithms[];
+
 #define VOLUME_PARAM \
         { .name = "volume", .flags = PARAM_REQUIRED, .description = "Volume id, or the volume's name on this storage." }
 #define SYNC_PARAM               \

@@ -62,8 +62,8 @@ def request(route: Schema) -> Schema:
     elif in_form or (has_form and route["additionalProperties"]):
         result["requestBody"] = request_body(route, in_form)
     elif route["additionalProperties"]:
-        parameters.append({"name": "declared", "in": "query", "required": False, "style": "form", "explode": True, "schema": {
-            "type": "object", "additionalProperties": {"type": "string"}, "description": "Stands for the parameters that the plugin declares."}})
+        parameters.append({"name": "other", "in": "query", "required": False, "style": "form", "explode": True, "schema": {
+            "type": "object", "additionalProperties": {"type": "string"}, "description": "Stands for further parameters."}})
     return result
 
 
@@ -85,7 +85,7 @@ def operation(route: Schema, answer: Answer | None) -> Schema:
         "summary": route["description"],
         "tags": [answer.area if answer else "other"],
         "x-permission": route["permission"],
-        "security": [] if route.get("public") else [{"token": []}, ticket],
+        "security": [] if route["access"]["kind"] == "public" else [ticket, {"token": []}] if route["access"]["tokens"] else [ticket],
         **request(route),
         "responses": {"200": success, "default": {"$ref": "#/components/responses/Failure"}},
     }

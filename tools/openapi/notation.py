@@ -168,21 +168,23 @@ class Parser:
                 self.definition()
 
 
-def expand(node: Any, answers: Answers) -> None:
+def expand(node: Any, answers: Answers, parents: tuple[str, ...] = ()) -> None:
     """Copies inherited members: unlike allOf, that lets a type override one, and every code generator understands it."""
     if isinstance(node, dict):
         for name in node.get("x-extends", []):
             base = answers.types[name]
             if "properties" not in base:
                 raise NotationError(f"{answers.uses[name]}: type '{name}' has no members to inherit")
-            expand(base, answers)
+            if name in parents:
+                raise NotationError(f"{answers.uses[name]}: type '{name}' inherits from itself")
+            expand(base, answers, (*parents, name))
             node["required"] += [member for member in base["required"] if member not in node["properties"]]
             node["properties"] = base["properties"] | node["properties"]
             if "additionalProperties" in base:
                 node["additionalProperties"] = True
         node = list(node.values())
     for child in node if isinstance(node, list) else []:
-        expand(child, answers)
+        expand(child, answers, parents)
 
 
 def read(directory: Path) -> Answers:

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What clients of Proxmox VE ask about the cluster before they do anything else. */
+#include <errno.h>
+
+#include "access/access.h"
+#include "api/request.h"
+#include "core/config/options.h"
+#include "core/storage/resources.h"
+#include "core/volume/guests.h"
+#include "wire/json.h"
+
+#define VMID_LOWER 100
+#define VMID_UPPER 1000000 /* the default end of the range for new guests; not part of it */
+
+/* Everybody may see a node, but its figures are removed for those who may not audit it. */
+static bool filter_resource(const Request *r, json_object *row)
+{
+        static const char *const figures[] = { "cpu", "maxcpu", "mem", "maxmem", "disk", "maxdisk", "uptime" };
+
+        if (json_get(row, "storage"))
+                return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", json_get_string(row, "storage"));
+        if (!access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", json_get_string(row, "node")))
+                for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++)
+                        json_object_object_del(row, figures[i]);
+        return true;
+}
+
+/* New reference; NULL: out of memory. */
+static json_object *filter_rows(const Request *r, json_object *rows, bool (*filter)(const Request *r, json_object *row))
+{
+        AUTO_JSON *visible = json_object_new_array();
+
+        for (size_t i = 0; i < json_object_array_length(rows); i++) {
+                json_object *row = json_object_array_get_idx(rows, i);
+
+                if (filter(r, row) && json_push(visible, json_object_get(row)) < 0)
+                        return NULL;
+        }
+        return TAKE(visible);
+}
+
+static int add_pools(const Request *r, json_object *rows)
+{
+        const UserConfig *users = access_get_users(r->core);
+
+        for (size_t i = 0; users && i < users->pools.n; i++) {
+                const Record *pool = users->pools.items[i];
+                AUTO_JSON *row = json_object_new_object();
+                AUTO(freep) char *id = NULL;
+
+                if (!access_may(r->core, r->user, PRIV_POOL_AUDIT, "/pool", pool->id))
+                        continue;
+                if (str_printf(&id, "/pool/%s", pool->id) < 0 || json_add_string(row, "id", id) < 0 ||
+                    json_add_string(row, "type", "pool") < 0 || json_add_string(row, "pool", pool->id) < 0 ||
+                    json_push(rows, TAKE(row)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static void on_resources(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        const char *type = request_get(r, "type");
+        AUTO_JSON *rows = err ? NULL : filter_rows(r, reply->data, filter_resource);
+
+        if (!rows || ((!type || str_eq(type, "pool")) && add_pools(r, rows) < 0))
+                request_fail(r, -ENOMEM, err);
+        else
+                request_reply(r, rows);
+}
+
+static void list_resources(Request *r)
+{
+        resources_query(r->core, request_get(r, "type"), on_resources, r);
+}
+
+/* --- tasks */
+
+static bool filter_task(const Request *r, json_object *row)
+{
+        const char *user = json_get_string(row, "user"), *token = json_get_string(row, "tokenid");
+        AUTO(freep) char *owner = NULL;
+
+        return user && str_printf(&owner, "%s%s%s", user, token ? "!" : "", token ? token : "") >= 0 &&
+               access_may_see_task(r->core, r->user, json_get_string(row, "node"), owner);
+}
+
+static int running_then_newest(const void *a, const void *b)
+{
+        json_object *x = *(json_object *const *) a, *y = *(json_object *const *) b;
+        int64_t order = !json_get(y, "endtime") - !json_get(x, "endtime");
+
+        if (order == 0)
+                order = json_get_int(y, "starttime", 0) - json_get_int(x, "starttime", 0);
+        if (order == 0)
+                order = json_get_int(y, "pstart", 0) - json_get_int(x, "pstart", 0);
+        return order < 0 ? -1 : order > 0;
+}
+
+static void on_tasks(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        if (err) {
+                request_fail(userdata, -EIO, err);
+                return;
+        }
+        json_object_array_sort(reply->data, running_then_newest);
+        request_reply_take(userdata, filter_rows(userdata, reply->data, filter_task));
+}
+
+static void list_tasks(Request *r)
+{
+        resources_query_tasks(r->core, on_tasks, r);
+}
+
+/* --- datacenter.cfg */
+
+static int run_options(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        int n = job_read_options(j, ret, err);
+
+        if (n < 0)
+                return n;
+        json_object_object_foreach (*ret, key, value) {
+                bool has_password = str_eq(key, "http_proxy") && strchr(json_object_get_string(value), '@');
+                bool is_public = str_eq(key, "console") || str_eq(key, "tag-style");
+
+                if (!is_public &&
+                    !access_may(r->core, r->user, has_password ? PRIV_SYS_MODIFY : PRIV_SYS_AUDIT, "/", NULL))
+                        json_object_object_del(*ret, key);
+        }
+        return 0;
+}
+
+static void get_options(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "options", .id = "", .run = run_options, .data = r }, request_on_reply,
+                  r);
+}
+
+/* `data`: the first candidate, and the result. */
+static int skip_used_ids(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) uint32_t *used = NULL;
+        int64_t *vmid = data;
+        size_t n = 0;
+        int r = guests_all_vmids(&c->paths, &used, &n);
+
+        if (r < 0)
+                return error_set(err, r, "can't read which guests exist: %s", fs_strerror(r));
+        for (size_t i = 0; i < n; i++)
+                if (used[i] == *vmid)
+                        ++*vmid;
+        return 0;
+}
+
+static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        AUTO_JSON *options = NULL;
+        int n = job_read_options(j, &options, err);
+        int64_t lower = json_get_int(json_get(options, "next-id"), "lower", VMID_LOWER);
+        int64_t upper = json_get_int(json_get(options, "next-id"), "upper", VMID_UPPER);
+        int64_t wanted = params_get_int(&r->params, "vmid", 0);
+        int64_t vmid = wanted ? wanted : lower > VMID_LOWER ? lower : VMID_LOWER;
+        char text[24];
+
+        if (n >= 0)
+                n = job_aside(j, skip_used_ids, &vmid, err);
+        if (n < 0)
+                return n;
+        if (wanted && vmid != wanted)
+                return error_set_param(err, -EEXIST, "vmid", "VM %lld already exists", (long long) wanted);
+        if (!wanted && vmid >= upper)
+                return error_set(err, -EBUSY, "no guest id below %lld is free: change next-id in datacenter.cfg",
+                                 (long long) upper);
+        (void) snprintf(text, sizeof(text), "%lld", (long long) vmid);
+        *ret = json_object_new_string(text); /* go-proxmox fails on a number */
+        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
+static void get_next_id(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "nextid", .id = "", .run = run_next_id, .data = r }, request_on_reply,
+                  r);
+}
+
+/* --- what storaged does not manage */
+
+static void reply_empty(Request *r)
+{
+        request_reply_take(r, r->route->op == json_type_array ? json_object_new_array() : json_object_new_object());
+}
+
+static const char *const resource_types[] = { "node", "storage", "pool", "vm", "sdn", NULL };
+
+static const ParamSpec resource_params[] = {
+        { .name = "type", .type = PARAM_ENUM, .values = resource_types, .description = "Only resources of this type." },
+        { 0 },
+};
+static const ParamSpec next_id_params[] = {
+        { .name = "vmid", .type = PARAM_VMID, .description = "Only check that this id is free." },
+        { 0 },
+};
+
+#define EMPTY(path, type, what)                                              \
+        { "GET",                                                             \
+          path,                                                              \
+          .flags = ROUTE_ANY_PROPERTY,                                       \
+          .op = type,                                                        \
+          .permission = PERMIT_USER,                                         \
+          .description = "Always empty: storaged does not manage " what ".", \
+          .handler = reply_empty }
+
+const Route resource_routes[] = {
+        { "GET", "/cluster/resources", resource_params, .permission = PERMIT_FILTERED,
+          .description = "Nodes, their storages, and pools.", .handler = list_resources },
+        { "GET", "/cluster/tasks", .permission = PERMIT_FILTERED,
+          .description = "The running tasks of all nodes, then the latest 50 of each.", .handler = list_tasks },
+        { "GET", "/cluster/options", .permission = PERMIT_FILTERED, .description = "The options in datacenter.cfg.",
+          .handler = get_options },
+        { "GET", "/cluster/nextid", next_id_params, .permission = PERMIT_USER,
+          .description = "The lowest id that no guest's configuration has. It is not reserved.",
+          .handler = get_next_id },
+        EMPTY("/cluster/backup-info/not-backed-up", json_type_array, "backup jobs"),
+        EMPTY("/cluster/log", json_type_array, "the cluster log"),
+        EMPTY("/nodes/{node}/qemu", json_type_array, "virtual machines"),
+        EMPTY("/nodes/{node}/lxc", json_type_array, "containers"),
+        EMPTY("/nodes/{node}/network", json_type_array, "networks"),
+        EMPTY("/nodes/{node}/replication", json_type_array, "replication jobs"),
+        EMPTY("/nodes/{node}/subscription", json_type_object, "subscriptions"),
+        { 0 },
+};
