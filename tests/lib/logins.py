@@ -7,9 +7,10 @@ import re
 import time
 from pathlib import Path
 
-from harness import DaemonTest, children_of, run
+from harness import IS_ASAN, IS_ROOT, DaemonTest, as_unit, children_of, run
 from https import HTTPS_ARGS
 
+SANDBOX = as_unit("storaged") if IS_ROOT and not IS_ASAN else []  # LeakSanitizer needs ptrace
 PASSWORD = "Hello world!"
 HASH = "$5$abcdefgh$QohcF7QwIaa385DT5GzqHwNlO583.hkCNgp9Vkr/uNC"  # by openssl passwd -5
 SECRET = "0f0e0d0c-1111-2222-3333-444455556666"

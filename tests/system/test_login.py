@@ -14,10 +14,10 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import openapi
-from harness import REPO, as_unit, main, needs_program, needs_root, start_time, wait_until
+from harness import REPO, main, needs_program, needs_root, start_time, wait_until
 from https import Https
 from labcase import only_soak
-from logins import HASH, PASSWORD, SECRET, LoginTest, attempt, failures, read, verifiers, write, write_users
+from logins import HASH, PASSWORD, SANDBOX, SECRET, LoginTest, attempt, failures, read, verifiers, write, write_users
 
 KEYS = "priv/storaged/ticket.keys"
 BAD_TICKET = "permission denied - invalid PVE ticket"
@@ -227,7 +227,7 @@ class Pam(LoginTest):
         (self.etc / "passwd").write_text("".join(f"{name}:x:{i}:{i}::/:/bin/sh\n" for i, name in enumerate(accounts)))
         (self.etc / "shadow").write_text("".join(f"{name}:{crypted}:1:::::{end}:\n" for name, (crypted, end) in accounts.items()))
         private = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', str(self.etc)]
-        return super().start_daemon(wrapper=[*private, *as_unit("storaged")], **kwargs)
+        return super().start_daemon(wrapper=[*private, *SANDBOX], **kwargs)
 
     def test_root_logs_in_out_of_the_box(self):
         (self.etc / "pve/user.cfg").unlink()
@@ -278,6 +278,7 @@ class Pam(LoginTest):
             self.assertEqual(ann.result().status, 200, "she gets the first free process")
             self.assertIn("ann 127.0.0.7", self.asked())
             self.d.stop()
+        self.assertNotIn("can't start", self.d.log, "fail2ban would count those who waited")
         self.assertEqual([pid for pid in hanging if start_time(pid)], [])
 
     @only_soak("waits for the time limit")

@@ -9,8 +9,8 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import openapi
-from harness import IS_ROOT, as_unit, die_with_parent, main, needs_program, run, wait_until
-from logins import PASSWORD, LoginTest, read, write, write_users
+from harness import die_with_parent, main, needs_program, run, wait_until
+from logins import PASSWORD, SANDBOX, LoginTest, read, write, write_users
 
 BASE = "dc=example,dc=test"
 OFFICE = {"realm": "office", "type": "ldap", "server1": "127.0.0.1", "base_dn": BASE, "user_attr": "uid"}
@@ -72,7 +72,9 @@ def listens(port):
 @needs_program("slapd")
 class Ldap(LoginTest):
     def start_daemon(self, **kwargs):
-        return super().start_daemon(wrapper=as_unit("storaged") if IS_ROOT else (), **kwargs)
+        leaks = Path(self.tmp, "leaks")
+        leaks.write_text("leak:gnutls_priority_init\n")  # libldap loses its default when it is given cipher suites
+        return super().start_daemon(wrapper=SANDBOX, env={"LSAN_OPTIONS": f"suppressions={leaks}"}, **kwargs)
 
     def reserve_port(self):
         """Bound but not listening, so that only slapd can take it."""

@@ -229,6 +229,8 @@ int job_verify(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret
         TAILQ_INSERT_TAIL(&v->turns, &turn, entry);
         advance(v, call);
         r = job_call_wait(waiter, stop_waiting, &turn, NULL, err);
+        if (r >= 0 && job_get_core(j)->is_stopping)
+                r = error_set(err, -ECANCELED, "storaged is stopping");
         if (r >= 0)
                 r = run(j, v, call, ret, err);
         if (r >= 0) {
