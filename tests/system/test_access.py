@@ -312,6 +312,7 @@ class Storages(AccessTest):
         for path in "", "/etc/pve/priv", "//etc/./pve/", "/stores/../etc", "/var/lib":
             self.denied(admin, "POST", "/storage", {"type": "dir", "storage": "xx", "path": self.root + path, "disable": 1}, "system directory")
         admin.post("/storage", type="dir", storage="fine", path=self.root + "/etcetera")
+        self.refused(admin.request("PUT", "/storage/fine", {"content-dirs": "snippets=../etc/pve/priv"}), 400)
         self.d.post("/storage", type="dir", storage="top", path=self.root, disable=1)
         self.denied(admin, "PUT", "/storage/top", {"content-dirs": "snippets=etc/pve/priv"}, "system directory")
         for path in "/nodes/n1/ceph/status", "/nodes/n1/scan/cephfs":

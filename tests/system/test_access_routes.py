@@ -144,6 +144,20 @@ class Routes(AccessTest):
                     self.refused(client.request(route["method"], fill(route, route["path"]), params), 403)
         self.assertEqual(self.state(), before)
 
+    def test_conditions_with_every_role(self):
+        """The objects don't exist, so an allowed request fails later, with another status."""
+        task, users, volume = "/nodes/n1/tasks/" + VALUES["upid"], "/access/users/none@pve", "/nodes/n1/storage/local/content/100/vm-100-a.raw"
+        needs = {f"GET {task}/log": "Sys.Audit", f"DELETE {task}": "Sys.Modify", f"GET {users}": "Sys.Audit User.Modify",
+                 f"PUT {users}": "User.Modify", f"DELETE {users}": "User.Modify", f"POST {users}/token/ci": "User.Modify",
+                 "POST /access/users?userid=a@none": "User.Modify", "GET /access/permissions?userid=none@pve": "Sys.Audit",
+                 "PUT /access/acl?path=/&roles=NoAccess": "Permissions.Modify", "DELETE /pools?poolid=none": "Pool.Allocate",
+                 "POST /cluster/migrate?op=abort&volume=none:a": "Datastore.Allocate", "POST /nodes/n1/config/check": "Datastore.Allocate",
+                 f"GET {volume}": "Datastore.Allocate", f"DELETE {volume}": "Datastore.Allocate"}
+        for role, privileges in self.roles.items():
+            client = self.account(role, f"/ {role}")
+            self.assertEqual([call for call in needs if client.request(*call.split()).status != 403],
+                             [call for call, names in needs.items() if privileges & set(names.split())], role)
+
     def test_every_list_is_filtered_for_every_role(self):
         self.d.add_dir("private-storage")
         self.d.done(self.d.delete(self.d.at("private-storage", "/content/" + self.d.alloc("private-storage", name="vm-100-private-task.raw"))))
