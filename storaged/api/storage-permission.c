@@ -35,16 +35,18 @@ static bool overlap(const char *a, const char *b)
 
 static bool is_system_directory(const Paths *own, const char *path)
 {
-        const char *const reserved[] = { "/bin",         "/boot",         "/dev",          "/etc",
-                                         "/lib",         "/lib64",        "/proc",         "/root",
-                                         "/run",         "/sbin",         "/sys",          "/usr",
-                                         "/var/backups", "/var/lib/ceph", "/var/lib/dpkg", "/var/lib/pve-cluster",
-                                         "/var/lock",    "/var/log",      "/var/run",      "/var/spool",
-                                         own->cluster,   own->lib,        own->run };
+        const char *const reserved[] = { "/bin",     "/boot",      "/dev",         "/etc",      "/lib",
+                                         "/lib64",   "/proc",      "/root",        "/run",      "/sbin",
+                                         "/sys",     "/usr",       "/var/backups", "/var/lock", "/var/log",
+                                         "/var/run", "/var/spool", own->cluster,   own->lib,    own->run };
 
         for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
                 if (overlap(path, reserved[i]))
                         return true;
+        /* Services keep their keys and scripts there; two of them keep images. "/var/lib" itself contains the others.
+         */
+        if (overlap(path, "/var/lib") && overlap(path, "/var/lib/vz") == overlap(path, "/var/lib/libvirt"))
+                return true;
         return strstr(path, "/../") || str_ends_with(path, "/..");
 }
 

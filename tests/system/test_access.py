@@ -311,6 +311,8 @@ class Storages(AccessTest):
         admin = self.account("admin", "/ Administrator")
         for path in "", "/etc/pve/priv", "//etc/./pve/", "/stores/../etc", "/var/lib":
             self.denied(admin, "POST", "/storage", {"type": "dir", "storage": "xx", "path": self.root + path, "disable": 1}, "system directory")
+        for path, status in ("/usr/x", 403), ("/var/lib", 403), ("/var/lib/x", 403), ("/var/lib/vz/x", 400), ("/var/lib/libvirt/images", 400):
+            self.refused(admin.request("POST", "/storage", {"type": "none", "storage": "xx", "path": path}), status)
         admin.post("/storage", type="dir", storage="fine", path=self.root + "/etcetera")
         self.refused(admin.request("PUT", "/storage/fine", {"content-dirs": "snippets=../etc/pve/priv"}), 400)
         self.d.post("/storage", type="dir", storage="top", path=self.root, disable=1)
