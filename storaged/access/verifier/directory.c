@@ -2,6 +2,8 @@
 /* Connecting and logging in. LDAP looks the user up and binds as that entry; Active Directory binds as USER@DOMAIN. */
 #include "access/verifier/directory.h"
 
+#include <signal.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include "access/login/domains.h"
@@ -68,19 +70,27 @@ static int bind_as(const Directory *d, const char *name, const char *password)
         return ldap_sasl_bind_s(d->ldap, name, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 }
 
-/* Unless it is asynchronous, libldap's handshake ignores the timeout and spins while the server is silent. */
-static int shake_hands(const Directory *d)
+static int handshake_fd;
+
+static void on_alarm(int signo)
 {
-        Sockbuf *socket = NULL;
+        (void) signo;
+        (void) shutdown(handshake_fd, SHUT_RDWR);
+}
+
+/* With a timeout of its own, libldap 2.5 spins forever if the server is silent. Its asynchronous mode differs in 2.6.
+ */
+static int shake_hands(const Directory *d, int timeout_s)
+{
         int status;
 
-        if (ldap_get_option(d->ldap, LDAP_OPT_SOCKBUF, &socket) != 0 ||
-            ber_sockbuf_ctrl(socket, LBER_SB_OPT_SET_NONBLOCK, LBER_OPT_ON) < 0 ||
-            ldap_set_option(d->ldap, LDAP_OPT_CONNECT_ASYNC, LDAP_OPT_ON) != 0)
+        if (ldap_get_option(d->ldap, LDAP_OPT_DESC, &handshake_fd) != 0 ||
+            ldap_set_option(d->ldap, LDAP_OPT_NETWORK_TIMEOUT, &(struct timeval) { .tv_sec = -1 }) != 0)
                 return LDAP_LOCAL_ERROR;
+        (void) signal(SIGALRM, on_alarm);
+        (void) alarm((unsigned) timeout_s);
         status = ldap_install_tls(d->ldap);
-        (void) ldap_set_option(d->ldap, LDAP_OPT_CONNECT_ASYNC, LDAP_OPT_OFF);
-        (void) ber_sockbuf_ctrl(socket, LBER_SB_OPT_SET_NONBLOCK, NULL);
+        (void) alarm(0);
         return status;
 }
 
@@ -111,7 +121,7 @@ static int connect_to(Directory *d, const char *server, int timeout_s, struct st
                 status = ldap_extended_operation_s(d->ldap, LDAP_EXOP_START_TLS, NULL, NULL, NULL, NULL, NULL);
         if (status != LDAP_SUCCESS)
                 return directory_fail(d, status, "connect", err);
-        status = is_plain ? LDAP_SUCCESS : shake_hands(d);
+        status = is_plain ? LDAP_SUCCESS : shake_hands(d, timeout_s);
         return status == LDAP_SUCCESS ? 0
                                       : directory_fail(d, status, "start TLS, or its certificate is not trusted", err);
 }
