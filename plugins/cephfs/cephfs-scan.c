@@ -52,19 +52,6 @@ int cephfs_scan(const struct storaged_host *host, const struct storaged_config *
         return r;
 }
 
-static const struct storaged_property params[] = {
-        { .name = "monhost",
-          .type = STORAGED_PROPERTY_STRING,
-          .description = "Monitors; default: those in this node's ceph.conf." },
-        { .name = "username",
-          .type = STORAGED_PROPERTY_STRING,
-          .description = "User, without \"client.\"; default admin." },
-        { .name = "keyring",
-          .type = STORAGED_PROPERTY_STRING,
-          .description = "File with that user's key, on the node." },
-        { 0 },
-};
-
 static const char *const columns[] = { "name", "metadata-pool", "data-pools", NULL };
 
-const struct storaged_scan cephfs_scan_schema = { .params = params, .columns = columns, .key_padding = 1 };
+const struct storaged_scan cephfs_scan_schema = { .params = ceph_scan_params, .columns = columns, .key_padding = 1 };

@@ -410,3 +410,16 @@ int ceph_fail(CephCluster *c, int code, STORAGED_ERR, const char *fmt, ...)
         return error_set(err, code, "storage '%s': can't %s: %s", c->storage, what,
                          reason[0] ? reason : strerror(-code));
 }
+
+const struct storaged_property ceph_scan_params[] = {
+        { .name = "monhost",
+          .type = STORAGED_PROPERTY_STRING,
+          .description = "Monitors; default: those in this node's ceph.conf." },
+        { .name = "username",
+          .type = STORAGED_PROPERTY_STRING,
+          .description = "User, without \"client.\"; default admin." },
+        { .name = "keyring",
+          .type = STORAGED_PROPERTY_STRING,
+          .description = "File with that user's key, on the node." },
+        { 0 },
+};

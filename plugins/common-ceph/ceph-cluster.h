@@ -69,3 +69,6 @@ static inline __attribute__((unused)) void ceph_ioctxp(rados_ioctx_t *io)
 int ceph_fail(CephCluster *c, int code, STORAGED_ERR, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 /* Only the reason; "" if strerror() says enough. */
 void ceph_reason(CephCluster *c, int code, char *ret, size_t size);
+
+/* The parameters of a scan: what ceph_cluster_init() needs. */
+extern const struct storaged_property ceph_scan_params[];

@@ -172,6 +172,16 @@ static void add_ours(Admin *a, json_object *rows)
         }
 }
 
+static void add_ratios(Admin *a, json_object *answer)
+{
+        AUTO_JSON *map = NULL;
+
+        if (ceph_mon(&a->cluster, &map, NULL, "osd dump", NULL) < 0)
+                return;
+        json_add_new(answer, "nearfull_ratio", json_object_get(json_get(map, "nearfull_ratio")));
+        json_add_new(answer, "full_ratio", json_object_get(json_get(map, "full_ratio")));
+}
+
 int act_health(Admin *a, json_object **ret, STORAGED_ERR)
 {
         AUTO_JSON *health = NULL;
@@ -195,6 +205,7 @@ int act_health(Admin *a, json_object **ret, STORAGED_ERR)
         json_add_string(answer, "status", json_get_string(health, "status"));
         json_add_new(answer, "checks", rows);
         json_add_new(answer, "mutes", json_object_get(json_get(health, "mutes")));
+        add_ratios(a, answer);
         *ret = answer;
         return 0;
 }

@@ -409,8 +409,17 @@ static const struct storaged_feature_row features[] = {
 };
 
 static const struct storaged_field form[] = {
-        { .property = "monhost" }, { .property = "username" }, { .property = "keyring" }, { .property = "pool" },
-        { .property = "storage" }, { .property = "content" },  { .property = "nodes" },   { 0 },
+        { .property = "monhost" },
+        { .property = "username" },
+        { .property = "keyring" },
+        { .property = "pool",
+          .scan = "rbd",
+          .column = "pool",
+          .params = "monhost=monhost username=username keyring=keyring" },
+        { .property = "storage" },
+        { .property = "content" },
+        { .property = "nodes" },
+        { 0 },
 };
 
 static struct storaged_plugin rbd_plugin = {
@@ -427,8 +436,10 @@ static struct storaged_plugin rbd_plugin = {
         .properties = properties,
         .form = form,
         .features = features,
+        .scan_schema = &rbdstore_scan_schema,
 
         .check_config = rbdstore_check_config,
+        .scan = rbdstore_scan,
         .start = rbdstore_start,
         .stop = rbdstore_stop,
         .try_storage = rbdstore_try_storage,

@@ -108,3 +108,8 @@ int rbdstore_export_difference(void *self, STORAGED_VOL, const struct storaged_d
                                STORAGED_ERR);
 int import_clean(RbdStore *s, STORAGED_ERR);  /* removes leftovers of interrupted imports of this node */
 int receive_clean(RbdStore *s, STORAGED_ERR); /* undoes interrupted imports of differences (receive.c) of any node */
+
+/* scan.c */
+int rbdstore_scan(const struct storaged_host *host, const struct storaged_config *args, storaged_scan_fn fn,
+                  void *userdata, STORAGED_ERR);
+extern const struct storaged_scan rbdstore_scan_schema;

@@ -5,13 +5,16 @@
  * that of the storage it names.
  */
 #include <errno.h>
+#include <time.h>
 
 #include "access/access.h"
+#include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "base/vec.h"
 #include "core/ceph/ceph.h"
 #include "wire/json.h"
+#include "wire/onset.h"
 #include "wire/volname.h"
 
 enum { CEPH_STATUS, CEPH_HEALTH, CEPH_REPAIR, CEPH_POOLS, CEPH_POOL_SET, CEPH_POOL_DESTROY };
@@ -52,6 +55,22 @@ static int collect(const Request *r, Pairs *ret)
         return n;
 }
 
+/* Ceph does not say since when a check fails. */
+static void on_health(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        AUTO_JSON *health = err ? NULL : json_object_get(reply->data);
+        Request *r = request;
+
+        if (!err && reply->raw && json_parse(reply->raw, reply->raw_len, &health) < 0) {
+                request_fail(r, -EPROTO, NULL);
+                return;
+        }
+        if (json_get_string(health, "fsid"))
+                onset_mark(&r->core->onsets, json_get_string(health, "fsid"), json_get(health, "checks"),
+                           (const char *const[]) { "code", NULL }, time(NULL));
+        request_on_problems(r, &(Reply) { .data = health }, err);
+}
+
 static void run_ceph(Request *r)
 {
         CephCall call = { .action = actions[r->route->op], .storage = request_get(r, "storage"), .user = r->user };
@@ -62,10 +81,12 @@ static void run_ceph(Request *r)
         } else {
                 call.pairs = pairs.items;
                 call.n_pairs = pairs.n;
+                call.is_direct =
+                        params_get_bool(&r->params, "dry-run", false) && params_get_bool(&r->params, "sync", false);
                 if (r->route->op == CEPH_POOL_DESTROY)
                         ceph_pool_destroy(r->core, &call, request_get(r, "pool"), request_on_reply, r);
                 else
-                        ceph_run(r->core, &call, request_on_reply, r);
+                        ceph_run(r->core, &call, r->route->op == CEPH_HEALTH ? on_health : request_on_reply, r);
         }
         VEC_DEINIT(&pairs);
 }
@@ -265,11 +286,16 @@ static const ParamSpec safety_params[] = {
         { 0 },
 };
 
+static const ParamSpec health_params[] = { CONNECTION, AFFECTS_PARAM, { 0 } };
+
 static const ParamSpec repair_params[] = {
         CONNECTION,
         TEXT("name", "pool-name", "Only this pool."),
         TEXT("check", "check", "Only the health check with this code."),
         { .name = "dry-run", .type = PARAM_BOOLEAN, .arg = "dry-run", .description = "Only say what would be done." },
+        { .name = "sync",
+          .type = PARAM_BOOLEAN,
+          .description = "With dry-run: answer with the result, without a task." },
         APPLICATION("What the pool is used for, if the pool itself does not tell."),
         { 0 },
 };
@@ -351,7 +377,7 @@ const Route ceph_routes[] = {
         INDEX("/nodes/{node}/ceph"),
         { "GET", "/nodes/{node}/ceph/status", connection_params, .op = CEPH_STATUS, .permission = AUDIT,
           .description = "Status of the Ceph cluster.", .handler = run_ceph },
-        { "GET", "/nodes/{node}/ceph/health", connection_params, .op = CEPH_HEALTH, .permission = AUDIT,
+        { "GET", "/nodes/{node}/ceph/health", health_params, .op = CEPH_HEALTH, .permission = AUDIT,
           .description = "Failed health checks, what they mean for the storages, and what to do.",
           .handler = run_ceph },
         { "POST", "/nodes/{node}/ceph/repair", repair_params, .op = CEPH_REPAIR, .permission = MODIFY,

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Questions about all nodes: their storages, whether they reach the same ones, the doctor. */
+#include <errno.h>
+
+#include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "api/visible.h"
@@ -7,10 +10,21 @@
 #include "core/storage/identity.h"
 #include "core/storage/overview.h"
 #include "core/storage/trial.h"
+#include "wire/json.h"
+
+static void on_storages(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        AUTO_JSON *rows = err ? NULL : visible_storages(request, reply->data);
+
+        if (rows)
+                request_on_problems(request, &(Reply) { .data = rows }, NULL);
+        else
+                request_fail(request, -ENOMEM, err);
+}
 
 static void list_storages(Request *r)
 {
-        overview_query(r->core, request_on_storages, r);
+        overview_query(r->core, on_storages, r);
 }
 
 static void list_conflicts(Request *r)
@@ -43,12 +57,12 @@ static void try_storage(Request *r)
 
 static void examine_node(Request *r)
 {
-        doctor_run(r->core, request_on_reply, r);
+        doctor_run(r->core, request_on_problems, r);
 }
 
 static void examine_cluster(Request *r)
 {
-        doctor_run_all(r->core, request_on_reply, r);
+        doctor_run_all(r->core, request_on_problems, r);
 }
 
 static void check_upgrade(Request *r)
@@ -68,6 +82,8 @@ static void stream_end(Request *r)
 }
 
 static const char *const marks[] = { "none", "write", "look", "remove", NULL };
+
+static const ParamSpec problem_params[] = { AFFECTS_PARAM, { 0 } };
 
 static const ParamSpec identity_params[] = {
         { .name = "storage", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Storage id." },
@@ -112,19 +128,19 @@ static const ParamSpec trial_params[] = {
 };
 
 const Route cluster_routes[] = {
-        { "GET", "/cluster/storages", .permission = PERMIT_FILTERED,
+        { "GET", "/cluster/storages", problem_params, .permission = PERMIT_FILTERED,
           .description = "State of the storages on all nodes, with the age of the information.",
           .handler = list_storages },
         { "GET", "/cluster/conflicts", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Conflicts: files that this node's cluster file system has set aside, because the majority "
                          "had different versions.",
           .handler = list_conflicts },
-        { "GET", "/cluster/doctor", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+        { "GET", "/cluster/doctor", problem_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Problems of all nodes, and differences between them.", .handler = examine_cluster },
         { "GET", "/cluster/upgrade-check", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Whether this node may restart its daemons now: not if there is a warning or an error.",
           .handler = check_upgrade },
-        { "GET", "/nodes/{node}/doctor", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
+        { "GET", "/nodes/{node}/doctor", problem_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Problems of this node, and what to do.", .handler = examine_node },
         { "GET", "/nodes/{node}/clock", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Time and version of the node, for comparisons.", .handler = tell_clock },

@@ -4,6 +4,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "api/details.h"
 #include "api/upload.h"
 #include "api/visible.h"
 #include "api/volume-api.h"
@@ -158,6 +159,7 @@ static void upload(Request *r)
 
 static const char *const contents[] = { "images", "rootdir", "iso", "vztmpl", "backup", "snippets", "import", NULL };
 static const char *const formats[] = { "raw", "qcow2", "vmdk", "subvol", NULL };
+static const char *const details[] = { "guest", "holders", "snapshots", NULL };
 static const char *const guest_types[] = { "qemu", "lxc", NULL };
 const char *const checksum_algorithms[] = { "md5", "sha1", "sha224", "sha256", "sha384", "sha512", NULL };
 
@@ -169,6 +171,17 @@ static const ParamSpec list_params[] = {
           .arg = "contents",
           .description = "Only volumes of this kind." },
         { .name = "vmid", .type = PARAM_VMID, .arg = "vmid", .description = "Only volumes of this guest." },
+        { .name = "details",
+          .type = PARAM_ENUM,
+          .flags = PARAM_LIST,
+          .values = details,
+          .description = "What to add to each volume; snapshots for at most 500 volumes." },
+        { .name = "start", .type = PARAM_INTEGER, .max = INT32_MAX, .description = "Skip this many volumes." },
+        { .name = "limit",
+          .type = PARAM_INTEGER,
+          .min = 1,
+          .max = INT32_MAX,
+          .description = "At most this many volumes." },
         { 0 },
 };
 static const ParamSpec alloc_params[] = {
@@ -268,7 +281,7 @@ static const ParamSpec upload_params[] = {
 
 const Route content_routes[] = {
         { "GET", BASE "/content", list_params, ROUTE_ETAG, .op = VOLUME_LIST, .permission = AUDIT,
-          .description = "The volumes on the storage.", .handler = volume_handle_storage },
+          .description = "The volumes on the storage.", .handler = details_list_volumes },
         { "POST", BASE "/content", alloc_params, .op = VOLUME_ALLOC, .permission = SPACE,
           .description = "Creates a volume and returns its id.", .handler = volume_handle_storage },
         { "GET", BASE "/content/{volume}", .op = VOLUME_STAT, .permission = PERMIT_VOLUME(PRIV_SEE_STORAGE),

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "access/access.h"
+#include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "core/volume/migrate.h"
@@ -51,6 +52,11 @@ static void migrate(Request *r)
                 migrate_call(r->core, &call, request_on_reply, r);
 }
 
+static void list_migrations(Request *r)
+{
+        migrate_list(r->core, request_on_guests, r);
+}
+
 static const ParamSpec migrate_params[] = {
         { .name = "op",
           .type = PARAM_ENUM,
@@ -77,6 +83,8 @@ static const ParamSpec migrate_params[] = {
                   "/storage/{storage}: Datastore.Allocate for each volume; with vmid also /vms/{vmid}: VM.Audit")
 
 const Route migrate_routes[] = {
+        { "GET", "/cluster/migrate", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "Migrations that are not finished.", .handler = list_migrations },
         { "POST", "/cluster/migrate", migrate_params, .permission = MIGRATE,
           .description = "Migrates volumes to another node.", .handler = migrate },
         { "POST", "/nodes/{node}/migrate", migrate_params, .permission = MIGRATE,

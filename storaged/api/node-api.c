@@ -126,7 +126,8 @@ static void on_one_status(void *userdata, const Reply *reply, const struct stora
 
 static void get_status(Request *r)
 {
-        StatusFilter filter = { .storage = request_get(r, "storage") };
+        StatusFilter filter = { .storage = request_get(r, "storage"),
+                                .is_fresh = params_get_bool(&r->params, "fresh", false) };
 
         status_query(r->core, &filter, on_one_status, r);
 }
@@ -196,6 +197,11 @@ static const ParamSpec status_params[] = {
         { 0 },
 };
 
+static const ParamSpec one_status_params[] = {
+        { .name = "fresh", .type = PARAM_BOOLEAN, .description = "Ask the storage now, and wait for its answer." },
+        { 0 },
+};
+
 static const ParamSpec info_params[] = {
         { .name = "volume", .flags = PARAM_REQUIRED, .description = "Volume id." },
         { 0 },
@@ -223,7 +229,7 @@ const Route node_routes[] = {
           .description = "State and usage of the node's storages.", .handler = list_status },
         { "GET", "/nodes/{node}/storage/{storage}", .permission = AUDIT, .description = "What is below.",
           .handler = get_storage_index },
-        { "GET", "/nodes/{node}/storage/{storage}/status", .permission = AUDIT,
+        { "GET", "/nodes/{node}/storage/{storage}/status", one_status_params, .permission = AUDIT,
           .description = "State and usage of a storage.", .handler = get_status },
         { "GET", "/nodes/{node}/storage/{storage}/identity", .permission = AUDIT,
           .description = "Identifies what the storage reaches from this node.", .handler = get_identity },

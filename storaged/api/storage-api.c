@@ -4,13 +4,16 @@
  * the schema. Here they are only separated from the parameters of the call itself.
  */
 #include "access/access.h"
+#include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "api/storage-permission.h"
 #include "core/config/config.h"
 #include "core/config/pairs.h"
 #include "core/storage/definition.h"
+#include "core/storage/revision.h"
 #include "core/storage/trial.h"
+#include "core/volume/remains.h"
 #include "wire/json.h"
 
 /* Forms of Proxmox VE's clients send an empty list when no node is selected. */
@@ -27,7 +30,7 @@ static int collect_pairs(const Request *r, Pairs *ret)
 
         for (size_t i = 0; i < r->params.n; i++) {
                 struct storaged_pair pair = { r->params.items[i].name, r->params.items[i].value };
-                bool is_word = !is_update && str_eq(pair.key, "dry-run");
+                bool is_word = str_eq(pair.key, is_update ? "revision" : "dry-run");
 
                 for (size_t k = is_update; words[k]; k++) /* core refuses `type` in an update */
                         is_word = is_word || str_eq(words[k], pair.key);
@@ -42,6 +45,7 @@ static void add_storage(Request *r)
 {
         DefinitionChange change = { .id = request_get(r, "storage"),
                                     .type = request_get(r, "type"),
+                                    .user = r->user,
                                     .is_forced = params_get_bool(&r->params, "force", false) };
         Pairs pairs = { 0 };
 
@@ -64,6 +68,8 @@ static void update_storage(Request *r)
 {
         DefinitionChange change = { .id = request_get(r, "storage"),
                                     .digest = request_get(r, "digest"),
+                                    .revision = request_get(r, "revision"),
+                                    .user = r->user,
                                     .is_forced = params_get_bool(&r->params, "force", false) };
         AUTO(strlist_deinit) StrList remove = STRLIST_INIT;
         const char *list = request_get(r, "delete");
@@ -83,7 +89,15 @@ static void update_storage(Request *r)
 
 static void remove_storage(Request *r)
 {
-        definition_remove(r->core, request_get(r, "storage"), request_on_storage_removed, r);
+        if (params_get_bool(&r->params, "dry-run", false))
+                remains_query(r->core, request_get(r, "storage"), request_on_guests, r);
+        else
+                definition_remove(r->core, request_get(r, "storage"), request_on_storage_removed, r);
+}
+
+static void get_revision(Request *r)
+{
+        revision_query(r->core, request_get(r, "storage"), request_on_reply, r);
 }
 
 static void get_storage(Request *r)
@@ -170,9 +184,15 @@ static const ParamSpec add_params[] = {
 static const ParamSpec update_params[] = {
         { .name = "delete", .flags = PARAM_LIST, .description = "Properties to delete." },
         { .name = "digest", .max_length = 64, .description = "Fail if storage.cfg no longer has this SHA-1 digest." },
+        { .name = "revision", .max_length = 64, .description = "Fail with 409 if the storage has another revision." },
         PROPERTY_LISTS,
         PROPERTY_FILES,
         FORCE,
+        { 0 },
+};
+
+static const ParamSpec remove_params[] = {
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only report its volumes and guests." },
         { 0 },
 };
 
@@ -190,10 +210,12 @@ const Route storage_routes[] = {
           .description = "Adds a storage. All properties of its type are accepted, too.", .handler = add_storage },
         { "GET", "/storage/{storage}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition.", .handler = get_storage },
+        { "GET", "/storage/{storage}/revision", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "One definition with its revision, and who made that.", .handler = get_revision },
         { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
           .description = "Changes a storage. All properties of its type that can be changed are accepted, too.",
           .handler = update_storage },
-        { "DELETE", "/storage/{storage}", .permission = ALLOCATE,
+        { "DELETE", "/storage/{storage}", remove_params, .permission = ALLOCATE,
           .description = "Removes the definition of a storage, but not its data.", .handler = remove_storage },
         { 0 },
 };

@@ -32,8 +32,11 @@ static int scan_row(void *userdata, const struct storaged_pair *pairs, size_t n_
 int call_scan(Call *c)
 {
         AUTO(args_config_deinit) ArgsConfig params = { 0 };
-        int r = args_params(c->args, &params, c->err);
+        AUTO(call_close_secrets) SecretFiles files = { 0 };
+        int r = call_place_secrets(c, c->args, &files);
 
+        if (r >= 0)
+                r = args_params(c->args, &params, c->err);
         if (r < 0)
                 return r;
         jsonw_array_begin(c->reply);

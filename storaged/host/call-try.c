@@ -1,55 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * The trial of a storage that is not defined yet. Plugins expect secrets as files; those of a trial are files in this
- * process's memory, so that nothing of them stays, however the worker ends.
- */
-#include <errno.h>
-#include <sys/mman.h>
-#include <unistd.h>
-
-#include "base/fs.h"
-#include "base/vec.h"
+/* The trial of a storage that is not defined yet. */
 #include "host/call.h"
-
-typedef VEC(int) Files;
-
-static void files_close(Files *files)
-{
-        for (size_t i = 0; i < files->n; i++)
-                closep(&files->items[i]);
-        VEC_DEINIT(files);
-}
-
-static int place_secret(Call *c, const char *key, const char *text, Files *files)
-{
-        AUTO(closep) int fd = memfd_create("secret", MFD_CLOEXEC);
-        int r = fd < 0 ? -errno : fs_write_all(fd, text, strlen(text));
-        char path[64];
-
-        /* Not /proc/self: programs that the plugin runs read it, too. */
-        (void) snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int) getpid(), fd);
-        if (r >= 0)
-                r = json_add_string(json_get(c->args, "secrets"), key, path);
-        if (r >= 0)
-                r = VEC_PUSH(files, fd);
-        if (r < 0)
-                return error_set(c->err, r, "can't keep the %s in memory: %s", key, strerror(-r));
-        (void) TAKE_FD(fd);
-        return 0;
-}
-
-static int place_secrets(Call *c, Files *files)
-{
-        json_object *texts = json_get(c->args, "secret_texts");
-        int r = 0;
-
-        if (!json_object_is_type(texts, json_type_object))
-                return 0;
-        json_object_object_foreach (texts, key, text)
-                if (r >= 0 && json_object_is_type(text, json_type_string))
-                        r = place_secret(c, key, json_object_get_string(text), files);
-        return r;
-}
 
 static int try_started(Call *c, void *self, const struct storaged_identify_spec *spec)
 {
@@ -83,13 +34,13 @@ static int try_started(Call *c, void *self, const struct storaged_identify_spec 
 int call_try(Call *c)
 {
         AUTO(args_config_deinit) ArgsConfig config = { 0 };
-        AUTO(files_close) Files files = { 0 };
+        AUTO(call_close_secrets) SecretFiles files = { 0 };
         struct storaged_identify_spec spec;
         void *self = NULL;
         int r = call_get_mark(c, true, &spec);
 
         if (r >= 0)
-                r = place_secrets(c, &files);
+                r = call_place_secrets(c, json_get(c->args, "secrets"), &files);
         if (r >= 0)
                 r = args_config(c->args, &config, c->err);
         if (r >= 0)

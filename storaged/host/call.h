@@ -3,6 +3,7 @@
 /* A running call: what the functions in the table of calls.c get, and the helpers they share. Internal to them. */
 #include <stdint.h>
 
+#include "base/vec.h"
 #include "host/args.h"
 #include "host/calls.h"
 #include "wire/json.h"
@@ -60,6 +61,11 @@ int call_identify(Call *c);
 /* The arguments "mark" and "name"; the members of the reply. */
 int call_get_mark(Call *c, bool needs_name, struct storaged_identify_spec *ret);
 void call_add_identity(StrBuf *b, struct storaged_identity *id);
+
+/* call-secrets.c: makes a file of each member of the argument "secret_texts", and puts its path into `to`. */
+typedef VEC(int) SecretFiles;
+int call_place_secrets(Call *c, json_object *to, SecretFiles *files);
+void call_close_secrets(SecretFiles *files);
 
 /* call-try.c */
 int call_try(Call *c);

@@ -94,7 +94,7 @@ static bool is_cloudinit(Text volume)
         return begins(name, "cloudinit", &rest) && (rest.len == 0 || rest.p[0] == '.');
 }
 
-static int add_disk(Text value, StrList *ret)
+static int add_disk(Text value, bool is_any, StrList *ret)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         char volid[STORAGE_ID_MAX + STORAGED_VOLNAME_MAX + 1], storage[STORAGE_ID_MAX];
@@ -113,14 +113,14 @@ static int add_disk(Text value, StrList *ret)
                         volume = option;
         }
         if (volume.len == 0 || volume.len >= sizeof(volid) || memchr(volume.p, '\0', volume.len) ||
-            (is_cdrom && !is_cloudinit(volume)))
+            (is_cdrom && !is_any && !is_cloudinit(volume)))
                 return 0;
         (void) memcpy(volid, volume.p, volume.len);
         volid[volume.len] = '\0';
         if (!json_is_utf8(volid, volume.len) || str_has_control(volid) ||
             volid_split(volid, storage, &volname, &err) < 0 || strlist_has(ret, volid))
                 return 0;
-        return ret->n >= GUESTCONF_DISKS_MAX ? -E2BIG : strlist_adds(ret, volid);
+        return ret->n >= (is_any ? GUESTCONF_VOLUMES_MAX : GUESTCONF_DISKS_MAX) ? -E2BIG : strlist_adds(ret, volid);
 }
 
 int guestconf_disks(const char *text, size_t len, StrList *ret)
@@ -138,7 +138,33 @@ int guestconf_disks(const char *text, size_t len, StrList *ret)
                 key = trim(cut(&line, ':'));
                 if (!is_disk(key))
                         continue;
-                r = add_disk(trim(line), ret);
+                r = add_disk(trim(line), false, ret);
+        }
+        return r;
+}
+
+static bool is_word(Text t, const char *word)
+{
+        return t.len == strlen(word) && memcmp(t.p, word, t.len) == 0;
+}
+
+int guestconf_describe(const char *text, size_t len, char ret_name[static GUESTCONF_NAME_MAX], StrList *ret)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        int r = textfile_read(text, len, TEXTFILE_TRIM, &file);
+        bool is_in_section = false;
+
+        ret_name[0] = '\0';
+        for (size_t i = 0; r == 0 && i < file.n_lines; i++) {
+                Text value = { file.lines[i].s, file.lines[i].len }, key = trim(cut(&value, ':')), rest;
+
+                value = trim(value);
+                is_in_section |= begins(key, "[", &rest);
+                if (is_disk(key) || begins(key, "unused", &rest) || is_word(key, "vmstate"))
+                        r = add_disk(value, true, ret);
+                else if (!is_in_section && (is_word(key, "name") || is_word(key, "hostname")) &&
+                         json_is_utf8(value.p, value.len))
+                        (void) str_show(value.p, value.len, ret_name, GUESTCONF_NAME_MAX);
         }
         return r;
 }

@@ -35,3 +35,15 @@ int json_increase(json_object *o, const char *key, uint64_t by)
 {
         return json_add_uint(o, key, json_get_uint(o, key, 0) + by);
 }
+
+json_object *json_ensure(json_object *o, const char *key, json_object *(*make)(void) )
+{
+        if (!json_get(o, key))
+                (void) json_add_new(o, key, make());
+        return json_get(o, key);
+}
+
+void json_release(void *o)
+{
+        json_object_put(o);
+}

@@ -13,3 +13,7 @@ json_object *json_push_object(json_object *rows);
 int json_copy_members(json_object *to, json_object *from, const char *const *keys);
 /* Adds to the number in that member, or to 0. */
 int json_increase(json_object *o, const char *key, uint64_t by);
+/* That member, borrowed; made by `make` if it is missing. NULL: out of memory. */
+json_object *json_ensure(json_object *o, const char *key, json_object *(*make)(void) );
+/* json_object_put() as a callback that frees. */
+void json_release(void *o);

@@ -15,7 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-        AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList disks = STRLIST_INIT, all = STRLIST_INIT;
+        char name[GUESTCONF_NAME_MAX];
         AUTO(textfile_deinit) TextFile text = TEXTFILE_INIT;
         struct storaged_error err = STORAGED_ERROR_INIT;
         int r = guestconf_disks((const char *) data, size, &disks);
@@ -33,5 +34,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 for (size_t k = 0; k < i; k++)
                         assert(strcmp(disks.items[i], disks.items[k]) != 0);
         }
+        r = guestconf_describe((const char *) data, size, name, &all);
+        assert(!str_has_control(name));
+        for (size_t i = 0; r == 0 && i < disks.n; i++)
+                assert(strlist_has(&all, disks.items[i]));
         return 0;
 }

@@ -75,6 +75,14 @@ class Health(Admin):
         self.assertEqual((health["status"], check["code"], check["pools"], check["storages"], check["muted"]),
                          ("HEALTH_WARN", CODE, ["kube"], ["kubestore"], False))
         self.assertTrue(check["repairable"])
+        os.makedirs(self.d.root + "/etc/pve/nodes/n1/lxc", exist_ok=True)
+        with open(self.d.root + "/etc/pve/nodes/n1/lxc/100.conf", "w", encoding="ascii") as f:
+            f.write("rootfs: kubestore:vm-100-disk-0\n")
+        again, = self.d.get("/nodes/n1/ceph/health", storage="kubestore", affects=1)["checks"]
+        self.assertEqual((again["since"], [guest["vmid"] for guest in again["affects"]]), (check["since"], [100]))
+        self.assertEqual(health["full_ratio"], self.mon("osd dump")["full_ratio"])
+        self.assertIn("kube", json.dumps(self.d.post("/nodes/n1/ceph/repair", storage="kubestore", dry_run=1, sync=1)))
+        self.assertEqual((self.d.get("/nodes/n1/tasks"), self.applications("kube")), ([], []))
         text = self.ceph("health").out
         for word in ("HEALTH_WARN", CODE, "means", "pvesm ceph repair", "kubestore"):
             self.assertIn(word, text)

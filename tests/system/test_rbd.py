@@ -41,6 +41,8 @@ class Volumes(CephTest):
         reader = self.new_key("reader", mon="profile rbd", osd=f"profile rbd-read-only pool={pool}")
         self.assertIn("permission denied", trial(username="reader", keyring=reader)["reason"])
         self.assertEqual(trial(pool="none")["reason_msg"]["code"], "CEPH_NO_POOL")
+        pools = self.d.post("/nodes/n1/scan/rbd", monhost="127.0.0.1", keyring=self.admin_keyring())
+        self.assertIn((pool, "rbd"), [(r["pool"], r["applications"]) for r in pools])
         self.assertFalse(os.path.exists(self.d.root + "/etc/pve/priv/ceph"))
 
     def test_a_key_that_comes_later(self):

@@ -104,8 +104,12 @@ void ceph_run(Core *c, const CephCall *call, reply_fn fn, void *userdata)
                 return;
         }
         action_run(c,
-                   &(ActionCall) {
-                           .type = "rbd", .action = call->action, .args = p.items, .n_args = p.n, .user = call->user },
+                   &(ActionCall) { .type = "rbd",
+                                   .action = call->action,
+                                   .args = p.items,
+                                   .n_args = p.n,
+                                   .user = call->user,
+                                   .is_direct = call->is_direct },
                    fn, userdata);
 }
 

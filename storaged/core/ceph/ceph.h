@@ -14,6 +14,7 @@ typedef struct CephCall {
         const struct storaged_pair *pairs; /* further parameters of the action */
         size_t n_pairs;
         const char *user; /* of the task */
+        bool is_direct;   /* no task: the reply is the result */
 } CephCall;
 
 /* Copies everything. The reply is that of action_run(). */

@@ -179,7 +179,7 @@ void action_run(Core *c, const ActionCall *call, reply_fn fn, void *userdata)
 }
 
 static int scan_start(ActionJob *j, const char *kind, const struct storaged_pair *args, size_t n_args,
-                      struct storaged_error *err)
+                      json_object *secrets, struct storaged_error *err)
 {
         const Type *type = schema_find(j->core->schema, kind);
         AUTO_JSON *params = args_to_json(args, n_args);
@@ -193,12 +193,13 @@ static int scan_start(ActionJob *j, const char *kind, const struct storaged_pair
         if (!type || !type->has_plugin || !type_has_op(type, SCHEMA_OP_SCAN))
                 return error_set(err, -EOPNOTSUPP, "scan %s: no plugin on node '%s' can scan for it", kind,
                                  j->core->node);
-        return params ? oneshot_run(j->core, type, NULL, &call, NULL, err)
-                      : error_set(err, -ENOMEM, "scan %s: out of memory", kind);
+        if (!params || (secrets && json_add(params, "secret_texts", json_object_get(secrets)) < 0))
+                return error_set(err, -ENOMEM, "scan %s: out of memory", kind);
+        return oneshot_run(j->core, type, NULL, &call, NULL, err);
 }
 
-void action_scan(Core *c, const char *kind, const struct storaged_pair *args, size_t n_args, reply_fn fn,
-                 void *userdata)
+void action_scan(Core *c, const char *kind, const struct storaged_pair *args, size_t n_args, json_object *secrets,
+                 reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         ActionJob *j = calloc(1, sizeof(*j));
@@ -207,7 +208,7 @@ void action_scan(Core *c, const char *kind, const struct storaged_pair *args, si
                 *j = (ActionJob) { .core = c, .fn = fn, .userdata = userdata };
         else
                 (void) error_set(&err, -ENOMEM, "scan %s: out of memory", kind);
-        if (j && scan_start(j, kind, args, n_args, &err) >= 0)
+        if (j && scan_start(j, kind, args, n_args, secrets, &err) >= 0)
                 return;
         free(j);
         fn(userdata, NULL, &err);

@@ -23,9 +23,12 @@ typedef struct ActionCall {
 
 /* Copies everything. Reply: the plugin's answer, or a UPID. `fn` is called once, maybe before this returns. */
 void action_run(Core *c, const ActionCall *call, reply_fn fn, void *userdata);
-/* `kind`: a type whose plugin declares a scan. Reply: an array of objects, as that plugin declares its columns. */
-void action_scan(Core *c, const char *kind, const struct storaged_pair *args, size_t n_args, reply_fn fn,
-                 void *userdata);
+/*
+ * `kind`: a type whose plugin declares a scan. `secrets`: {parameter: text} that it gets as files, or NULL. Reply: an
+ * array of objects, as that plugin declares its columns.
+ */
+void action_scan(Core *c, const char *kind, const struct storaged_pair *args, size_t n_args, json_object *secrets,
+                 reply_fn fn, void *userdata);
 
 /*
  * An action on this node, as a step of a job; its log goes to the job's task. Even a stopped task waits for its result.

@@ -21,6 +21,7 @@
 #include "core/nodes/nodes.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
+#include "core/storage/revision.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
 
@@ -34,7 +35,7 @@ enum edit_kind { EDIT_ADD, EDIT_UPDATE, EDIT_REMOVE };
 typedef struct Edit {
         Core *core;
         enum edit_kind kind;
-        char *id, *type, *digest;
+        char *id, *type, *digest, *revision, *user;
         Pairs pairs, secrets; /* one without a value is to be removed */
         VEC(char *) former;   /* the files that the new secrets replaced; NULL: there was none */
         StrList remove;
@@ -63,6 +64,8 @@ static void edit_free(void *data)
         free(e->id);
         free(e->type);
         free(e->digest);
+        free(e->revision);
+        free(e->user);
         pairs_deinit(&e->pairs);
         pairs_deinit(&e->secrets);
         for (size_t i = 0; i < e->former.n; i++)
@@ -93,7 +96,9 @@ static int edit_init(Edit *e, const DefinitionChange *change)
         e->id = strdup(change->id);
         e->type = strdup(type);
         e->digest = change->digest ? strdup(change->digest) : NULL;
-        if (!e->id || !e->type || (change->digest && !e->digest))
+        e->revision = change->revision ? strdup(change->revision) : NULL;
+        e->user = change->user ? strdup(change->user) : NULL;
+        if (!e->id || !e->type || (change->digest && !e->digest) || (change->revision && !e->revision))
                 return -ENOMEM;
         for (size_t i = 0; i < change->n_pairs && r >= 0; i++) {
                 const struct storaged_pair *p = &change->pairs[i];
@@ -313,6 +318,8 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
         bool has_plugin;
         int r = job_read_config(j, err);
 
+        if (r >= 0 && e->revision)
+                r = job_check_revision(j, e->id, e->revision, err);
         if (r >= 0)
                 r = make_text(e, err);
         if (r < 0)
@@ -376,6 +383,7 @@ static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error
         }
         if (e->kind == EDIT_REMOVE)
                 (void) with_secrets(j, e, remove_secrets, &why);
+        job_note_revision(j, e->id, e->kind == EDIT_REMOVE ? NULL : config_find(e->after, e->id), e->user);
         log_info("storage '%s' was %s", e->id, words[e->kind]);
         if (job_read_config(j, &why) < 0) {
                 log_error("%s", why.text);

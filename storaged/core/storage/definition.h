@@ -10,6 +10,8 @@ typedef struct DefinitionChange {
         size_t n_pairs;
         const StrList *remove; /* properties to be deleted; or NULL */
         const char *digest;    /* of the file that is to be changed; NULL: any */
+        const char *revision;  /* of the storage that is to be changed (revision.h); NULL: any */
+        const char *user;      /* who changes it; or NULL */
         bool is_forced;        /* does not check that all nodes reach the same storage */
 } DefinitionChange;
 

@@ -19,6 +19,7 @@
 #define FRESH_USEC (200 * USEC_PER_MSEC)        /* newer figures are used as they are */
 #define GRACE_KNOWN_USEC (8 * USEC_PER_MSEC)    /* for storages with a known state */
 #define GRACE_UNKNOWN_USEC (45 * USEC_PER_MSEC) /* for storages that were never asked */
+#define GRACE_FRESH_USEC (5 * USEC_PER_SEC)     /* longer than a status may take */
 #define GRACE_EACH_USEC UINT64_C(50)            /* added for each storage that is asked */
 
 typedef struct StatusQuery {
@@ -252,8 +253,8 @@ static bool query_refresh(StatusQuery *q)
                         continue;
                 known = storage_get_status(q->core, s);
                 /* An unresponsive storage is asked by its own timer. */
-                if (known->state == STORAGE_UNRESPONSIVE ||
-                    (known->checked_usec && now - known->checked_usec < FRESH_USEC))
+                if (!q->filter.is_fresh && (known->state == STORAGE_UNRESPONSIVE ||
+                                            (known->checked_usec && now - known->checked_usec < FRESH_USEC)))
                         continue;
                 any_unknown |= known->state == STORAGE_UNKNOWN;
                 q->n_pending++;
@@ -285,6 +286,8 @@ void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userda
         }
         q->n_pending = 1; /* held until all are asked */
         grace = query_refresh(q) ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC;
+        if (filter->is_fresh)
+                grace = GRACE_FRESH_USEC;
         q->n_pending--;
         if (q->n_pending == 0) {
                 query_answer(q);

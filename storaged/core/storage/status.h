@@ -8,6 +8,7 @@ typedef struct StatusFilter {
         const char *storage; /* NULL: all */
         bool only_enabled;
         bool with_formats;
+        bool is_fresh;      /* asks even those that hang, and waits for some seconds */
         bool as_text;       /* reply with `raw` instead of `data`: much faster for many storages */
         const char *target; /* only storages that this node shares with that one; NULL: all */
         bool (*is_visible)(void *userdata, const char *id); /* gets the userdata of the query; NULL: all */

@@ -385,20 +385,6 @@ static void deactivate(Activation *a)
 
 /* --- holders */
 
-static int add_holder(json_object *rows, const Lease *l, const char *node)
-{
-        AUTO_JSON *o = json_object_new_object();
-        int r = json_add_string(o, "node", node);
-
-        if (r >= 0)
-                r = json_add_string(o, "what", "lease");
-        if (r >= 0)
-                r = json_add_bool01(o, "exclusive", !lease_is_shared(l));
-        if (r >= 0)
-                r = json_add_uint(o, "since", l->since);
-        return r < 0 ? r : json_object_array_add(rows, TAKE(o));
-}
-
 static void answer_holders(Activation *a, json_object *more)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -407,9 +393,9 @@ static void answer_holders(Activation *a, json_object *more)
         int r = rows ? 0 : -ENOMEM;
 
         if (r >= 0 && lease_is_held(&a->lease))
-                r = add_holder(rows, &a->lease, a->lease.node);
+                r = lease_add_holder(rows, &a->lease, a->lease.node);
         if (r >= 0 && lease_is_shared(&a->lease))
-                r = add_holder(rows, &a->lease, a->lease.partner);
+                r = lease_add_holder(rows, &a->lease, a->lease.partner);
         for (size_t i = 0; i < n && r >= 0; i++)
                 r = json_object_array_add(rows, json_object_get(json_object_array_get_idx(more, i)));
         if (r < 0)

@@ -336,3 +336,17 @@ int lease_store(const char *path, const Lease *l, const Fence *fence, struct sto
                                  fs_strerror(r))
                      : 0;
 }
+
+int lease_add_holder(json_object *rows, const Lease *l, const char *node)
+{
+        AUTO_JSON *o = json_object_new_object();
+        int r = json_add_string(o, "node", node);
+
+        if (r >= 0)
+                r = json_add_string(o, "what", "lease");
+        if (r >= 0)
+                r = json_add_bool01(o, "exclusive", !lease_is_shared(l));
+        if (r >= 0)
+                r = json_add_uint(o, "since", l->since);
+        return r < 0 ? r : json_object_array_add(rows, TAKE(o));
+}

@@ -76,3 +76,5 @@ int record_read(const char *path, struct json_object **ret);
 int record_write(const char *path, struct json_object *o, const Fence *fence);
 /* A short text, such as a node's name. -EBADMSG: it is missing though required, empty, or too long. */
 int record_get_text(struct json_object *o, const char *key, bool is_required, char *ret, size_t size);
+/* Appends the row that the API shows for this holder. */
+int lease_add_holder(struct json_object *rows, const Lease *l, const char *node);

@@ -30,6 +30,9 @@ typedef struct MigrateCall {
  */
 void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata);
 
+/* migrate-list.c. Reply: [{"volume", "state", "source", "target", "created", "expires", "vmid"?, "guest"?}]. */
+void migrate_list(Core *c, reply_fn fn, void *userdata);
+
 /* Does what tickets ask of this node: it checks them now, when they change, and every second while there are some. */
 int recovery_new(Recovery **ret, Core *c);
 /* A ticket may have changed: checks them in the next iteration of the event loop. */

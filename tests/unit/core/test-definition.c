@@ -272,11 +272,11 @@ static void cut_off_at_every_wait(void **state)
 {
         (void) state;
         set_add(2);
-        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_add), 11);
+        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_add), 12);
         set_key();
-        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_set), 9);
+        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_set), 10);
         kind = REMOVE;
-        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_remove), 5);
+        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_remove), 6);
 }
 
 int main(void)

@@ -158,7 +158,8 @@ static void nodes_prepare(Core *c)
         static const char plugins[] =
                 "[{\"abi\":1,\"name\":\"lvm\",\"naming\":\"lvm\",\"sharing\":\"flag\",\"contents\":[\"images\"],"
                 "\"default-contents\":[\"images\"],\"formats\":[\"raw\"],\"default-format\":\"raw\","
-                "\"operations\":[\"act\"],\"properties\":[{\"name\":\"vgname\",\"type\":\"standard\"}],"
+                "\"operations\":[\"act\"],\"properties\":[{\"name\":\"vgname\",\"type\":\"standard\"},"
+                "{\"name\":\"shared\",\"type\":\"standard\"}],"
                 "\"actions\":[{\"name\":\"lock-check\"},{\"name\":\"vg-info\"},{\"name\":\"vg-create\"},"
                 "{\"name\":\"vg-extend\"},{\"name\":\"vg-reduce\"},{\"name\":\"vg-destroy\"},{\"name\":\"vg-convert\"},"
                 "{\"name\":\"lock-start\"},{\"name\":\"lock-stop\"},{\"name\":\"pv-resize\"}]},"

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Answers with details that cost time, and so are only given on request. */
+#include "api/request.h"
+
+#define AFFECTS_PARAM \
+        { .name = "affects", .type = PARAM_BOOLEAN, .description = "Name the guests that each problem concerns." }
+
+/* Like request_on_reply(), without the names of guests that the caller may not see. */
+void request_on_guests(void *userdata, const Reply *reply, const struct storaged_error *err);
+/* Like request_on_reply(), for a route with AFFECTS_PARAM. */
+void request_on_problems(void *userdata, const Reply *reply, const struct storaged_error *err);
+/* The handler of a storage's listing: with `details`, `start` and `limit`. */
+void details_list_volumes(Request *r);

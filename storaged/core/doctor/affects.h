@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Which guests a problem concerns. */
+#include "core/core.h"
+
+/*
+ * `answer` has rows of the cluster's status or of the doctor, or it is Ceph's health. Adds "affects", a list of guests,
+ * to each row that reports trouble of a storage, and replies with it.
+ */
+void affects_add(Core *c, json_object *answer, reply_fn fn, void *userdata);

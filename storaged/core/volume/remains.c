@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A shared storage is listed by one node, any other by each node that has it. */
+#include "core/volume/remains.h"
+
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/nodes/everywhere.h"
+#include "core/volume/guest-list.h"
+#include "core/volume/volume.h"
+#include "wire/catalog.h"
+#include "wire/json-rows.h"
+
+static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n), *best = NULL;
+
+        for (const Member *m = members; m < members + n; m++) {
+                if (!storage_config_is_enabled_on(s, m->name))
+                        continue;
+                if (!s->is_shared && strlist_adds(ret, m->name) < 0)
+                        return -ENOMEM;
+                if (!best || !best->is_online || m->is_local)
+                        best = m;
+        }
+        return ret->n > 0 ? 0 : strlist_adds(ret, best ? best->name : c->node); /* this one says why nobody has it */
+}
+
+static void list_here(Core *c, void *storage, reply_fn fn, void *userdata)
+{
+        volume_call(c, &(VolumeCall) { .op = VOLUME_LIST, .storage = storage }, fn, userdata);
+}
+
+static int add_answer(json_object *o, const NodeAnswer *a)
+{
+        json_object *contents = json_ensure(o, "contents", json_object_new_object);
+        json_object *unknown = json_ensure(o, "unknown", json_object_new_array), *row;
+        uint64_t size = 0;
+
+        if (!a->data) {
+                row = json_push_object(unknown);
+                if (json_add_string(row, "node", a->node) < 0 || catalog_add(row, "reason", a->err.text) < 0)
+                        return -ENOMEM;
+        }
+        for (size_t i = 0; (row = json_get_row(a->data, i)); i++) {
+                size += json_get_uint(row, "size", 0);
+                if (json_get_string(row, "content") && json_increase(contents, json_get_string(row, "content"), 1) < 0)
+                        return -ENOMEM;
+        }
+        return json_increase(o, "volumes", json_count_rows(a->data)) < 0 ? -ENOMEM : json_increase(o, "size", size);
+}
+
+static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_error *err)
+{
+        EverywhereCall call = { .method = "GET", .here = list_here, .here_data = storage };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        AUTO(freep) char *path = NULL;
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (choose_nodes(c, config_find(c->config, storage), &nodes) < 0 ||
+            str_printf(&path, "/storage/%s/content", storage) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        call.nodes = (const char *const *) nodes.items;
+        call.path = path;
+        r = job_ask(j, &call, &answers, err);
+        for (size_t i = 0; i < answers.n; i++)
+                if (add_answer(o, &answers.items[i]) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return answers.n > 0 ? 0 : r;
+}
+
+static int add_guests(const GuestList *guests, const char *storage, json_object *o)
+{
+        json_object *rows = json_ensure(o, "guests", json_object_new_array),
+                    *users = json_get(guests->by_storage, storage);
+
+        if (!users)
+                return 0;
+        json_object_object_foreach (users, vmid, volumes)
+                if (json_add(json_get(guests->by_vmid, vmid), "volumes", json_object_get(volumes)) < 0)
+                        return -ENOMEM;
+        return guest_list_add_users(guests, storage, NULL, rows);
+}
+
+static int remains_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+{
+        AUTO(guest_list_deinit) GuestList guests = { 0 };
+        AUTO_JSON *o = json_object_new_object();
+        AUTO(freep) char *text = NULL;
+        const Core *c = job_get_core(j);
+        int r = storage && o ? membership_check_quorum(c->members, err) : error_set(err, -ENOMEM, "out of memory");
+
+        if (r >= 0)
+                r = config_remove(c->config, storage, &text, err);
+        if (r >= 0)
+                r = add_volumes(j, storage, o, err);
+        if (r >= 0)
+                r = job_read_guests(j, &guests, err);
+        if (r < 0)
+                return r;
+        if (add_guests(&guests, storage, o) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = TAKE(o);
+        return 0;
+}
+
+void remains_query(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        JobSpec spec = {
+                .name = "remains", .id = storage, .run = remains_run, .data = strdup(storage), .free_data = free
+        };
+
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * People remove orphans, so in doubt a volume is none: not while it has a lease, and not in a cluster without any guest
+ * configuration, where guests are defined elsewhere (libvirt).
+ */
+#include "core/volume/volume-details.h"
+
+#include <errno.h>
+
+#include "core/config/config.h"
+#include "core/volume/guest-list.h"
+#include "core/volume/lease.h"
+#include "core/volume/volume.h"
+#include "wire/json-rows.h"
+
+#define BATCH 32 /* of leases: activations wait for the same thread */
+
+typedef struct Listing {
+        const char *storage;
+        const Type *type;
+        bool is_local;
+        json_object *rows;
+        json_object *leases; /* the names of their files, as keys */
+        size_t n_done;
+} Listing;
+
+static const char *volname_of(json_object *row)
+{
+        const char *volid = json_get_string(row, "volid"), *colon = volid ? strchr(volid, ':') : NULL;
+
+        return colon ? colon + 1 : "";
+}
+
+static bool is_disk(json_object *row)
+{
+        const char *content = json_get_string(row, "content");
+
+        return str_eq(content, "images") || str_eq(content, "rootdir");
+}
+
+/* --- leases */
+
+static int list_leases(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        const Listing *l = data;
+        int r = lease_path(&c->paths, l->storage, "", l->is_local, &dir);
+
+        if (r >= 0)
+                r = fs_list_dir(dir, &names);
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = json_add_bool01(l->leases, names.items[i], true);
+        return r < 0 && r != -ENOENT
+                       ? error_set(err, r, "storage '%s': can't list its leases: %s", l->storage, fs_strerror(r))
+                       : 0;
+}
+
+static bool has_lease(const Listing *l, json_object *row)
+{
+        AUTO(freep) char *name = NULL;
+
+        return record_name(volname_of(row), &name) < 0 || json_get(l->leases, name);
+}
+
+static int add_holders(const Core *c, const Listing *l, json_object *row, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        Lease lease = LEASE_INIT;
+        json_object *holders;
+        int r;
+
+        if (lease_path(&c->paths, l->storage, volname_of(row), l->is_local, &path) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = lease_load(path, json_get_string(row, "volid"), &lease, err);
+        if (r < 0 || !lease_is_held(&lease))
+                return r == -EBADMSG ? 0 : r; /* one damaged lease must not hide all volumes */
+        holders = json_ensure(row, "holders", json_object_new_array);
+        if (!holders || lease_add_holder(holders, &lease, lease.node) < 0 ||
+            (lease_is_shared(&lease) && lease_add_holder(holders, &lease, lease.partner) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+static int read_leases(Core *c, void *data, struct storaged_error *err)
+{
+        Listing *l = data;
+        int r = 0;
+
+        for (size_t n = 0; r >= 0 && n < BATCH && l->n_done < json_count_rows(l->rows); l->n_done++) {
+                json_object *row = json_get_row(l->rows, l->n_done);
+
+                if (!has_lease(l, row))
+                        continue;
+                r = add_holders(c, l, row, err);
+                n++;
+        }
+        return r;
+}
+
+/* --- guests */
+
+static int add_guest(const Listing *l, const GuestList *guests, json_object *row)
+{
+        json_object *guest = guest_list_find(guests, json_get_uint(row, "vmid", 0));
+
+        if (!guest && is_disk(row))
+                guest = json_get(guests->by_volume, json_get_string(row, "volid"));
+        if (guest)
+                return json_add(row, "guest", json_object_get(guest));
+        if (!is_disk(row) || !json_get(row, "vmid") || json_object_object_length(guests->by_vmid) == 0 ||
+            has_lease(l, row))
+                return 0;
+        return json_add_bool01(row, "orphan", true);
+}
+
+static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
+{
+        AUTO(guest_list_deinit) GuestList guests = { 0 };
+        int r = job_read_guests(j, &guests, err);
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(l->rows); i++)
+                if (add_guest(l, &guests, json_get_row(l->rows, i)) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return r;
+}
+
+/* --- snapshots */
+
+static int add_snapshots(Job *j, const Listing *l, json_object *row, struct storaged_error *err)
+{
+        VolumeCall call = { .op = VOLUME_LIST_SNAPSHOTS, .storage = l->storage, .volname = volname_of(row) };
+        const char *format = json_get_string(row, "format");
+        const Feature *feature = format ? type_find_feature(l->type, format, false) : NULL;
+        AUTO_JSON *snapshots = NULL;
+        int r;
+
+        if (!is_disk(row) || !feature || !(feature->current & STORAGED_FEATURE_SNAPSHOT))
+                return 0;
+        r = job_volume(j, &call, &snapshots, err);
+        if (r >= 0)
+                (void) json_add_uint(row, "snapshots", json_count_rows(snapshots));
+        return r == -ECANCELED || r == -ETIMEDOUT ? r : 0; /* a volume may be damaged, or just removed */
+}
+
+int job_add_volume_details(Job *j, const char *storage, unsigned details, json_object *rows, struct storaged_error *err)
+{
+        const StorageConfig *s = core_find_usable(job_get_core(j), storage, err);
+        AUTO_JSON *leases = json_object_new_object();
+        Listing l = { .storage = storage, .rows = rows, .leases = leases };
+        int r = 0;
+
+        if (!s)
+                return err->code;
+        l.type = s->type;
+        l.is_local = !s->is_shared;
+        if (details & (DETAILS_GUEST | DETAILS_HOLDERS))
+                r = job_aside(j, list_leases, &l, err);
+        while (r >= 0 && (details & DETAILS_HOLDERS) && l.n_done < json_count_rows(rows))
+                r = job_aside(j, read_leases, &l, err);
+        if (r >= 0 && (details & DETAILS_GUEST))
+                r = add_guests(j, &l, err);
+        for (size_t i = 0; r >= 0 && (details & DETAILS_SNAPSHOTS) && i < json_count_rows(rows); i++)
+                r = add_snapshots(j, &l, json_get_row(rows, i), err);
+        return r;
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What a listing only has on request, because it is not on the storage or costs a call for each volume. */
+#include "core/job/job.h"
+
+enum volume_details {
+        DETAILS_GUEST = 1 << 0,     /* "guest", "orphan" */
+        DETAILS_HOLDERS = 1 << 1,   /* "holders": those of the lease */
+        DETAILS_SNAPSHOTS = 1 << 2, /* "snapshots": how many */
+};
+
+/* Adds them to rows of VOLUME_LIST. */
+int job_add_volume_details(Job *j, const char *storage, unsigned details, json_object *rows,
+                           struct storaged_error *err);
