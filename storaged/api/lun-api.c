@@ -6,9 +6,10 @@
 #include "api/route.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun-job.h"
+#include "core/san/lun-summary.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 static unsigned query_flags(const Request *r)
 {
@@ -38,6 +39,8 @@ static void on_luns(void *userdata, const Reply *reply, const struct storaged_er
 
         if (err)
                 request_fail(r, -EIO, err);
+        else if (request_get(r, "summary"))
+                request_reply_take(r, luns_summarize(reply->data, str_eq(request_get(r, "summary"), "luns")));
         else if (params_get_bool(&r->params, "whole", false))
                 request_reply(r, reply->data);
         else
@@ -91,7 +94,7 @@ static void on_cluster(void *userdata, const Reply *reply, const struct storaged
                 return;
         }
         o = json_object_new_object();
-        if (json_add(o, "nodes", json_object_get(json_get(reply->data, "nodes"))) < 0 ||
+        if (json_copy_members(o, reply->data, (const char *const[]) { "nodes", "removals", NULL }) < 0 ||
             json_add(o, "luns", rows_of(json_get(reply->data, "luns"), request_get(r, "transport"))) < 0)
                 request_fail(r, -ENOMEM, NULL);
         else
@@ -100,7 +103,15 @@ static void on_cluster(void *userdata, const Reply *reply, const struct storaged
 
 static void list_cluster(Request *r)
 {
-        luns_cluster_query(r->core, NULL, query_flags(r), on_cluster, r);
+        if (params_get_bool(&r->params, "summary", false))
+                luns_summary_query(r->core, query_flags(r), on_cluster, r);
+        else
+                luns_cluster_query(r->core, NULL, query_flags(r), on_cluster, r);
+}
+
+static void list_cluster_ports(Request *r)
+{
+        luns_ports_query(r->core, query_flags(r), request_on_reply, r);
 }
 
 static void get_cluster(Request *r)
@@ -158,6 +169,7 @@ static void allow(Request *r)
                                request_on_reply, r);
 }
 
+static const char *const summaries[] = { "luns", "ports", NULL };
 static const char *const transports[] = { "fc", "iscsi", "sas", "sata", "nvme", "virtio", "scsi", "usb", NULL };
 
 #define P_FRESH { .name = "fresh", .type = PARAM_BOOLEAN, .description = "Rescan the disks and their content now." }
@@ -169,11 +181,16 @@ static const ParamSpec list_params[] = {
           .values = transports,
           .description = "Only LUNs with this transport." },
         { .name = "whole", .type = PARAM_BOOLEAN, .description = "With the node's ports and the state of multipathd." },
+        { .name = "summary",
+          .type = PARAM_ENUM,
+          .values = summaries,
+          .description = "This node's part of the cluster's summary of LUNs, or of its ports." },
         { 0 },
 };
 
 static const ParamSpec cluster_params[] = {
         P_FRESH,
+        { .name = "summary", .type = PARAM_BOOLEAN, .description = "Count the paths, and list only lost ones." },
         { .name = "transport",
           .type = PARAM_ENUM,
           .values = transports,
@@ -234,6 +251,9 @@ const Route lun_routes[] = {
           .handler = list_cluster },
         { "GET", "/cluster/luns/{wwid}", one_params, .permission = AUDIT_ALL, .description = "One LUN on all nodes.",
           .handler = get_cluster },
+        { "GET", "/cluster/ports", one_params, .permission = AUDIT_ALL,
+          .description = "The ports of all nodes, and how many paths work between them and the arrays' ports.",
+          .handler = list_cluster_ports },
         { "POST", "/cluster/luns", scan_params, .permission = MODIFY_ALL,
           .description = "Scan for new LUNs on all nodes; returns a UPID.", .handler = scan },
         { "PUT", "/cluster/luns/{wwid}", no_params, .permission = MODIFY_ALL,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The sentences that have a code. A code and the names of its values never change; its text follows the source, which
- * tests/system/test_messages.py checks.
+ * tests/system/test_codes.py checks.
  */
 #include "wire/catalog.h"
 
@@ -52,6 +52,8 @@ const CatalogEntry catalog_entries[] = {
         { "STORAGE_NOT_ON_NODE", "storage '{storage}' is not available on node '{node}'" },
         { "STORAGE_UNRESPONSIVE", "storage '{storage}' has been unresponsive for {seconds} s: {reason}" },
         { "STORAGE_IS_BASE", "storage '{storage}' is the base of storage '{other}': remove that first" },
+        { "STORAGE_CHANGED", "storage '{storage}' was changed meanwhile: read it again" },
+        { "STORAGE_CHANGED_BY", "storage '{storage}' was changed by {user} meanwhile: read it again" },
         { "STORAGE_UNREACHABLE", "node '{node}' can't reach it: {reason}" },
         { "STORAGE_DIFFERS", "it reaches other data than node '{node}'" },
         { "CONFIG_CHANGED", "detected modified configuration - file changed by other user? Try again." },
@@ -187,5 +189,12 @@ const CatalogEntry catalog_entries[] = {
         { "DO_CHECK_SERVER", "check the server, and the network between it and this node" },
         { "DO_CORRECT_FIELD", "correct '{property}', or leave this node out" },
         { "DO_LEAVE_OUT", "remove the cause, or leave this node out" },
+
+        /* setups of LUNs */
+        { "SETUP_UNFINISHED", "storage '{storage}' has an unfinished setup: resume it or undo it" },
+        { "SETUP_FOREIGN_VG", "volume group \"{vg}\" may not be the one that this setup created, so it is left alone; "
+                              "forget the setup with keep=1" },
+        { "SETUP_VG_EXTENDED",
+          "volume group \"{vg}\" was extended to other LUNs, so it is left alone; forget the setup with keep=1" },
         { 0 },
 };

@@ -10,8 +10,10 @@ import os
 import re
 import shutil
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import openapi
 from harness import DaemonTest, main, wait_until
 from recorded import DATA, FIRST, plant
 
@@ -52,6 +54,27 @@ class Recorded(DaemonTest):
 
     def lun(self, wwid=FIRST):
         return self.d.get(f"/nodes/localhost/luns/{wwid}")
+
+    def test_the_summary_has_only_lost_paths(self):
+        self.begin()
+        openapi.watch(self.d)
+        dev = self.lun()["paths"][0]["dev"]
+        self.put(f"block/{dev}/device/state", "transport-offline\n")
+        first, second = (row["nodes"]["n1"] for row in self.d.get("/cluster/luns", summary=1, fresh=1)["luns"])
+        self.assertEqual(([p["dev"] for p in first["lost"]], first["n_active"], first["reason_msg"]["code"]), ([dev], 3, "LUN_PATHS_LOST"))
+        self.assertEqual(set(second), {"state", "size", "n_paths", "n_active"})
+        wait_until(lambda: time.time() > first["since"] + 1.1, "the next second")
+        links = self.d.get("/cluster/ports", fresh=1)[0]["links"]
+        self.assertEqual(sorted((k["n_active"], k["n_paths"], k.get("since", 0)) for k in links), [(1, 2, first["since"])] + [(2, 2, 0)] * 3)
+
+    def test_a_refused_setup_leaves_nothing(self):
+        self.begin()
+        openapi.watch(self.d)
+        verdict = self.d.post("/cluster/lun-setups", wwid=FIRST, vgname="-", storage="local", content="iso", dry_run=1)
+        self.assertEqual((set(verdict["errors"]), verdict["locking"]), ({"vgname", "storage", "content"}, "none"))
+        self.refused(self.d.request("POST", "/cluster/lun-setups", {"wwid": FIRST, "vgname": "a b", "storage": "ibm"}), 400, "vgname")
+        self.refused(self.d.request("POST", "/cluster/lun-setups", {"wwid": FIRST, "vgname": "ibm", "force": 1}), 400, "wipe-signature")
+        self.assertEqual(self.d.get("/cluster/lun-setups"), [])
 
     def test_recorded_inventory_is_reported(self):
         self.begin()

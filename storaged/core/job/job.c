@@ -71,6 +71,11 @@ void job_set_step(Job *j, const char *step)
         whole->step_usec = now_usec();
 }
 
+int job_check_stop(const Job *j, struct storaged_error *err)
+{
+        return job_is_cancelled(j) ? error_set(err, -ECANCELED, "%s: stopped", job_whole(j)->name) : 0;
+}
+
 JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...)
 {
         const Job *whole = job_whole(j);
@@ -79,10 +84,8 @@ JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...)
         va_list ap;
 
         assert(j->fiber == fiber_current());
-        if (job_is_cancelled(j)) {
-                (void) error_set(err, -ECANCELED, "%s: stopped", whole->name);
+        if (job_check_stop(j, err) < 0)
                 return NULL;
-        }
         va_start(ap, fmt);
         (void) vsnprintf(step, sizeof(step), fmt, ap);
         va_end(ap);
@@ -452,6 +455,11 @@ Core *job_get_core(const Job *j)
 const char *job_get_name(const Job *j)
 {
         return job_whole(j)->name;
+}
+
+const char *job_get_upid(const Job *j)
+{
+        return job_whole(j)->task ? task_get_upid(job_whole(j)->task) : NULL;
 }
 
 const ClusterLock *job_get_lock(const Job *j)

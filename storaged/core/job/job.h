@@ -52,6 +52,7 @@ json_object *jobs_to_json(const Core *c);
 
 Core *job_get_core(const Job *j);
 const char *job_get_name(const Job *j); /* "add c2" */
+const char *job_get_upid(const Job *j); /* NULL without a task */
 const ClusterLock *job_get_lock(const Job *j);
 /* A line in the log of its task, if it has one; the task's progress. */
 void job_log(const Job *j, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
@@ -61,6 +62,8 @@ void job_plan(const Job *j, const char *const *steps);
 void job_reach(const Job *j, const char *step);
 /* What `pvesm task status` and gdb show. Every wait sets it. */
 void job_set_step(Job *j, const char *step);
+/* -ECANCELED if the job has to end. */
+int job_check_stop(const Job *j, struct storaged_error *err);
 /* From now on stopping the task has no effect: the job undoes its work, or finishes what must not stay half done. */
 void job_undo(Job *j);
 

@@ -11,8 +11,9 @@
 
 #include "core/job/job.h"
 #include "core/nodes/everywhere.h"
+#include "core/san/lun-summary.h"
 #include "core/san/lun.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 /* From harmless to dangerous. */
 static const char *const states[] = { "ok", "nomap", "degraded", "missing", "failed", "changed" };
@@ -59,15 +60,11 @@ static int add_finding(json_object *row, const char *node, const char *fmt, ...)
 /* With the members that should be the same on all nodes, from the first node that sees the LUN. */
 static int row_new(json_object *lun, json_object **ret)
 {
-        static const char *const keys[] = { "wwid",      "size",      "vendor",   "product", "serial",
-                                            "transport", "name",      "device",   "content", "signature",
-                                            "vg",        "lock_type", "storages", "held",    "names" };
         AUTO_JSON *row = json_object_new_object();
         int r = row ? json_add_string(row, "state", "ok") : -ENOMEM;
 
-        for (size_t i = 0; r >= 0 && i < sizeof(keys) / sizeof(keys[0]); i++)
-                if (json_get(lun, keys[i]))
-                        r = json_add(row, keys[i], json_object_get(json_get(lun, keys[i])));
+        if (r >= 0)
+                r = json_copy_members(row, lun, lun_common_keys);
         if (r >= 0)
                 r = json_add(row, "findings", json_object_new_array());
         if (r >= 0)
@@ -77,25 +74,19 @@ static int row_new(json_object *lun, json_object **ret)
         return r;
 }
 
-static json_object *find_row(json_object *rows, const char *wwid)
+/* `index`: the same rows by WWID. */
+static int add_lun(json_object *rows, json_object *index, const char *node, json_object *lun)
 {
-        for (size_t i = 0; i < json_object_array_length(rows); i++)
-                if (str_eq(json_get_string(json_object_array_get_idx(rows, i), "wwid"), wwid))
-                        return json_object_array_get_idx(rows, i);
-        return NULL;
-}
-
-static int add_lun(json_object *rows, const char *node, json_object *lun)
-{
-        json_object *row = find_row(rows, json_get_string(lun, "wwid"));
+        const char *wwid = json_get_string(lun, "wwid");
+        json_object *row = json_get(index, wwid);
         int r = 0;
 
         if (!row) {
                 r = row_new(lun, &row);
-                if (r >= 0 && json_object_array_add(rows, row) < 0) {
-                        json_object_put(row);
-                        r = -ENOMEM;
-                }
+                if (r >= 0)
+                        r = json_push(rows, row);
+                if (r >= 0)
+                        r = json_add(index, wwid, json_object_get(row));
         }
         return r < 0 ? r : json_add(json_get(row, "nodes"), node, json_object_get(lun));
 }
@@ -210,7 +201,7 @@ static bool is_wanted(json_object *lun, const char *wwid)
         return wwid_read(wwid, read, &err) == 0 && (wwid_is_same(name, read) || luns_is_also_called(lun, read));
 }
 
-static int add_luns(json_object *rows, const NodeAnswer *a, const char *wwid)
+static int add_luns(json_object *rows, json_object *index, const NodeAnswer *a, const char *wwid)
 {
         json_object *luns = json_get(a->data, "luns");
         int r = 0;
@@ -221,14 +212,14 @@ static int add_luns(json_object *rows, const NodeAnswer *a, const char *wwid)
                 json_object *lun = json_object_array_get_idx(luns, i);
 
                 if (is_wanted(lun, wwid))
-                        r = add_lun(rows, a->node, lun);
+                        r = add_lun(rows, index, a->node, lun);
         }
         return r;
 }
 
-/* Pure; new reference, NULL: out of memory. */
-static json_object *luns_merge(const NodeAnswer *answers, size_t n, const char *wwid)
+json_object *luns_merge(const NodeAnswer *answers, size_t n, const char *wwid)
 {
+        AUTO_JSON *index = json_object_new_object();
         AUTO_JSON *o = json_object_new_object();
         json_object *nodes = json_object_new_array(), *rows = json_object_new_array();
         int r = o && nodes && rows ? 0 : -ENOMEM;
@@ -236,7 +227,7 @@ static json_object *luns_merge(const NodeAnswer *answers, size_t n, const char *
         for (size_t i = 0; r >= 0 && i < n; i++) {
                 r = add_node(nodes, &answers[i]);
                 if (r >= 0)
-                        r = add_luns(rows, &answers[i], wwid);
+                        r = add_luns(rows, index, &answers[i], wwid);
         }
         for (size_t i = 0; r >= 0 && i < json_object_array_length(rows); i++)
                 r = compare(json_object_array_get_idx(rows, i), answers, n);

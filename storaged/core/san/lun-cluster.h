@@ -2,6 +2,7 @@
 #pragma once
 /* LUN × node: who sees a LUN, over how many paths, and where the nodes disagree. */
 #include "core/core.h"
+#include "core/nodes/everywhere.h"
 
 /*
  * reply->data: {"nodes": [{"node", "online", "error"?, "doubt"?, "no_multipathd"?}], "luns": [{"wwid", "size", "state",
@@ -11,3 +12,12 @@
 void luns_cluster_query(Core *c, const char *wwid, unsigned flags, reply_fn fn, void *userdata);
 /* The same for jobs; *ret is a new reference. */
 int job_luns(Job *j, const char *wwid, unsigned flags, json_object **ret, struct storaged_error *err);
+/* Makes that answer from the nodes' inventories. Pure; new reference, NULL: out of memory. */
+json_object *luns_merge(const NodeAnswer *answers, size_t n, const char *wwid);
+
+/* --- lun-overview.c */
+
+/* As luns_cluster_query(), with a summary for each LUN and node (lun-summary.h), and "removals": [{"wwid", "step"}]. */
+void luns_summary_query(Core *c, unsigned flags, reply_fn fn, void *userdata);
+/* reply->data: [{"node", "online", "error"?, "ports", "links"}] */
+void luns_ports_query(Core *c, unsigned flags, reply_fn fn, void *userdata);

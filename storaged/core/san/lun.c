@@ -16,6 +16,7 @@
 #include "base/vec.h"
 #include "core/config/config.h"
 #include "core/san/lun-journal.h"
+#include "core/san/lun-summary.h"
 #include "core/storage/storage.h"
 #include "host/uevents.h"
 #include "host/worker.h"
@@ -40,6 +41,7 @@ struct Luns {
         Uevents *uevents;
         Worker *worker;
         json_object *known;              /* the last inventory; NULL: there is none yet */
+        json_object *lost, *failures;    /* since when paths are lost; when maps lost one since the last reading */
         uint64_t known_usec, event_usec; /* when it was read; when the last event came */
         uint64_t n_begun, n_done;        /* readings */
         bool is_reading, is_old;
@@ -155,6 +157,15 @@ static void reading_end(Luns *l, const struct storaged_error *err)
                 reading_begin(l);
 }
 
+static void date_lost_paths(Luns *l)
+{
+        AUTO_JSON *before = l->lost;
+        AUTO_JSON *failures = l->failures;
+
+        l->lost = luns_date_lost_paths(l->known, before, failures, time(NULL));
+        l->failures = json_object_new_object();
+}
+
 static void on_read(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -170,6 +181,7 @@ static void on_read(void *userdata, const char *body, size_t len, const struct s
                 json_object_put(l->known);
                 l->known = known;
                 l->known_usec = now_usec();
+                date_lost_paths(l);
                 luns_report(l, known);
                 if (l->is_old)
                         luns_report(l, NULL);
@@ -297,6 +309,8 @@ static void on_uevent(void *userdata, const Uevent *e)
                 return;
         }
         if (str_eq(e->subsystem, "block") && is_disk(e->name)) {
+                if (str_eq(e->dm_action, "PATH_FAILED"))
+                        (void) json_add_int(l->failures, e->dm_name, time(NULL));
                 if (str_skip(e->dm_action, "PATH_"))
                         log_path_event(e); /* the content of the LUN is the same */
                 else if (!str_eq(e->action, "remove"))
@@ -438,6 +452,8 @@ Luns *luns_free(Luns *l)
         (void) uevents_free(l->uevents);
         (void) worker_free(l->worker);
         json_object_put(l->known);
+        json_object_put(l->lost);
+        json_object_put(l->failures);
         strbuf_deinit(&l->changed);
         free(l);
         return NULL;

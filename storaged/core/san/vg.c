@@ -22,20 +22,17 @@
 #include "core/storage/call-lock.h"
 #include "wire/json.h"
 
-/* One for all groups: LVM has no lock that guards the creation of the first sanlock group and its global lock. */
-#define LOCK_NAME "storaged-vgs"
-#define LOCK_WAIT_USEC (300 * USEC_PER_SEC)
-
 typedef struct Vg {
         Core *core;
         enum vg_work work;
         char *name, *wwid, *locking, *wipe;
         uint32_t n_paths;
-        StrList nodes;      /* all members, this one first */
-        char **devices;     /* of the LUN on each node; NULL: not known */
-        unsigned *host_ids; /* of each node at sanlock; 0: none */
-        Fence fence;        /* for host_ids */
-        bool is_open;       /* some process had the LUN open when it was checked */
+        StrList nodes;          /* all members, this one first */
+        char **devices;         /* of the LUN on each node; NULL: not known */
+        unsigned *host_ids;     /* of each node at sanlock; 0: none */
+        Fence fence;            /* for host_ids */
+        bool is_open;           /* some process had the LUN open when it was checked */
+        const VgStages *stages; /* or NULL */
 } Vg;
 
 /* An action of the LVM plugin. Its errors name the group, but not always the node. */
@@ -113,7 +110,14 @@ static int check_lun_again(Job *j, Vg *v, struct storaged_error *err)
         return v->is_open ? check_lun_once(j, v, NULL, err) : 0;
 }
 
-/* By default a cluster uses the lock manager that it has, and a single node none. */
+const char *vg_get_default_locking(const Core *c)
+{
+        size_t n = 0;
+
+        (void) membership_get_members(c->members, &n);
+        return n < 2 ? "none" : access("/sys/kernel/dlm", F_OK) == 0 ? "dlm" : "sanlock";
+}
+
 static int check_locking(Job *j, void *data, struct storaged_error *err)
 {
         JobAction a = { .action = "lock-check", .is_question = true };
@@ -122,7 +126,7 @@ static int check_locking(Job *j, void *data, struct storaged_error *err)
         int r;
 
         if (!v->locking)
-                v->locking = strdup(v->nodes.n < 2 ? "none" : access("/sys/kernel/dlm", F_OK) == 0 ? "dlm" : "sanlock");
+                v->locking = strdup(vg_get_default_locking(v->core));
         if (!v->locking)
                 return error_set(err, -ENOMEM, "out of memory");
         a.args[0] = (struct storaged_pair) { "locking", v->locking };
@@ -236,7 +240,7 @@ int job_lock_vg(Job *j, const char *vg, VgLocks *ret, struct storaged_error *err
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 ClusterLock *lock = NULL;
 
-                r = job_lock_storage(j, storages.items[i], LOCK_WAIT_USEC, &lock, err);
+                r = job_lock_storage(j, storages.items[i], VG_LOCK_WAIT_USEC, &lock, err);
                 if (r >= 0 && VEC_PUSH(ret, lock) < 0) {
                         (void) cluster_lock_release(lock);
                         r = error_set(err, -ENOMEM, "out of memory");
@@ -305,8 +309,12 @@ static int create(Job *j, Vg *v, struct storaged_error *err)
                 r = check_lun_again(j, v, err);
         if (r >= 0)
                 r = assign_host_ids(j, v, err);
+        if (r >= 0 && v->stages)
+                r = v->stages->checked(j, v->stages->data, err);
         if (r >= 0)
                 r = change(j, v, 0, "vg-create", v->locking, v->wipe, err);
+        if (r >= 0 && v->stages)
+                r = v->stages->created(j, v->stages->data, err);
         /* vgcreate starts this node's locks. With dlm it waits for them; sanlock takes longer than vgcreate waits. */
         return r < 0 ? r : change_each(j, v, str_eq(v->locking, "dlm") ? 1 : 0, "lock-start", err);
 }
@@ -433,6 +441,19 @@ static int vg_init(Vg *v, const VgCall *call)
         return v->devices && v->host_ids ? 0 : -ENOMEM;
 }
 
+int job_vg(Job *j, const VgCall *call, const VgStages *stages, struct storaged_error *err)
+{
+        Vg *v = calloc(1, sizeof(*v));
+        int r;
+
+        if (!v)
+                return error_set(err, -ENOMEM, "out of memory");
+        *v = (Vg) { .core = job_get_core(j), .work = call->work, .n_paths = call->n_paths, .stages = stages };
+        r = vg_init(v, call) < 0 ? error_set(err, -ENOMEM, "out of memory") : vg_run(j, v, NULL, err);
+        vg_free(v);
+        return r;
+}
+
 void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -440,8 +461,8 @@ void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata)
                          .id = call->vg,
                          .has_task = true,
                          .user = call->user,
-                         .lock = LOCK_NAME,
-                         .lock_wait_usec = LOCK_WAIT_USEC,
+                         .lock = VG_LOCK_NAME,
+                         .lock_wait_usec = VG_LOCK_WAIT_USEC,
                          .run = vg_run,
                          .free_data = vg_free };
         Vg *v = NULL;

@@ -4,8 +4,13 @@
  * Volume groups across the cluster: made on a LUN that every node sees, extended, reduced, removed, converted. Each is
  * a task that checks on all nodes before it changes anything on one.
  */
+#include "base/clock.h"
 #include "base/vec.h"
 #include "core/job/job.h"
+
+/* One for all groups: LVM has no lock that guards the creation of the first sanlock group and its global lock. */
+#define VG_LOCK_NAME "storaged-vgs"
+#define VG_LOCK_WAIT_USEC (300 * USEC_PER_SEC)
 
 enum vg_work { VG_CREATE = 0, VG_EXTEND, VG_REDUCE, VG_DESTROY, VG_CONVERT, VG_START };
 
@@ -25,6 +30,18 @@ void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata);
 void vg_query(Core *c, const char *vg, reply_fn fn, void *userdata);
 
 /* --- for jobs */
+
+/* Called while a group is created; an error ends the work there. */
+typedef struct VgStages {
+        job_part checked; /* nothing was changed yet */
+        job_part created; /* the group exists, but the nodes have not started its locks */
+        void *data;
+} VgStages;
+
+/* The work as a part of a job that has the lock VG_LOCK_NAME. `stages` may be NULL. */
+int job_vg(Job *j, const VgCall *call, const VgStages *stages, struct storaged_error *err);
+/* The lock manager that a cluster has; for a single node "none". */
+const char *vg_get_default_locking(const Core *c);
 
 /* All zero: none. */
 typedef VEC(ClusterLock *) VgLocks;

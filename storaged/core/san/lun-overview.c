@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The SAN at a glance. Each node summarizes its own inventory; one of an older version sends all of it. */
+#include <errno.h>
+
+#include "core/job/job.h"
+#include "core/san/lun-cluster.h"
+#include "core/san/lun-journal.h"
+#include "core/san/lun-summary.h"
+#include "core/san/lun.h"
+#include "wire/json-rows.h"
+
+typedef struct Glance {
+        unsigned flags;
+        bool with_luns;
+} Glance;
+
+static void ask_here(Core *c, void *glance, reply_fn fn, void *userdata)
+{
+        luns_query(c, ((const Glance *) glance)->flags, fn, userdata);
+}
+
+/* 0: there are answers, each of which may be an error. */
+static int ask(Job *j, Glance *g, const char *const *nodes, const char *more, Answers *ret, struct storaged_error *err)
+{
+        char path[64];
+        EverywhereCall call = { .nodes = nodes, .method = "GET", .path = path, .here = ask_here, .here_data = g };
+        int r;
+
+        (void) snprintf(path, sizeof(path), "/luns?whole=1%s%s", g->flags & LUNS_FRESH ? "&fresh=1" : "", more);
+        r = job_ask(j, &call, ret, err);
+        return ret->n > 0 ? 0 : r;
+}
+
+static int ask_older_node(Job *j, Glance *g, NodeAnswer *a, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers again = { 0 };
+        int r = ask(j, g, (const char *const[]) { a->node, NULL }, "", &again, err);
+
+        if (again.n > 0) {
+                a->data = TAKE(again.items[0].data);
+                a->err = again.items[0].err;
+        }
+        return r;
+}
+
+static int gather(Job *j, Glance *g, Answers *ret, struct storaged_error *err)
+{
+        int r = ask(j, g, NULL, g->with_luns ? "&summary=luns" : "&summary=ports", ret, err);
+
+        for (size_t i = 0; r >= 0 && i < ret->n; i++) {
+                NodeAnswer *a = &ret->items[i];
+                AUTO_JSON *whole = NULL;
+
+                if (a->err.code == -EINVAL)
+                        r = ask_older_node(j, g, a, err);
+                if (!a->data || json_get(a->data, "links"))
+                        continue;
+                whole = a->data;
+                a->data = luns_summarize(whole, g->with_luns);
+                if (!a->data)
+                        r = error_set(err, -ENOMEM, "out of memory");
+        }
+        return r;
+}
+
+/* In place: the cells are most of the answer. */
+static void trim_cells(json_object *row)
+{
+        json_object_object_foreach (json_get(row, "nodes"), node, cell) {
+                (void) node;
+                json_object_object_del(cell, "dm");
+                for (const char *const *key = lun_common_keys; *key; key++)
+                        if (!str_eq(*key, "size"))
+                                json_object_object_del(cell, *key);
+        }
+}
+
+static void add_removal(void *rows, const char *wwid)
+{
+        (void) json_add_string(json_push_object(rows), "wwid", wwid);
+}
+
+static int read_removals(Core *c, void *rows, struct storaged_error *err)
+{
+        json_object *row;
+
+        lun_journal_each(c, add_removal, rows);
+        for (size_t i = 0; (row = json_get_row(rows, i)) && json_get(row, "wwid"); i++) {
+                AUTO_JSON *journal = NULL;
+                int r = lun_journal_read(c, json_get_string(row, "wwid"), &journal, err);
+
+                (void) json_add_string(row, "step", r < 0 ? "unknown" : json_get_string(journal, "step"));
+        }
+        return 0;
+}
+
+static json_object *ports_to_json(const Answers *answers)
+{
+        AUTO_JSON *rows = json_object_new_array();
+
+        for (const NodeAnswer *a = answers->items; a < answers->items + answers->n; a++) {
+                json_object *row = json_push_object(rows);
+
+                if (json_add_string(row, "node", a->node) < 0 || json_add_bool01(row, "online", a->data != NULL) < 0 ||
+                    json_add_string(row, "error", a->data ? json_get_string(a->data, "stale") : a->err.text) < 0 ||
+                    json_copy_members(row, a->data, (const char *const[]) { "ports", "links", NULL }) < 0 ||
+                    !json_ensure(row, "ports", json_object_new_array) ||
+                    !json_ensure(row, "links", json_object_new_array))
+                        return NULL;
+        }
+        return TAKE(rows);
+}
+
+static int glance_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        Glance *g = data;
+        json_object *row;
+        int r;
+
+        if (!g)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = gather(j, g, &answers, err);
+        if (r < 0)
+                return r;
+        *ret = g->with_luns ? luns_merge(answers.items, answers.n, NULL) : ports_to_json(&answers);
+        if (!*ret)
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; (row = json_get_row(json_get(*ret, "luns"), i)); i++)
+                trim_cells(row);
+        return g->with_luns ? job_aside(j, read_removals, json_ensure(*ret, "removals", json_object_new_array), err)
+                            : 0;
+}
+
+static void glance_begin(Core *c, Glance glance, reply_fn fn, void *userdata)
+{
+        Glance *g = malloc(sizeof(*g));
+
+        if (g)
+                *g = glance;
+        job_begin(c, &(JobSpec) { .name = "list", .id = "LUNs", .run = glance_run, .data = g, .free_data = free }, fn,
+                  userdata);
+}
+
+void luns_summary_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
+{
+        glance_begin(c, (Glance) { .flags = flags, .with_luns = true }, fn, userdata);
+}
+
+void luns_ports_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
+{
+        glance_begin(c, (Glance) { .flags = flags }, fn, userdata);
+}

@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ *   check → vg → locks → storage
+ *
+ * The journal is written before each step but the first. Two rules protect data:
+ *   - Undoing removes a group only if it has the UUID that was noted right after we created it. If storaged died in
+ *     between, the group is used when the setup is resumed, but never removed.
+ *   - The permission to erase the LUN is not in the journal. It was given for what was on the LUN at that time.
+ */
+#include "core/san/setup.h"
+
+#include <errno.h>
+#include <time.h>
+
+#include "base/fault.h"
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/config/config.h"
+#include "core/san/lun-cluster.h"
+#include "core/san/lun.h"
+#include "core/san/vg.h"
+#include "core/storage/action.h"
+#include "core/storage/definition.h"
+#include "wire/json-rows.h"
+
+static const char *const steps[] = { "check", "vg", "locks", "storage", NULL };
+
+static const char *storage_of(json_object *plan)
+{
+        return json_get_string(plan, "storage");
+}
+
+static const char *vg_of(json_object *plan)
+{
+        return json_get_string(plan, "vgname");
+}
+
+static int reach(Job *j, json_object *plan, const char *step, struct storaged_error *err)
+{
+        char fault[32];
+        int r;
+
+        job_reach(j, step);
+        json_object_object_del(plan, "error");
+        if (json_add_string(plan, "step", step) < 0 || json_add_string(plan, "upid", job_get_upid(j)) < 0 ||
+            json_add_string(plan, "node", job_get_core(j)->node) < 0 || json_add_int(plan, "time", time(NULL)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_write_setup(j, storage_of(plan), plan, err);
+        if (r < 0)
+                return r;
+        (void) snprintf(fault, sizeof(fault), "lun.setup.%s", step);
+        r = fault_point(fault);
+        return r < 0 ? error_set(err, r, "%s: %s", step, strerror(-r)) : 0;
+}
+
+/* --- the volume group */
+
+static int read_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+{
+        const struct storaged_pair args[] = { { "vgname", vg_of(plan) } };
+
+        return job_act_here(j, &(ActionCall) { .type = "lvm", .action = "vg-info", .args = args, .n_args = 1 }, ret,
+                            err);
+}
+
+/* *ret: the group of that name if it is on the LUN; else it stays NULL. Fails if this node can't tell. */
+static int find_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+{
+        const char *wwid = json_get_string(plan, "wwid"), *node = job_get_core(j)->node;
+        AUTO_JSON *matrix = NULL;
+        json_object *lun;
+        int r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
+
+        if (r < 0)
+                return r;
+        lun = json_get(json_get(luns_find_in(matrix, wwid), "nodes"), node);
+        if (!lun || str_eq(json_get_string(lun, "content"), "unknown"))
+                return error_set(err, -ENODEV, "node %s can't read LUN %s: check its paths", node, wwid);
+        return str_eq(json_get_string(lun, "vg"), vg_of(plan)) ? read_group(j, plan, ret, err) : 0;
+}
+
+static int check_own_group(json_object *plan, json_object *group, struct storaged_error *err)
+{
+        const char *uuid = json_get_string(plan, "vg_uuid");
+
+        if (uuid && str_eq(json_get_string(group, "uuid"), uuid))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "volume group \"%s\" may not be the one that this setup created, so it is left alone; forget "
+                         "the setup with keep=1",
+                         vg_of(plan));
+}
+
+static int on_checked(Job *j, void *plan, struct storaged_error *err)
+{
+        int r = job_check_stop(j, err); /* the last moment at which a stop counts */
+
+        if (r < 0)
+                return r;
+        job_undo(j);
+        json_object_object_del(plan, "vg_uuid");
+        return reach(j, plan, "vg", err);
+}
+
+static int on_created(Job *j, void *plan, struct storaged_error *err)
+{
+        AUTO_JSON *group = NULL;
+        int r = read_group(j, plan, &group, err);
+
+        if (r >= 0 && json_add_string(plan, "vg_uuid", json_get_string(group, "uuid")) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        return r < 0 ? r : reach(j, plan, "locks", err);
+}
+
+static int create_group(Job *j, json_object *plan, struct storaged_error *err)
+{
+        AUTO_JSON *wipe = json_object_get(json_get(plan, "wipe"));
+        VgCall call = { .work = VG_CREATE,
+                        .vg = vg_of(plan),
+                        .wwid = json_get_string(plan, "wwid"),
+                        .locking = json_get_string(plan, "locking"),
+                        .wipe = json_object_get_string(wipe),
+                        .n_paths = (uint32_t) json_get_uint(plan, "paths", 0) };
+        int r = setup_check_storage(job_get_core(j), plan, err);
+
+        json_object_object_del(plan, "wipe");
+        return r < 0 ? r : job_vg(j, &call, &(VgStages) { on_checked, on_created, plan }, err);
+}
+
+static int resume_group(Job *j, json_object *plan, struct storaged_error *err)
+{
+        AUTO_JSON *group = NULL;
+        int r = find_group(j, plan, &group, err);
+
+        if (r < 0 || !group)
+                return r < 0 ? r : create_group(j, plan, err);
+        if (json_get(plan, "vg_uuid") || json_get_uint(group, "lvs", 0) > 0)
+                r = check_own_group(plan, group, err);
+        if (r >= 0)
+                r = reach(j, plan, "locks", err);
+        return r < 0 ? r : job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan) }, NULL, err);
+}
+
+/* VG_DESTROY refuses a group that has volumes or a storage. */
+static int remove_group(Job *j, json_object *plan, struct storaged_error *err)
+{
+        AUTO_JSON *group = NULL;
+        int r = find_group(j, plan, &group, err);
+
+        if (r < 0 || !group)
+                return r;
+        r = check_own_group(plan, group, err);
+        if (r >= 0 && json_count_rows(json_get(group, "pvs")) != 1)
+                r = error_set(err, -EBUSY,
+                              "volume group \"%s\" was extended to other LUNs, so it is left alone; forget the setup "
+                              "with keep=1",
+                              vg_of(plan));
+        if (r >= 0)
+                r = job_read_config(j, err);
+        if (r < 0)
+                return r;
+        job_reach(j, "vg");
+        /* Removing a group takes its lock. This node starts first, so the removal may work even if another one fails.
+         */
+        if (!str_eq(json_get_string(plan, "step"), "storage") &&
+            job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan) }, NULL, err) < 0)
+                job_log(j, "%s", err->text);
+        r = job_vg(j, &(VgCall) { .work = VG_DESTROY, .vg = vg_of(plan) }, NULL, err);
+        luns_touch(job_get_core(j), "all");
+        return r;
+}
+
+/* --- the storage */
+
+static int define_storage(Job *j, json_object *plan, struct storaged_error *err)
+{
+        DefinitionChange change = { .id = storage_of(plan), .type = "lvm", .user = json_get_string(plan, "user") };
+        const StorageConfig *s = config_find(job_get_core(j)->config, change.id);
+        AUTO(pairs_deinit) Pairs pairs = { 0 };
+        JobCall *call;
+
+        if (s && str_eq(s->type_name, "lvm") && str_eq(storage_config_get(s, "vgname"), vg_of(plan)))
+                return 0;
+        if (setup_get_pairs(plan, &pairs) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        change.pairs = pairs.items;
+        change.n_pairs = pairs.n;
+        job_log(j, "defining storage '%s'", change.id);
+        call = job_call_new(j, err, "defining storage '%s'", change.id);
+        if (!call)
+                return err->code;
+        definition_add(job_get_core(j), &change, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+/* --- the tasks */
+
+/* `r`: how the work on the group has ended. */
+static int finish(Job *j, json_object *plan, int r, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (r >= 0)
+                r = reach(j, plan, "storage", err);
+        if (r >= 0)
+                r = define_storage(j, plan, err);
+        if (r >= 0) {
+                *ret = json_object_new_object();
+                (void) json_copy_members(*ret, plan, (const char *const[]) { "storage", "vgname", NULL });
+                return job_write_setup(j, storage_of(plan), NULL, err);
+        }
+        if (!json_get(plan, "step"))
+                return r;
+        if (json_get(plan, "vg_uuid"))
+                job_log(j, "volume group %s was created and stays until the setup is resumed or undone", vg_of(plan));
+        (void) json_add_string(plan, "error", json_is_utf8(err->text, strlen(err->text)) ? err->text : strerror(-r));
+        if (job_write_setup(j, storage_of(plan), plan, &why) < 0)
+                job_log(j, "%s", why.text);
+        return r;
+}
+
+static int begin_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
+{
+        int r;
+
+        job_plan(j, steps);
+        r = job_check_no_setup(j, storage_of(plan), err);
+        return r < 0 ? r : finish(j, plan, create_group(j, plan, err), ret, err);
+}
+
+static int resume_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *plan = NULL;
+        int r;
+
+        job_plan(j, steps);
+        r = job_read_setup(j, storage_of(request), &plan, err);
+        if (r < 0)
+                return r;
+        (void) json_add_string(plan, "user", json_get_string(request, "user"));
+        return finish(j, plan, resume_group(j, plan, err), ret, err);
+}
+
+static int undo_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *plan = NULL;
+        int r;
+
+        (void) ret;
+        job_plan(j, (const char *const[]) { "check", "vg", NULL });
+        r = job_read_setup(j, storage_of(request), &plan, err);
+        if (r >= 0 && !json_get_bool(request, "keep", false))
+                r = remove_group(j, plan, err);
+        return r < 0 ? r : job_write_setup(j, storage_of(request), NULL, err);
+}
+
+/* Takes spec.data, which has "storage" and "user"; NULL: out of memory. */
+static void task_begin(Core *c, JobSpec spec, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int r = spec.data ? membership_check_quorum(c->members, &err) : error_set(&err, -ENOMEM, "out of memory");
+
+        if (r < 0) {
+                json_release(spec.data);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        spec.id = storage_of(spec.data);
+        spec.user = json_get_string(spec.data, "user");
+        spec.has_task = true;
+        spec.lock = VG_LOCK_NAME;
+        spec.lock_wait_usec = VG_LOCK_WAIT_USEC;
+        spec.free_data = json_release;
+        job_begin(c, &spec, fn, userdata);
+}
+
+static json_object *request_of(const char *storage, const char *user, bool is_kept)
+{
+        AUTO_JSON *o = json_object_new_object();
+
+        if (json_add_string(o, "storage", storage) < 0 || json_add_string(o, "user", user) < 0 ||
+            json_add_bool01(o, "keep", is_kept) < 0)
+                return NULL;
+        return TAKE(o);
+}
+
+void setup_begin(Core *c, json_object *plan, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (setup_check_storage(c, plan, &err) < 0)
+                fn(userdata, NULL, &err);
+        else
+                task_begin(c, (JobSpec) { .name = "lunsetup", .run = begin_run, .data = json_object_get(plan) }, fn,
+                           userdata);
+}
+
+void setup_resume(Core *c, const char *storage, const char *user, reply_fn fn, void *userdata)
+{
+        task_begin(c, (JobSpec) { .name = "lunsetup", .run = resume_run, .data = request_of(storage, user, false) }, fn,
+                   userdata);
+}
+
+void setup_undo(Core *c, const char *storage, bool is_kept, const char *user, reply_fn fn, void *userdata)
+{
+        task_begin(c, (JobSpec) { .name = "lunsetupundo", .run = undo_run, .data = request_of(storage, user, is_kept) },
+                   fn, userdata);
+}

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Jobs that only ask the nodes: a trial, what remains of a storage, the summary of LUNs. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core/san/lun-cluster.h"
+#include "core/storage/trial.h"
+#include "core/volume/remains.h"
+#include "core/volume/volume.h"
+#include "tests/unit/core/two-nodes.h"
+
+static bool misses_mark;
+static int fail_code;
+
+static char *nodes_answer(unsigned node, const char *request)
+{
+        static unsigned n_inventories;
+
+        if (str_eq(request, "luns")) {
+                if (node == 2 && fail_code && n_inventories++ % 2) /* an older node answers the second question */
+                        play->fails[0] = NULL;
+                return strdup("{\"luns\":[{\"wwid\":\"3600\",\"state\":\"degraded\",\"paths\":[{\"dev\":\"sda\","
+                              "\"usable\":1},{\"dev\":\"sdb\",\"usable\":0}]}]}");
+        }
+        if (str_eq(request, "content"))
+                return strdup("[{\"content\":\"iso\",\"size\":5}]");
+        if (strstr(request, "mark=look") && !misses_mark)
+                return strdup("{\"mark\":\"look\"}");
+        return strdup(strstr(request, "mark=write") ? "{\"mark\":\"write\"}" : "{}");
+}
+
+void __wrap_trial_run_here(Core *c, const TrialCall *call, reply_fn fn, void *userdata);
+void __wrap_trial_run_here(Core *c, const TrialCall *call, reply_fn fn, void *userdata)
+{
+        char request[32];
+
+        (void) c;
+        (void) snprintf(request, sizeof(request), "trial mark=%s", call->mark);
+        nodes_request(1, request, fn, userdata);
+}
+
+void __wrap_volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);
+void __wrap_volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
+{
+        (void) c, (void) call;
+        nodes_request(1, "content", fn, userdata);
+}
+
+static int setup(void **state)
+{
+        misses_mark = false;
+        fail_code = 0;
+        nodes_refuse = NULL;
+        return nodes_teardown(state);
+}
+
+static void trial(Core *c)
+{
+        const struct storaged_pair pairs[] = { { "vgname", "vg2" }, { "shared", "1" } };
+
+        play->fail_code = fail_code;
+        trial_run(c, &(DefinitionChange) { .type = "lvm", .pairs = pairs, .n_pairs = 2 }, play_on_end, NULL);
+}
+
+static void remains_of_local(Core *c)
+{
+        remains_query(c, "local", play_on_end, NULL);
+}
+
+static void remains_of_shared(Core *c)
+{
+        remains_query(c, "ibm", play_on_end, NULL);
+}
+
+static void summary(Core *c)
+{
+        play->fail_code = fail_code;
+        luns_summary_query(c, 0, play_on_end, NULL);
+}
+
+static const char *result_of(void (*job)(Core *c))
+{
+        assert_string_equal(nodes_run(job), "");
+        return json_text(play->result);
+}
+
+static void trial_always_removes_its_mark(void **state)
+{
+        (void) state;
+        assert_contains(result_of(trial), "{\"ok\":1");
+        assert_contains(play->calls.data, "mark=remove");
+        misses_mark = true;
+        assert_contains(result_of(trial), "STORAGE_DIFFERS");
+        assert_contains(play->calls.data, "mark=remove");
+        nodes_refuse = "n1 trial mark=look";
+        assert_contains(result_of(trial), "{\"node\":\"n1\",\"ok\":0");
+        assert_contains(play->calls.data, "mark=remove");
+}
+
+static void older_nodes(void **state)
+{
+        (void) state;
+        nodes_refuse = "n2";
+        assert_contains(result_of(trial), "{\"ok\":0");
+        fail_code = -ENOENT;
+        assert_contains(result_of(trial), "NODE_TOO_OLD");
+        assert_true(json_get_bool(play->result, "ok", false));
+        fail_code = -EINVAL;
+        assert_contains(result_of(summary), "\"n2\":{\"state\":\"degraded\",\"lost\":[{\"dev\":\"sdb\"}]}");
+        assert_string_equal(play->calls.data, "n2 luns\nn1 luns\nn2 luns\n");
+}
+
+static void volumes_are_counted_once(void **state)
+{
+        (void) state;
+        assert_contains(result_of(remains_of_shared), "\"volumes\":1,\"size\":5");
+        assert_contains(result_of(remains_of_local), "\"volumes\":2,\"size\":10");
+        nodes_refuse = "n2";
+        assert_contains(result_of(remains_of_local), "[{\"node\":\"n2\",\"reason\":\"played\"}],\"volumes\":1");
+}
+
+static void check_ended(Core *c)
+{
+        (void) c;
+        assert_true(play->code == -ECANCELED || play->result);
+}
+
+static void storaged_ends_at_each_wait(void **state)
+{
+        (void) state;
+        assert_true(nodes_cuts(PLAY_END, trial, check_ended) >= 8);
+        assert_true(nodes_cuts(PLAY_END, remains_of_local, check_ended) >= 3);
+        assert_true(nodes_cuts(PLAY_END, summary, check_ended) >= 3);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(trial_always_removes_its_mark, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(older_nodes, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(volumes_are_counted_once, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(storaged_ends_at_each_wait, setup, nodes_teardown),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
