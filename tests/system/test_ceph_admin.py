@@ -6,6 +6,7 @@ import json
 import os
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import openapi
 from ceph import CephTest, ceph
 from harness import main, wait_until
 
@@ -16,6 +17,7 @@ CODE = "POOL_APP_NOT_ENABLED"
 class Admin(CephTest):
     def setUp(self):
         super().setUp()
+        openapi.watch(self.d)
         self.keyring = os.path.join(self.tmp, "admin.keyring")
         with open(self.keyring, "w", encoding="utf-8") as f:
             f.write(self.admin_keyring())

@@ -86,6 +86,14 @@ class Files(CephFsTest):
         self.assertEqual(self.on_mount("sha256sum", f"{self.tmp}/mnt/files/template/iso/x.iso").out.split()[0],
                          hashlib.sha256(data).hexdigest())
 
+    def test_resumable_upload_and_download(self):
+        partial = self.d.at("files", "/partial?content=iso&filename=resumed.iso&key=k")
+        for offset, piece in ((0, b"abc"), (3, b"def")):
+            self.assertEqual(self.d.request("PUT", f"{partial}&offset={offset}", body=piece).data["offset"], offset + 3)
+        volid = self.d.done(self.d.post(partial, size=6))
+        self.assertEqual(self.d.request("GET", self.d.at("files", "/download"), {"volume": volid}).body, b"abcdef")
+        self.d.pvesm("free", volid)
+
     def test_key_is_in_priv_only(self):
         secret = mds_key(self.admin_keyring())
         holders = run("grep", "-rlF", secret, self.root, check=False).out.split()

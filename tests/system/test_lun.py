@@ -50,7 +50,7 @@ class Recorded(DaemonTest):
         change(maps)
         with open(os.path.join(self.root, "run", "multipath-maps.json"), "w", encoding="ascii") as f:
             json.dump(maps, f)
-        self.start_daemon()
+        openapi.watch(self.start_daemon())
 
     def lun(self, wwid=FIRST):
         return self.d.get(f"/nodes/localhost/luns/{wwid}")
