@@ -74,6 +74,7 @@ class Health(Admin):
         self.d.pvesm("add", "rbd", "kubestore", "--pool", "kube", "--monhost", MONHOST, "--keyring", self.keyring)
         health = self.health()
         check, = health["checks"]
+        openapi.check_type("CephHealth", health)
         self.assertEqual((health["status"], check["code"], check["pools"], check["storages"], check["muted"]),
                          ("HEALTH_WARN", CODE, ["kube"], ["kubestore"], False))
         self.assertTrue(check["repairable"])

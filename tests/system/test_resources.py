@@ -14,6 +14,7 @@ from accounts import account
 from cluster import ClusterTest, cluster_is_possible
 from harness import DaemonTest, MiB, main, run, wait_until
 from https import HTTPS_ARGS, Https
+from release import first_release
 
 
 def resources(client, **params):
@@ -182,6 +183,21 @@ class TwoNodes(ClusterTest):
         self.assertIn("none.iso", self.fails(self.d.request("GET", self.d.at("st", "/download?volume=iso/none.iso"))))
         self.assertEqual({t["upid"].split(":")[7] for t in self.n2.d.get("/nodes/n2/tasks")}, {"ann@pve!all"})
         self.assertEqual(self.d.request("GET", self.d.task(upid) + "/log?download=1").headers.get_content_type(), "text/plain")
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+class MixedReleases(ClusterTest):
+    n_nodes = 2
+
+    def test_node_of_the_first_release_is_listed(self):
+        new, old = (node.start(build=first_release()) for node in self.nodes)
+        wait_until(lambda: new.request("GET", "/nodes/n2/workers").status == 200, "n1 reaches n2")
+        upid = remove_a_volume(old, "local")
+        new.stop()
+        new = openapi.watch(self.nodes[0].start())
+        wait_until(lambda: resources(new).get("storage/n2/local", {}).get("status") == "available", "n1 lists the storage of n2")
+        wait_until(lambda: [t["upid"] for t in new.get("/cluster/tasks")] == [upid], "n1 lists the task of n2")
+        self.assertEqual(resources(new)["node/n2"]["status"], "online")
 
 
 if __name__ == "__main__":
