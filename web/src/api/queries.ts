@@ -19,10 +19,14 @@ export const queryClient = new QueryClient({
 
 type Options<T> = Pick<UseQueryOptions<T, ApiError>, 'refetchInterval' | 'staleTime' | 'gcTime' | 'enabled'>;
 
+/** Failures that can pass without an event: no answer, a timeout, a node that cannot be reached. */
+const TEMPORARY = [0, 502, 503, 504, 595];
+
 export const apiQuery = <T>(route: string, params: Params = {}) =>
   queryOptions<T, ApiError>({
     queryKey: [route, params],
     queryFn: ({ signal }) => request<T>('GET', route, params, signal),
+    refetchInterval: ({ state }) => (state.error && TEMPORARY.includes(state.error.status) ? 5000 : false),
   });
 
 /** A live GET; nothing is asked while `route` is undefined. After an error, `data` is the last answer. */

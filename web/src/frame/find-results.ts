@@ -34,8 +34,8 @@ export function useResults(query: string) {
   const all = (): Result[] => [
     ...storages.map(({ id, description }) => ({ name: id, what: description, to: storageAddress(id) })),
     ...nodes.map(({ name }) => ({ name, what: word('node'), to: path`/nodes/${name}` })),
-    ...(luns.data?.luns ?? []).map(({ wwid, alias }) => ({
-      name: alias ?? wwid,
+    ...(luns.data?.luns ?? []).map(({ wwid, name }) => ({
+      name: name ?? wwid,
       what: `LUN ${wwid}`,
       to: path`/san/${wwid}`,
     })),

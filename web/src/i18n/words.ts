@@ -70,6 +70,7 @@ export const word = catalogue({
 
   partOf: ['{part} of {whole}', '{part} von {whole}', '{part} / {whole}', '{part} з {whole}'],
   ago: ['{duration} ago', 'vor {duration}', '{duration}前', '{duration} тому'],
+  lasting: ['for {duration}', 'seit {duration}', '已持续 {duration}', 'вже {duration}'],
   milliseconds: ['{n} ms', '{n} ms', '{n} 毫秒', '{n} мс'],
   seconds: ['{n} s', '{n} s', '{n} 秒', '{n} с'],
   minutes: ['{n} min', '{n} Min.', '{n} 分钟', '{n} хв'],

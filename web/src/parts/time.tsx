@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'react';
-import { ago, dateTime, now } from '../i18n/format';
+import { ago, dateTime, duration, now } from '../i18n/format';
+import { word } from '../i18n/words';
 
 /** The time in seconds since the epoch; renders the component again as it passes. */
 export function useNow(): number {
@@ -19,3 +20,8 @@ export function Ago({ time }: { time: number }) {
     </time>
   );
 }
+
+/** "for 4 min" */
+export const Since = ({ time }: { time: number }) => (
+  <time title={dateTime(time)}>{word('lasting', { duration: duration(useNow() - time) })}</time>
+);

@@ -67,6 +67,21 @@ export const san: ReasonTexts = {
     '{locking} 锁需要 {daemon}，但它未运行；请启动（systemctl enable --now {text}），或使用 --locking none',
     '{daemon} не працює, але потрібен для блокувань {locking}; запустіть його (systemctl enable --now {text}) або вкажіть --locking none',
   ],
+  SETUP_UNFINISHED: [
+    "die Einrichtung von '{storage}' ist nicht abgeschlossen: fortsetzen oder rückgängig machen",
+    "存储 '{storage}' 的设置尚未完成：请继续或撤销",
+    "налаштування сховища '{storage}' не завершено: продовжте або скасуйте його",
+  ],
+  SETUP_FOREIGN_VG: [
+    'die Volume-Gruppe "{vg}" stammt vielleicht nicht von dieser Einrichtung und bleibt; die Einrichtung mit keep=1 verwerfen',
+    '卷组 "{vg}" 可能不是此次设置创建的，因此予以保留；可用 keep=1 放弃该设置',
+    'групу томів "{vg}" могло створити не це налаштування, тому її залишено; відкиньте налаштування з keep=1',
+  ],
+  SETUP_VG_EXTENDED: [
+    'die Volume-Gruppe "{vg}" wurde auf andere LUNs erweitert und bleibt; die Einrichtung mit keep=1 verwerfen',
+    '卷组 "{vg}" 已扩展到其他 LUN，因此予以保留；可用 keep=1 放弃该设置',
+    'групу томів "{vg}" розширено на інші LUN, тому її залишено; відкиньте налаштування з keep=1',
+  ],
   VG_EXISTS: ['die Volume-Gruppe "{vg}" gibt es schon', '卷组 "{vg}" 已存在', 'група томів "{vg}" вже існує'],
   VG_NOT_EMPTY: [
     'die Volume-Gruppe "{vg}" hat {count} Volumes; diese zuerst entfernen',

@@ -25,11 +25,11 @@ import { t } from './texts';
 import { type Trial, useTrial } from './trial';
 import { commandOptions, filled, propertyOf, suggestId, type Values } from './values';
 
-function whyNotYet(missing: string[], { data, isRunning }: Trial<AddCheck>): string | undefined {
+function whyNotYet(missing: string[], { data, error, isRunning }: Trial<AddCheck>): string | undefined {
   if (missing.length > 0) return t('fillIn', { fields: list(missing.map(propertyLabel)) });
   if (isRunning) return t('checking');
   if (data?.ok) return undefined;
-  const wrong = Object.keys(data?.errors ?? {});
+  const wrong = Object.keys(data?.errors ?? error?.fields ?? {});
   if (wrong.length > 0) return t('correct', { fields: list(wrong.map(propertyLabel)) });
   const refused = data?.nodes.filter(isRefusal).map(({ node }) => node) ?? [];
   return refused.length > 0 ? t('refused', { nodes: list(refused) }) : t('notChecked');
@@ -82,7 +82,12 @@ function AddForm({ type }: { type: StorageType }) {
   return (
     <>
       <PageSection className="two" isFilled>
-        <ApiForm id="add" error={add.error} objections={objectionsOf(check.data)} onSubmit={submit}>
+        <ApiForm
+          id="add"
+          error={add.error}
+          objections={check.error?.fields ?? objectionsOf(check.data)}
+          onSubmit={submit}
+        >
           <StorageFields type={type} values={values} onChange={set} />
         </ApiForm>
         <Checks

@@ -99,14 +99,14 @@ export function Checks({ nodes, check, onLeaveOut, onShare }: Props) {
       <CardBody>
         <ul>
           {nodes.map(item)}
-          {check.error && (
+          {check.error && Object.keys(check.error.fields).length === 0 && (
             <li>
               <ErrorNote error={check.error} />
               {again}
             </li>
           )}
         </ul>
-        {!!check.data?.shared && (
+        {!!check.data?.shared && !!check.data.ok && (
           <p>
             {t('sameData')}{' '}
             {onShare && (

@@ -1,6 +1,6 @@
 import { list, percent, sizeOf } from '../../i18n/format';
 import type { Issue } from '../../parts/issues';
-import { Ago } from '../../parts/time';
+import { Since } from '../../parts/time';
 import type { Storage } from './model';
 import { guestLabel } from './names';
 import { t } from './texts';
@@ -38,17 +38,20 @@ export function issueOf(storage: Storage): Issue | undefined {
   return {
     key: id,
     state: attention,
-    title: t(problem, { name }),
+    title: (
+      <>
+        {t(problem, { name })}
+        {condition.since && (
+          <span className="since">
+            {' '}
+            <Since time={condition.since} />
+          </span>
+        )}
+      </>
+    ),
     detail: (
       <>
-        {condition.why ?? condition.label}
-        {condition.since && (
-          <>
-            {' '}
-            (<Ago time={condition.since} />)
-          </>
-        )}
-        . {effectOnGuests(storage)}
+        {condition.why ?? condition.label}. {effectOnGuests(storage)}
       </>
     ),
   };

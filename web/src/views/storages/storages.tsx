@@ -12,6 +12,7 @@ import { useQueryParam } from '../../parts/query';
 import { matches } from '../../parts/search';
 import { Space } from '../../parts/space';
 import { Marks, Named, StateText } from '../../parts/state';
+import { Since } from '../../parts/time';
 import { PageSection } from '../../pf';
 import { useStorageActions } from './actions';
 import { AddMenu } from './add-menu';
@@ -26,6 +27,13 @@ const FILTERS = [
   { value: 'shared', accepts: (storage: Storage) => storage.isShared },
   { value: 'attention', accepts: (storage: Storage) => !!storage.attention },
 ] as const;
+
+/** The reason for a failure is too long for the cell, and stands above the table. */
+const stateCell = ({ condition: { state, label, why, since } }: Storage) => (
+  <StateText state={state} why={since && state !== 'warning' ? <Since time={since} /> : why}>
+    {label}
+  </StateText>
+);
 
 function spaceCell({ usage, isShared, working }: Storage) {
   if (!usage) return <span className="dim">{word('unknown')}</span>;
@@ -55,7 +63,7 @@ const columns = (): Column<Storage>[] => [
   {
     title: word('state'),
     width: 19,
-    cell: ({ condition }) => <StateText {...condition}>{condition.label}</StateText>,
+    cell: stateCell,
   },
   {
     title: word('space'),
