@@ -19,20 +19,20 @@ from harness import KEPT, REPO, die_with_parent
 WEB = os.path.join(REPO, "web")
 BUILT = os.path.join(REPO, "build/web")
 VITEST = os.path.join(WEB, "node_modules/.bin/vitest")
-CHROMIUM = shutil.which(os.environ.get("CHROMIUM", "chromium"))
+CHROMIUM = shutil.which(os.environ.get("CHROMIUM", "chromium-headless-shell"))
 
 needs_web = unittest.skipUnless(shutil.which("node") and os.path.exists(VITEST) and os.path.exists(BUILT), "needs `make web`")
 
 
 def needs_browser(test):
-    return needs_web(unittest.skipUnless(CHROMIUM, "chromium is not installed")(test))
+    return needs_web(unittest.skipUnless(CHROMIUM, "chromium-headless-shell is not installed")(test))
 
 
 @contextlib.contextmanager
 def vitest(*args, env=None, wrapper=()):
     """Yields the running process. Afterwards prints its output, and fails if it did."""
     with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output:
-        with subprocess.Popen([*wrapper, VITEST, "run", *args], cwd=WEB, env=dict(os.environ, NO_COLOR="1", **(env or {})),
+        with subprocess.Popen([*wrapper, VITEST, "run", *args], cwd=WEB, env=dict(os.environ, NO_COLOR="1", DEBUG_COLORS="0", **(env or {})),
                               stdin=subprocess.DEVNULL, stdout=output, stderr=output, preexec_fn=die_with_parent) as process:
             try:
                 yield process

@@ -7,8 +7,8 @@ import { PNG } from 'pngjs';
 import { expect } from 'vitest';
 import { setting } from './control';
 
-/** The share of pixels that may differ: about three lines of text. */
-const TOLERANCE = 0.004;
+/** How many pixels may differ: a few lines of text. */
+const TOLERANCE = 4000;
 
 /** Colours in the middle of a transition would be taken for poor contrast. */
 const finishAnimations = (page: Page) =>
@@ -62,10 +62,9 @@ async function difference(page: Page, reference: PNG, name: string): Promise<num
   const actual = await capture(page);
   const { width, height } = reference;
   await mask(page, actual, reference);
-  const share =
-    pixelmatch(actual.data, reference.data, undefined, width, height, { threshold: 0.15 }) / (width * height);
-  if (share > TOLERANCE) save(join(setting('FAILURES'), `${name}.png`), actual);
-  return share;
+  const pixels = pixelmatch(actual.data, reference.data, undefined, width, height, { threshold: 0.15 });
+  if (pixels > TOLERANCE) save(join(setting('FAILURES'), `${name}.png`), actual);
+  return pixels;
 }
 
 /** Compares the page with docs/web/NAME.png, which UPDATE_SCREENSHOTS=1 rewrites, and checks it with axe. */
