@@ -19,7 +19,7 @@ static void check_edit(const NotifyConfig *before, const NotifyEdit *edit, const
         AUTO(notify_config_deinit) NotifyConfig after = { 0 };
         AUTO(strbuf_deinit) StrBuf new = STRBUF_INIT;
 
-        if (notify_edit_apply(edit, text, len, &new, NULL) < 0 || memchr(text, '\0', len))
+        if (notify_edit_apply(edit, text, len, &new, NULL) < 0)
                 return;
         assert(notify_config_parse(new.data, new.len, &after) == 0);
         for (size_t i = 0; i < json_object_array_length(before->targets); i++) {

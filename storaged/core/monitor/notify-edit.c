@@ -48,7 +48,17 @@ static void add_pairs(const NotifyEdit *edit, StrBuf *to)
         }
 }
 
-static void rewrite(const NotifyEdit *edit, const TextFile *lines, const Section *s, StrBuf *to)
+/* With its own bytes, because a password must not be converted. */
+static void copy_line(const char *text, const TextLine *line, StrBuf *to)
+{
+        const char *bytes = text + line->offset;
+
+        strbuf_add(to, bytes, line->size);
+        if (line->size == 0 || bytes[line->size - 1] != '\n')
+                strbuf_addc(to, '\n');
+}
+
+static void rewrite(const NotifyEdit *edit, const char *text, const TextFile *lines, const Section *s, StrBuf *to)
 {
         size_t last = s->n_pairs > 0 ? s->pairs[s->n_pairs - 1].line : s->line, pair = 0;
         bool is_removal = edit->op == NOTIFY_REMOVE;
@@ -59,10 +69,8 @@ static void rewrite(const NotifyEdit *edit, const TextFile *lines, const Section
 
                 if (pair < s->n_pairs && s->pairs[pair].line == n)
                         is_dropped |= json_object_object_get_ex(edit->pairs, s->pairs[pair++].key, NULL);
-                if (!is_dropped) {
-                        strbuf_add(to, line->s, line->len);
-                        strbuf_addc(to, '\n');
-                }
+                if (!is_dropped)
+                        copy_line(text, line, to);
                 if (n == last && !is_removal)
                         add_pairs(edit, to);
         }
@@ -102,6 +110,8 @@ int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrB
                 r = section_file_parse(&lines, &file);
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
+        if (lines.nul_line || !str_eq(lines.encoding, "UTF-8"))
+                return error_set(err, -EINVAL, "can't change notifications.cfg: save it as UTF-8 text first");
         s = find_section(&file, edit);
         type = s ? s->type : is_settings ? NOTIFY_SETTINGS_TYPE : edit->type;
         r = check_edit(edit, s, type, err);
@@ -109,9 +119,10 @@ int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrB
                 return r;
         strbuf_adds(to, ""); /* an empty file is a text, too */
         if (s) {
-                rewrite(edit, &lines, s, to);
+                rewrite(edit, text, &lines, s, to);
         } else {
-                strbuf_add(to, lines.text, lines.len);
+                for (size_t i = 0; i < lines.n_lines; i++)
+                        copy_line(text, &lines.lines[i], to);
                 strbuf_addf(to, "%s%s: %s\n", lines.len > 0 ? "\n" : "", type,
                             is_settings ? NOTIFY_SETTINGS_NAME : edit->name);
                 add_pairs(edit, to);
