@@ -112,4 +112,6 @@ class Inbox:
             wait_until(has_arrived, f"{alarm} is {event}", 60, 0.05)
         except AssertionError as e:
             raise AssertionError(f"{e}; there are {[(m['id'], m['event']) for m in self.messages()]}") from None
+        for daemon in daemons:
+            run_round(daemon)  # the sender has recorded it, and had the chance to send it twice
         return self.messages(alarm)[-1]

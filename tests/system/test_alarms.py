@@ -19,6 +19,7 @@ from https import HTTPS_ARGS, Https
 from monitoring import Clock, Inbox, RecordedSan, fill, grant, replace, run_round
 from recorded import FIRST
 
+LIFE = ["raised", "repeated", "acknowledged", "ended"]
 NO_LOCAL = "dir: local\n\tpath /var/lib/vz\n\tdisable\n\n"  # the disk of this machine may be full
 
 
@@ -58,7 +59,7 @@ class OneNode(DaemonTest):
         self.assertIn(alarm, self.d.pvesm("alarm", "list").out)
         yield raised
         self.expect(alarm, "ended")
-        self.assertEqual(self.inbox.events(alarm), ["raised", "repeated", "acknowledged", "ended"])
+        self.assertEqual(self.inbox.events(alarm), LIFE)
         self.cli_refused(self.d.pvesm("alarm", "ack", alarm, check=False), text="no open alarm")
 
     def assert_quiet(self):
@@ -184,6 +185,20 @@ class OneNode(DaemonTest):
                 self.assertNotIn("ended", self.inbox.events(), "without multipathd nothing shows that the paths are back")
                 san.fail(0)
 
+    def test_a_fault_that_one_round_saw_raises_nothing(self):
+        san = self.san()
+        self.d.put("/cluster/monitor", delay=3000, interval=3600)
+        replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")
+        self.d.add_dir("st", self.path)
+        os.rename(san.maps, san.maps + ".away")
+        san.reread()
+        wait_until(lambda: b'storage="st",severity="error"} 1' in self.d.request("GET", "/metrics").body, "the check fails", pause=0.05)
+        run_round(self.d)
+        os.rename(san.maps + ".away", san.maps)
+        shutil.rmtree(self.path + "/images/100")
+        self.d.put("/cluster/monitor", delay=0)
+        self.assert_quiet()
+
     def set_certificate(self, days):
         run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", days, "-subj", "/CN=n1",
             "-keyout", self.tmp + "/key", "-out", self.tmp + "/cert")
@@ -251,6 +266,7 @@ class Cluster(ClusterfsTest):
         self.repeat_and_acknowledge("cluster-directory:n2", n2)
         n2.start_fs()
         self.expect("cluster-directory:n2", "ended", n2)
+        self.assertEqual(self.inbox.events("cluster-directory:n2"), LIFE)
 
         n3.wait_unlocked()
         n3.stop_network()
@@ -265,8 +281,8 @@ class Cluster(ClusterfsTest):
         n3.start_network()
         self.expect("no-quorum:n3", "ended", n3)
         self.expect("node-offline:n3", "ended", n1, n2, n3)
-        for alarm in ("storage-full:st", "cluster-directory:n2", "no-quorum:n3", "node-offline:n3"):
-            self.assertEqual(self.inbox.events(alarm), ["raised", "repeated", "acknowledged", "ended"], alarm)
+        for alarm in ("storage-full:st", "no-quorum:n3", "node-offline:n3"):
+            self.assertEqual(self.inbox.events(alarm), LIFE, alarm)
         self.assertEqual(self.inbox.events("node-offline:n1"), [], "the node that was cut off blames nobody")
 
 

@@ -4,6 +4,9 @@
 import json
 import os
 import re
+import shutil
+import socket
+import subprocess
 import sys
 import time
 
@@ -11,8 +14,9 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import openapi
-from harness import IS_ASAN, REPO, DaemonTest, MiB, main, needs_program, needs_root, run, slow, tmpfs, wait_until
+from harness import IS_ASAN, REPO, DaemonTest, MiB, die_with_parent, main, needs_program, needs_root, run, slow, tmpfs, wait_until
 from https import HTTPS_ARGS, Https
+from labcase import only_soak
 from monitoring import Clock, Inbox, RecordedSan, fill, grant, memory, replace, run_round
 from recorded import FIRST
 
@@ -175,6 +179,26 @@ class Metrics(DaemonTest):
         self.refused(ann.request("GET", "/metrics", base=""), 403)
         grant(self.root, {"/": "PVEAuditor", "/storage/secret": "NoAccess"})
         self.assertEqual([self.values("storage_state", ann, storage=name) for name in ("local", "secret")], [[1], []])
+
+    @only_soak("Prometheus takes seconds to begin")
+    @needs_program("prometheus")
+    def test_prometheus_scrapes_with_the_example_of_the_manual(self):
+        client = Https(self.d)
+        config = re.search(r"```yaml\n(.*?)```", read("docs/monitoring.md"), re.S)[1]
+        config = re.sub(r"targets: .*", f'targets: ["127.0.0.1:{client.port}"]', config)
+        config = config.replace("prometheus@pve!scrape=SECRET", grant(self.root, {"/": "PVEAuditor"}))
+        replace(self.tmp + "/prometheus.yml", config + "global: {scrape_interval: 2s}\n")
+        for path in (client.ca, REPO + "/dist/prometheus-rules.yml"):
+            shutil.copy(path, self.tmp)
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            address = f"127.0.0.1:{free.getsockname()[1]}"
+        argv = ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address=" + address]
+        with subprocess.Popen(argv, cwd=self.tmp, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent) as server:
+            try:
+                wait_until(lambda: '"local"' in run("promtool", "query", "instant", "-o", "json", "http://" + address, "storaged_storage_up == 1",
+                                                    check=False).out, "Prometheus has the metrics", 60, 1)
+            finally:
+                server.kill()
 
     @needs_program("promtool")
     def test_rules_and_dashboard(self):

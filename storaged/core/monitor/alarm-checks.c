@@ -369,7 +369,7 @@ int job_alarm_checks_run(Job *j, Findings *f, struct storaged_error *err)
 
         if (!call)
                 return err->code;
-        luns_query(m->core, 0, job_call_on_reply, call);
+        luns_query(m->core, LUNS_CURRENT, job_call_on_reply, call);
         (void) job_call_wait(call, NULL, NULL, &inventory, err);
         read_forecasts(j, m);
         if (m->core->is_stopping)

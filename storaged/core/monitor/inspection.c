@@ -151,9 +151,8 @@ static bool is_due(const Monitor *m, const WatchedStorage *w)
         uint64_t interval = m->config.interval_s * USEC_PER_SEC;
 
         /* A check that is raised is repeated in every round, so that its alarm rests on more than one answer. */
-        return w->inspected_usec == 0 ||
-               now_usec() - w->inspected_usec >=
-                       (str_eq(w->health, "[]") ? INTERVALS_WHEN_HEALTHY * interval : interval / 2);
+        return w->inspected_usec == 0 || now_usec() - w->inspected_usec >= INTERVALS_WHEN_HEALTHY * interval ||
+               (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds.begun_usec);
 }
 
 static int inspect_all(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -179,19 +178,26 @@ static void on_inspected(void *userdata, const Reply *reply, const struct storag
 
         (void) reply, (void) err;
         m->inspection.is_running = false;
+        rounds_note_answer(m);
         if (m->inspection.is_requested)
                 inspection_request(m);
 }
 
+void inspection_begin(Monitor *m)
+{
+        const JobSpec spec = { .name = "inspect", .id = "storages", .run = inspect_all, .data = m };
+
+        m->inspection.is_requested = m->inspection.is_running;
+        if (m->inspection.is_running)
+                return;
+        m->inspection.is_running = true;
+        job_begin(m->core, &spec, on_inspected, m);
+}
+
 static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
 {
-        Monitor *m = userdata;
-
         (void) source, (void) usec;
-        m->inspection.is_running = true;
-        m->inspection.is_requested = false;
-        job_begin(m->core, &(JobSpec) { .name = "inspect", .id = "storages", .run = inspect_all, .data = m },
-                  on_inspected, m);
+        inspection_begin(userdata);
         return 0;
 }
 

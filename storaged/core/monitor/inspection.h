@@ -10,5 +10,7 @@ typedef struct Inspection {
         bool is_running, is_requested;
 } Inspection;
 
-/* Inspects the storages that are due, if the node is monitored. */
+/* Soon inspects the storages that are due, if the node is monitored. */
 void inspection_request(Monitor *m);
+/* The same at once, or after the inspection that is running. */
+void inspection_begin(Monitor *m);

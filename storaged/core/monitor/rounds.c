@@ -6,8 +6,9 @@
 #include "core/monitor/monitor.h"
 #include "core/monitor/notify-file.h"
 #include "core/monitor/timer.h"
-#include "core/storage/status.h"
+#include "core/storage/storage.h"
 
+#define PATIENCE_USEC (4 * USEC_PER_SEC) /* longer than the timeout of a status call */
 #define SCRAPED_FOR_USEC (600 * USEC_PER_SEC)
 
 bool rounds_are_scraped(const Monitor *m)
@@ -21,20 +22,71 @@ bool rounds_are_wanted(const Monitor *m)
                                          rounds_are_scraped(m) || alarms_are_open(m));
 }
 
-static void on_refreshed(void *call, const Reply *reply, const struct storaged_error *err)
+static int on_impatient(sd_event_source *source, uint64_t usec, void *userdata)
 {
-        (void) reply;
-        job_call_done(call, NULL, err);
+        Monitor *m = userdata;
+
+        (void) source, (void) usec;
+        if (m->rounds.call)
+                job_call_done(TAKE(m->rounds.call), NULL, NULL);
+        return 0;
 }
 
-static int refresh_storages(Job *j, struct storaged_error *err)
+static bool is_asking(const Monitor *m)
 {
-        JobCall *call = job_call_new(j, err, "refreshing the storages");
+        return m->rounds.n_refreshing > 0 || m->inspection.is_running;
+}
 
-        if (!call)
+void rounds_note_answer(Monitor *m)
+{
+        if (m->rounds.call && !is_asking(m))
+                job_call_done(TAKE(m->rounds.call), NULL, NULL);
+}
+
+static enum job_stop stop_waiting(void *data, bool is_end)
+{
+        Monitor *m = data;
+
+        (void) is_end;
+        m->rounds.call = NULL;
+        return JOB_STOP_OVER;
+}
+
+/* A storage that is busy must not delay the alarms of the others, so this gives up after a while. */
+static int wait_for_answers(Job *j, Monitor *m, struct storaged_error *err)
+{
+        AUTO(sd_event_source_disable_unrefp) sd_event_source *timer = NULL;
+
+        if (!is_asking(m))
+                return 0;
+        m->rounds.call = job_call_new(j, err, "asking the storages");
+        if (!m->rounds.call)
                 return err->code;
-        status_query(job_get_core(j), &(StatusFilter) { .as_text = true }, on_refreshed, call);
-        return job_call_wait(call, NULL, NULL, NULL, err);
+        timer_arm(m->core->event, &timer, PATIENCE_USEC, on_impatient, m);
+        return job_call_wait(m->rounds.call, stop_waiting, m, NULL, err);
+}
+
+static void on_refreshed(void *userdata)
+{
+        const Core *c = userdata;
+
+        if (!c->monitor) /* the storages outlive it */
+                return;
+        c->monitor->rounds.n_refreshing--;
+        rounds_note_answer(c->monitor);
+}
+
+/* An unresponsive storage is asked by its own timer. */
+static void refresh_storages(Monitor *m)
+{
+        Core *c = m->core;
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                if (storage_get_status(c, c->config->storages[i])->state == STORAGE_UNRESPONSIVE)
+                        continue;
+                m->rounds.n_refreshing++;
+                storage_refresh(c, c->config->storages[i], on_refreshed, c);
+        }
 }
 
 static int round_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -49,11 +101,14 @@ static int round_run(Job *j, void *data, json_object **ret, struct storaged_erro
                 alarms_forget_suspects(m);
                 return 0;
         }
-        r = refresh_storages(j, err);
+        m->rounds.begun_usec = now_usec();
+        refresh_storages(m);
+        r = wait_for_answers(j, m, err);
         if (r < 0)
                 return r;
-        inspection_request(m);
-        return job_alarms_update(j, err);
+        inspection_begin(m);
+        r = wait_for_answers(j, m, err);
+        return r < 0 ? r : job_alarms_update(j, err);
 }
 
 static int on_timer(sd_event_source *source, uint64_t usec, void *userdata);
@@ -65,8 +120,8 @@ static void on_round_done(void *userdata, const Reply *reply, const struct stora
 
         (void) reply, (void) err;
         m->rounds.is_running = false;
-        if (m->rounds.is_requested)
-                rounds_request(m);
+        if (m->rounds.is_requested && !m->core->is_stopping)
+                rounds_begin(m);
         else if (rounds_are_wanted(m)) /* on a fixed grid, so that the history misses no minute */
                 timer_arm(m->core->event, &m->rounds.timer, interval - now_usec() % interval, on_timer, m);
 }

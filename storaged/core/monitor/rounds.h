@@ -8,12 +8,17 @@ typedef struct Monitor Monitor;
 typedef struct Rounds {
         sd_event_source *timer;
         bool is_running, is_requested;
+        uint64_t begun_usec; /* of the last round */
+        unsigned n_refreshing;
+        struct JobCall *call;  /* the round waits for the storages */
         uint64_t scraped_usec; /* until then the metrics count as being in use */
 } Rounds;
 
 /* Whether anybody uses the results. If not, the node has no timer and stays silent. */
 bool rounds_are_wanted(const Monitor *m);
 bool rounds_are_scraped(const Monitor *m);
+/* A refresh or an inspection has ended. */
+void rounds_note_answer(Monitor *m);
 /* Somebody has read the metrics. */
 void rounds_note_scrape(Monitor *m);
 /* Reads notifications.cfg and the alarms soon, and makes a round if one is wanted. */

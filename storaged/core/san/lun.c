@@ -350,7 +350,8 @@ void luns_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
         }
         if (flags & LUNS_FRESH)
                 add_changed(l, "all");
-        if (l->known && !l->is_old && !(flags & LUNS_FRESH) && now_usec() - l->known_usec < USABLE_FOR_USEC) {
+        if (l->known && !l->is_old && !(flags & (LUNS_FRESH | LUNS_CURRENT)) &&
+            now_usec() - l->known_usec < USABLE_FOR_USEC) {
                 if (!l->is_reading && now_usec() - l->known_usec >= FRESH_FOR_USEC)
                         reading_begin(l);
                 luns_answer(l, &w, NULL);

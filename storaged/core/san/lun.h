@@ -14,7 +14,8 @@ Luns *luns_free(Luns *l);
 DEFINE_CLEANUP(Luns *, luns_free)
 
 enum luns_flags {
-        LUNS_FRESH = 1 << 0, /* read everything again, also their content: before something is created or removed */
+        LUNS_FRESH = 1 << 0,   /* read everything again, also their content: before something is created or removed */
+        LUNS_CURRENT = 1 << 1, /* wait for new states instead of taking the cached ones */
 };
 
 /*
