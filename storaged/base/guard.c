@@ -196,6 +196,7 @@ int guard_run(enum guard_lane lane, GuardJob *job, uint64_t bound_usec)
                 if (job->is_done) {
                         l->job = NULL;
                         l->is_taken = false;
+                        (void) pthread_cond_broadcast(&l->done); /* others may wait for the lane */
                 } else {
                         job->is_left = true;
                         r = -ETIMEDOUT;

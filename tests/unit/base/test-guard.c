@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <linux/magic.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -167,6 +168,35 @@ static void a_bare_directory_is_not_the_cluster(void **state)
         assert_int_equal(fs_exists(path_of("a")), 0);
 }
 
+static void take_a_moment(GuardJob *job)
+{
+        (void) job;
+        (void) usleep(500);
+}
+
+static void *call_once(void *userdata)
+{
+        GuardJob job = { .run = take_a_moment };
+
+        (void) guard_run(0, &job, 10 * USEC_PER_SEC);
+        return userdata;
+}
+
+/* If the second caller wakes up first, it finds the lane still taken, and must be woken again. */
+static void a_waiting_caller_does_not_sleep_until_its_timeout(void **state)
+{
+        (void) state;
+        for (int i = 0; i < 200; i++) {
+                uint64_t begun = now_usec();
+                pthread_t other;
+
+                assert_int_equal(pthread_create(&other, NULL, call_once, NULL), 0);
+                (void) call_once(NULL);
+                assert_int_equal(pthread_join(other, NULL), 0);
+                assert_in_range(ms_since(begun), 0, 9000);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -174,6 +204,7 @@ int main(void)
                 cmocka_unit_test(guarded_calls_match_plain_calls),
                 cmocka_unit_test(hang_costs_one_timeout_and_recovers),
                 cmocka_unit_test(reads_continue_while_a_write_hangs),
+                cmocka_unit_test(a_waiting_caller_does_not_sleep_until_its_timeout),
                 cmocka_unit_test(a_bare_directory_is_not_the_cluster),
         };
 
