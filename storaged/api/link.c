@@ -244,7 +244,7 @@ static void dismiss_ended(LinkSet *set)
                         continue;
                 if (link_has_lost_reader(l))
                         link_drop(l);
-                else if (link_is_reading(l) && peer_is_exhausted(l->peer))
+                else if (link_is_reading(l) && !(l->exchange && l->exchange->is_blocked) && peer_is_exhausted(l->peer))
                         link_dismiss(l);
                 else
                         set->has_ended = true;

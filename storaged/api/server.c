@@ -23,7 +23,8 @@
 #include "core/nodes/links.h"
 
 #define GATE_TOLD_USEC (600 * USEC_PER_SEC)
-#define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
+/* Key exchange on elliptic curves only: it has forward secrecy, and is fast enough for the event loop. */
+#define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-GROUP-DH-ALL:-DHE-RSA:-RSA"
 #define FIRST_REQUEST_USEC (3 * USEC_PER_SEC) /* how long a stop waits for a new connection to send it */
 #define SHUTDOWN_USEC (2 * USEC_PER_SEC)
 

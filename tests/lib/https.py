@@ -26,7 +26,9 @@ class Https:
         return context
 
     def tcp(self, timeout=DEADLINE):
-        return socket.create_connection((self.host, self.port), timeout, self.source)
+        s = socket.create_connection((self.host, self.port), timeout, self.source)
+        s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return s
 
     def tls(self, context=None, timeout=DEADLINE):
         return (context or self.context()).wrap_socket(self.tcp(timeout), server_hostname=self.host)

@@ -12,6 +12,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import IS_ASAN, KiB, MiB, main, slow, wait_until
 from https import Https, HttpsTest
+from logins import HASH, PASSWORD, write
 
 only_soak = unittest.skipIf(float(os.environ.get("COUNT_SCALE", 0)) < 1, "takes long; `make soak` runs it")
 GET = b"GET /api2/json/version HTTP/1.1\r\nHost: n1\r\n"
@@ -66,6 +67,18 @@ class Limits(HttpsTest):
         silent = [self.sent(c.tcp()) for c in clients for _ in range(100)]
         self.c.get("/version")
         self.assertLessEqual(count_open(silent), 512)
+
+    @slow()
+    def test_1000_wrong_passwords_keep_nobody_out(self):
+        write(self.d, "priv/shadow.cfg", f"admin:{HASH}:\n")
+        guesser, context, guesses = Https(self.d, source="127.0.0.2"), self.c.context(), []
+        guess = b"POST /api2/json/access/ticket HTTP/1.1\r\nHost: n1\r\nContent-Length: 33\r\n\r\nusername=admin@pve&password=wrong"
+        for _ in range(5):
+            guesses += [self.sent(guesser.tls(context), guess) for _ in range(200)]
+            Https(self.d).login("admin@pve", PASSWORD)
+            self.c.get("/version")
+            self.assertLessEqual(count_open(guesses), 128)
+        self.assertRegex(guesses[-1].recv(4096), b"^HTTP/1.1 401 authentication failure")
 
     @slow()
     def test_strangers_are_closed_however_slowly_they_send(self):

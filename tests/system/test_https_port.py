@@ -69,7 +69,7 @@ class Certificates(DaemonTest):
     def make(self, name, issuer=None, key=("ec", "-pkeyopt", "ec_paramgen_curve:P-256"), env=None):
         files = pathlib.Path(self.tmp, name + ".crt"), pathlib.Path(self.tmp, name + ".key")
         run("openssl", "req", "-x509", "-newkey", *key, "-nodes", "-days", "9", "-subj", f"/CN={name}", "-out", files[0], "-keyout", files[1],
-            "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "keyUsage=keyCertSign,digitalSignature",
+            "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "keyUsage=keyCertSign,digitalSignature,keyEncipherment",
             *(("-CA", issuer[0], "-CAkey", issuer[1]) if issuer else ()), env=env)
         return files
 
@@ -89,8 +89,9 @@ class Certificates(DaemonTest):
             context.set_alpn_protocols(["h2", "http/1.1"])
             with self.c.tls(context) as s:
                 self.assertEqual((s.version(), s.selected_alpn_protocol()), (name, "http/1.1"))
-        for option, works in (("-tls1_1", False), ("-tls1_2", True)):
-            r = run("openssl", "s_client", option, "-cipher", "ALL:@SECLEVEL=0", "-connect", f"127.0.0.1:{self.c.port}", check=False)
+        self.d.pvesm("cert", "set", *self.make("rsa", key=["rsa:2048"]))  # it would allow more kinds of key exchange
+        for option, works in (("-tls1_1", False), ("-tls1_2", True), ("-tls1_2 -cipher kRSA", False)):
+            r = run("openssl", "s_client", "-cipher", "ALL:@SECLEVEL=0", *option.split(), "-connect", f"127.0.0.1:{self.c.port}", check=False)
             self.assertEqual("BEGIN CERTIFICATE" in r.out, works, r)
 
     def test_plain_http_is_redirected(self):

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Uploads go to the storage while they arrive, and only complete ones are kept."""
+import contextlib
 import hashlib
 import itertools
 import json
@@ -8,10 +9,12 @@ import os
 import pathlib
 import select
 import signal
+import socket
 import sys
+from concurrent.futures import ThreadPoolExecutor, wait
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import IS_ASAN, GiB, MiB, main, slow, wait_until
+from harness import IS_ASAN, GiB, KiB, MiB, main, slow, wait_until
 from https import FORM_TYPE, HTTPS_ARGS, Https, HttpsTest, add_token, form_around
 from release import first_release
 
@@ -35,9 +38,9 @@ class Uploads(HttpsTest):
     def temporaries(self):
         return [p for p in pathlib.Path(self.store).rglob("*") if p.is_file() and p != self.file]
 
-    def begin(self, size):
+    def begin(self, size, client=None):
         """Sends the first MiB and waits until it reaches the storage. Returns the connection."""
-        c = self.c.connection(300)
+        c = (client or self.c).connection(300)
         self.addCleanup(c.close)
         c.request("POST", "/api2/json" + self.c.at("st", "/upload"), self.head + DATA,
                   {**self.c.headers, **FORM_TYPE, "Content-Length": len(self.head + self.tail) + size})
@@ -45,7 +48,11 @@ class Uploads(HttpsTest):
         return c
 
     def writer(self):
-        return next(pid for pid in self.d.workers() if self.temporaries()[0] in [p.resolve() for p in pathlib.Path(f"/proc/{pid}/fd").iterdir()])
+        for pid in self.d.workers():
+            with contextlib.suppress(OSError):  # another worker may be starting or ending
+                if self.temporaries()[0] in [p.resolve() for p in pathlib.Path(f"/proc/{pid}/fd").iterdir()]:
+                    return pid
+        self.fail("no worker has the temporary file open")
 
     def assert_nothing_stored(self):
         if self.d.is_running():
@@ -114,6 +121,23 @@ class Uploads(HttpsTest):
         self.c.done(self.upload(DATA).data)
         self.assertTrue(self.file.read_bytes() == DATA)
         self.assertEqual(os.listdir(self.root + "/var/lib/storaged/upload"), [])
+
+    def test_a_local_client_may_close_its_direction_while_the_storage_is_busy(self):
+        for size in range(192 * KiB, 352 * KiB, 8 * KiB):  # around what fits into the worker's socket
+            c = self.begin(MiB + size, self.d)
+            worker = self.writer()
+            os.kill(worker, signal.SIGSTOP)
+            with ThreadPoolExecutor() as pool:
+                sent = pool.submit(lambda: (c.send(DATA[:size] + self.tail), c.sock.shutdown(socket.SHUT_WR)))
+                try:
+                    wait([sent], 0.2)  # it may not fit
+                    for _ in range(10):  # turns of the daemon's loop
+                        self.d.get("/version")
+                finally:
+                    os.kill(worker, signal.SIGCONT)
+            r = c.getresponse()
+            self.assertEqual(r.status, 200, size)
+            self.d.done(json.load(r)["data"])
 
     def test_a_lost_client_leaves_nothing(self):
         self.begin(2 * MiB).close()
