@@ -7,6 +7,7 @@ import { App } from './frame/app';
 import { restorePreferences } from './frame/preferences';
 import './style/base.css';
 import './style/frame.css';
+import './style/panel.css';
 import './style/parts.css';
 import './style/table.css';
 

@@ -5,6 +5,7 @@ import { Loading } from '../parts/feedback';
 import { MAIN_ID } from '../parts/virtual';
 import { Page, PageSection } from '../pf';
 import { StorageAnnouncer } from '../views/storages/announcer';
+import { TaskBar } from '../views/tasks/task-bar';
 import { Boundary } from './boundary';
 import { Routes } from './routes';
 import { Sidebar } from './sidebar';
@@ -55,6 +56,7 @@ export function Shell() {
           </Suspense>
         </Boundary>
       </Page>
+      <TaskBar />
       <LiveRegion />
       <StorageAnnouncer />
     </div>

@@ -1,3 +1,4 @@
+import { useParams } from 'wouter';
 import { navigate, useSearch } from 'wouter/use-browser-location';
 
 export function setQueryParams(changes: Record<string, string | undefined>) {
@@ -14,3 +15,7 @@ export function useQueryParam(name: string): [string, (value?: string) => void] 
   const value = new URLSearchParams(useSearch()).get(name) ?? '';
   return [value, (next) => setQueryParams({ [name]: next })];
 }
+
+/** A part of the path. The router leaves reserved characters such as ":" and "@" encoded. */
+export const usePathParam = (name: string) =>
+  (useParams()[name] ?? '').replace(/%[2-4][\dA-F]/gi, decodeURIComponent);

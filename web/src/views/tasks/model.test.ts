@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { originOf, outcomeOf, secondsLeft, sortTasks, titleOf } from './model';
+import type { TaskRow } from './types';
+
+const task = (more: Partial<TaskRow>): TaskRow => ({
+  upid: '',
+  node: 'n1',
+  type: 'imgcopy',
+  id: '',
+  user: 'ann@pve',
+  pid: 1,
+  pstart: 1,
+  starttime: 100,
+  status: 'OK',
+  ...more,
+});
+
+test.each([
+  ['RUNNING', 'running'],
+  ['OK', 'ok'],
+  ['WARNINGS: 2', 'ok'],
+  ['received interrupt', 'off'],
+  ['no space left', 'failed'],
+])('status "%s" is %s', (status, outcome) => {
+  expect(outcomeOf(task({ status }))).toBe(outcome);
+});
+
+test('"stopped" in the status of a task only means that it has ended', () => {
+  expect(outcomeOf({ ...task({}), status: 'stopped', exitstatus: 'OK', seq: 1 })).toBe('ok');
+});
+
+test('running tasks come first, then the newest', () => {
+  const tasks = [
+    task({ id: 'c' }),
+    task({ id: 'b', pstart: 2 }),
+    task({ id: 'a', starttime: 1, status: 'RUNNING' }),
+  ];
+  expect(sortTasks(tasks).map(({ id }) => id)).toEqual(['a', 'b', 'c']);
+});
+
+test('time left is not guessed from the first moments', () => {
+  const quarter = task({ status: 'RUNNING', progress: { done: 1, total: 4 } });
+  expect(secondsLeft(quarter, 101)).toBeUndefined();
+  expect(secondsLeft(quarter, 160)).toBe(180);
+});
+
+test("a plugin's own task keeps its name and leads to its storage", () => {
+  const flatten = task({ type: 'flatten', object: { type: 'volume', id: 'kube:vm-1-disk-0' } });
+  expect(titleOf(flatten)).toBe('flatten: kube:vm-1-disk-0');
+  expect(originOf(flatten)).toBe('/storage/kube/volumes');
+});

@@ -1,0 +1,60 @@
+// The texts that the task bar needs. They load with the first page; the others are in texts.ts.
+import { catalogue } from '../../i18n';
+
+export const taskWord = catalogue({
+  running: ['Running', 'Läuft', '运行中', 'Виконується'],
+  ok: ['OK', 'OK', '完成', 'Готово'],
+  failed: ['Failed', 'Fehlgeschlagen', '失败', 'Не вдалося'],
+  off: ['Stopped', 'Abgebrochen', '已停止', 'Зупинено'],
+  left: ['{time} left', 'noch {time}', '剩余 {time}', 'залишилося {time}'],
+  count: ['{n} running', '{n} laufend', '{n} 个运行中', 'виконується: {n}'],
+  idle: ['No task is running', 'Keine Aufgabe läuft', '没有运行中的任务', 'Немає активних завдань'],
+  last: [
+    'Last: {task}, {outcome},',
+    'Zuletzt: {task}, {outcome},',
+    '最近：{task}，{outcome}，',
+    'Останнє: {task}, {outcome},',
+  ],
+});
+
+/** By the type of the task. */
+export const taskName = catalogue({
+  imgdel: ['Remove volume', 'Volume entfernen', '移除卷', 'Вилучення тому'],
+  imgcopy: ['Copy volume', 'Volume kopieren', '复制卷', 'Копіювання тому'],
+  imgupload: ['Upload', 'Hochladen', '上传', 'Завантаження на сервер'],
+  download: ['Download', 'Herunterladen', '下载', 'Завантаження'],
+  resize: ['Resize volume', 'Volume-Größe ändern', '调整卷大小', 'Зміна розміру тому'],
+  snapshot: ['Snapshot', 'Snapshot', '快照', 'Знімок'],
+  rollback: ['Roll back', 'Zurücksetzen', '回滚', 'Відкочування'],
+  delsnapshot: ['Remove snapshot', 'Snapshot entfernen', '移除快照', 'Вилучення знімка'],
+  clone: ['Clone', 'Klonen', '克隆', 'Клонування'],
+  template: ['Make template', 'Vorlage erstellen', '转为模板', 'Створення шаблону'],
+  rename: ['Rename volume', 'Volume umbenennen', '重命名卷', 'Перейменування тому'],
+  export: ['Export volume', 'Volume exportieren', '导出卷', 'Експорт тому'],
+  import: ['Import volume', 'Volume importieren', '导入卷', 'Імпорт тому'],
+  prunebackups: ['Prune backups', 'Backups ausdünnen', '清理备份', 'Очищення резервних копій'],
+  lunscan: ['Rescan SAN', 'SAN neu durchsuchen', '重新扫描 SAN', 'Пошук у SAN'],
+  lunresize: ['Resize LUN', 'LUN-Größe ändern', '调整 LUN 大小', 'Зміна розміру LUN'],
+  lunremove: ['Remove LUN', 'LUN entfernen', '移除 LUN', 'Вилучення LUN'],
+  lunsetup: [
+    'Add storage on a LUN',
+    'Speicher auf LUN hinzufügen',
+    '在 LUN 上添加存储',
+    'Додавання сховища на LUN',
+  ],
+  lunsetupundo: [
+    'Take back LUN setup',
+    'LUN-Einrichtung rückgängig machen',
+    '撤销 LUN 设置',
+    'Скасування налаштування LUN',
+  ],
+  vgcreate: ['Create volume group', 'Volume-Gruppe erstellen', '创建卷组', 'Створення групи томів'],
+  vgextend: ['Extend volume group', 'Volume-Gruppe erweitern', '扩展卷组', 'Розширення групи томів'],
+  vgreduce: ['Reduce volume group', 'Volume-Gruppe verkleinern', '缩减卷组', 'Зменшення групи томів'],
+  vgdestroy: ['Destroy volume group', 'Volume-Gruppe löschen', '销毁卷组', 'Знищення групи томів'],
+  vgconvert: ['Change lock type', 'Sperrtyp ändern', '更改锁类型', 'Зміна типу блокування'],
+  vgstart: ['Start locks', 'Sperren starten', '启动锁', 'Запуск блокувань'],
+  'ceph-repair': ['Repair Ceph', 'Ceph reparieren', '修复 Ceph', 'Виправлення Ceph'],
+  cephcreatepool: ['Create pool', 'Pool erstellen', '创建存储池', 'Створення пулу'],
+  'ceph-pool-destroy': ['Remove pool', 'Pool entfernen', '移除存储池', 'Вилучення пулу'],
+});
