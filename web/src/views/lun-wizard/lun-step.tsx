@@ -1,0 +1,129 @@
+import { useState } from 'react';
+import { Link } from 'wouter';
+import { useObstacle } from '../../api';
+import { size } from '../../i18n/format';
+import { word } from '../../i18n/words';
+import { ActionButton } from '../../parts/actions';
+import { DataTable, type Column } from '../../parts/data-table';
+import { Empty, ErrorNote } from '../../parts/feedback';
+import { SearchBox } from '../../parts/filter';
+import { TextField } from '../../parts/field';
+import { matches } from '../../parts/search';
+import { Marks, Named } from '../../parts/state';
+import { useRescan } from '../san/lun-actions';
+import { arrayName, hasAlias, lunName, worstOf, wwidEnd } from '../san/model';
+import { lunPage, MODIFY } from '../san/queries';
+import { tellContent } from '../san/sentences';
+import { t as sanText } from '../san/texts';
+import type { San } from '../san/types';
+import { candidates, hasData, type Candidate, type Draft } from './model';
+import { t } from './texts';
+
+/** Longer lists get a filter, so that Next stays in sight. */
+const SHOWN = 8;
+const MARKS = 6;
+
+interface Props {
+  san: San;
+  draft: Draft;
+  change: (changes: Partial<Draft>) => void;
+}
+
+const columnsOf = ({ draft, change }: Props): Column<Candidate>[] => [
+  {
+    title: 'LUN',
+    width: 30,
+    cell: ({ lun, refusal }) => (
+      <label className="lun-choice">
+        <input
+          type="radio"
+          name="wwid"
+          disabled={!!refusal}
+          checked={lun.wwid === draft.wwid}
+          onChange={() => change({ wwid: lun.wwid, erase: undefined })}
+        />
+        <Named name={lunName(lun)} what={hasAlias(lun) ? `…${wwidEnd(lun.wwid)}` : arrayName(lun)} />
+      </label>
+    ),
+  },
+  { title: word('size'), width: 14, cell: ({ lun }) => size(lun.size) },
+  {
+    title: word('nodes'),
+    width: 20,
+    cell: ({ cells }) => (
+      <Marks of={cells.length > MARKS ? [worstOf(cells)] : cells.map(({ state }) => state)}>
+        {word('partOf', { part: cells.filter(({ state }) => state === 'ok').length, whole: cells.length })}
+      </Marks>
+    ),
+  },
+  {
+    title: t('onIt'),
+    cell: ({ lun, refusal, warning }) => (
+      <>
+        {tellContent(lun)}
+        <small>{refusal ?? (warning && <Link href={lunPage(lun.wwid)}>{warning}</Link>)}</small>
+      </>
+    ),
+  },
+];
+
+export function LunStep(props: Props) {
+  const { san, draft, change } = props;
+  const [text, setText] = useState('');
+  const obstacle = useObstacle()(MODIFY);
+  const rescan = useRescan();
+  const all = candidates(san);
+  const chosen = all.find(({ lun, refusal }) => lun.wwid === draft.wwid && !refusal)?.lun;
+  const found = all.filter(({ lun }) => matches(text, lun.wwid, lun.name, ...(lun.storages ?? [])));
+  const shown = found.filter(({ lun }, index) => index < SHOWN || lun === chosen);
+  return (
+    <>
+      <p className="dim">
+        {t('lunHelp')}{' '}
+        <ActionButton
+          variant="link"
+          isInline
+          obstacle={obstacle}
+          isLoading={rescan.isPending || undefined}
+          onClick={() => rescan.mutate()}
+        >
+          {sanText('rescan')}
+        </ActionButton>
+      </p>
+      <ErrorNote error={rescan.error} />
+      {all.length > SHOWN && (
+        <SearchBox
+          aria-label={sanText('filter')}
+          placeholder={sanText('filterHint')}
+          value={text}
+          onChange={(event) => setText(event.target.value)}
+        />
+      )}
+      <DataTable
+        label={sanText('table')}
+        rows={shown}
+        columns={columnsOf(props)}
+        rowKey={({ lun }) => lun.wwid}
+        rowClass={({ lun, refusal }) => (refusal ? 'is-away' : lun === chosen ? 'is-chosen' : undefined)}
+        empty={
+          <Empty
+            title={sanText(text ? 'noMatch' : 'none')}
+            action={<Link href="/san/ports">{sanText('ports')}</Link>}
+          />
+        }
+      />
+      {found.length > shown.length && (
+        <p className="dim">{word('more', { n: found.length - shown.length })}</p>
+      )}
+      {chosen && hasData(chosen) && (
+        <TextField
+          name="wipe-signature"
+          label={t('confirm', { digits: wwidEnd(chosen.wwid) })}
+          help={t('confirmHelp', { content: tellContent(chosen) })}
+          value={draft.erase?.typed ?? ''}
+          onChange={(typed) => change({ erase: { typed, signature: chosen.signature } })}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,64 @@
+// LUN, volume group and storage in one go. The task is in the address, so a reload shows where it stands.
+import { useState } from 'react';
+import { Redirect } from 'wouter';
+import { path } from '../../api';
+import { word } from '../../i18n/words';
+import { Loaded } from '../../parts/feedback';
+import { Head } from '../../parts/head';
+import { useQueryParam } from '../../parts/query';
+import { Button, PageSection } from '../../pf';
+import { useSan } from '../san/queries';
+import { isRunning, outcomeOf } from '../tasks/model';
+import { useTask } from '../tasks/queries';
+import { TaskPanel } from '../tasks/task-panel';
+import type { Draft } from './model';
+import { Questions } from './questions';
+import { CONTENTS } from './steps';
+import { t } from './texts';
+import { Unfinished } from './unfinished';
+import './lun-wizard.css';
+
+export function LunWizard() {
+  const query = useSan();
+  const [wwid] = useQueryParam('wwid');
+  const [upid, setUpid] = useQueryParam('task');
+  const [draft, setDraft] = useState<Draft>({ wwid, vgname: '', content: CONTENTS });
+  const { data: task, error } = useTask(upid);
+  const isOver = task ? !isRunning(task) : !!error;
+
+  if (task?.type === 'lunsetup' && outcomeOf(task) === 'ok') {
+    const result = task.result as { storage: string } | undefined;
+    return <Redirect to={path`/storage?added=${result?.storage ?? task.id}`} replace />;
+  }
+  return (
+    <>
+      <Head title={t('title')} parent={{ label: word('storage'), to: '/storage' }} />
+      <PageSection>
+        <div className="stack">
+          {(!upid || isOver) && <Unfinished onStart={setUpid} />}
+          {upid ? (
+            <TaskPanel upid={upid} />
+          ) : (
+            <Loaded query={query}>
+              {(san) => (
+                <Questions
+                  san={san}
+                  draft={draft}
+                  change={(changes) => setDraft({ ...draft, ...changes })}
+                  onStart={setUpid}
+                />
+              )}
+            </Loaded>
+          )}
+          {isOver && (
+            <div>
+              <Button variant="secondary" onClick={() => setUpid()}>
+                {t('back')}
+              </Button>
+            </div>
+          )}
+        </div>
+      </PageSection>
+    </>
+  );
+}

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { exampleSan } from '../san/example';
+import { candidates, missingIn, paramsOf, type Draft } from './model';
+
+const ext4 = { ...exampleSan().lun(1), content: 'filesystem', signature: 'ext4' };
+const draft: Draft = { wwid: ext4.wwid, vgname: 'ibm', content: ['images'] };
+const confirmed = { ...draft, erase: { typed: '000001', signature: 'ext4' } };
+
+test('usable LUNs come first, the others say why not', () => {
+  const { san, lun } = exampleSan({ luns: 5 });
+  Object.assign(lun(1), { content: 'pv', vg: 'prod', storages: ['prod'] });
+  Object.assign(lun(2), { content: 'unknown' });
+  Object.assign(lun(3), { content: 'filesystem', signature: 'xfs' });
+  delete lun(4).nodes.hv03;
+  expect(candidates(san).map(({ lun, warning, refusal }) => [lun.name, refusal ?? warning])).toEqual([
+    ['db-5', undefined],
+    ['db-3', 'Using it erases this data'],
+    ['db-4', 'Not ready on hv03'],
+    ['db-1', 'In use by storage prod'],
+    ['db-2', "It can't be shown to be empty"],
+  ]);
+});
+
+test('erasing takes the end of the WWID', () => {
+  const mistyped = { ...draft, erase: { typed: '000002', signature: 'ext4' } };
+  expect(missingIn('lun', mistyped, ext4)).toMatch(/Confirm/);
+  expect(paramsOf(mistyped)).not.toHaveProperty('force');
+  expect(missingIn('lun', confirmed, ext4)).toBeUndefined();
+  expect(paramsOf(confirmed)).toMatchObject({ force: '1', 'wipe-signature': 'ext4' });
+});
+
+test('a confirmation does not cover data that appeared later', () => {
+  expect(missingIn('lun', confirmed, { ...ext4, signature: 'xfs' })).toMatch(/Confirm/);
+});
+
+test('the ID follows the name of the group until it is edited', () => {
+  expect(paramsOf(draft).storage).toBe('ibm');
+  expect(missingIn('storage', { ...draft, storage: '' }, ext4)).toBe('Enter a name');
+});

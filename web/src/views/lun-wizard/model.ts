@@ -1,0 +1,97 @@
+import { compareNames, list } from '../../i18n/format';
+import { cellsOf, lunName, wwidEnd, type Cell } from '../san/model';
+import { t as sanText } from '../san/texts';
+import type { Lun, San } from '../san/types';
+import { t } from './texts';
+
+export const STEPS = ['lun', 'group', 'storage', 'check'] as const;
+export type Step = (typeof STEPS)[number];
+
+export interface Draft {
+  wwid: string;
+  /** What the user typed to allow erasing, and the signature that the LUN had at that moment. */
+  erase?: { typed: string; signature?: string };
+  vgname: string;
+  /** Follows the name of the volume group until it is edited. */
+  storage?: string;
+  content: string[];
+}
+
+export interface Candidate {
+  lun: Lun;
+  cells: Cell[];
+  /** Why it can't be chosen. */
+  refusal?: string;
+  warning?: string;
+}
+
+export const hasData = (lun: Lun) => lun.content !== 'none';
+export const storageId = (draft: Draft) => draft.storage ?? draft.vgname;
+
+export function refusalOf(lun: Lun): string | undefined {
+  if (lun.storages?.length) return sanText('inUse', { storages: list(lun.storages) });
+  if (lun.held) return sanText('held');
+  if (lun.vg) return t('hasGroup');
+  return hasData(lun) && !lun.signature ? t('unreadable') : undefined;
+}
+
+/** Empty and healthy LUNs first, those that can't be chosen last. */
+export function candidates(san: San): Candidate[] {
+  const rank = ({ refusal, warning }: Candidate) => (refusal ? 2 : warning ? 1 : 0);
+  return san.luns
+    .map((lun) => {
+      const cells = cellsOf(lun, san.nodes);
+      const notReady = cells.filter(({ state }) => state !== 'ok').map(({ node }) => node);
+      const warning =
+        notReady.length > 0
+          ? t('notReady', { nodes: list(notReady) })
+          : hasData(lun)
+            ? t('erases')
+            : undefined;
+      return { lun, cells, refusal: refusalOf(lun), warning };
+    })
+    .sort((a, b) => rank(a) - rank(b) || compareNames(lunName(a.lun), lunName(b.lun)));
+}
+
+/** Only what the user has seen and confirmed is erased, not data that appeared on the LUN afterwards. */
+export const signatureToErase = ({ wwid, erase }: Draft) =>
+  erase?.typed === wwidEnd(wwid) ? erase.signature : undefined;
+
+/** What the user still has to answer in this step. */
+export function missingIn(step: Step, draft: Draft, lun: Lun | undefined): string | undefined {
+  switch (step) {
+    case 'lun':
+      if (!lun) return t('needLun');
+      return (
+        refusalOf(lun) ??
+        (hasData(lun) && signatureToErase(draft) !== lun.signature ? t('needConfirmation') : undefined)
+      );
+    case 'group':
+      return draft.vgname ? undefined : t('needName');
+    case 'storage':
+      if (!storageId(draft)) return t('needName');
+      return draft.content.length > 0 ? undefined : t('needContent');
+    case 'check':
+      return undefined;
+  }
+}
+
+export function paramsOf(draft: Draft) {
+  const signature = signatureToErase(draft);
+  return {
+    wwid: draft.wwid,
+    vgname: draft.vgname,
+    storage: storageId(draft),
+    content: draft.content.join(),
+    ...(signature && { force: '1', 'wipe-signature': signature }),
+  };
+}
+
+export function commandsOf(draft: Draft): string[][] {
+  const { wwid, vgname, storage, content, 'wipe-signature': signature } = paramsOf(draft);
+  const erase = signature ? ['--force', '1', '--wipe-signature', signature] : [];
+  return [
+    ['pvesm', 'lun', 'create-vg', wwid, '--vgname', vgname, ...erase],
+    ['pvesm', 'add', 'lvm', storage, '--vgname', vgname, '--shared', '1', '--content', content],
+  ];
+}

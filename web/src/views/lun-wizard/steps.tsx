@@ -1,0 +1,84 @@
+import { size } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
+import { word } from '../../i18n/words';
+import { ErrorNote } from '../../parts/feedback';
+import { Checkboxes, TextField } from '../../parts/field';
+import { StateText } from '../../parts/state';
+import { Button } from '../../pf';
+import { contentLabel } from '../storages/model';
+import { storageId, type Draft } from './model';
+import { t } from './texts';
+import type { Check } from './use-check';
+
+interface Props {
+  draft: Draft;
+  change: (changes: Partial<Draft>) => void;
+}
+
+export const CONTENTS = ['images', 'rootdir'];
+
+export const GroupStep = ({ draft, change }: Props) => (
+  <TextField
+    name="vgname"
+    label={word('name')}
+    help={t('nameHelp')}
+    value={draft.vgname}
+    onChange={(vgname) => change({ vgname })}
+    isRequired
+  />
+);
+
+export const StorageStep = ({ draft, change }: Props) => (
+  <>
+    <TextField
+      name="storage"
+      label="ID"
+      help={t('idHelp')}
+      value={storageId(draft)}
+      onChange={(storage) => change({ storage })}
+      isRequired
+    />
+    <Checkboxes
+      name="content"
+      label={word('content')}
+      options={CONTENTS.map((value) => ({ value, label: contentLabel(value) }))}
+      value={draft.content}
+      onChange={(content) => change({ content })}
+    />
+  </>
+);
+
+export function CheckStep({ check: { data, error, objections, isChecking, again } }: { check: Check }) {
+  return (
+    <div className="stack" role="status">
+      {isChecking && <StateText state="running">{t('checking')}</StateText>}
+      <ErrorNote error={error} />
+      {data &&
+        Object.entries(objections).map(([field, text]) => (
+          <StateText key={field} state="failed">
+            {text}
+          </StateText>
+        ))}
+      {data?.nodes.map(({ node, ok, reason = '', reason_msg, n_active, n_paths, size: bytes = 0 }) => (
+        <StateText
+          key={node}
+          state={ok ? 'ok' : 'failed'}
+          why={
+            ok
+              ? t('nodeOk', { n: n_active, all: n_paths, size: size(bytes) })
+              : reasonText(reason, reason_msg)
+          }
+        >
+          {node}
+        </StateText>
+      ))}
+      {(error ?? data?.ok === 0) && (
+        <div>
+          <Button variant="secondary" size="sm" onClick={again}>
+            {word('checkAgain')}
+          </Button>
+        </div>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,152 @@
+import { catalogue } from '../../i18n';
+
+export const t = catalogue({
+  title: [
+    'Add a storage on a LUN',
+    'Speicher auf einer LUN hinzufügen',
+    '在 LUN 上添加存储',
+    'Додати сховище на LUN',
+  ],
+  steps: ['Steps', 'Schritte', '步骤', 'Кроки'],
+  lun: ['LUN', 'LUN', 'LUN', 'LUN'],
+  group: ['Volume group', 'Volume-Gruppe', '卷组', 'Група томів'],
+  storage: ['Storage', 'Speicher', '存储', 'Сховище'],
+  check: ['Check and add', 'Prüfen und hinzufügen', '检查并添加', 'Перевірити й додати'],
+  lunQuestion: ['Which LUN?', 'Welche LUN?', '使用哪个 LUN？', 'Який LUN?'],
+  groupQuestion: [
+    'What is the volume group called?',
+    'Wie heißt die Volume-Gruppe?',
+    '卷组叫什么名称？',
+    'Як назвати групу томів?',
+  ],
+  storageQuestion: [
+    'What is the storage for?',
+    'Wofür ist der Speicher?',
+    '存储的用途是什么？',
+    'Для чого це сховище?',
+  ],
+  checkQuestion: [
+    'Checked on each node',
+    'Auf jedem Knoten geprüft',
+    '已在每个节点上检查',
+    'Перевірка на кожному вузлі',
+  ],
+  back: ['Back', 'Zurück', '上一步', 'Назад'],
+  next: ['Next', 'Weiter', '下一步', 'Далі'],
+  add: ['Add {storage}', '{storage} hinzufügen', '添加 {storage}', 'Додати {storage}'],
+  eraseAndAdd: [
+    'Erase the LUN and add {storage}',
+    'LUN löschen und {storage} hinzufügen',
+    '擦除 LUN 并添加 {storage}',
+    'Стерти LUN і додати {storage}',
+  ],
+
+  lunHelp: [
+    'Those that can be used come first. Not there? Map it to all nodes on the array.',
+    'Verwendbare stehen oben. Nicht dabei? Weisen Sie sie im Array allen Knoten zu.',
+    '可用的排在前面。没有找到？请在阵列上将其映射到所有节点。',
+    'Придатні показано першими. Немає потрібного? Надайте його всім вузлам на масиві.',
+  ],
+  onIt: ['On it', 'Darauf', '现有内容', 'Вміст'],
+  erases: [
+    'Using it erases this data',
+    'Die Verwendung löscht diese Daten',
+    '使用它将擦除这些数据',
+    'Використання зітре ці дані',
+  ],
+  hasGroup: [
+    'Add its volume group as an LVM storage instead',
+    'Fügen Sie stattdessen ihre Volume-Gruppe als LVM-Speicher hinzu',
+    '请改为将其卷组添加为 LVM 存储',
+    'Натомість додайте його групу томів як сховище LVM',
+  ],
+  unreadable: [
+    "It can't be shown to be empty",
+    'Es lässt sich nicht nachweisen, dass sie leer ist',
+    '无法确认其为空',
+    'Неможливо підтвердити, що він порожній',
+  ],
+  notReady: [
+    'Not ready on {nodes}',
+    'Nicht bereit auf {nodes}',
+    '在 {nodes} 上未就绪',
+    'Не готовий на {nodes}',
+  ],
+  confirm: [
+    "Type the WWID's last 6 digits to erase it: {digits}",
+    'Zum Löschen die letzten 6 Stellen der WWID eingeben: {digits}',
+    '输入 WWID 的最后 6 位以擦除：{digits}',
+    'Щоб стерти, введіть останні 6 знаків WWID: {digits}',
+  ],
+  confirmHelp: [
+    "On it: {content}. This can't be taken back.",
+    'Darauf: {content}. Das lässt sich nicht rückgängig machen.',
+    '现有内容：{content}。此操作无法撤销。',
+    'Вміст: {content}. Це не можна скасувати.',
+  ],
+  nameHelp: [
+    'LVM shows this name on every node. The lock manager is detected automatically.',
+    'LVM zeigt diesen Namen auf jedem Knoten. Der Sperrmanager wird automatisch erkannt.',
+    'LVM 在每个节点上显示此名称。锁管理器会自动检测。',
+    'LVM показує цю назву на кожному вузлі. Менеджер блокувань визначається автоматично.',
+  ],
+  idHelp: [
+    "Guests refer to their disks by it. It can't be changed later.",
+    'Gäste verweisen damit auf ihre Disks. Sie lässt sich später nicht ändern.',
+    '客户机通过它引用磁盘，之后无法更改。',
+    'За ним гостьові машини звертаються до дисків. Його не можна змінити.',
+  ],
+
+  needLun: ['Choose a LUN', 'Wählen Sie eine LUN', '请选择 LUN', 'Виберіть LUN'],
+  needConfirmation: [
+    'Confirm that its data is erased',
+    'Bestätigen Sie das Löschen der Daten',
+    '请确认擦除其数据',
+    'Підтвердьте стирання даних',
+  ],
+  needName: ['Enter a name', 'Geben Sie einen Namen ein', '请输入名称', 'Введіть назву'],
+  needContent: ['Choose what it may hold', 'Wählen Sie den Inhalt', '请选择内容类型', 'Виберіть вміст'],
+  checking: ['Asking the nodes…', 'Die Knoten werden gefragt…', '正在询问各节点…', 'Опитування вузлів…'],
+  refused: [
+    'The check has not passed',
+    'Die Prüfung ist nicht bestanden',
+    '检查未通过',
+    'Перевірку не пройдено',
+  ],
+  nodeOk: [
+    '{n} of {all} paths, {size}, not in use',
+    '{n} von {all} Pfaden, {size}, unbenutzt',
+    '{n}/{all} 条路径，{size}，未被使用',
+    'шляхів: {n} з {all}, {size}, не використовується',
+  ],
+
+  plan: ['What will be made', 'Was erstellt wird', '将要创建的内容', 'Що буде створено'],
+  locking: [
+    'shared by all nodes, locked with {locking}',
+    'von allen Knoten geteilt, gesperrt mit {locking}',
+    '所有节点共享，使用 {locking} 加锁',
+    'спільна для всіх вузлів, блокування {locking}',
+  ],
+  noLocking: ['without a lock manager', 'ohne Sperrmanager', '不使用锁管理器', 'без менеджера блокувань'],
+  nothingYet: [
+    'Nothing is written before the last step.',
+    'Vor dem letzten Schritt wird nichts geschrieben.',
+    '最后一步之前不会写入任何内容。',
+    'До останнього кроку нічого не записується.',
+  ],
+
+  unfinished: [
+    'Adding {storage} is not finished',
+    'Das Hinzufügen von {storage} ist nicht abgeschlossen',
+    '{storage} 的添加尚未完成',
+    'Додавання {storage} не завершено',
+  ],
+  made: [
+    'Made so far: volume group {vg}.',
+    'Bisher erstellt: Volume-Gruppe {vg}.',
+    '已创建：卷组 {vg}。',
+    'Уже створено: група томів {vg}.',
+  ],
+  resume: ['Continue', 'Fortsetzen', '继续', 'Продовжити'],
+  undo: ['Take back', 'Rückgängig machen', '撤销', 'Скасувати зміни'],
+});

@@ -1,0 +1,29 @@
+import { useMemo } from 'react';
+import { path, useApi } from '../../api';
+import { cellsOf, isBad, isOnSan, worstOf } from './model';
+import type { LunDetail, NodePorts, San } from './types';
+
+/** What changing a LUN takes. */
+export const MODIFY = { privilege: 'Sys.Modify', path: '/' };
+
+export const lunPage = (wwid: string) => path`/san/${wwid}`;
+export const lunRoute = (wwid: string) => path`/cluster/luns/${wwid}`;
+
+export function useSan() {
+  const { data, error } = useApi<San>('/cluster/luns', { summary: true });
+  return { data: useMemo(() => data && { ...data, luns: data.luns.filter(isOnSan) }, [data]), error };
+}
+
+export const useLun = (wwid: string | undefined) => useApi<LunDetail>(wwid ? lunRoute(wwid) : undefined);
+
+export const usePorts = () => useApi<NodePorts[]>('/cluster/ports');
+
+export function useSanAttention() {
+  const { data: san } = useSan();
+  return useMemo(() => {
+    const bad = san?.luns.map((lun) => worstOf(cellsOf(lun, san.nodes))).filter(isBad) ?? [];
+    return bad.length > 0
+      ? ({ state: bad.includes('gone') ? 'failed' : 'warning', count: bad.length } as const)
+      : undefined;
+  }, [san]);
+}
