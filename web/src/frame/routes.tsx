@@ -7,6 +7,15 @@ import { t } from './texts';
 
 const AddStorage = lazy(async () => ({ default: (await import('../views/add/add')).AddStorage }));
 const StoragePage = lazy(async () => ({ default: (await import('../views/storage/storage')).StoragePage }));
+const LunWizard = lazy(async () => ({ default: (await import('../views/lun-wizard/lun-wizard')).LunWizard }));
+const SanPage = lazy(async () => ({ default: (await import('../views/san/san')).SanPage }));
+const PortsPage = lazy(async () => ({ default: (await import('../views/san/ports')).PortsPage }));
+const LunPage = lazy(async () => ({ default: (await import('../views/san/lun')).LunPage }));
+const CephPage = lazy(async () => ({ default: (await import('../views/ceph/ceph')).CephPage }));
+const PoolsPage = lazy(async () => ({ default: (await import('../views/ceph/pools')).PoolsPage }));
+const Tasks = lazy(async () => ({ default: (await import('../views/tasks/tasks')).Tasks }));
+const ClusterPage = lazy(async () => ({ default: (await import('../views/cluster/cluster')).ClusterPage }));
+const NodePage = lazy(async () => ({ default: (await import('../views/node/node')).NodePage }));
 
 /** The first route that matches wins. */
 export const Routes = () => (
@@ -15,9 +24,18 @@ export const Routes = () => (
       <Redirect to="/storage" replace />
     </Route>
     <Route path="/storage" component={Storages} />
+    <Route path="/storage/add/lun" component={LunWizard} />
     <Route path="/storage/add/:type" component={AddStorage} />
     <Route path="/storage/:id/:tab?/:volume?" component={StoragePage} />
     <Route path="/nodes/:node/:id/:tab?/:volume?" component={StoragePage} />
+    <Route path="/nodes/:node" component={NodePage} />
+    <Route path="/san" component={SanPage} />
+    <Route path="/san/ports" component={PortsPage} />
+    <Route path="/san/:wwid" component={LunPage} />
+    <Route path="/ceph" component={CephPage} />
+    <Route path="/ceph/pools" component={PoolsPage} />
+    <Route path="/tasks/:upid?" component={Tasks} />
+    <Route path="/cluster" component={ClusterPage} />
     <Route>
       <Head title={t('notFound')}>
         <Link href="/storage">{word('storage')}</Link>

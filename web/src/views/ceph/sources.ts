@@ -1,0 +1,45 @@
+// Which Ceph clusters there are: that of the node's ceph.conf, and those that storages name by their monitors.
+import { useApi } from '../../api';
+import type { Definition, Health } from './types';
+
+export const CEPH = '/nodes/localhost/ceph';
+/** Ceph sends no events, and storaged only reports the checks that concern its storages. */
+export const POLLED = { refetchInterval: 10_000 };
+
+export interface Source {
+  /** The storage whose monitors and key are used; absent for the node's own cluster. */
+  storage?: string;
+  storages: string[];
+}
+
+/** The own cluster comes first. */
+export function sourcesOf(definitions: Definition[]): Source[] {
+  const byMonitors = new Map<string, Source>([['', { storages: [] }]]);
+  for (const { storage, type, monhost } of definitions) {
+    if (type !== 'rbd' && type !== 'cephfs') continue;
+    const monitors =
+      typeof monhost === 'string'
+        ? monhost
+            .split(/[\s,;]+/)
+            .sort()
+            .join()
+        : '';
+    const source = byMonitors.get(monitors) ?? { storage, storages: [] };
+    source.storages.push(storage);
+    byMonitors.set(monitors, source);
+  }
+  return [...byMonitors.values()];
+}
+
+export const useSources = () => sourcesOf(useApi<Definition[]>('/storage').data ?? []);
+
+export const useHealth = (source: Source | undefined, options?: typeof POLLED) =>
+  useApi<Health>(source && `${CEPH}/health`, { storage: source?.storage, affects: true }, options);
+
+export const severityState = (severity: string) => (severity === 'HEALTH_ERR' ? 'failed' : 'warning');
+
+export function useCephAttention() {
+  const { data } = useHealth(useSources().find(({ storages }) => storages.length > 0));
+  const count = data?.checks.filter(({ muted }) => !muted).length;
+  return data && count ? ({ state: severityState(data.status), count } as const) : undefined;
+}

@@ -1,0 +1,140 @@
+import { path, useApi, useChange, useCluster, useObstacle, type ClusterNode } from '../../api';
+import { dateTime, duration } from '../../i18n/format';
+import { word } from '../../i18n/words';
+import { ActionButton } from '../../parts/actions';
+import { Empty, Loaded, Loading, QueryError } from '../../parts/feedback';
+import { Head } from '../../parts/head';
+import { Issues } from '../../parts/issues';
+import { usePathParam } from '../../parts/query';
+import { Section } from '../../parts/section';
+import { StateText } from '../../parts/state';
+import { PageSection } from '../../pf';
+import { Findings } from '../cluster/findings';
+import { t as clusterText } from '../cluster/texts';
+import type { Workers } from '../cluster/types';
+import { useDoctor } from '../cluster/use-doctor';
+import { PortTable } from '../san/ports';
+import { t as sanText } from '../san/texts';
+import { NodeStorages } from './node-storages';
+import { t } from './texts';
+
+/** Shorter jobs come and go too quickly to be read. */
+const LONG_JOB_SECONDS = 10;
+
+function NodeWorkers({ node }: { node: string }) {
+  return (
+    <Loaded query={useApi<Workers>(path`/nodes/${node}/workers`, {}, { refetchInterval: 10_000 })}>
+      {({ abandoned: n, max_abandoned: all, jobs }) => (
+        <>
+          {n === 0 ? (
+            <p className="dim">{t('noneHang')}</p>
+          ) : (
+            <StateText state={n < all ? 'warning' : 'failed'} why={n < all && t('othersWork')}>
+              {t('hang', { n, all })}
+            </StateText>
+          )}
+          {jobs
+            .filter(({ seconds }) => seconds >= LONG_JOB_SECONDS)
+            .map(({ name, step, seconds }, index) => (
+              <StateText key={index} state="running" why={<time>{duration(seconds)}</time>}>
+                {name}: {step}
+              </StateText>
+            ))}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Node({
+  node: { name, online, since: offlineSince, ip },
+  local,
+}: {
+  node: ClusterNode;
+  local: string;
+}) {
+  const doctor = useDoctor(path`/nodes/${name}/doctor`, online);
+  const obstacle = useObstacle()({
+    privilege: 'Sys.Audit',
+    path: `/nodes/${name}`,
+    node: name,
+    readOnly: true,
+  });
+  const status = useApi<{ uptime: number }>(online ? path`/nodes/${name}/status` : undefined);
+  const since = online ? status.data && status.dataUpdatedAt / 1000 - status.data.uptime : offlineSince;
+  const check = useChange(() => doctor.refetch());
+  return (
+    <>
+      <Head
+        title={name}
+        actions={
+          <ActionButton
+            variant="secondary"
+            obstacle={obstacle}
+            isLoading={doctor.isFetching || undefined}
+            onClick={() => check.mutate()}
+          >
+            {t('check')}
+          </ActionButton>
+        }
+      >
+        {ip && <span>{ip}</span>}
+        <StateText state={online ? 'ok' : 'off'}>
+          {online ? clusterText('online') : word('offline')}{' '}
+          {since && (
+            <time>
+              {t('since')} {dateTime(since)}
+            </time>
+          )}
+        </StateText>
+      </Head>
+      <PageSection>
+        {online ? (
+          <>
+            <QueryError error={doctor.error} />
+            <Findings findings={doctor.data} />
+          </>
+        ) : (
+          <Issues
+            issues={[
+              {
+                key: name,
+                state: 'off',
+                title: word('nodeIsOffline', { node: name }),
+                detail: t('offlineHelp', { local }),
+              },
+            ]}
+          />
+        )}
+        <Section title={clusterText('storages')}>
+          <NodeStorages node={name} />
+        </Section>
+        {online && (
+          <Section title={sanText('ports')}>
+            <PortTable node={name} />
+          </Section>
+        )}
+        {online && (
+          <Section title={t('workers')}>
+            <NodeWorkers node={name} />
+          </Section>
+        )}
+      </PageSection>
+    </>
+  );
+}
+
+export function NodePage() {
+  const name = usePathParam('node');
+  const { nodes, local } = useCluster();
+  const node = nodes.find((node) => node.name === name);
+  if (node) return <Node key={name} node={node} local={local} />;
+  return (
+    <>
+      <Head title={name} />
+      <PageSection>
+        {nodes.length > 0 ? <Empty title={t('unknown', { node: name })} /> : <Loading />}
+      </PageSection>
+    </>
+  );
+}
