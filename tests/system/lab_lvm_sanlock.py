@@ -134,7 +134,8 @@ class Sanlock(LvmWords, LabCase):
         """Node 1 has its paths again: what it was cut off from stays so for whoever has it open, and what node 2 has it does not get."""
         name = kept.split(":")[1]
         self.assertEqual(self.table(1, name), "error", "with its paths it is not what it was")
-        self.assertNotEqual(self.on(1, f"dd if=/dev/zero of=/dev/mapper/ibm-{name.replace('-', '--')} bs=4096 count=1 oflag=direct")[0], 0, "it writes again")
+        write = "dd if=/dev/zero of=/proc/$(cat /run/kept)/fd/0 bs=4096 count=1 oflag=direct conv=nocreat 2>&1"
+        self.assertIn("Input/output error", self.on(1, write)[1], "it writes again")
         self.refused(1, f"pvesm activate {volume}", "n2")
         self.assertEqual(self.on(1, f"lvchange -aey ibm/{volume.split(':')[1]}", timeout=120)[0], 5, "without its lock")
         self.assertEqual(self.table(1, volume.split(":")[1]), "")
