@@ -17,7 +17,7 @@
 #include "lvm/lvmlocal.h"
 
 #define ACTION "stop the guests that have them open and deactivate them; then activate them again"
-#define NO_LOCKD "run `systemctl start lvmlockd` (without systemd: `lvmlockd --adopt 1`)"
+#define NO_LOCKD "run `systemctl start lvmlockd` (without systemd: see storaged-lvm(7))"
 
 /* Looks for blocked lockspaces of a group: its own, and that of LVM's global lock. */
 typedef struct Stopped {

@@ -8,11 +8,15 @@ all: $(B)/storaged-cut-off
 $(B)/storaged-cut-off: $(patsubst %.c,$(B)/obj/%.o,plugins/lvm/program/storaged-cut-off.c plugins/lvm/cutoff.c plugins/common-lvm/dm.c)
 	$(link) $^ -ldevmapper
 
+all: $(B)/storaged-adopt-locks
+$(B)/storaged-adopt-locks: plugins/lvm/program/storaged-adopt-locks
+	$(Q)install -D $< $@
+
 install: install-lvm
 .PHONY: install-lvm
-install-lvm: $(B)/storaged-cut-off
-	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $(B)/storaged-cut-off
-	install -D -m 0644 dist/lvmlockd-adopt.conf $(DESTDIR)$(unitdir)/lvmlockd.service.d/storaged.conf
+install-lvm: $(B)/storaged-cut-off $(B)/storaged-adopt-locks
+	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^
+	sed 's|@libdir@|$(libdir)|' dist/lvmlockd-adopt.conf | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/lvmlockd.service.d/storaged.conf
 	install -D -m 0644 dist/lvmlocks-wait.conf $(DESTDIR)$(unitdir)/lvmlocks.service.d/storaged.conf
 
 # What a worker says to LVM, for tests/system/test_lvm_*.py.

@@ -166,7 +166,7 @@ class LvmWords:
         self.refused(1, "pvesm alloc ibm 107 '' 4M", "lvmlockd")
         self.assertEqual(self.on(2, f"lvchange -aey ibm/{name}", timeout=60)[0], 5, "node 2, while node 1 has no lvmlockd")
         self.must(1, f"dd if=/dev/zero of=/dev/ibm/{name} bs=4096 count=1 oflag=direct 2> /dev/null")
-        self.must(1, start, timeout=120)
+        self.must(1, f"set -e; /build/storaged-adopt-locks before; {start}; /build/storaged-adopt-locks after", timeout=120)
         self.assertEqual(self.on(2, f"lvchange -aey ibm/{name}", timeout=60)[0], 5, "node 2, after node 1 adopted its locks")
         wait_until(lambda: not self.state(1)[1], "the storage is well again", 60, 0.5)
         self.must(1, f"pvesm deactivate {volume}")
