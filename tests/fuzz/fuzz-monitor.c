@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as notifications.cfg, a ledger of alarms, a history file and an event id. */
+/* Any bytes as notifications.cfg, a ledger of alarms, a history file, a status's reason and an event id. */
 #include <assert.h>
 #include <stdlib.h>
 
 #include "core/monitor/event-log.h"
 #include "core/monitor/ledger.h"
 #include "core/monitor/notify-edit.h"
+#include "core/monitor/reason.h"
 #include "core/monitor/series.h"
 #include "wire/json.h"
 
@@ -86,6 +87,16 @@ static void check_series(const uint8_t *data, size_t size)
         assert(json_parse(text.data, text.len, &rows) == 0);
 }
 
+static void check_reason(const char *text, size_t len)
+{
+        AUTO(freep) char *reason = strndup(text, len);
+        AUTO_JSON *checks = json_object_new_array();
+
+        assert(reason_add_checks(reason, checks) >= 0);
+        for (size_t i = 0; i < json_object_array_length(checks); i++)
+                assert(strstr(reason, json_get_string(json_object_array_get_idx(checks, i), "summary")));
+}
+
 static void check_id(const char *text, size_t len)
 {
         static const EventLog log = { .epoch = 1, .first = 3, .next = 7 };
@@ -100,6 +111,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_config((const char *) data, size);
         check_ledger((const char *) data, size);
         check_series(data, size);
+        check_reason((const char *) data, size);
         check_id((const char *) data, size);
         return 0;
 }

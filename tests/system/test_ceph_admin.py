@@ -9,6 +9,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import openapi
 from ceph import CephTest, ceph
 from harness import main, wait_until
+from monitoring import Inbox
+from sse import Listener
 
 MONHOST = "127.0.0.1"
 CODE = "POOL_APP_NOT_ENABLED"
@@ -282,6 +284,17 @@ class Degraded(Admin):
         self.assertIn("degraded", self.d.pvesm("status").out)
         self.ceph("repair", "kube")
         wait_until(lambda: self.row("kubestore")["state"] == "active", "the storage is well")
+
+    def test_a_check_that_appears_is_an_event_and_an_alarm(self):
+        inbox, events = Inbox(self.d, self.tmp), Listener(self.d)
+        self.addCleanup(events.close)
+        self.d.put("/cluster/monitor", delay=0)
+        self.define("kubestore", self.bare_pool("kube", "obj"))
+        events.expect("health", lambda health: CODE in [check["code"] for check in health["checks"]], storage="kubestore")
+        self.assertIn("pvesm ceph repair", inbox.expect(f"health-check:kubestore:{CODE}", "raised", self.d)["summary"])
+        self.ceph("repair", "kube")
+        events.expect("health", storage="kubestore", checks=[])
+        inbox.expect(f"health-check:kubestore:{CODE}", "ended", self.d)
 
     def test_auto_repair_is_a_task_when_the_check_appears(self):
         self.mon("osd pool create", pool="kube")

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "core/monitor/monitor.h"
+#include "core/monitor/reason.h"
 #include "core/monitor/timer.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
@@ -66,23 +67,38 @@ static void take_health(Monitor *m, WatchedStorage *w, json_object *findings)
         w->health = strbuf_take(&checks);
 }
 
-static void inspect_health(Job *j, Monitor *m, const char *id)
+static int add_own_checks(Job *j, const StorageConfig *s, json_object *findings)
 {
         const StorageCall call = { .op = "health", .fd = -1, .timeout_usec = TIMEOUT_USEC };
         struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *own = NULL;
+        int r = type_has_op(s->type, SCHEMA_OP_HEALTH) ? job_storage(j, s, &call, &own, &err) : 0;
+
+        for (size_t i = 0; r >= 0 && json_object_is_type(own, json_type_array) && i < json_object_array_length(own);
+             i++)
+                r = json_push(findings, json_object_get(json_object_array_get_idx(own, i)));
+        return r;
+}
+
+/* False if the storage's data should be left alone: while Ceph reports an error, reading it may hang. */
+static bool inspect_health(Job *j, Monitor *m, const char *id)
+{
         const StorageConfig *s = find_active(m->core, id);
-        AUTO_JSON *findings = NULL;
+        AUTO_JSON *findings = json_object_new_array();
         WatchedStorage *w;
         int r;
 
-        if (!s)
-                return;
-        r = type_has_op(s->type, SCHEMA_OP_HEALTH) ? job_storage(j, s, &call, &findings, &err) : 0;
+        if (!s || !findings)
+                return false;
+        r = reason_add_checks(storage_get_status(m->core, s)->reason, findings);
+        if (r == 0)
+                r = add_own_checks(j, s, findings);
         w = storage_watch_find(m, id);
-        if (w && r >= 0)
+        if (w && (r >= 0 || json_object_array_length(findings) > 0))
                 take_health(m, w, findings);
         else if (w)
                 free(TAKE(w->health));
+        return r == 0;
 }
 
 /* The text behind the next occurrence of `key`, or NULL. */
@@ -165,10 +181,9 @@ static int inspect_all(Job *j, void *data, json_object **ret, struct storaged_er
         LIST_FOREACH (w, &m->storages.items, entry)
                 if (is_due(m, w) && find_active(m->core, w->id) && strlist_adds(&due, w->id) >= 0)
                         w->inspected_usec = now_usec();
-        for (size_t i = 0; i < due.n && !m->core->is_stopping; i++) {
-                inspect_health(j, m, due.items[i]);
-                inspect_volumes(j, m, due.items[i]);
-        }
+        for (size_t i = 0; i < due.n && !m->core->is_stopping; i++)
+                if (inspect_health(j, m, due.items[i]))
+                        inspect_volumes(j, m, due.items[i]);
         return 0;
 }
 
