@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import IS_ASAN, DaemonTest, MiB, main, needs_root, slow, tmpfs, wait_until
 from https import HTTPS_ARGS, Https
+from labcase import only_soak
 from monitoring import Clock, RecordedSan, grant, memory, replace
 from recorded import FIRST
 from release import ReleaseNode, first_release
@@ -237,7 +238,7 @@ class Cluster(ClusterfsTest):
         n2.kill_corosync()
         events.expect("cluster", quorate=0)
 
-    @slow()
+    @only_soak("a second cluster takes seconds")
     def test_a_node_of_the_first_release_harms_nothing(self):
         self.nodes[2].build = first_release()
         n1, n2, n3 = self.start_all()

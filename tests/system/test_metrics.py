@@ -14,7 +14,7 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import openapi
-from harness import IS_ASAN, REPO, DaemonTest, MiB, die_with_parent, main, needs_program, needs_root, run, slow, tmpfs, wait_until
+from harness import IS_ASAN, REPO, DaemonTest, MiB, die_with_parent, main, needs_program, needs_root, run, tmpfs, wait_until
 from https import HTTPS_ARGS, Https
 from labcase import only_soak
 from monitoring import Clock, Inbox, RecordedSan, fill, grant, memory, replace, run_round
@@ -112,7 +112,7 @@ class History(DaemonTest):
         self.d.delete("/storage/st")
         wait_until(lambda: os.listdir(self.files) == ["local"], "the old file is removed")
 
-    @slow()
+    @only_soak("a thousand storages take seconds")
     def test_a_thousand_storages_are_bounded(self):
         self.write_config("".join(f"dir: s{i}\n\tpath {self.path}/{i}\n\tcontent images\n\n" for i in range(1000)))
         wait_until(lambda: all(row["active"] for row in self.d.get("/nodes/n1/storage")), "all are active", 120, 0.2)
