@@ -11,6 +11,7 @@ import os
 import re
 import sys
 import time
+import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
@@ -25,6 +26,7 @@ NODES = (1, 2, 3)
 WWID = os.path.basename(san.device(1))
 OTHER = os.path.basename(san.device(2))
 MIB = 1 << 20
+SETUPS = "/cluster/lun-setups"
 
 
 class Lvm(LvmWords, Moves, LabCase):
@@ -38,12 +40,61 @@ class Lvm(LvmWords, Moves, LabCase):
     def on_each(self, fn, nodes=NODES):
         return super().on_each(fn, nodes)
 
+    def api(self, n, method, path, **params):
+        """The data of a call on that node; of a task, its last status."""
+        return json.loads(self.must(n, f"python3 - {method} {path} '{urllib.parse.urlencode(params)}'", stdin=_API.encode(), timeout=300))
+
+    def set_up_lun(self, n, **more):
+        """Again if the busy machine has lost a path for a moment, or udev has the LUN open."""
+        def attempt():
+            answer = self.api(n, "POST", SETUPS, wwid=OTHER, vgname="new", **more)
+            return None if re.search("of 4 paths|has it open|can't be checked", json.dumps(answer)) else answer
+        return wait_until(attempt, "a setup with all paths", 300, 0.5)
+
     # --- the story
+    def test_0_a_lun_becomes_a_storage_in_one_task(self):
+        verdict = wait_until(lambda: (v := self.set_up_lun(3, **{"dry-run": 1}))["ok"] and v, "a dry run that all nodes pass", 120, 0.5)
+        self.assertEqual((verdict["locking"], [row["n_active"] for row in verdict["nodes"]]), ("dlm", [4, 4, 4]))
+        status = self.set_up_lun(1)
+        self.assertEqual((status["exitstatus"], {step["state"] for step in status["steps"]}), ("OK", {"done"}))
+        trial = self.api(2, "POST", "/storage", type="lvm", vgname="new", shared=1, **{"dry-run": 1})
+        self.assertEqual([(row["ok"], row.get("identity")) for row in trial["nodes"]], [(1, "same")] * 3, trial)
+        self.must(2, "pvesm list new && pvesm remove new && pvesm lun destroy-vg new", timeout=300)
+
+    @only_soak("two more groups are made and removed")
+    def test_0_b_a_setup_that_fails_is_undone_or_resumed_on_another_node(self):
+        cluster.restart_storaged(self.lab, 3, faults="lun.setup.locks=error:5")  # only setups pass that place
+        failed = self.set_up_lun(3)
+        self.assertEqual([step["state"] for step in failed["steps"]], ["done", "done", "failed", "waiting"], failed)
+        self.assertEqual([row["made"] for row in self.api(2, "GET", SETUPS)], [[{"type": "vg", "id": "new"}]])
+        self.assertEqual(self.api(2, "DELETE", SETUPS + "/new")["exitstatus"], "OK")
+        self.assertEqual(self.must(2, f"blkid -p {san.device(2)} || true"), "")
+        self.assertIn("locks", self.set_up_lun(3)["exitstatus"])
+        self.must(3, "lvcreate -qq -y -an -Zn -Wn -L 4M -n vm-100-disk-0 new", timeout=120)
+        self.assertIn("has 1 volumes", self.api(3, "DELETE", SETUPS + "/new")["exitstatus"])
+        self.assertEqual(self.api(1, "POST", SETUPS + "/new")["exitstatus"], "OK")
+        self.assertEqual(self.api(1, "GET", SETUPS), [])
+        self.must(2, "pvesm free new:vm-100-disk-0 && pvesm remove new && pvesm lun destroy-vg new", timeout=300)
+
+    def check_summary_of_a_pulled_cable(self, pulled):
+        """Node 2 has lost a fabric, at that time of its own clock."""
+        def cell():
+            return next(row for row in self.api(1, "GET", "/cluster/luns", summary=1)["luns"] if row["wwid"] == WWID)["nodes"]["n2"]
+        lost = wait_until(lambda: len(paths := cell().get("lost", ())) == 2 and paths, "two lost paths in the summary", 120, 0.5)
+        self.assertLess(abs(lost[0]["since"] - pulled), 600)
+
+        def dead_links():
+            return {(row["node"], link["portal"]) for row in self.api(1, "GET", "/cluster/ports") for link in row["links"] if link["n_active"] == 0}
+        wait_until(lambda: dead_links() == {("n2", path["portal"]) for path in lost}, "the links of those paths to be down", 120, 0.5)
+        self.tell("before", f"node 2 has lost {[path['portal'] for path in lost]}, {lost[0]['since'] - pulled} s after the cable was pulled")
+
     def test_1_a_volume_group_is_made_after_all_nodes_were_asked(self):
         create = f"pvesm lun create-vg {WWID} --vgname ibm --locking dlm"
+        pulled = int(self.must(2, "date +%s"))
         self.fault("path-down", 2, 2)
         self.addCleanup(self.fault, "path-up", 2, 2)
         san.wait_paths(self.lab, 2, 2, [1])
+        self.check_summary_of_a_pulled_cable(pulled)
         self.tell("before", self.refused(1, create, "node n2", "2 of 4 paths").splitlines()[-1][:150])
         self.fault("path-up", 2, 2)
         self.all_paths(NODES)
@@ -317,6 +368,22 @@ class Lvm(LvmWords, Moves, LabCase):
 
 # As a distribution has it: no filter, what is found at boot is switched on.
 _OPEN = "global {\\n use_lvmlockd = 1\\n event_activation = 0\\n use_lvmpolld = 0\\n}\\nactivation {\\n monitoring = 0\\n}\\n"
+
+_API = r"""
+import json, socket, sys
+def ask(method, path, query):
+    s = socket.socket(socket.AF_UNIX); s.connect("/run/storaged/api.sock")
+    s.sendall(f"{method} /api2/json{path}?{query} HTTP/1.0\r\nContent-Length: 0\r\n\r\n".encode())
+    body = json.loads(s.makefile("rb").read().split(b"\r\n\r\n", 1)[1])
+    assert "message" not in body, body
+    return body["data"]
+data = ask(*sys.argv[1:])
+if isinstance(data, str):
+    data = {"upid": data, "status": "running", "seq": 0}
+    while data["status"] == "running":
+        data = ask("GET", f"/nodes/localhost/tasks/{data['upid']}/status", f"wait=30&seen={data['seq']}")
+print(json.dumps(data))
+"""
 
 _TIMES = r"""
 import http.client, json, socket, subprocess, time

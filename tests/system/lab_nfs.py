@@ -98,6 +98,20 @@ class Nfs(LabCase):
         return json.loads(self.must(1, "python3 - /nodes/n1/workers", stdin=API.encode()))
 
     # --- the stories
+    def test_a_dry_run_mounts_it_on_each_node_and_keeps_nothing(self):
+        def left():
+            return [self.must(n, f"grep -c ' nfs' /proc/self/mounts; ls /mnt/pve; ls /run/storaged | grep trial; ls -A {MOUNT}") for n in NODES]
+
+        def trial(export):
+            return json.loads(self.on(2, f"pvesm add nfs new --server {nfs.ADDRESSES[1]} --export {export} --options vers=4.2 --content snippets "
+                                         "--dry-run --output-format json", timeout=180)[1])["nodes"]
+        before = wait_until(lambda: "mark" not in str(found := left()) and found, "the end of the nodes' own checks", 60)
+        rows = trial("/vm1")
+        self.assertEqual([(r["ok"], r.get("tried"), r.get("identity")) for r in rows], [(1, "write", "same")] * 3, rows)
+        self.assertEqual([r["reason_msg"]["code"] for r in trial("/none")], ["NFS_NO_EXPORT"] * 3)
+        wait_until(lambda: left() == before, "nothing of the trial is left", 60)
+        self.tell("during", f"{rows[0]['detail']}: {[r['ms'] for r in rows]} ms")
+
     def test_active_on_every_node(self):
         self.assertEqual([self.mounts(n) for n in NODES], ["1"] * 3)
         self.tell("told", f"added{' on node 1' if self.shares_config(2) else ''}: active and mounted by the kernels of nodes 1, 2, 3")

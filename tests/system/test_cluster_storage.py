@@ -122,7 +122,8 @@ class Proof(Nodes):
         definition = {"type": "dir", "storage": "pool", "path": self.pool, "shared": 1}
         with self.subTest("a dry run answers for each node"):
             verdict = n2.d.post("/storage", dry_run=1, **definition)
-            self.assertEqual([(r["node"], r["ok"], r["identity"]) for r in verdict["nodes"]], [("n1", 1, "same"), ("n2", 1, "same"), ("n3", 0, "differs")])
+            self.assertEqual([(r["node"], r["ok"], r["identity"]) for r in verdict["nodes"]],
+                             [("n1", 1, "same"), ("n2", 1, "same"), ("n3", 0, "differs")])
             self.assertEqual((verdict["ok"], verdict["shared"]), (0, 0))
             for nodes, shared in (("n1,n2", 1), ("n2,n3", 0)):
                 verdict = n3.d.post("/storage", dry_run=1, type="dir", path=self.pool, nodes=nodes)

@@ -100,7 +100,9 @@ class Details(DaemonTest):
     def test_the_second_editor_learns_who_was_first(self):
         mine = self.d.get("/storage/st/revision")["revision"]
         self.d.add_dir("other")
-        self.client("PVEDatastoreAdmin").put("/storage/st", content="iso", revision=mine)
+        ann = self.client("PVEDatastoreAdmin")
+        ann.put("/storage/st", content="iso", revision=mine)
+        self.assertEqual(ann.request("PUT", "/storage/st", {"content": "iso", "revision": mine}).json["msg"]["code"], "STORAGE_CHANGED_BY")
         reply = self.d.request("PUT", "/storage/st", {"content": "backup", "revision": mine})
         self.assertEqual((reply.status, reply.json["msg"]["values"]), (409, {"storage": "st", "user": "ann@pve!ci"}))
         theirs = self.d.get("/storage/st/revision")

@@ -34,7 +34,8 @@ class Volumes(CephTest):
         pool = self.fresh_pool()
 
         def trial(**more):
-            return self.d.post("/storage", dry_run=1, type="rbd", monhost="127.0.0.1", **{"pool": pool, "keyring": self.admin_keyring(), **more})["nodes"][0]
+            return self.d.post("/storage", dry_run=1, type="rbd", monhost="127.0.0.1",
+                               **{"pool": pool, "keyring": self.admin_keyring(), **more})["nodes"][0]
         row = trial()
         self.assertEqual((row["ok"], row.get("tried")), (1, "write"), row)
         self.assertEqual(self.python("print(rbd.RBD().list(cluster.open_ioctx(sys.argv[1])))", pool).stdout.strip(), "[]")
