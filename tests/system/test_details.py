@@ -135,6 +135,16 @@ class Details(DaemonTest):
             status = self.d.wait_task(upid)
         self.assertEqual((status["can_stop"], status["stopped"], status["exitstatus_msg"]["code"]), (0, 1, "TASK_STOPPED"))
 
+    def test_a_stop_counts_before_the_work_has_begun(self):
+        lock = self.root + "/etc/pve/priv/lock/storage-st"
+        wait_until(lambda: not os.path.exists(lock), "the lock is free")
+        os.mkdir(lock)
+        upid = self.d.post(self.d.at("st", "/snapshot"), volume=self.disk, snapname="one")
+        self.d.delete(self.d.task(upid))
+        os.rmdir(lock)
+        self.assertEqual(self.d.wait_task(upid).get("stopped"), 1)
+        self.assertEqual(self.d.get(self.d.at("st", "/snapshot"), volume=self.disk), [])
+
 
 if __name__ == "__main__":
     main()

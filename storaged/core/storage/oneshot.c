@@ -28,7 +28,7 @@ struct OneShot {
         char *op, *label;
         json_object *args;
         int fd;
-        bool is_over;
+        bool is_over, is_cancelled;
         bool is_gone;           /* its worker has ended */
         sd_event_source *spare; /* set while it is kept: when it ends */
 };
@@ -90,7 +90,7 @@ static OneShot *take_spare(Core *c, const char *type)
         o->op = NULL;
         closep(&o->fd);
         o->fd = -EBADF;
-        o->is_over = false;
+        o->is_over = o->is_cancelled = false;
         return o;
 }
 
@@ -166,6 +166,8 @@ static int oneshot_call(OneShot *o, struct storaged_error *err)
                             .ask = on_ask,
                             .userdata = o };
 
+        if (o->is_cancelled) /* the activation before it has succeeded all the same */
+                return error_set(err, -ECANCELED, "%s: '%s' was cancelled", o->label, o->op);
         return worker_call(o->worker, &call, err);
 }
 
@@ -240,6 +242,7 @@ out:
 
 void oneshot_cancel(OneShot *o)
 {
+        o->is_cancelled = true;
         worker_cancel(o->worker, CANCEL_GRACE_USEC);
 }
 

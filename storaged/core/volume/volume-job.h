@@ -52,6 +52,7 @@ typedef struct VolumeJob {
         ClusterLock *lock;
         CallLock moment; /* without OP_LOCKED: the storage's lock, while the worker needs it */
         OneShot *oneshot;
+        bool is_stopped;        /* its task */
         sd_event_source *delay; /* if the operation has not ended by then, the answer is the UPID */
         VolumeUse *use;
         int stream_fd;          /* the worker's end of a stream from or to another node; or -EBADF */

@@ -225,11 +225,21 @@ int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct 
         return storage_submit(j->core, s, &call, err);
 }
 
+/* Only a worker of its own can be cancelled. */
+static bool job_can_stop(const VolumeJob *j)
+{
+        const StorageConfig *s = config_find(j->core->config, j->storage);
+
+        return s && job_is_long(j, s);
+}
+
 static void job_work(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (volume_job_submit(j, j->op->name, on_done, &err) < 0)
+        if (j->is_stopped && job_can_stop(j))
+                (void) error_set(&err, -ECANCELED, "storage '%s': '%s' was cancelled", j->storage, j->op->name);
+        if (err.code < 0 || volume_job_submit(j, j->op->name, on_done, &err) < 0)
                 volume_job_end(j, NULL, &err);
 }
 
@@ -293,6 +303,7 @@ static void on_cancel(void *userdata)
 {
         VolumeJob *j = userdata;
 
+        j->is_stopped = true;
         if (j->oneshot)
                 oneshot_cancel(j->oneshot); /* other work is short, or waits for a lock with a timeout */
 }
@@ -323,7 +334,7 @@ static int job_open_task(VolumeJob *j, struct storaged_error *err)
         if (r < 0)
                 return r;
         task_set_storage(j->task, j->storage, j->volname);
-        if (!volume_op_has(j->op, OP_LONG))
+        if (!job_can_stop(j))
                 task_set_unstoppable(j->task);
         task_on_cancel(j->task, on_cancel, j);
         if (j->is_sync)
