@@ -140,7 +140,8 @@ static void upload(Request *r)
                           : error_set(&err, -EINVAL, "the body of an upload must be multipart/form-data");
 
         if (n >= 0 && !upload_get_path(r->upload)) {
-                request_reply_take(r, upload_pipe_commit(upload_take_pipe(r->upload)));
+                upload_pipe_commit(upload_take_pipe(r->upload), params_get_bool(&r->params, "sync", false),
+                                   request_on_reply, r);
                 return;
         }
         if (n >= 0) {

@@ -150,6 +150,23 @@ class Uploads(HttpsTest):
         c.send(DATA + self.tail)
         self.assertNotEqual(self.c.wait_task(json.load(c.getresponse())["data"])["exitstatus"], "OK")
 
+    def test_sync_answers_with_the_result(self):
+        for client in (self.c, self.d):
+            self.assertEqual(self.upload(DATA, {**ISO, "sync": 1}, client=client).data, "st:iso/a.iso")
+            self.assertTrue(self.file.read_bytes() == DATA)
+            self.assertEqual(self.upload(b"new", after={"sync": 1}, client=client).data, "st:iso/a.iso")
+            self.assertEqual(self.file.read_bytes(), b"new")
+
+    def test_sync_reports_failures_before_and_after_the_last_byte(self):
+        self.head, self.tail = form_around("a.iso", {**ISO, "sync": 1})
+        c = self.begin(2 * MiB)
+        self.d.delete(self.d.task(self.d.get("/nodes/n1/tasks", source="active")[0]["upid"]))
+        self.assert_nothing_stored()
+        c.send(DATA + self.tail)
+        self.assertEqual(c.getresponse().status, 500)
+        self.d.put("/storage/st", content="iso,import")
+        self.refused(self.upload(DATA, {"content": "import", "sync": 1}, name="invalid.qcow2"), 400)
+
     def test_a_killed_daemon_leaves_nothing(self):
         self.begin(2 * MiB)
         self.d.kill()

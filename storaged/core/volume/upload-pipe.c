@@ -14,29 +14,40 @@
 
 #define BATCH_SIZE (64u << 10) /* saves waking the worker for each small piece */
 
+/* Freed when the writer has let go of it and the task has ended. */
 struct UploadPipe {
-        sd_event_source *io; /* owns this struct */
+        sd_event_source *io; /* owns the socket */
         StrBuf out;
-        json_object *upid;
-        struct storaged_error err; /* why there is no task */
-        bool is_full, is_broken, is_committed;
+        json_object *upid, *result;
+        struct storaged_error err;
+        bool is_full, is_broken, is_released, is_running;
         void (*on_room)(void *userdata);
+        reply_fn on_result; /* or NULL */
         void *userdata;
 };
 
-static void on_destroy(void *userdata)
+static void settle(UploadPipe *p)
 {
-        UploadPipe *p = userdata;
-
+        if (!p->is_released || p->is_running)
+                return;
+        if (p->on_result && p->err.code < 0)
+                p->on_result(p->userdata, NULL, &p->err);
+        else if (p->on_result)
+                p->on_result(p->userdata, &(Reply) { .data = p->result }, NULL);
+        (void) sd_event_source_disable_unref(p->io);
         strbuf_deinit(&p->out);
         (void) json_object_put(p->upid);
+        (void) json_object_put(p->result);
         free(p);
 }
 
 UploadPipe *upload_pipe_free(UploadPipe *p)
 {
-        if (p)
-                (void) sd_event_source_disable_unref(p->io);
+        if (!p)
+                return NULL;
+        p->io = sd_event_source_disable_unref(p->io);
+        p->is_released = true;
+        settle(p);
         return NULL;
 }
 
@@ -50,6 +61,7 @@ static void flush(UploadPipe *p)
                 strbuf_remove(&p->out, 0, (size_t) n);
         } else if (n == 0 || errno != EAGAIN) {
                 p->is_broken = true;
+                (void) shutdown(sd_event_source_get_io_fd(p->io), SHUT_WR); /* the worker must not wait for more */
                 strbuf_deinit(&p->out);
         }
         p->is_full = p->out.len > 0;
@@ -60,11 +72,9 @@ static int on_writable(sd_event_source *source, int fd, uint32_t events, void *u
 {
         UploadPipe *p = userdata;
 
-        (void) fd, (void) events;
+        (void) source, (void) fd, (void) events;
         flush(p);
-        if (!p->is_full && p->is_committed)
-                (void) sd_event_source_set_floating(source, false); /* drops the last reference */
-        else if (!p->is_full)
+        if (!p->is_full && !p->is_released)
                 p->on_room(p->userdata);
         return 0;
 }
@@ -89,28 +99,28 @@ bool upload_pipe_is_full(const UploadPipe *p)
         return p->is_full;
 }
 
-json_object *upload_pipe_commit(UploadPipe *p)
+void upload_pipe_commit(UploadPipe *p, bool is_sync, reply_fn fn, void *userdata)
 {
-        json_object *upid = TAKE(p->upid);
-
-        p->is_committed = true;
         add_piece(p, "", 0);
         flush(p);
-        if (p->is_full)
-                (void) sd_event_source_set_floating(p->io, true); /* the loop keeps it until the rest is sent */
-        (void) sd_event_source_unref(p->io);
-        return upid;
+        if (!is_sync)
+                fn(userdata, &(Reply) { .data = p->upid }, NULL);
+        p->on_result = is_sync ? fn : NULL;
+        p->userdata = userdata;
+        p->is_released = true;
+        settle(p);
 }
 
-/* Called before volume_call() returns. */
-static void on_started(void *userdata, const Reply *reply, const struct storaged_error *err)
+static void on_ended(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         UploadPipe *p = userdata;
 
         if (err)
                 p->err = *err;
         else
-                p->upid = json_object_get(reply->data);
+                p->result = json_object_get(reply->data);
+        p->is_running = false;
+        settle(p);
 }
 
 static int pipe_open(UploadPipe **ret, sd_event *event, int *ret_worker)
@@ -125,7 +135,6 @@ static int pipe_open(UploadPipe **ret, sd_event *event, int *ret_worker)
                 return r;
         (void) TAKE_FD(fd);
         (void) sd_event_source_set_io_fd_own(p->io, true); /* these can't fail for a live source */
-        (void) sd_event_source_set_destroy_callback(p->io, on_destroy);
         (void) sd_event_source_set_enabled(p->io, SD_EVENT_OFF);
         *ret = TAKE(p);
         return 0;
@@ -136,7 +145,7 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
         AUTO(upload_pipe_freep) UploadPipe *p = NULL;
         AUTO_JSON *args = json_object_new_object();
         AUTO(closep) int fd = -EBADF;
-        const VolumeCall call = {
+        VolumeCall call = {
                 .op = VOLUME_UPLOAD, .storage = spec->storage, .args = args, .user = spec->user, .stream_fd = &fd
         };
         int r = pipe_open(&p, c->event, &fd);
@@ -149,10 +158,13 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
                 return error_set(err, -ENOMEM, "out of memory");
         p->on_room = spec->on_room;
         p->userdata = spec->userdata;
-        volume_call(c, &call, on_started, p);
-        if (p->err.code < 0) {
+        p->is_running = true;
+        call.is_sync = true; /* the client may still ask for the result, in a field after the file */
+        call.upid = &p->upid;
+        volume_call(c, &call, on_ended, p);
+        if (!p->upid) {
                 *err = p->err;
-                return err->code;
+                return err->code < 0 ? err->code : error_set(err, -ENOMEM, "out of memory");
         }
         *ret = TAKE(p);
         return 0;

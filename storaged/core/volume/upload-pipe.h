@@ -22,5 +22,5 @@ DEFINE_CLEANUP(UploadPipe *, upload_pipe_free)
 void upload_pipe_write(UploadPipe *p, const char *data, size_t len);
 /* The writer should wait for `on_room`. */
 bool upload_pipe_is_full(const UploadPipe *p);
-/* The file is complete and valid. Takes the pipe, and returns a new reference to the task's UPID. */
-json_object *upload_pipe_commit(UploadPipe *p);
+/* The file is complete and valid. Takes the pipe, and replies with the task's UPID, or with its result. */
+void upload_pipe_commit(UploadPipe *p, bool is_sync, reply_fn fn, void *userdata);

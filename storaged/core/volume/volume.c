@@ -602,6 +602,8 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
                 r = job_open_stream(j, call, &err);
         if (r >= 0 && j->op->task && !call->is_part)
                 r = job_open_task(j, &err);
+        if (j->task && call->upid)
+                *call->upid = json_object_new_string(task_get_upid(j->task));
         if (r >= 0)
                 job_take_lock(j);
         else
