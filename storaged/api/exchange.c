@@ -27,6 +27,7 @@
 
 #define POST_BUFFER 16384u
 #define STREAM_TIMEOUT_SEC 900u
+#define UPLOAD_TIMEOUT_SEC 60u
 #define DISCARD_MAX (64u << 20) /* of a refused body that is not an upload */
 #define PIECE_SIZE 16384u       /* of a body: each has its own deadline (api/link.c) */
 
@@ -163,6 +164,8 @@ static void exchange_begin_upload(Exchange *x)
                 request_fail(x->request, r, &err);
                 return;
         }
+        if (x->node) /* the other node sends at its client's pace; the deadline for each piece still applies */
+                (void) MHD_set_connection_option(x->connection, MHD_CONNECTION_OPTION_TIMEOUT, UPLOAD_TIMEOUT_SEC);
         x->post = MHD_create_post_processor(x->connection, POST_BUFFER, on_part, x->request->upload);
         if (!x->post)
                 request_fail_status(x->request, 400, NULL, "the body's Content-Type has no usable boundary");

@@ -4,11 +4,12 @@
 import os
 import pathlib
 import sys
+import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from harness import MiB, main, run, wait_until
+from harness import MiB, main, run, slow, wait_until
 from https import FORM_TYPE, Https, add_token, form_around
 from release import first_release
 
@@ -66,6 +67,20 @@ class TwoNodes(ClusterTest):
                    "n1 shows both fingerprints")
         n2.d.stop()
         self.assertEqual(self.refused(c.request("GET", "/nodes/n2/storage"), 500).json["code"], 595)
+
+    @slow()
+    def test_an_upload_for_the_other_node_may_pause(self):
+        c, data = self.begin(), os.urandom(MiB)
+        head, tail = form_around("a.iso", {"content": "iso", "sync": 1})
+
+        def body():
+            yield head + data
+            wait_until(lambda: self.nodes[1].d.get("/nodes/n2/tasks", source="active"), "the upload has begun")
+            time.sleep(12)  # longer than a connection between nodes may be idle
+            yield data + tail
+        r = c.request("POST", c.at("mine", "/upload"), body=body(), headers=FORM_TYPE)
+        self.assertEqual(r.data, "mine:iso/a.iso", r.reason)
+        self.assertTrue(pathlib.Path(self.tmp, "mine/template/iso/a.iso").read_bytes() == data * 2)
 
     def test_the_port_between_nodes_has_limits_too(self):
         c = self.begin()
