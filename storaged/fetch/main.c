@@ -24,15 +24,17 @@
 #include "wire/json.h"
 
 #define PROTOCOLS "http,https"
+#define IF_RANGE "If-Range: "
 #define FRUITLESS_ATTEMPTS_MAX 3
 #define REPORT_USEC (500 * USEC_PER_MSEC)
 
 typedef struct Fetch {
         CURL *curl;
         int fd;
-        off_t offset;   /* the size of the file */
-        off_t total;    /* 0: unknown */
-        char *if_range; /* the header that names the version in the file; or NULL */
+        off_t offset;          /* the size of the file */
+        off_t total;           /* 0: unknown */
+        char *if_range;        /* the header that names the version in the file; or NULL */
+        const char *validator; /* the name of the server's header that had this version */
         bool has_checksum, has_begun, must_restart;
         uint64_t reported_usec;
         struct storaged_error err; /* our own failure; it is final */
@@ -66,12 +68,20 @@ static int restart(Fetch *f)
 
 static void note_version(Fetch *f)
 {
-        const char *version = get_header(f, "ETag");
+        const char *version;
 
-        if (!*version)
-                version = get_header(f, "Last-Modified");
+        f->validator = *get_header(f, "ETag") ? "ETag" : "Last-Modified";
+        version = get_header(f, f->validator);
         if (*version && !str_skip(version, "W/") && !str_has_control(version))
-                (void) str_printf(&f->if_range, "If-Range: %s", version);
+                (void) str_printf(&f->if_range, IF_RANGE "%s", version);
+}
+
+/* Some servers, object stores among them, ignore If-Range. Those that don't may leave out Last-Modified. */
+static bool is_other_version(const Fetch *f, off_t total)
+{
+        const char *version = f->if_range ? get_header(f, f->validator) : "";
+
+        return (f->total > 0 && total != f->total) || (*version && !str_eq(version, str_skip(f->if_range, IF_RANGE)));
 }
 
 /* The headers have arrived: decides where the body belongs. */
@@ -84,7 +94,7 @@ static int begin_body(Fetch *f)
         if (get_status(f) == 206 && f->offset > 0) {
                 f->must_restart =
                         sscanf(get_header(f, "Content-Range"), "bytes %18lld-%*[0-9]/%18lld", &first, &total) != 2 ||
-                        first != f->offset;
+                        first != f->offset || is_other_version(f, total);
                 f->total = f->must_restart ? 0 : total;
                 return f->must_restart ? -ERANGE : 0;
         }

@@ -178,9 +178,9 @@ class Mirror(http.server.BaseHTTPRequestHandler):
         self.server.requests.append((self.path, self.headers["Range"]))
         self.answer(**self.server.script.pop(0))
 
-    def answer(self, data=DATA, status=200, etag=None, location=None, cut=None, hold=None, shift=0):
+    def answer(self, data=DATA, status=200, etag=None, location=None, cut=None, hold=None, shift=0, if_range=True):
         headers = {"ETag": etag, "Location": location}
-        if status == 200 and self.headers["Range"] and self.headers.get("If-Range", etag) == etag:
+        if status == 200 and self.headers["Range"] and (not if_range or self.headers.get("If-Range", etag) == etag):
             first = int(self.headers["Range"][len("bytes="):-1]) + shift
             headers["Content-Range"] = f"bytes {first}-{len(data) - 1}/{len(data)}"
             status, data = 206, data[first:]
@@ -266,6 +266,12 @@ class UrlDownload(Transfer):
     def test_two_versions_are_never_joined(self):
         for old, new in (('"1"', '"2"'), (None, None), ('W/"1"', 'W/"1"')):
             self.serve({"etag": old, "data": bytes(MiB), "cut": 1000}, {"etag": new})
+            self.assert_stored(self.fetch().data)
+            (self.isos / "a.iso").unlink()
+
+    def test_two_versions_are_not_joined_by_a_server_that_ignores_if_range(self):
+        for size, etag in ((len(DATA), '"2"'), (2000, None)):
+            self.serve({"etag": '"1"', "data": bytes(size), "cut": 1000}, {"etag": etag, "if_range": False}, {})
             self.assert_stored(self.fetch().data)
             (self.isos / "a.iso").unlink()
 
