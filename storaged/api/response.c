@@ -185,6 +185,8 @@ enum MHD_Result response_queue(Exchange *x)
                 return MHD_NO;
         if (x->is_closing)
                 return queue_closing(x);
+        /* libmicrohttpd sends the last chunk even for HEAD, which the client would take for the next answer. */
+        x->is_last |= r->stream.read && length == 0 && str_eq(r->method, "HEAD");
         if (r->stream.read)
                 return queue(x, r->status,
                              MHD_create_response_from_callback(length > 0 ? length : MHD_SIZE_UNKNOWN,

@@ -91,6 +91,14 @@ class Requests(HttpsTest):
             r = c.getresponse()
             self.assertEqual(r.status, status, r.read())
 
+    def test_head_of_a_stream_does_not_break_the_next_request(self):
+        c = self.c.connection()
+        self.addCleanup(c.close)
+        for method, path in (("HEAD", "/events"), ("GET", "/version")):
+            c.request(method, "/api2/json" + path, headers=self.c.headers)
+            with c.getresponse() as r:
+                self.assertEqual(r.status, 200)
+
     def test_gzip(self):
         accept = {"Accept-Encoding": "gzip, deflate"}
         plain, packed = self.c.request("GET", "/schema"), self.c.request("GET", "/schema", headers=accept)
