@@ -109,7 +109,8 @@ int https_files_set_custom(const char *dir, const char *chain, const char *key, 
         unsigned bits = 0;
         int r;
 
-        if (str_printf(&f.pem, "%s\n%s\n", chain, key) < 0)
+        /* One file may hold both, as for HAProxy. */
+        if (str_printf(&f.pem, "%s\n%s\n", chain, str_eq(key, chain) ? "" : key) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = check_chain(f.pem, err);
         if (r < 0)

@@ -136,6 +136,15 @@ class Certificates(DaemonTest):
         self.d.pvesm("cert", "remove")
         self.assertEqual(fingerprint(self.c), own)
 
+    def test_one_file_may_hold_key_and_chain(self):
+        root = self.make("root")
+        issuer = self.make("issuer", root)
+        cert, key = self.make("leaf", issuer)
+        both = pathlib.Path(self.tmp, "both.pem")
+        both.write_text(key.read_text() + cert.read_text() + issuer[0].read_text())
+        self.d.pvesm("cert", "set", both, both)
+        Https(self.d, ca=root[0]).get("/access/domains")
+
     def test_a_replaced_file_is_used_unless_it_is_damaged(self):
         cert, key = self.make("mine")
         (self.dir / "custom.pem").write_text(cert.read_text() + key.read_text())
