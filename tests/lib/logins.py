@@ -46,8 +46,8 @@ def attempt(client, username="ann@pve", password=PASSWORD, **more):
     return client.request("POST", "/access/ticket", {"username": username, "password": password, **more})
 
 
-def failures(daemon):
-    return re.findall(r"^.*authentication failure; rhost=.*$", daemon.log, re.M)
+def failures(daemon, kind="failure|unavailable"):
+    return re.findall(rf"^.*authentication (?:{kind}); rhost=.*$", daemon.log, re.M)
 
 
 def verifiers(daemon):
@@ -61,7 +61,7 @@ class LoginChecks:
         self.assertNotIn("NeedTFA", reply.data)
         return reply.data
 
-    def denied(self, reason, *args, on=None, **more):
+    def denied(self, reason, *args, on=None, kind="failure", **more):
         """The caller learns nothing, and the log gets one line with the reason."""
         d = on or self.d
         before = len(failures(d))
@@ -69,6 +69,11 @@ class LoginChecks:
         self.assertEqual((reply.status, reply.data, reply.message), (401, None, "authentication failure"))
         [line] = failures(d)[before:]
         self.assertIn(reason, line)
+        self.assertIn(f"authentication {kind};", line)
+
+    def unavailable(self, *args, **more):
+        """Like denied(), but with a line that fail2ban does not count."""
+        self.denied(*args, kind="unavailable", **more)
 
 
 class LoginTest(LoginChecks, DaemonTest):

@@ -54,8 +54,9 @@ class Passwords(LoginTest):
         write(self.d, "domains.cfg", "openid: sso\n")
         for user, reason in {"off@pve": "disabled", "old@pve": "expired", "ghost@pve": "not exist", "bare@pve": "no password", "Ann@pve": "not exist",
                              "locked@pve": "locked or invalid", "salt@pve": "wrong password", "ann": "invalid user", "ann@pve!ci": "invalid user",
-                             "ann@gone": "realm 'gone'", "ann@sso": "not supported"}.items():
+                             "ann@gone": "realm 'gone'"}.items():
             self.denied(reason, user)
+        self.unavailable("not supported", "ann@sso")
         for password in ("", PASSWORD + " ", PASSWORD[:-1], HASH, "x" * 4000):
             self.denied("password", password=password)
         self.assertNotIn(PASSWORD[:-1], self.d.log)
@@ -148,7 +149,7 @@ class Tickets(LoginTest):
         for method, phrase, headers in cases:
             reply = client.request(method, "/access/domains/pve", headers=headers)
             self.assertEqual((reply.status, reply.reason), (200 if phrase == "OK" else 401, phrase), headers)
-        self.assertEqual(len(failures(self.d)), 8, "only the tokens are logged")
+        self.assertEqual(len(failures(self.d, "failure")), 8, "only the tokens are logged")
         self.assertNotIn(SECRET[:-1], self.d.log)
         client.headers = good
         self.refused(attempt(client), 403)
@@ -278,13 +279,16 @@ class Pam(LoginTest):
             self.assertEqual(ann.result().status, 200, "she gets the first free process")
             self.assertIn("ann 127.0.0.7", self.asked())
             self.d.stop()
-        self.assertNotIn("can't start", self.d.log, "fail2ban would count those who waited")
+        self.assertNotIn("can't start", self.d.log)
+        self.assertEqual(failures(self.d, "failure"), [], "fail2ban would count those who waited")
         self.assertEqual([pid for pid in hanging if start_time(pid)], [])
 
     @only_soak("waits for the time limit")
     def test_a_hanging_module_is_given_up(self):
         gate = self.hang()
-        self.denied("no answer", "root@pam")
+        self.refused(attempt(Https(self.d), "root@pam"), 401)  # the deadline for strangers must not close the connection first
+        [line] = failures(self.d, "unavailable")
+        self.assertIn("no answer", line)
         gate.unlink()
         self.admitted("root@pam")
 

@@ -56,7 +56,7 @@ class Cluster(LoginChecks, ClusterfsTest):
         wait_until(lambda: attempt(n3.d).status == 200, "n3 has read the files")
         self.admitted(password=self.admitted(on=n3.d)["ticket"], on=n3.d)
         self.admitted("bob@pve", otp=next_code, on=n3.d)
-        self.denied("quorum", "bob@pve", otp="recovery:" + keys[0], on=n3.d)
+        self.unavailable("quorum", "bob@pve", otp="recovery:" + keys[0], on=n3.d)
         for _ in range(8):
             self.denied("used before", "bob@pve", otp=next_code, on=n3.d)
         self.denied("locked", "bob@pve", otp=next_code, on=n3.d)

@@ -134,7 +134,7 @@ class Ldap(LoginTest):
         self.cli_refused(self.modify("--password", "wrong", "--check-connection", check=False), text="refuses the password")
         self.admitted("ann@office")
         self.modify("--delete", "password")
-        self.denied("no password", "ann@office")
+        self.unavailable("no password", "ann@office")
         write(self.d, "priv/ldap/office.pw", "hush\n")
         self.admitted("ann@office")
         write_users(self.d, "ann@office", "Ann@office")
@@ -153,9 +153,9 @@ class Ldap(LoginTest):
         self.serve(settings=f"TLSCertificateFile {ours}\nTLSCertificateKeyFile {self.tmp}/ours.key")
         for mode, port in (("ldap+starttls", self.port), ("ldaps", self.tls_port)):
             self.modify("--mode", mode, "--port", port, "--verify", "--capath", other)
-            self.denied("certificate", "ann@office")
+            self.unavailable("certificate", "ann@office")
             self.modify("--delete", "capath")
-            self.denied("ldap", "ann@office")
+            self.unavailable("ldap", "ann@office")
             self.modify("--verify", "0")
             self.admitted("ann@office")
             self.modify("--verify", "--capath", ours, "--sslversion", "tlsv1_3")
@@ -164,7 +164,7 @@ class Ldap(LoginTest):
         self.modify("--capath", ours.parent)
         self.admitted("ann@office")
         self.modify("--server1", "127.0.0.3")  # the same server, under a name that its certificate lacks
-        self.denied("certificate", "ann@office")
+        self.unavailable("certificate", "ann@office")
         with socket.create_server(("127.0.0.2", self.tls_port)):  # never answers
             self.modify("--server1", "127.0.0.2", "--server2", "127.0.0.1")
             self.admitted("ann@office")
@@ -172,7 +172,7 @@ class Ldap(LoginTest):
     def test_starttls_never_falls_back_to_plain_text(self):
         self.serve()
         self.modify("--mode", "ldap+starttls")
-        self.denied("can't connect", "ann@office")
+        self.unavailable("can't connect", "ann@office")
 
     def test_sync(self):
         self.serve(person("Odd", "root@pam,x") + group("ops", "ANN", "Bob", "Odd", "Nobody") + group("two words", "Ann"))

@@ -113,7 +113,7 @@ class SecondFactor(LoginTest):
         self.assertIn("Proxmox VE 6", self.d.request("POST", "/access/tfa/bob@pve", {"type": "recovery"}).message)
         for text in ('{"users":{"ann@pve":{"totp":[', '{"users":[]}', '{"users":{"ann@pve":1}}', "rubbish", "\0\0\0"):
             write(self.d, FILE, text)
-            self.denied("damaged")
+            self.unavailable("damaged")
             self.refused(self.d.request("POST", "/access/tfa/bob@pve", {"type": "recovery"}), 500)
             self.assertEqual(read(self.d, FILE), text)
 

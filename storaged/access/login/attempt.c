@@ -27,7 +27,7 @@ static int refuse(int r, const char *address, const char *user, struct storaged_
 {
         if (r == -ECANCELED)
                 return r;
-        login_log_failure(address, user, err->text[0] ? err->text : strerror(-r));
+        login_log_failure(r, address, user, err->text[0] ? err->text : strerror(-r));
         return error_set(err, -EKEYREJECTED, "authentication failure");
 }
 
@@ -59,7 +59,7 @@ static int check_user(Core *c, char *user, struct storaged_error *err)
                 return error_set(err, -EKEYREJECTED, "invalid user name: use NAME@REALM");
         realm = realm_find(c, user_id_get_realm(user), err);
         if (!realm || access_check_known(c, err) < 0)
-                return err->code;
+                return err->code == -ENOENT ? -EKEYREJECTED : err->code;
         if (!domain_get_flag(realm, "case-sensitive", true) && match_case(access_get_users(c), user, err) < 0)
                 return err->code;
         obstacle = rights_get_obstacle(access_get_users(c), user, time(NULL));

@@ -60,7 +60,7 @@ static int check_token(Core *c, const LoginHeaders *h, Slice token, char *id, st
                 r = check_secret(c, (Slice) { decoded, strlen(decoded) }, id, err);
         if (r >= 0)
                 return 0;
-        login_log_failure(h->address, id, err->text);
+        login_log_failure(r == -EACCES ? -EKEYREJECTED : r, h->address, id, err->text);
         return error_set(err, -EKEYREJECTED, "authentication failure - invalid API token");
 }
 

@@ -131,16 +131,17 @@ void login_close(Core *c)
         free(TAKE(c->login));
 }
 
-void login_log_failure(const char *address, const char *user, const char *reason)
+void login_log_failure(int code, const char *address, const char *user, const char *reason)
 {
+        bool is_rejected = code == -EKEYREJECTED || code == -EKEYEXPIRED || code == -ENOKEY || code == -EALREADY;
         char name[128], why[512];
 
         /* A stranger chooses the name: it must not look like more fields, or like another line. */
         (void) str_show(user, strlen(user), name, sizeof(name));
         for (char *p = name; (p = strpbrk(p, " =")); p++)
                 *p = '?';
-        log_error("authentication failure; rhost=%s user=%s msg=%s", address ?: "", name,
-                  str_show(reason, strlen(reason), why, sizeof(why)));
+        log_error("authentication %s; rhost=%s user=%s msg=%s", is_rejected ? "failure" : "unavailable", address ?: "",
+                  name, str_show(reason, strlen(reason), why, sizeof(why)));
 }
 
 int login_fail_unread(const AccessFileType *type, struct storaged_error *err)

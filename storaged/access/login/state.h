@@ -19,8 +19,8 @@ typedef struct Login {
 KeyRing login_get_keys(Core *c);
 /* Creates the cluster's key if there is none, or begins to replace an old one. Logins go on if that fails. */
 void job_login_prepare_key(Job *j);
-/* The line that dist/fail2ban.conf matches. */
-void login_log_failure(const char *address, const char *user, const char *reason);
+/* One line. dist/fail2ban.conf matches it only if `code` says that the credentials were checked and are bad. */
+void login_log_failure(int code, const char *address, const char *user, const char *reason);
 /* -EAGAIN, for a file of which access_file_get() has no content. */
 int login_fail_unread(const AccessFileType *type, struct storaged_error *err);
 /* password.c: asks the user's realm. `err` is for the log only. */

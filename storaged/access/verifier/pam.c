@@ -63,7 +63,8 @@ static int transact(json_object *args, bool is_change, struct storaged_error *er
         if (status == PAM_SUCCESS)
                 status = is_change ? pam_chauthtok(pam, PAM_SILENT) : authenticate(pam);
         if (status != PAM_SUCCESS)
-                r = error_set(err, is_change ? -EIO : -EKEYREJECTED, "PAM: %s", pam_strerror(pam, status));
+                r = error_set(err, is_change || status == PAM_AUTHINFO_UNAVAIL ? -EIO : -EKEYREJECTED, "PAM: %s",
+                              pam_strerror(pam, status));
         (void) pam_end(pam, status);
         return r;
 }
