@@ -249,6 +249,16 @@ class Pam(LoginTest):
             self.d.pvesm("passwd", user, "--password", "brand new")
             self.admitted(user, "brand new")
 
+    def test_rules_for_proxmox_ve_apply(self):
+        write_users(self.d, "ann@pam")
+        ours, theirs = self.etc / "pam.d/storaged", self.etc / "pam.d/proxmox-ve-auth"
+        theirs.write_text("auth required pam_succeed_if.so user != root\n" + ours.read_text())
+        self.denied("PAM:", "root@pam")
+        self.denied("PAM:", "ann@pam", "wrong")
+        self.admitted("ann@pam")
+        ours.write_text("account required pam_deny.so\n")
+        self.denied("PAM:", "ann@pam")
+
     def hang(self):
         """Logins of root wait for the returned file to disappear."""
         gate, script, service = self.etc / "gate", self.etc / "hang", self.etc / "pam.d/storaged"

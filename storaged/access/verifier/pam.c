@@ -5,6 +5,7 @@
 #include "access/verifier/ops.h"
 
 #define SERVICE "storaged"
+#define PVE_SERVICE "proxmox-ve-auth"
 
 static int converse(int n, const struct pam_message **messages, struct pam_response **ret, void *args)
 {
@@ -30,21 +31,31 @@ static void skip_delay(int status, unsigned usec, void *args)
         (void) status, (void) usec, (void) args;
 }
 
+static int change_password(pam_handle_t *pam)
+{
+        return pam_chauthtok(pam, PAM_SILENT);
+}
+
+static int check_account(pam_handle_t *pam)
+{
+        return pam_acct_mgmt(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
+}
+
 static int authenticate(pam_handle_t *pam)
 {
         /* Debian's stack has "nullok", which would admit an account without a password whatever was typed. */
         int status = pam_authenticate(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
 
-        return status == PAM_SUCCESS ? pam_acct_mgmt(pam, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK) : status;
+        return status == PAM_SUCCESS ? check_account(pam) : status;
 }
 
-static int transact(json_object *args, bool is_change, struct storaged_error *err)
+static int transact(json_object *args, const char *service, int (*step)(pam_handle_t *pam), struct storaged_error *err)
 {
         const struct pam_conv conversation = { converse, args };
         const char *root = op_get(args, "root"), *address = op_get(args, "address");
         AUTO(freep) char *directory = NULL;
         pam_handle_t *pam = NULL;
-        bool is_private;
+        bool is_private, is_change = step == change_password;
         int status, r = str_printf(&directory, "%s/etc/pam.d", root);
 
         if (r < 0)
@@ -53,15 +64,15 @@ static int transact(json_object *args, bool is_change, struct storaged_error *er
         if (is_change && root[0] && !is_private)
                 return error_set(err, -EPERM,
                                  "with --root, storaged does not change this machine's passwords: use passwd(1)");
-        status = pam_start_confdir(SERVICE, op_get(args, "user"), &conversation, is_private ? directory : NULL, &pam);
+        status = pam_start_confdir(service, op_get(args, "user"), &conversation, is_private ? directory : NULL, &pam);
         if (status != PAM_SUCCESS)
-                return error_set(err, -EIO, "can't start the PAM service '" SERVICE "': %s",
+                return error_set(err, -EIO, "can't start the PAM service '%s': %s", service,
                                  pam_strerror(NULL, status));
         status = pam_set_item(pam, PAM_FAIL_DELAY, (const void *) skip_delay);
         if (status == PAM_SUCCESS && address[0])
                 status = pam_set_item(pam, PAM_RHOST, address);
         if (status == PAM_SUCCESS)
-                status = is_change ? pam_chauthtok(pam, PAM_SILENT) : authenticate(pam);
+                status = step(pam);
         if (status != PAM_SUCCESS)
                 r = error_set(err, is_change || status == PAM_AUTHINFO_UNAVAIL ? -EIO : -EKEYREJECTED, "PAM: %s",
                               pam_strerror(pam, status));
@@ -71,12 +82,20 @@ static int transact(json_object *args, bool is_change, struct storaged_error *er
 
 int op_pam_check(json_object *args, json_object **ret, struct storaged_error *err)
 {
+        AUTO(freep) char *pve_rules = NULL;
+
         (void) ret;
-        return transact(args, false, err);
+        if (str_printf(&pve_rules, "%s/etc/pam.d/" PVE_SERVICE, op_get(args, "root")) < 0)
+                return -ENOMEM;
+        if (access(pve_rules, F_OK) < 0)
+                return transact(args, SERVICE, authenticate, err);
+        /* Our port must not be a way around these rules. The password is checked only once: it may be a one-time code.
+         */
+        return transact(args, PVE_SERVICE, authenticate, err) ?: transact(args, SERVICE, check_account, err);
 }
 
 int op_pam_change(json_object *args, json_object **ret, struct storaged_error *err)
 {
         (void) ret;
-        return transact(args, true, err);
+        return transact(args, SERVICE, change_password, err);
 }
