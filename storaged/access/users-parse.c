@@ -80,6 +80,11 @@ static int read_members(StrList *members, char *list)
         return 0;
 }
 
+static int note_mistyped(UserConfig *u, const char *id)
+{
+        return members_set(&u->mistyped, id, true) < 0 ? -ENOMEM : LINE_E_UNKNOWN;
+}
+
 /* user:ID:ENABLE:EXPIRE:FIRSTNAME:LASTNAME:EMAIL:COMMENT:KEYS: */
 static int read_user(UserConfig *u, const Line *line)
 {
@@ -88,7 +93,7 @@ static int read_user(UserConfig *u, const Line *line)
         User *user;
 
         if (!user_id_is_valid(f[0]) || !read_time(f[2], &expire))
-                return LINE_E_UNKNOWN;
+                return note_mistyped(u, f[0]);
         user = users_ensure_user(u, f[0]);
         if (!user || record_set_text(&user->firstname, decode(f[3])) < 0 ||
             record_set_text(&user->lastname, decode(f[4])) < 0 || record_set_text(&user->email, f[5]) < 0 ||
@@ -109,8 +114,10 @@ static int read_token(UserConfig *u, const Line *line)
         Token *token;
 
         if (!token_id_get_user(f[0], user_id) || !read_time(f[1], &expire))
-                return LINE_E_UNKNOWN;
+                return note_mistyped(u, f[0]);
         user = records_find(&u->users, user_id);
+        if (!user && strlist_has(&u->mistyped, user_id))
+                return note_mistyped(u, f[0]);
         if (!user)
                 return 0; /* dropped, or it would work again for a new user of that name */
         token = records_ensure(&u->tokens, f[0], sizeof(*token));
@@ -193,7 +200,8 @@ static int read_acl(UserConfig *u, const Line *line)
         for (size_t i = 0; i < subjects.n; i++) {
                 const char *subject = subjects.items[i];
 
-                if (token_id_get_name(subject) && !records_find(&u->tokens, subject))
+                if (token_id_get_name(subject) && !records_find(&u->tokens, subject) &&
+                    !strlist_has(&u->mistyped, subject))
                         continue;
                 for (size_t k = 0; k < roles.n; k++) {
                         Acl *acl = users_ensure_acl(u, path, subject, roles.items[k]);

@@ -178,6 +178,7 @@ UserConfig *users_free(UserConfig *u)
         records_deinit(&u->places, place_free);
         strlist_deinit(&u->head);
         strlist_deinit(&u->tail);
+        strlist_deinit(&u->mistyped);
         VEC_DEINIT(&u->ignored);
         free(u);
         return NULL;

@@ -70,6 +70,7 @@ typedef struct UserConfig {
         Records users, tokens, groups, pools, roles, acls;
         StrList head, tail;    /* lines that were not understood: before the first known line, and after it */
         VEC(unsigned) ignored; /* their numbers, without comments */
+        StrList mistyped;      /* users and tokens on such lines: their tokens and ACLs are kept for the repair */
         Records places;        /* index */
 } UserConfig;
 

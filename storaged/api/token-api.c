@@ -139,6 +139,7 @@ static int add(UsersChange *c, struct storaged_error *err)
                 return error_set_param(err, -EINVAL, "tokenid",
                                        "user '%s' already has %d tokens: delete one, or ask an administrator",
                                        user->record.id, TOKENS_MAX);
+        users_remove_acls(c->users, NULL, id, NULL); /* those of an invalid line with this name */
         token = records_ensure(&c->users->tokens, id, sizeof(*token));
         if (!token)
                 return -ENOMEM;

@@ -49,6 +49,14 @@ class Objects(AccessTest):
                              "token permissions ann@pve ci": "/storage/fast Sys.Audit 1"}.items():
             self.assertIn(row.split(), map(str.split, self.pvesm(command).lines))
 
+    def test_a_mistyped_date_loses_no_other_line(self):
+        lines = ["user:ann@pve:1:2099-01-31::::::", "token:ann@pve!ci:0:1::", "acl:1:/storage:ann@pve!ci:PVEAuditor:",
+                 "token:root@pam!ci:never:1::", "acl:1:/vms:root@pam!ci:PVEAuditor:"]
+        append(self.d, "user.cfg", "\n".join(lines) + "\n")
+        self.pvesm("group add ops")
+        self.assertLessEqual(set(lines), set(self.cluster_file().splitlines()))
+        self.assertEqual(self.token("root@pam", "ci").get("/access/permissions"), {})
+
     def test_answers_have_the_types_that_clients_expect(self):
         self.populate()
         os.makedirs(os.path.join(self.root, "etc/pve/nodes/n1/lxc"))
