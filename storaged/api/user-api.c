@@ -138,6 +138,10 @@ static int set_properties(const UsersChange *c, User *user, struct storaged_erro
                 return error_set_param(err, -EINVAL, "email", "invalid email address '%s': use NAME@DOMAIN", email);
         if (keys && !is_plain_field(keys))
                 return error_set_param(err, -EINVAL, "keys", "invalid keys: use ASCII without blanks and colons");
+        /* In a realm that requires TOTP, these keys are second factors. */
+        if (keys && keys[0] && !str_eq(keys, "x") && str_eq(user->record.id, ROOT_USER) && !str_eq(r->user, ROOT_USER))
+                return error_set_param(err, -EACCES, "keys",
+                                       "Permission check failed: only root@pam may change its credentials");
         user->is_enabled = params_get_bool(&r->params, "enable", user->is_enabled);
         user->expire = params_get_int(&r->params, "expire", user->expire);
         if (request_copy_text(r, "firstname", &user->firstname) < 0 ||

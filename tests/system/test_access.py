@@ -57,6 +57,11 @@ class Objects(AccessTest):
         self.assertLessEqual(set(lines), set(self.cluster_file().splitlines()))
         self.assertEqual(self.token("root@pam", "ci").get("/access/permissions"), {})
 
+    def test_only_root_sets_its_second_factor_keys(self):
+        admin = self.account("admin", "/ Administrator")
+        self.denied(admin, "PUT", "/access/users/root@pam", {"keys": "GEZDGNBVGY3TQOJQ"}, "only root@pam")
+        admin.put("/access/users/root@pam", keys="x", comment="as a form sends it")
+
     def test_answers_have_the_types_that_clients_expect(self):
         self.populate()
         os.makedirs(os.path.join(self.root, "etc/pve/nodes/n1/lxc"))
