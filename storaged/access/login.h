@@ -14,6 +14,9 @@ int login_open(Core *c, const char *worker_path);
 /* After all jobs have ended. */
 void login_close(Core *c);
 
+/* Has storaged-login follow the symbolic links of an absolute path. *ret is a string. */
+int job_login_resolve_path(Job *j, const char *path, json_object **ret, struct storaged_error *err);
+
 /* --- each request */
 
 typedef struct LoginHeaders {

@@ -87,6 +87,24 @@ static void update_storage(Request *r)
         VEC_DEINIT(&pairs);
 }
 
+static void on_permitted(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = request;
+
+        (void) reply;
+        if (err)
+                request_fail(r, err->code, err);
+        else if (str_eq(r->route->method, "POST"))
+                add_storage(r);
+        else
+                update_storage(r);
+}
+
+static void define_storage(Request *r)
+{
+        storage_permit_links(r, on_permitted);
+}
+
 static void remove_storage(Request *r)
 {
         if (params_get_bool(&r->params, "dry-run", false))
@@ -207,14 +225,14 @@ const Route storage_routes[] = {
         { "GET", "/storage", list_params, .permission = PERMIT_FILTERED, .description = "All definitions.",
           .handler = list_storages },
         { "POST", "/storage", add_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
-          .description = "Adds a storage. All properties of its type are accepted, too.", .handler = add_storage },
+          .description = "Adds a storage. All properties of its type are accepted, too.", .handler = define_storage },
         { "GET", "/storage/{storage}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition.", .handler = get_storage },
         { "GET", "/storage/{storage}/revision", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition with its revision, and who made that.", .handler = get_revision },
         { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
           .description = "Changes a storage. All properties of its type that can be changed are accepted, too.",
-          .handler = update_storage },
+          .handler = define_storage },
         { "DELETE", "/storage/{storage}", remove_params, .permission = ALLOCATE,
           .description = "Removes the definition of a storage, but not its data.", .handler = remove_storage },
         { 0 },

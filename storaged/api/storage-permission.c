@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Workers use a storage's directory as root, so a storage in /etc would hand out the node. Paths are compared as text,
- * because they must be refused for all nodes, and looking at one may hang.
+ * because they must be refused for all nodes, and looking at one may hang. A helper process then follows the
+ * symbolic links that this node has.
  */
 #include "api/storage-permission.h"
 
 #include "access/access.h"
+#include "access/login.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "wire/json.h"
@@ -50,26 +52,94 @@ static bool is_system_directory(const Paths *own, const char *path)
         return strstr(path, "/../") || str_ends_with(path, "/..");
 }
 
+static const char *const path_keys[] = { "path", "mountpoint", NULL };
+
+/* The absolute path that the request sets, or else, if wanted, that the storage has. Borrowed; or NULL. */
+static const char *get_path(const Request *r, const char *key, bool wants_stored)
+{
+        const char *id = request_get(r, "storage"), *path = request_get(r, key);
+        const StorageConfig *s = !path && id && wants_stored ? config_find(r->core->config, id) : NULL;
+
+        if (s)
+                path = storage_config_get(s, key);
+        return path && path[0] == '/' ? path : NULL;
+}
+
+static int permit_path(const Request *r, const char *key, const char *path, struct storaged_error *err)
+{
+        if (!path || !is_system_directory(&r->core->paths, path))
+                return 0;
+        return error_set_param(err, -EACCES, key,
+                               "Permission check failed: only root@pam may use the system directory "
+                               "'%s' for a storage; choose one below /mnt or /srv",
+                               path);
+}
+
 int storage_permit_paths(const Request *r, struct storaged_error *err)
 {
-        static const char *const keys[] = { "path", "mountpoint" };
-        const char *id = request_get(r, "storage");
         /* These make more of an existing storage's directory accessible. */
-        bool widens = id && (request_get(r, "content-dirs") || request_get(r, "content"));
-        const StorageConfig *s = widens ? config_find(r->core->config, id) : NULL;
+        bool widens = request_get(r, "content-dirs") || request_get(r, "content");
+        int n = 0;
 
-        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-                const char *path = request_get(r, keys[i]);
+        for (const char *const *key = path_keys; n >= 0 && *key; key++)
+                n = permit_path(r, *key, get_path(r, *key, widens), err);
+        return n;
+}
 
-                if (!path && s)
-                        path = storage_config_get(s, keys[i]);
-                if (path && path[0] == '/' && is_system_directory(&r->core->paths, path))
-                        return error_set_param(err, -EACCES, keys[i],
-                                               "Permission check failed: only root@pam may use the system directory "
-                                               "'%s' for a storage; choose one below /mnt or /srv",
-                                               path);
+static int permit_target(Job *j, const Request *r, const char *key, const char *path, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *target = NULL;
+        int n = job_login_resolve_path(j, path, &target, &why);
+
+        if (n < 0)
+                return error_set_param(err, n, key, "can't follow the symbolic links in '%s': %s", path, why.text);
+        return permit_path(r, key, json_object_get_string(target), err);
+}
+
+static int permit_targets(Job *j, const Request *r, const char *key, struct storaged_error *err)
+{
+        const char *dirs = request_get(r, "content-dirs"), *borrowed = get_path(r, key, dirs != NULL);
+        AUTO(freep) char *path = borrowed ? strdup(borrowed) : NULL;
+        AUTO(strlist_deinit) StrList entries = STRLIST_INIT;
+        int n;
+
+        if (!borrowed)
+                return 0;
+        if (!path || strlist_split(&entries, dirs ?: "", ",; ") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        n = permit_target(j, r, key, path, err);
+        for (size_t i = 0; n >= 0 && i < entries.n; i++) {
+                const char *equals = strchr(entries.items[i], '=');
+                AUTO(freep) char *below = NULL;
+
+                if (!equals || str_skip(equals, "=../"))
+                        continue; /* core refuses these as invalid */
+                n = str_printf(&below, "%s/%s", path, equals + 1);
+                if (n >= 0)
+                        n = permit_target(j, r, "content-dirs", below, err);
         }
-        return 0;
+        return n;
+}
+
+static int run_permit_links(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        int n = 0;
+
+        (void) ret;
+        for (const char *const *key = path_keys; n >= 0 && *key; key++)
+                n = permit_targets(j, request, *key, err);
+        return n;
+}
+
+void storage_permit_links(Request *r, reply_fn then)
+{
+        const JobSpec spec = { .name = "check", .id = "path", .run = run_permit_links, .data = r };
+
+        if (str_eq(r->user, ROOT_USER))
+                then(r, NULL, NULL);
+        else
+                job_begin(r->core, &spec, then, r);
 }
 
 json_object *storage_to_listed_row(const Request *r, const StorageConfig *s)

@@ -335,6 +335,19 @@ class Storages(AccessTest):
         self.denied(admin, "GET", "/nodes/n1/actions/dir/none")
         self.denied(admin, "POST", "/nodes/n1/identity", {"storage": "st"})
 
+    def test_links_do_not_lead_into_system_directories(self):
+        admin, base = self.account("admin", "/ Administrator"), self.root + "/srv"
+        os.makedirs(base + "/data")
+        for name, target in ("keys", "../etc/pve"), ("dangling", "../etc/pve/none"), ("fine", "data"):
+            os.symlink(target, f"{base}/{name}")
+        new = {"type": "dir", "storage": "xx"}
+        for more in {"path": base + "/keys"}, {"path": base + "/keys/new/er/", "dry-run": 1}, {"path": base, "content-dirs": "snippets=keys/priv"}:
+            self.denied(admin, "POST", "/storage", {**new, **more}, "system directory")
+        self.refused(admin.request("POST", "/storage", {**new, "path": base + "/dangling"}), 400, "path")
+        admin.post("/storage", **new, path=base + "/fine/new")
+        self.d.post("/storage", type="dir", storage="linked", path=base + "/keys", disable=1)
+        self.denied(admin, "PUT", "/storage/linked", {"content-dirs": "snippets=priv"}, "system directory")
+
     def test_new_ceph_pool_does_not_bypass_the_right_to_add_storages(self):
         ann = self.account("ann", "/ Administrator", "/storage PVEAuditor")
         self.denied(ann, "POST", "/nodes/n1/ceph/pool", {"name": "p1", "add_storages": 1, "storage": "st"}, "Datastore.Allocate")

@@ -131,6 +131,16 @@ void login_close(Core *c)
         free(TAKE(c->login));
 }
 
+int job_login_resolve_path(Job *j, const char *path, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        const VerifierCall call = { "path-resolve", args, "file system" }; /* a queue that no realm shares */
+
+        if (json_add_string(args, "path", path) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_verify(j, job_get_core(j)->login->verifiers, &call, ret, err);
+}
+
 void login_log_failure(int code, const char *address, const char *user, const char *reason)
 {
         bool is_rejected = code == -EKEYREJECTED || code == -EKEYEXPIRED || code == -ENOKEY || code == -EALREADY;

@@ -17,11 +17,12 @@
 static const struct {
         const char *name;
         verifier_op *run;
-        bool is_privileged; /* nobody knows what the administrator's PAM modules need */
+        bool is_privileged; /* nobody knows what the administrator's PAM modules need, or who owns a path */
 } ops[] = {
-        { "hash-check", op_hash_check },       { "hash-make", op_hash_make },   { "pam-check", op_pam_check, true },
-        { "pam-change", op_pam_change, true }, { "ldap-probe", op_ldap_probe }, { "ldap-check", op_ldap_check },
-        { "ldap-list", op_ldap_list },
+        { "hash-check", op_hash_check },     { "hash-make", op_hash_make },
+        { "pam-check", op_pam_check, true }, { "pam-change", op_pam_change, true },
+        { "ldap-probe", op_ldap_probe },     { "ldap-check", op_ldap_check },
+        { "ldap-list", op_ldap_list },       { "path-resolve", op_path_resolve, true },
 };
 
 static int run(json_object *call, json_object **ret, struct storaged_error *err)

@@ -7,10 +7,11 @@
 
 typedef int verifier_op(json_object *args, json_object **ret, struct storaged_error *err);
 
-verifier_op op_hash_check; /* {"password", "hash"} */
-verifier_op op_hash_make;  /* {"password"} → the hash */
-verifier_op op_pam_check;  /* {"user", "password", "address", "root"} */
-verifier_op op_pam_change; /* the same, with the new password */
+verifier_op op_hash_check;   /* {"password", "hash"} */
+verifier_op op_hash_make;    /* {"password"} → the hash */
+verifier_op op_pam_check;    /* {"user", "password", "address", "root"} */
+verifier_op op_pam_change;   /* the same, with the new password */
+verifier_op op_path_resolve; /* {"path": absolute; its end need not exist} → the path without symbolic links */
 /* These take {"config": the realm's section of domains.cfg, "realm", "priv", "bind-password" if it is not stored}. */
 verifier_op op_ldap_probe;
 verifier_op op_ldap_check; /* also {"user", "password"} */

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Follows the symbolic links of a path for a permission check. That hangs if a file system on the way does. */
+#include <sys/stat.h>
+
+#include "access/verifier/ops.h"
+
+int op_path_resolve(json_object *args, json_object **ret, struct storaged_error *err)
+{
+        const char *path = op_get(args, "path");
+        AUTO(freep) char *existing = strdup(path), *real = NULL, *whole = NULL;
+        struct stat st;
+        char *slash;
+
+        if (!existing)
+                return -ENOMEM;
+        while (lstat(existing, &st) < 0 && (errno == ENOENT || errno == ENOTDIR) && (slash = strrchr(existing, '/')))
+                *slash = '\0';
+        real = realpath(existing[0] ? existing : "/", NULL);
+        if (!real)
+                return error_set(err, -EINVAL, "%m");
+        if (str_printf(&whole, "%s%s", real, path + strlen(existing)) < 0)
+                return -ENOMEM;
+        *ret = json_object_new_string(whole);
+        return *ret ? 0 : -ENOMEM;
+}
