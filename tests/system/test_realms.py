@@ -197,6 +197,13 @@ class Ldap(LoginTest):
         self.modify("--filter", "uid=ann")
         self.assertIn("group:ops-office:ann@office::", self.sync("--scope", "groups"))
 
+    def test_sync_refuses_two_groups_of_one_name(self):
+        self.serve(group("ops", "Ann") + group("ops", "Bob").replace("cn=ops,", "cn=ops,cn=Bob,"))
+        self.cli_refused(self.d.pvesm("realm", "sync", "office", "--scope", "both", check=False), text="several groups named 'ops'")
+        self.assertNotIn("group:", read(self.d, "user.cfg"))
+        self.modify("--group_dn", f"cn=ops,{BASE}")
+        self.assertIn("group:ops-office:ann@office::", self.sync("--scope", "both"))
+
     def test_sync_reads_all_pages_or_changes_nothing(self):
         self.serve("".join(person(f"u{i}", f"u{i}") for i in range(1200)), "sizelimit size=500 size.prtotal=1200")
         self.modify("--filter", "(&(uid=u*)(!(uid=u0)))")

@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "access/login/domains.h"
+#include "access/names.h"
 #include "access/verifier/directory.h"
 
 #define PAGE_ENTRIES 500
@@ -133,6 +134,11 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
 
         if (!name)
                 return 0;
+        /* The members of one would get the ACLs of the other. A sync skips invalid names anyway. */
+        if (json_get(l->groups, name) && group_id_is_valid(name))
+                return error_set(err, -EEXIST,
+                                 "%s has several groups named '%s': choose one with group_dn or group_filter",
+                                 l->directory.url, name);
         if (is_truncated(ldap, entry))
                 return error_set(err, -EIO, "%s lists only some members of group '%s': exclude it with group_filter",
                                  l->directory.url, name);
