@@ -39,6 +39,11 @@ class Realms(LoginTest):
         self.assertEqual(read(self.d, "domains.cfg"), kept + "\tverify 1\n\n")
         self.assertEqual(os.listdir(os.path.join(self.root, "etc/pve/priv/realm")), [])
 
+    def test_ignored_lines_are_logged(self):
+        write(self.d, "domains.cfg", "pve: pve\n\n\ttfa type=oath\n")
+        self.d.get("/access/domains")
+        self.assertIn("domains.cfg:3: line 'tfa type=oath' is in no section", self.d.log)
+
     def test_bad_input_changes_nothing(self):
         write(self.d, "domains.cfg", FOREIGN)
         before = self.state()

@@ -2,9 +2,12 @@
 /* The grammar is that of storage.cfg. Comments are percent-encoded; of two sections for one realm, the last counts. */
 #include "access/login/domains.h"
 
+#include "base/log.h"
 #include "base/parse.h"
 #include "wire/http.h"
 #include "wire/section.h"
+
+#define WARNINGS_MAX 10
 
 typedef struct Parsed {
         const char *bytes; /* what the offsets of the lines refer to */
@@ -76,6 +79,16 @@ int domains_parse(const char *text, json_object **ret)
         }
         *ret = TAKE(realms);
         return 0;
+}
+
+void domains_log_warnings(const char *text)
+{
+        AUTO(parsed_deinit) Parsed p = { 0 };
+
+        if (parsed_init(&p, text) < 0)
+                return;
+        for (size_t i = 0; i < p.file.n_warnings && i < WARNINGS_MAX; i++)
+                log_warning("domains.cfg:%u: %s", p.file.warnings[i].line, p.file.warnings[i].text);
 }
 
 static void print_changes(json_object *changes, StrBuf *ret)

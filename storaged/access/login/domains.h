@@ -5,6 +5,8 @@
 
 /* {REALM: {"type": …, KEY: VALUE}}, with all values as strings. The realms pam and pve are always there. */
 int domains_parse(const char *text, json_object **ret);
+/* Reports the lines that are ignored: one of them may be "tfa" or "verify". */
+void domains_log_warnings(const char *text);
 /* Applies {KEY: a string, or null to remove it} to a realm; adds its section if necessary. */
 int domains_set(const char *text, const char *realm, const char *type, json_object *changes, StrBuf *ret);
 int domains_remove(const char *text, const char *realm, StrBuf *ret);

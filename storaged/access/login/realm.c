@@ -21,6 +21,7 @@ static int parse_file(const char *text, size_t len, void **ret)
 
         if (r < 0)
                 return r;
+        domains_log_warnings(text);
         digest_sha1_hex(text, len, realms->digest);
         *ret = TAKE(realms);
         return 0;
