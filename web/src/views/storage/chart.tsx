@@ -23,12 +23,12 @@ export function Chart({ label, points, forecast, start, now, max, maxLabel }: Pr
   const [first, last] = [points[0], points.at(-1)];
   return (
     <div className="chart" role="img" aria-label={label}>
-      <svg viewBox={`0 0 100 ${HEIGHT}`} preserveAspectRatio="none">
+      <svg className="varies" viewBox={`0 0 100 ${HEIGHT}`} preserveAspectRatio="none">
         {[0, HEIGHT / 2, HEIGHT].map((y) => (
           <line key={y} x1="0" x2="100" y1={y} y2={y} />
         ))}
         {first && last && (
-          <g className="varies">
+          <g>
             <polygon points={line({ ...first, value: 0 }, ...points, { ...last, value: 0 })} />
             <polyline points={line(...points)} />
             <polyline className="latest" points={line(last, last)} />

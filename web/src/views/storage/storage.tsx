@@ -13,6 +13,7 @@ import { issueOf } from '../storages/issue';
 import { contentLabel } from '../storages/model';
 import { storageAddress } from '../storages/names';
 import { useStorages } from '../storages/use-storages';
+import { TaskTable } from '../tasks/task-table';
 import { CreateVolume } from './create-volume';
 import { Figures } from './figures';
 import { Nodes } from './nodes';
@@ -29,7 +30,7 @@ interface Params {
   tab?: string;
 }
 
-const TABS = ['volumes', 'snapshots', 'nodes', 'settings'] as const;
+const TABS = ['volumes', 'snapshots', 'nodes', 'tasks', 'settings'] as const;
 type Tab = (typeof TABS)[number];
 
 const parent = () => ({ label: word('storage'), to: '/storage' });
@@ -144,15 +145,18 @@ export function StoragePage() {
       </>
     );
   }
+  // An open dialog must not come to act on another node's volume of the same name.
+  const source = site.storage.isShared ? 'shared' : site.status.node;
   return (
     <>
       <StorageHead key={`head-${params.id}`} site={site} />
       {tab !== 'settings' && <Figures site={site} />}
       <PageSection key={site.address}>
         <Tabs site={site} tab={tab} />
-        {tab === 'volumes' && <Volumes site={site} />}
-        {tab === 'snapshots' && <Snapshots site={site} />}
+        {tab === 'volumes' && <Volumes key={source} site={site} />}
+        {tab === 'snapshots' && <Snapshots key={source} site={site} />}
         {tab === 'nodes' && <Nodes site={site} />}
+        {tab === 'tasks' && <TaskTable storage={params.id} />}
         {tab === 'settings' && <Settings site={site} />}
       </PageSection>
     </>

@@ -37,7 +37,7 @@ export const t = catalogue({
     'Зайняте місце: від {from} до {to}',
   ],
   growth: [
-    'Grows by {size} a day; at this rate, full {when}.',
+    'Grows by {size} a day: full {when}.',
     'Wächst um {size} pro Tag; so {when} voll.',
     '每天增长 {size}；照此速度将于{when}占满。',
     'Зростає на {size} за день; так заповниться {when}.',
@@ -73,7 +73,7 @@ export const t = catalogue({
   guest: ['Guest', 'Gast', '客户机', 'Гостьова машина'],
   reallyUsed: ['Really used', 'Belegt', '实际占用', 'Зайнято'],
   openOn: ['Open on', 'Geöffnet auf', '打开于', 'Відкрито на'],
-  noHolder: ['no user found', 'kein Nutzer gefunden', '未发现使用者', 'користувачів не знайдено'],
+  noHolder: ['none found', 'kein Nutzer gefunden', '未发现使用者', 'користувачів не знайдено'],
   volumeId: ['Volume ID', 'Volume-ID', '卷 ID', 'ID тому'],
   format: ['Format', 'Format', '格式', 'Формат'],
   cloneOf: ['Clone of', 'Klon von', '克隆自', 'Клон від'],
