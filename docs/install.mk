@@ -46,4 +46,5 @@ endif
 	$(if $(MAN7),install -D -m 0644 -t $(DESTDIR)$(mandir)/man7 $(MAN7))
 	$(if $(MAN8),install -D -m 0644 -t $(DESTDIR)$(mandir)/man8 $(MAN8))
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged NEWS docs/*.md docs/overview.svg
+	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/web docs/web/*.png
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/decisions docs/decisions/*.md

@@ -22,3 +22,13 @@ export const frameTimes = (page: Page) =>
     }
     return times;
   });
+
+/** Returns a function that gives the milliseconds of CPU time that the page's main thread has used since. */
+export async function startCpuClock(page: Page) {
+  const session = await page.context().newCDPSession(page);
+  await session.send('Performance.enable', { timeDomain: 'threadTicks' });
+  return async () => {
+    const { metrics } = await session.send('Performance.getMetrics');
+    return Math.round(1000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? NaN));
+  };
+}

@@ -1,0 +1,108 @@
+// One storage and its volumes. The scene is in tests/web/test_one_node.py.
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { checkAccessibility, checkView, control, expect, test } from './harness';
+import { button, choose, confirm, field, gone, link, row, see } from './locate';
+
+test('a guest is found, with its snapshots and the forecast of its storage', async ({ page }) => {
+  await page.goto('/storage');
+  await page.getByRole('combobox', { name: 'Find' }).fill('mail');
+  await page.getByRole('option', { name: 'vm-101-disk-0' }).click();
+  await page.reload();
+  await button(page, 'Roll back: before-upgrade').waitFor();
+  await see(page, /Grows by [56](\.\d)? MiB a day: full in \d\d days/);
+  await see(page, /Answers in .* ms/);
+  await see(row(page, 'vm-101-disk-0.qcow2'), /^2$/);
+  await page.locator('.chart .forecast').waitFor();
+  await checkView(page, 'storage');
+
+  const names = () => page.getByRole('table').getByRole('link').allTextContents();
+  await page.getByRole('button', { name: '1 volume belongs to no known guest' }).click();
+  await expect.poll(names).toEqual(['vm-130-disk-0.qcow2']);
+  await link(page, 'Snapshots').click();
+  await expect.poll(names).toEqual(['vm-101-disk-0.qcow2']);
+});
+
+test('rolling back restores the data of the snapshot', async ({ page }) => {
+  const name = 'vm-117-disk-0.qcow2';
+  await page.goto('/storage/fast');
+  await choose(page, name, 'Take snapshot');
+  await confirm(page, { Name: 'good' });
+  await control('write_pattern', `fast:117/${name}`, 2);
+  await button(page, `Details of ${name}`).click();
+  await button(page, 'Roll back: good').click();
+  await confirm(page);
+  expect(await control('has_pattern', `fast:117/${name}`, 1)).toBe(true);
+  await button(page, 'Remove: good').click();
+  await confirm(page);
+  await gone(button(page, 'Roll back: good'));
+  await link(page.getByRole('main'), 'Tasks').click();
+  await see(page.getByRole('table', { name: 'Tasks' }), name);
+});
+
+test('a volume is created, resized, renamed, cloned and removed', async ({ page }) => {
+  await page.goto('/storage/fast?q=20');
+  await button(page, 'Create volume').click();
+  await confirm(page, { 'Guest ID': '200', 'Size (GiB)': '1' });
+  await choose(page, 'vm-200-disk-0.raw', 'Resize');
+  await confirm(page, { 'Grow by (GiB)': '0,5' });
+  await see(row(page, 'vm-200-disk-0.raw'), '1.5 GiB');
+  await choose(page, 'vm-200-disk-0.raw', 'Rename');
+  await confirm(page, { 'Guest ID': '201' });
+  await choose(page, 'vm-201-disk-0.raw', 'Convert to template');
+  await confirm(page);
+  await choose(page, 'base-201-disk-0.raw', 'Clone');
+  await confirm(page, { 'Guest ID': '202' });
+
+  await choose(page, 'base-201-disk-0.raw', 'Remove');
+  expect(await button(page, 'Remove base-201-disk-0.raw').isDisabled()).toBe(true);
+  await field(page, 'Type base-201-disk-0.raw to confirm').fill('base-201-disk-0.raw');
+  await page.keyboard.press('Enter');
+  await see(page.getByRole('dialog').getByRole('alert'), 'linked clone');
+  await checkAccessibility(page);
+  await button(page, 'Cancel').click();
+  await choose(page, 'vm-202-disk-0.qcow2', 'Remove');
+  await confirm(page, { 'Type vm-202-disk-0.qcow2 to confirm': 'vm-202-disk-0.qcow2' });
+  expect(await control('api', 'GET', '/nodes/n1/storage/fast/content', { vmid: 202 })).toEqual([]);
+});
+
+test('an upload resumes after the storage was full, and downloads unchanged', async ({ page }) => {
+  const buffer = randomBytes(3_000_000);
+  await page.goto('/storage/tiny');
+  await button(page, 'Upload').click();
+  await page
+    .getByLabel('File')
+    .setInputFiles({ name: 'my disc.iso', mimeType: 'application/octet-stream', buffer });
+  await confirm(page);
+  await see(page, /Stopped at \d+ %: .*space/i);
+  await control('resize_disk', 'tiny', '10M');
+  await button(page, 'Resume').click();
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    choose(page, 'my_disc.iso', 'Download'),
+  ]);
+  expect(readFileSync(await download.path()).equals(buffer)).toBe(true);
+
+  await page.getByRole('table').evaluate((table) => {
+    const dataTransfer = new DataTransfer();
+    dataTransfer.items.add(new File(['newer'], 'my disc.iso'));
+    table.dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }));
+  });
+  await see(page, 'my_disc.iso exists and will be replaced');
+  await confirm(page);
+  await see(row(page, 'my_disc.iso'), /^5 B$/);
+});
+
+test('a storage is checked, disabled and removed', async ({ page }) => {
+  await page.goto('/storage');
+  await choose(page, 'tiny', 'Check now');
+  await see(page, 'tiny was checked');
+  await choose(page, 'tiny', 'Disable');
+  await see(row(page, 'tiny'), 'Disabled');
+  await choose(page, 'tiny', 'Enable');
+  await see(row(page, 'tiny'), /^Active/);
+  await choose(page, 'fast', 'Remove');
+  await see(page, /no longer find their volumes: 101 mail, 104 erp/);
+  await confirm(page);
+  await gone(row(page, 'fast'));
+});
