@@ -14,6 +14,10 @@
 
 #define TIMEOUT_S 15L
 
+#if !CURL_AT_LEAST_VERSION(8, 2, 0)
+#define CURLOPT_MAIL_RCPT_ALLOWFAILS CURLOPT_MAIL_RCPT_ALLLOWFAILS
+#endif
+
 /* An option that is refused, such as the demand for TLS, must stop the transfer. */
 #define SET(t, option, value) ((t)->has_failed |= curl_easy_setopt((t)->curl, option, value) != CURLE_OK)
 
@@ -87,6 +91,8 @@ static void prepare_mail(Transfer *t, json_object *target, json_object *message)
         SET(t, CURLOPT_PASSWORD, json_get_string(target, "password"));
         SET(t, CURLOPT_MAIL_FROM, from);
         SET(t, CURLOPT_MAIL_RCPT, t->list);
+        /* One closed mailbox must not keep an alarm from the others, but a test should reveal it. */
+        SET(t, CURLOPT_MAIL_RCPT_ALLOWFAILS, (long) !str_eq(json_get_string(message, "event"), "test"));
         SET(t, CURLOPT_READDATA, t->upload);
         SET(t, CURLOPT_UPLOAD, 1L);
 }

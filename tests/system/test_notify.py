@@ -39,6 +39,12 @@ class Hook(http.server.BaseHTTPRequestHandler):
 
 
 class Mailbox(list):
+    async def handle_RCPT(self, server, session, envelope, address, options):
+        if address.startswith("gone@"):
+            return "550 no such user"
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+
     async def handle_DATA(self, server, session, envelope):
         self.append((envelope.rcpt_tos, email.message_from_bytes(envelope.content, policy=email.policy.strict)))
         return "250 OK"
@@ -141,6 +147,14 @@ class Notify(DaemonTest):
         self.assertIn("[n1] error: storage 'st' can't be used", mail["Subject"])
         self.assertIn("pvesm alarm ack storage-unusable:st@n1", mail.get_content())
         self.assertTrue(mail["Date"].datetime and mail["Message-ID"])
+
+    def test_a_rejected_recipient_does_not_block_the_others(self):
+        mails = self.smtp("mail", "--mode", "insecure", "--mailto", "gone@example.org")
+        self.assert_fails("mail", "550")
+        self.raise_alarm()
+        run_round(self.d)
+        run_round(self.d)
+        self.assertEqual([recipients for recipients, _ in mails], [["a@example.org", "b@example.org"]])
 
     def test_any_text_stays_text_in_a_mail(self):
         mails = self.smtp("mail", "--mode", "insecure")
