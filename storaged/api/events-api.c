@@ -14,7 +14,9 @@
 #include "core/monitor/monitor.h"
 #include "wire/json.h"
 
-#define LISTENERS_MAX 900u /* they must leave connections for other requests */
+#define LISTENERS_MAX 900u     /* they must leave connections for other requests */
+#define LISTENERS_CROWDED 600u /* from here on, a user gets only a share */
+#define USER_SHARE 16u
 
 typedef struct EventStream {
         EventListener listener;
@@ -183,6 +185,37 @@ static void greet(EventStream *s)
                 add_own(s, "reset", ",\"reason\":\"unknown-id\"");
 }
 
+/* A token, USER@REALM!NAME, counts as its user. */
+static size_t user_length(const char *caller)
+{
+        const char *realm = strrchr(caller, '@');
+
+        return realm ? (size_t) (realm - caller) + strcspn(realm, "!") : strlen(caller);
+}
+
+static int check_room(const Request *r, struct storaged_error *err)
+{
+        const Events *events = &r->core->monitor->events;
+        size_t len = user_length(r->user);
+        const EventListener *l;
+        unsigned n = 0;
+
+        if (events->n_listeners < LISTENERS_CROWDED)
+                return 0;
+        if (events->n_listeners >= LISTENERS_MAX)
+                return error_set(err, -EAGAIN, "node '%s' already has %u event streams: use another node",
+                                 r->core->node, LISTENERS_MAX);
+        LIST_FOREACH (l, &events->listeners, entry) {
+                const Request *other = l->userdata;
+
+                n += user_length(other->user) == len && strncmp(other->user, r->user, len) == 0;
+        }
+        if (n >= USER_SHARE)
+                return error_set(err, -EAGAIN, "user '%.*s' already has %u event streams on node '%s': close some",
+                                 (int) len, r->user, n, r->core->node);
+        return 0;
+}
+
 static void listen_to_events(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -192,9 +225,8 @@ static void listen_to_events(Request *r)
 
         if (n >= 0)
                 n = monitor_check(r->core, &err);
-        if (n >= 0 && m->events.n_listeners >= LISTENERS_MAX)
-                n = error_set(&err, -EAGAIN, "node '%s' already has %u event streams: use another node", r->core->node,
-                              LISTENERS_MAX);
+        if (n >= 0)
+                n = check_room(r, &err);
         if (n >= 0) {
                 s->listener = (EventListener) { .wake = on_wake, .userdata = r };
                 n = events_listen(m, &s->listener);

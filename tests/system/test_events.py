@@ -194,6 +194,9 @@ class Rights(DaemonTest):
         print(f"      500 listeners: {cost / 1e6:.1f} MB")
         if not IS_ASAN:
             self.assertLessEqual(cost, 10e6)
+        listeners += [listen(self, ann) for _ in range(100)]
+        self.assertIn("user 'ann@pve' already has 600", ann.request("HEAD", "/events").reason)
+        listeners.append(listen(self, self.d))  # the rest is kept for other users
         for events in listeners:
             events.close()
         wait_until(lambda: b'storaged_event_listeners{node="n1"} 0\n' in self.d.request("GET", "/metrics").body, "the streams are freed", 60, 0.1)
