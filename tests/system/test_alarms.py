@@ -141,6 +141,10 @@ class OneNode(DaemonTest):
             with self.life_of("storage-unresponsive:st@n1"):
                 self.d.pvesm("alarm", "ack", "workers-hang:n1")
                 self.expect("workers-hang:n1", "acknowledged")
+                run_round(self.d)  # what was sent is recorded
+                self.d.kill()
+                run_round(self.start_daemon())
+                self.assertNotIn("ended", self.inbox.events(), "the workers of the last daemon still hang")
                 fs.resume()
             self.expect("workers-hang:n1", "ended")
             self.assertIn("repeated", self.inbox.events("workers-hang:n1"))
@@ -172,6 +176,10 @@ class OneNode(DaemonTest):
             self.assertEqual(self.d.get(f"/nodes/n1/luns/{FIRST}")["n_paths"], 3)
             run_round(self.d)
             self.assertNotIn("ended", self.inbox.events())
+            self.d.stop()
+            san.d = self.start_daemon()
+            run_round(self.d)
+            self.assertNotIn("ended", self.inbox.events(), "a restart does not bring the path back")
             os.rename(self.tmp + "/deleted", device)
             san.fail(0)
 

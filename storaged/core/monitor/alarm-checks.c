@@ -14,6 +14,7 @@
 #include "core/nodes/links.h"
 #include "core/san/lun.h"
 #include "core/storage/storage.h"
+#include "host/abandoned.h"
 #include "wire/json.h"
 
 #define FULL_ERROR_PERCENT 95
@@ -338,7 +339,7 @@ static void check_certificate(Findings *f, const char *which, bool is_known, int
 static void check_node(Findings *f)
 {
         const Core *c = f->monitor->core;
-        unsigned n_hanging = worker_pool_count_abandoned(c->workers);
+        int n_hanging = abandoned_count_all(c->workers, c->paths.run);
         int64_t end = 0;
         bool is_known;
 
@@ -346,9 +347,10 @@ static void check_node(Findings *f)
         check_certificate(f, "https", is_known, end);
         is_known = links_get_certificate_end(c->links, &end) >= 0;
         check_certificate(f, "cluster", is_known, end);
+        f->has_failed |= n_hanging < 0;
         if (n_hanging > 0)
                 suspect(f, &(Problem) { "workers-hang", f->report.node },
-                        "%u worker process(es) on node '%s' hang in the kernel", n_hanging, c->node);
+                        "%d worker process(es) on node '%s' hang in the kernel", n_hanging, c->node);
 }
 
 void findings_deinit(Findings *f)

@@ -3,6 +3,7 @@
 #include "core/monitor/lun-watch.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "core/monitor/fingerprint.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/timer.h"
@@ -10,6 +11,8 @@
 #include "wire/json.h"
 
 #define SETTLE_USEC (200 * USEC_PER_MSEC) /* a lost port is a burst of kernel events */
+#define LOSSES_FILE "%s/lost-paths.json"  /* below /run, so its monotonic times stay valid */
+#define LOSSES_MAX (4u << 20)
 
 static void watched_remove(LunWatch *table, WatchedLun *w)
 {
@@ -21,6 +24,7 @@ static void watched_remove(LunWatch *table, WatchedLun *w)
 static WatchedLun *watched_get(LunWatch *table, const char *wwid)
 {
         WatchedLun *w = strmap_get(&table->by_wwid, wwid);
+        json_object *loss;
 
         if (w || !wwid)
                 return w;
@@ -28,9 +32,49 @@ static WatchedLun *watched_get(LunWatch *table, const char *wwid)
         if (!w)
                 return NULL;
         memcpy(w->wwid, wwid, strlen(wwid) + 1);
+        loss = json_get(table->losses, wwid);
+        w->n_expected = json_get_uint(loss, "paths", 0);
+        w->lost_usec = json_get_uint(loss, "since", 0);
+        w->timeout_s = json_get_uint(loss, "timeout", 0);
         LIST_INSERT_HEAD(&table->items, w, entry);
         strmap_add(&table->by_wwid, &w->by_wwid, w->wwid, w);
         return w;
+}
+
+void lun_watch_init(Monitor *m)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        size_t len;
+
+        if (str_printf(&path, LOSSES_FILE, m->core->paths.run) >= 0 && fs_read_file(path, LOSSES_MAX, &text, &len) >= 0)
+                (void) json_parse(text, len, &m->luns.losses);
+}
+
+/* The next daemon can't see the paths that the kernel has deleted, and would end their alarm. */
+static int save_losses(Monitor *m)
+{
+        AUTO_JSON *losses = json_object_new_object();
+        AUTO(freep) char *path = NULL;
+        const WatchedLun *w;
+        const char *text;
+
+        LIST_FOREACH (w, &m->luns.items, entry) {
+                AUTO_JSON *loss = w->lost_usec ? json_object_new_object() : NULL;
+
+                if (w->lost_usec &&
+                    (json_add_uint(loss, "paths", w->n_expected) < 0 ||
+                     json_add_uint(loss, "since", w->lost_usec) < 0 ||
+                     json_add_uint(loss, "timeout", w->timeout_s) < 0 || json_add(losses, w->wwid, TAKE(loss)) < 0))
+                        return -ENOMEM;
+        }
+        text = losses ? json_text(losses) : NULL;
+        if (!text || str_printf(&path, LOSSES_FILE, m->core->paths.run) < 0)
+                return -ENOMEM;
+        if (m->luns.losses ? json_object_equal(losses, m->luns.losses) : json_object_object_length(losses) == 0)
+                return 0;
+        json_object_put(m->luns.losses);
+        m->luns.losses = TAKE(losses);
+        return fs_write_atomic(path, text, strlen(text), 0600);
 }
 
 void lun_watch_deinit(LunWatch *table)
@@ -39,6 +83,7 @@ void lun_watch_deinit(LunWatch *table)
                 next = LIST_NEXT(w, entry);
                 watched_remove(table, w);
         }
+        json_object_put(TAKE(table->losses));
         strmap_deinit(&table->by_wwid);
         table->timer = sd_event_source_disable_unref(table->timer);
 }
@@ -110,6 +155,7 @@ static int on_settled(sd_event_source *source, uint64_t usec, void *userdata)
 void lun_watch_update(Monitor *m, json_object *inventory)
 {
         json_object *luns = json_get(inventory, "luns");
+        int r;
 
         if (!luns) {
                 if (rounds_are_wanted(m))
@@ -127,4 +173,7 @@ void lun_watch_update(Monitor *m, json_object *inventory)
                 publish(m, w->wwid, NULL);
                 watched_remove(&m->luns, w);
         }
+        r = save_losses(m);
+        if (r < 0)
+                log_warning("can't save the lost paths, so a restart forgets them: %s", strerror(-r));
 }

@@ -21,8 +21,10 @@ typedef struct LunWatch {
         LIST_HEAD(, WatchedLun) items;
         StrMap by_wwid;
         sd_event_source *timer;
+        json_object *losses; /* as saved for the next daemon: {wwid: {paths, since, timeout}}; or NULL */
 } LunWatch;
 
+void lun_watch_init(Monitor *m);
 void lun_watch_deinit(LunWatch *w);
 /* As CoreEvents.luns_changed. */
 void lun_watch_update(Monitor *m, json_object *inventory);

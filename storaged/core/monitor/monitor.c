@@ -24,6 +24,7 @@ int monitor_open(Core *c, const char *worker_path)
         if (r < 0)
                 return r;
         changes_init(m);
+        lun_watch_init(m);
         storage_watch_sync(m);
         relay_resume(m);
         rounds_request(m);
