@@ -173,6 +173,14 @@ class Uploads(HttpsTest):
         self.start_daemon().content("st")
         self.assert_nothing_stored()
 
+    def test_the_stop_timeout_interrupts_an_upload(self):
+        self.d.stop()
+        self.c = Https(self.start_daemon(args=[*HTTPS_ARGS, "--stop-timeout", "1"]), self.token)
+        self.begin(2 * MiB)
+        self.d.stop()
+        self.start_daemon().content("st")
+        self.assert_nothing_stored()
+
     def test_a_stop_waits_for_an_upload_but_not_for_strangers(self):
         c = self.begin(2 * MiB)
         with self.c.tcp() as stranger:
