@@ -52,6 +52,17 @@ class Details(DaemonTest):
         self.assertEqual(([r["volid"] for r in page["data"]], page["total"]), ([lent, held], 4))
         self.assertEqual(self.d.content("st", start=9), [])
 
+    def test_a_disk_that_may_be_in_use_is_not_an_orphan(self):
+        def orphans():
+            return [r["volid"] for r in self.d.content("st", details="guest") if r.get("orphan")]
+        by_path, in_args, by_alias, base, lost = (self.d.alloc("st", vmid, format="raw") for vmid in range(101, 106))
+        self.d.pvesm("template", base)
+        self.guest(f"scsi0: {self.d.path(by_path)},size=1M\nargs: -drive 'file={self.d.path(in_args)}'\n"
+                   f"scsi1: other-{by_alias}\nscsi2: st:104/base-104-disk-0.raw/100/vm-100-disk-1.qcow2\n")
+        self.assertEqual(orphans(), [lost])
+        os.mkdir(self.root + "/etc/pve/nodes/n1/qemu-server/300.conf")
+        self.assertEqual(orphans(), [], "an unreadable configuration may refer to any disk")
+
     def test_details_follow_permissions(self):
         self.guest()
         ann = self.client("PVEAuditor")

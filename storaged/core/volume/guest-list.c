@@ -81,6 +81,18 @@ static int add_volume(const GuestList *l, json_object *guest, const char *vmid, 
         return r < 0 ? r : json_add(l->by_volume, volid, json_object_get(guest));
 }
 
+/* A guest can also use a disk by its path, in `args`, through another storage, or as the base of a linked clone. */
+static int add_mentions(const GuestList *l, const char *text)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        int r = strlist_split(&words, text, " \t\r\n:/,=@'\"");
+
+        for (size_t i = 0; r >= 0 && i < words.n; i++)
+                if (strpbrk(words.items[i], "-."))
+                        r = json_add_bool01(l->mentioned, words.items[i], true);
+        return r;
+}
+
 static int read_one(const Core *c, const GuestList *l, json_object *guest, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
@@ -104,6 +116,8 @@ static int read_one(const Core *c, const GuestList *l, json_object *guest, struc
                 r = guestconf_describe(text, len, name, &volumes);
         if (r >= 0)
                 r = json_add_text(guest, "name", name);
+        if (r >= 0)
+                r = add_mentions(l, text);
         for (size_t i = 0; r >= 0 && i < volumes.n; i++)
                 r = add_volume(l, guest, vmid, volumes.items[i]);
         return r < 0 ? error_set(err, r, "can't read the configuration of guest %s: %s", vmid, fs_strerror(r)) : 0;
@@ -125,8 +139,9 @@ int job_read_guests(Job *j, GuestList *ret, struct storaged_error *err)
         Reading reading = { .list = ret, .guests = guests };
         int r;
 
-        *ret = (GuestList) { json_object_new_object(), json_object_new_object(), json_object_new_object() };
-        if (!guests || !ret->by_vmid || !ret->by_volume || !ret->by_storage)
+        *ret = (GuestList) { json_object_new_object(), json_object_new_object(), json_object_new_object(),
+                             json_object_new_object() };
+        if (!guests || !ret->by_vmid || !ret->by_volume || !ret->by_storage || !ret->mentioned)
                 return error_set(err, -ENOMEM, "out of memory");
         r = job_aside(j, find_all, guests, err);
         while (r >= 0 && reading.n_read < json_count_rows(guests))
@@ -139,6 +154,7 @@ void guest_list_deinit(GuestList *l)
         json_object_put(l->by_vmid);
         json_object_put(l->by_volume);
         json_object_put(l->by_storage);
+        json_object_put(l->mentioned);
         *l = (GuestList) { 0 };
 }
 

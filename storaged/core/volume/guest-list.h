@@ -8,8 +8,10 @@ typedef struct GuestList {
         json_object *by_vmid;    /* {VMID: guest} */
         json_object *by_volume;  /* {VOLID: guest} */
         json_object *by_storage; /* {STORAGE: {VMID: [VOLID]}} */
+        json_object *mentioned;  /* {NAME: 1} for each word in a configuration that may be a disk's name */
 } GuestList;
 
+/* After an error, *ret has what was read until then. */
 int job_read_guests(Job *j, GuestList *ret, struct storaged_error *err);
 void guest_list_deinit(GuestList *l);
 /* Borrowed, or NULL. */

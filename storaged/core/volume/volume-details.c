@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "base/log.h"
 #include "core/config/config.h"
 #include "core/volume/guest-list.h"
 #include "core/volume/lease.h"
@@ -100,7 +101,14 @@ static int read_leases(Core *c, void *data, struct storaged_error *err)
 
 /* --- guests */
 
-static int add_guest(const Listing *l, const GuestList *guests, json_object *row)
+static bool is_mentioned(const GuestList *guests, json_object *row)
+{
+        const char *volname = volname_of(row), *slash = strrchr(volname, '/');
+
+        return json_get(guests->mentioned, slash ? slash + 1 : volname) != NULL;
+}
+
+static int add_guest(const Listing *l, const GuestList *guests, bool is_complete, json_object *row)
 {
         json_object *guest = guest_list_find(guests, json_get_uint(row, "vmid", 0));
 
@@ -108,8 +116,8 @@ static int add_guest(const Listing *l, const GuestList *guests, json_object *row
                 guest = json_get(guests->by_volume, json_get_string(row, "volid"));
         if (guest)
                 return json_add(row, "guest", json_object_get(guest));
-        if (!is_disk(row) || !json_get(row, "vmid") || json_object_object_length(guests->by_vmid) == 0 ||
-            has_lease(l, row))
+        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") ||
+            json_object_object_length(guests->by_vmid) == 0 || has_lease(l, row) || is_mentioned(guests, row))
                 return 0;
         return json_add_bool01(row, "orphan", true);
 }
@@ -119,10 +127,14 @@ static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
         AUTO(guest_list_deinit) GuestList guests = { 0 };
         int r = job_read_guests(j, &guests, err);
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(l->rows); i++)
-                if (add_guest(l, &guests, json_get_row(l->rows, i)) < 0)
+        if (r == -ECANCELED)
+                return r;
+        if (r < 0)
+                log_debug("%s", err->text); /* one unreadable configuration must not hide all volumes */
+        for (size_t i = 0; i < json_count_rows(l->rows); i++)
+                if (add_guest(l, &guests, r >= 0, json_get_row(l->rows, i)) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        return r;
+        return 0;
 }
 
 /* --- snapshots */
