@@ -255,7 +255,7 @@ static int rbdstore_identify(void *self, const struct storaged_identify_spec *sp
         return 0;
 }
 
-/* A trial writes nothing into the pool of another application. */
+/* 1: the pool is for rbd. 0: it has no application. */
 static int check_application(RbdStore *s, STORAGED_ERR)
 {
         char names[1024] = "";
@@ -266,7 +266,7 @@ static int check_application(RbdStore *s, STORAGED_ERR)
                 return ceph_fail(&s->cluster, r, err, "read pool '%s'", s->pool);
         for (const char *name = names; name < names + len && *name; name += strlen(name) + 1)
                 if (strcmp(name, "rbd") == 0)
-                        return 0;
+                        return 1;
         return names[0] ? error_set_param(err, -EINVAL, "pool", "pool '%s' is for %s, not for rbd", s->pool, names) : 0;
 }
 
@@ -293,13 +293,14 @@ static int rbdstore_try_storage(void *self, const struct storaged_identify_spec 
         if (r < 0 || spec->mark != STORAGED_MARK_NONE)
                 return r;
         r = check_application(self, err);
+        /* A removed image leaves rbd_directory and rbd_info, which a repair would take as proof of the pool's use. */
+        ret->has_written = r > 0;
         if (r >= 0)
                 r = rbdstore_status(self, &status, err);
-        if (r >= 0)
+        if (r >= 0 && ret->has_written)
                 r = try_image(self, spec->name, err);
         if (r < 0)
                 return r;
-        ret->has_written = true;
         ret->total_bytes = status.total_bytes;
         ret->avail_bytes = status.avail_bytes;
         (void) snprintf(ret->warning, sizeof(ret->warning), "%s", status.reason);

@@ -30,7 +30,7 @@ const CatalogEntry catalog_entries[] = {
         { "NAME_INVALID", "invalid name '{value}': use letters, digits, '_', '-' and '.', but not '-' or '.' first" },
         { "VMID_INVALID", "invalid VMID '{value}': use 100 to 999999999" },
         { "PATH_INVALID", "invalid path '{value}': expected '/', then letters, digits and '-', '_', '.', '@', '/'" },
-        { "PATH_TAKEN", "storage '{storage}' already keeps the same content in {path}" },
+        { "PATH_TAKEN", "storage '{storage}' already keeps the same content in {value}" },
         { "STORAGE_ID_INVALID", "invalid storage id '{value}': {reason}" },
         { "STORAGE_ID_RULE", "use at least two characters: letters, digits, '-', '_' and '.', with a letter first and "
                              "a letter or digit last" },

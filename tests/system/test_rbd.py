@@ -45,6 +45,17 @@ class Volumes(CephTest):
         pools = self.d.post("/nodes/n1/scan/rbd", monhost="127.0.0.1", keyring=self.admin_keyring())
         self.assertIn((pool, "rbd"), [(r["pool"], r["applications"]) for r in pools])
         self.assertFalse(os.path.exists(self.d.root + "/etc/pve/priv/ceph"))
+        with self.subTest("the pool of another storage"):
+            self.add_rbd(pool=pool, monhost="127.0.0.1")
+            self.assertEqual(trial().get("warning_msg"), {"code": "PATH_TAKEN", "values": {"storage": "kube", "value": pool}})
+        with self.subTest("a pool without an application is only read"):
+            self.mon("osd pool create", pool="unknown", pg_num=1)
+            self.addCleanup(self.mon, "osd pool application enable", pool="unknown", app="rgw")  # ends the health warning
+            objects = "print([o.key for o in cluster.open_ioctx('unknown').list_objects()])"
+            self.python(objects)  # waits until the pool is ready
+            row = trial(pool="unknown")
+            self.assertEqual((self.python(objects).stdout.strip(), row["ok"], row.get("tried")), ("[]", 1, "read"), row)
+            self.assertNotIn("kube", row.get("warning", ""))
 
     def test_a_key_that_comes_later(self):
         """A change of the key alone leaves storage.cfg as it is, and reaches those who use the storage all the same."""

@@ -45,7 +45,10 @@ class Trial(DaemonTest):
 
     def test_the_path_of_another_storage(self):
         self.d.add_dir("st", self.tmp + "/st", content="images")
-        self.assertEqual(self.trial(type="dir", path=self.tmp + "/st")["errors_msg"]["path"]["code"], "PATH_TAKEN")
+        for spelling in ("/st", "/st/", "//st"):
+            self.assertEqual(self.trial(type="dir", path=self.tmp + spelling)["errors_msg"]["path"]["code"], "PATH_TAKEN")
+        for other in ("/s", "/st2", "/s/t", "/st/below"):
+            self.assertEqual(self.trial(type="dir", path=self.tmp + other)["errors"], {})
         self.assertEqual(self.trial(type="dir", path=self.tmp + "/st", content="iso")["ok"], 1)
 
     @needs_root()

@@ -24,6 +24,7 @@
 
 #define CHECK_TIMEOUT_USEC (10 * USEC_PER_SEC)
 #define NO_ID "new-storage"
+#define TWIN_TEXT "storage '%s' already keeps the same content in %s"
 
 typedef struct Trial {
         Config *after;                /* storage.cfg as it would be */
@@ -68,21 +69,72 @@ static bool have_common_node(const StorageConfig *a, const StorageConfig *b)
         return a->nodes.n == 0 || b->nodes.n == 0;
 }
 
-/* Each volume would have two ids, and a lease under one does not protect the other. */
+/* Repeated and trailing slashes don't count. Both may be NULL. */
+static bool is_same_name(const char *a, const char *b)
+{
+        if (!a || !b)
+                return a == b;
+        while (*a || *b) {
+                size_t n = strcspn(a, "/");
+
+                if (n != strcspn(b, "/") || memcmp(a, b, n) != 0)
+                        return false;
+                a += n + strspn(a + n, "/");
+                b += n + strspn(b + n, "/");
+        }
+        return true;
+}
+
+/*
+ * Another storage with the same content and the same values for `keys`. Each volume would have two ids, and a lease
+ * under one does not protect the other.
+ */
+static const StorageConfig *find_twin(const Trial *t, const char *const *keys)
+{
+        for (size_t i = 0; i < t->after->n_storages; i++) {
+                const StorageConfig *other = t->after->storages[i];
+                bool is_twin = other != t->storage && (other->contents & t->storage->contents) &&
+                               have_common_node(other, t->storage);
+
+                for (const char *const *key = keys; is_twin && *key; key++)
+                        is_twin = is_same_name(storage_config_get(other, *key), storage_config_get(t->storage, *key));
+                if (is_twin)
+                        return other;
+        }
+        return NULL;
+}
+
 static void check_path(const Trial *t)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const char *path = storage_config_get(t->storage, "path");
+        const StorageConfig *twin = path ? find_twin(t, (const char *const[]) { "path", NULL }) : NULL;
 
-        for (size_t i = 0; path && i < t->after->n_storages; i++) {
-                const StorageConfig *other = t->after->storages[i];
+        if (!twin)
+                return;
+        (void) error_set_param(&why, -EEXIST, "path", TWIN_TEXT, twin->id, path);
+        verdict_refuse_field(t->verdict, &why);
+}
 
-                if (other == t->storage || !str_eq(storage_config_get(other, "path"), path) ||
-                    !(other->contents & t->storage->contents) || !have_common_node(other, t->storage))
+/* Only a warning: two storages on one pool or export may be meant to differ in their options. */
+static void warn_of_twin(const Trial *t, json_object *row)
+{
+        static const char *const places[][4] = {
+                { "vgname", "thinpool" },
+                { "export", "server" },
+                { "pool", "namespace", "monhost" },
+                { "fs-name", "subdir", "monhost" },
+        };
+
+        for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+                const char *name = storage_config_get(t->storage, places[i][0]);
+                const StorageConfig *twin = name ? find_twin(t, places[i]) : NULL;
+                char text[600];
+
+                if (!twin)
                         continue;
-                (void) error_set_param(&why, -EEXIST, "path", "storage '%s' already keeps the same content in %s",
-                                       other->id, path);
-                verdict_refuse_field(t->verdict, &why);
+                (void) snprintf(text, sizeof(text), TWIN_TEXT, twin->id, name);
+                (void) json_add_string(row, "warning", text);
         }
 }
 
@@ -294,6 +346,7 @@ static int try_on_nodes(Job *j, const Trial *t, struct storaged_error *err)
                     (has_worked(t, a) &&
                      (strlist_adds(&able, a->node) < 0 || json_add_string(row, "identity", "unproved") < 0)))
                         return error_set(err, -ENOMEM, "out of memory");
+                warn_of_twin(t, row);
                 catalog_annotate(row, "warning");
         }
         return able.n > 1 && t->storage->type->sharing != STORAGED_SHARED_NO ? prove(j, t, &able, err) : r;

@@ -63,9 +63,9 @@ export const input: ReasonTexts = {
     "неприпустимий шлях '{value}': очікується '/', далі літери, цифри та '-', '_', '.', '@', '/'",
   ],
   PATH_TAKEN: [
-    "Speicher '{storage}' legt denselben Inhalt schon in {path} ab",
-    "存储 '{storage}' 已在 {path} 中存放相同内容",
-    "сховище '{storage}' вже зберігає такий вміст у {path}",
+    "Speicher '{storage}' legt denselben Inhalt schon in {value} ab",
+    "存储 '{storage}' 已在 {value} 中存放相同内容",
+    "сховище '{storage}' вже зберігає такий вміст у {value}",
   ],
   STORAGE_ID_INVALID: [
     "ungültige Speicher-ID '{value}': {reason}",
