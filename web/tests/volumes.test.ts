@@ -63,7 +63,13 @@ test('a volume is created, resized, renamed, cloned and removed', async ({ page 
   await button(page, 'Cancel').click();
   await choose(page, 'vm-202-disk-0.qcow2', 'Remove');
   await confirm(page, { 'Type vm-202-disk-0.qcow2 to confirm': 'vm-202-disk-0.qcow2' });
-  expect(await control('api', 'GET', '/nodes/n1/storage/fast/content', { vmid: 202 })).toEqual([]);
+  await expect.poll(() => control('api', 'GET', '/nodes/n1/storage/fast/content', { vmid: 202 })).toEqual([]);
+
+  // A dialog does not outlive its volume.
+  await choose(page, 'base-201-disk-0.raw', 'Remove');
+  await page.getByRole('dialog').waitFor();
+  await control('api', 'DELETE', '/nodes/n1/storage/fast/content/201/base-201-disk-0.raw');
+  await gone(page.getByRole('dialog'));
 });
 
 test('an upload resumes after the storage was full, and downloads unchanged', async ({ page }) => {
@@ -72,25 +78,25 @@ test('an upload resumes after the storage was full, and downloads unchanged', as
   await button(page, 'Upload').click();
   await page
     .getByLabel('File')
-    .setInputFiles({ name: 'my disc.iso', mimeType: 'application/octet-stream', buffer });
+    .setInputFiles({ name: 'os 系统.iso', mimeType: 'application/octet-stream', buffer });
   await confirm(page);
   await see(page, /Stopped at \d+ %: .*space/i);
   await control('resize_disk', 'tiny', '10M');
   await button(page, 'Resume').click();
   const [download] = await Promise.all([
     page.waitForEvent('download'),
-    choose(page, 'my_disc.iso', 'Download'),
+    choose(page, 'os_______.iso', 'Download'),
   ]);
   expect(readFileSync(await download.path()).equals(buffer)).toBe(true);
 
   await page.getByRole('table').evaluate((table) => {
     const dataTransfer = new DataTransfer();
-    dataTransfer.items.add(new File(['newer'], 'my disc.iso'));
+    dataTransfer.items.add(new File(['newer'], 'os 驱动.iso'));
     table.dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }));
   });
-  await see(page, 'my_disc.iso exists and will be replaced');
+  await see(page, 'os_______.iso exists and will be replaced');
   await confirm(page);
-  await see(row(page, 'my_disc.iso'), /^5 B$/);
+  await see(row(page, 'os_______.iso'), /^5 B$/);
 });
 
 test('a storage is checked, disabled and removed', async ({ page }) => {

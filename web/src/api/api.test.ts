@@ -1,9 +1,10 @@
 import { QueryObserver } from '@tanstack/react-query';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { path, urlOf } from './client';
 import { isStale } from './invalidation';
 import { hasPrivilege } from './permissions';
 import { queryClient, refresh } from './queries';
+import { finished } from './task';
 
 test('names are encoded in paths and queries', () => {
   expect(urlOf(path`/content/${'s:iso/a?b'}`, { x: 'a&b', on: true, absent: undefined })).toBe(
@@ -42,4 +43,13 @@ test('changes during a request cause exactly one more request', async () => {
   await expect.poll(() => observer.getCurrentResult().data).toBe('new');
   expect(pending).toHaveLength(2);
   unsubscribe();
+});
+
+test('a node that cannot be reached is not taken for a failed task', async () => {
+  const fetch = vi
+    .spyOn(globalThis, 'fetch')
+    .mockResolvedValueOnce(Response.json({ code: 595 }, { status: 500 }))
+    .mockResolvedValueOnce(Response.json({ data: { status: 'stopped', exitstatus: 'OK', result: 7 } }));
+  onTestFinished(() => fetch.mockRestore());
+  expect(await finished('UPID:n2:')).toBe(7);
 });

@@ -20,7 +20,7 @@ export const queryClient = new QueryClient({
 type Options<T> = Pick<UseQueryOptions<T, ApiError>, 'refetchInterval' | 'staleTime' | 'gcTime' | 'enabled'>;
 
 /** Failures that can pass without an event: no answer, a timeout, a node that cannot be reached. */
-const TEMPORARY = [0, 502, 503, 504, 595];
+export const TEMPORARY = [0, 502, 503, 504, 595];
 
 export const apiQuery = <T>(route: string, params: Params = {}) =>
   queryOptions<T, ApiError>({

@@ -1,5 +1,7 @@
 import { reasonText } from '../i18n/reasons';
 import { ApiError, path, request } from './client';
+import { TEMPORARY } from './queries';
+import { session } from './session';
 import type { TaskStatus } from './types';
 
 const RETRY_MS = 1000;
@@ -14,9 +16,11 @@ export async function finished<T = unknown>(answer: unknown): Promise<T> {
     try {
       task = await request<TaskStatus>('GET', route, { wait: 30, seen: task?.seq ?? 0 });
     } catch (error) {
-      // A lost connection says nothing about the task.
-      if (!(error instanceof ApiError) || error.status !== 0) throw error;
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      // These say nothing about the task, and a user who took them for its failure would run it twice.
+      if (!(error instanceof ApiError) || ![401, ...TEMPORARY].includes(error.status)) throw error;
+      do {
+        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      } while (session.get()?.isExpired);
     }
   }
   const outcome = task.exitstatus ?? '';

@@ -49,6 +49,8 @@ export function Menu({ toggle, children }: { toggle: Omit<MenuToggleProps, 'ref'
       onSelect={() => setOpen(false)}
       shouldFocusToggleOnSelect
       shouldFocusFirstItemOnOpen
+      isScrollable
+      maxMenuHeight="calc(100dvh - 9rem)"
       popperProps={{ position: 'end', preventOverflow: true }}
       toggle={(ref) => (
         <MenuToggle ref={ref} isExpanded={isOpen} onClick={() => setOpen(!isOpen)} {...toggle} />

@@ -52,10 +52,7 @@ function useAddForm(type: StorageType) {
   const missing = type.form
     .map(({ property }) => property)
     .filter((name) => !params[name] && (name === 'storage' || propertyOf(type, name)?.required));
-  const add = useChange(
-    () => request<{ storage: string }>('POST', '/storage', params),
-    ({ storage }) => navigate(path`/storage?added=${storage}`),
-  );
+  const add = useChange(() => request<{ storage: string }>('POST', '/storage', params));
   const check = useTrial<AddCheck>(
     '/storage',
     { ...params, 'dry-run': true },
@@ -68,7 +65,8 @@ function useAddForm(type: StorageType) {
     if (obstacle || add.isPending) return;
     // The suggestion would move on to the next free ID as soon as the storage appears.
     set('storage', params.storage ?? '');
-    add.mutate();
+    // Given here, the callback is dropped if the user leaves the form.
+    add.mutate(undefined, { onSuccess: ({ storage }) => navigate(path`/storage?added=${storage}`) });
   }
 
   return { values, set, check, obstacle, add, submit };

@@ -37,15 +37,10 @@ export function RemoveVolume({ site, volume, onClose }: DialogProps) {
       run={() => finished(request('DELETE', site.route + path`/content/${volume.volid}`))}
       command={command(site, 'free', volume.volid)}
     >
+      {!site.storage.isShared && <b>{t('onNode', { node: site.status.node })}</b>}
       <p>{t('removeWarning', { size: size(volume.size ?? 0) })}</p>
       {isDiskContent(volume.content) && !!volume.vmid && (
         <dl className="facts">
-          {!site.storage.isShared && (
-            <div>
-              <dt>{word('node')}</dt>
-              <dd>{site.status.node}</dd>
-            </div>
-          )}
           <dt>{t('guest')}</dt>
           <dd>{guestLabel(volume.guest ?? volume)}</dd>
           <dt>{t('openOn')}</dt>

@@ -88,7 +88,14 @@ function SettingsForm({ id, type, current }: { id: string; type: StorageType; cu
 
 export function Settings({ site: { storage, type } }: { site: Site }) {
   const types = useStorageTypes();
-  const revision = useApi<Revision>(path`/storage/${storage.id}/revision`);
+  const revision = useApi<Revision>(
+    path`/storage/${storage.id}/revision`,
+    {},
+    {
+      // The daemon records the author after the change, so its event can come first.
+      refetchInterval: ({ state }) => (state.data && !state.data.user ? 5000 : false),
+    },
+  );
   if (!type) return <Loaded query={types}>{() => <Empty title={storagesText('noPlugin')} />}</Loaded>;
   return (
     <Loaded query={revision}>

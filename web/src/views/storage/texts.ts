@@ -194,6 +194,12 @@ export const t = catalogue({
   uploadTo: ['Upload to {id}', 'Auf {id} hochladen', '上传到 {id}', 'Завантажити до {id}'],
   uploaded: ['{name} was uploaded', '{name} wurde hochgeladen', '{name} 已上传', '{name} завантажено'],
   file: ['File', 'Datei', '文件', 'Файл'],
+  storedAs: [
+    'It will be stored as {name}.',
+    'Sie wird als {name} gespeichert.',
+    '将保存为 {name}。',
+    'Буде збережено як {name}.',
+  ],
   exists: [
     '{name} exists and will be replaced.',
     '{name} existiert und wird ersetzt.',

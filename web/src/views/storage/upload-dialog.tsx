@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { navigate } from 'wouter/use-browser-location';
+import { isWithin } from '../../frame/address';
 import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
@@ -21,8 +22,9 @@ const EXTENSIONS: Record<string, RegExp> = {
 export const uploadKinds = ({ storage, type }: Site) =>
   type?.operations?.includes('upload') ? storage.content.filter((kind) => kind in EXTENSIONS) : [];
 
-/** The daemon replaces unusual characters in a file's name. */
-const storedName = (file: File) => file.name.replace(/[^\w.-]/g, '_');
+/** The daemon replaces each byte of an unusual character in a file's name. */
+const storedName = (file: File) =>
+  file.name.replace(/[^\w.-]+/g, (text) => '_'.repeat(new TextEncoder().encode(text).length));
 
 export function UploadDialog({
   site,
@@ -37,7 +39,10 @@ export function UploadDialog({
   const [file, setFile] = useState(dropped);
   const [chosen, setChosen] = useState<string>();
   const content = chosen ?? kinds.find((kind) => file && EXTENSIONS[kind]?.test(file.name)) ?? kinds[0] ?? '';
-  const existing = useVolumes(site).data?.find(
+  const volumes = useVolumes(site);
+  // Without the list, a file could be replaced without a warning.
+  const unlisted = volumes.data ? undefined : (volumes.error?.message ?? word('loading'));
+  const existing = volumes.data?.find(
     (volume) => file && volume.content === content && shortName(volume) === storedName(file),
   );
 
@@ -47,7 +52,7 @@ export function UploadDialog({
     // A refusal of the name is better shown here than in the list.
     await askOffset(upload);
     startUpload(upload);
-    navigate(`${site.address}/volumes`);
+    if (isWithin(site.address)) navigate(`${site.address}/volumes`);
   }
 
   return (
@@ -56,7 +61,7 @@ export function UploadDialog({
       verb={t('upload')}
       run={start}
       onClose={onClose}
-      obstacle={site.obstacle('Datastore.AllocateTemplate')}
+      obstacle={site.obstacle('Datastore.AllocateTemplate') ?? unlisted}
     >
       {dropped ? (
         <p>
@@ -74,6 +79,7 @@ export function UploadDialog({
         onChange={setChosen}
         options={kinds.map((value) => ({ value, label: contentLabel(value) }))}
       />
+      {file && storedName(file) !== file.name && <p>{t('storedAs', { name: storedName(file) })}</p>}
       {existing && <StateText state="warning">{t('exists', { name: shortName(existing) })}</StateText>}
     </Dialog>
   );

@@ -34,9 +34,11 @@ function download({ route }: Site, { volid }: Volume) {
 }
 
 /** A volume's menu, and the dialog that was opened from it. */
-export function useVolumeActions(site: Site) {
+export function useVolumeActions(site: Site, volumes?: Volume[]) {
   const [open, setOpen] = useState<{ Form: ComponentType<DialogProps>; volume: Volume }>();
   const denied = site.obstacle('Datastore.Allocate');
+  // The name of a removed volume is given to the next new one.
+  if (open && volumes?.every(({ volid }) => volid !== open.volume.volid)) setOpen(undefined);
 
   const actionsOf = (volume: Volume): Action[] => [
     ...(isDiskContent(volume.content) ? DISK_ACTIONS : []).map(({ feature, Form, mustBeClosed }) => ({

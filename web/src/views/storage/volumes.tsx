@@ -81,7 +81,7 @@ function VolumeTable({ site, tab, query: { data, error }, empty }: TableProps) {
   const base = `${site.address}/${tab}`;
   const addressOf = (name?: string) => `${base}${name ? `/${encodeURIComponent(name)}` : ''}${search}`;
   const open = decodeURIComponent(usePathname().slice(base.length + 1));
-  const { actionsOf, dialog } = useVolumeActions(site);
+  const { actionsOf, dialog } = useVolumeActions(site, data);
   const sorted = useMemo(
     () => data?.map((volume, position) => ({ ...volume, position })).sort(byGuest),
     [data],

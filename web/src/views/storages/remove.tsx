@@ -35,8 +35,9 @@ export function RemoveStorage({ id, onClose }: { id: string; onClose: () => void
   });
 
   async function remove() {
+    const page = location.pathname;
     await request('DELETE', route);
-    if (location.pathname !== '/storage') navigate('/storage');
+    if (page !== '/storage' && page === location.pathname) navigate('/storage');
   }
 
   return (
