@@ -60,20 +60,21 @@ export async function logIn(page: Page, user = setting('USER'), password = setti
 /** Both pages are blank at first. `page` has a ticket; `visitor` has none. */
 export const test = base.extend<{ visitor: Page; page: Page }>({
   visitor: async ({ task }, provide) => {
-    const page = await browser.newPage({
+    const context = await browser.newContext({
       baseURL: setting('URL'),
       viewport: { width: 1280, height: 800 },
       locale: 'en-GB',
       timezoneId: 'UTC',
       reducedMotion: 'reduce',
     });
-    page.setDefaultTimeout(Number(process.env.STORAGED_WEB_DEADLINE ?? 90) * 1000);
+    context.setDefaultTimeout(Number(process.env.STORAGED_WEB_DEADLINE ?? 90) * 1000);
+    const page = await context.newPage();
     const problems = watch(page);
     await provide(page);
     if (task.result?.state === 'fail') {
       await page.screenshot({ path: join(setting('FAILURES'), `${task.name.replace(/\W+/g, '-')}.png`) });
     }
-    await page.close();
+    await context.close();
     expect(problems).toEqual([]);
   },
   page: async ({ visitor }, provide) => {

@@ -50,6 +50,49 @@ test('what was typed survives a restart and an expired login', async ({ page }) 
   expect(await control('api', 'GET', '/storage/fast')).toMatchObject({ content: 'images,iso,snippets' });
 });
 
+test('a tab follows the logout and the logins of another tab', async ({ page }) => {
+  // In a headless browser, all tabs have the focus all the time.
+  const comeBack = () => page.evaluate(() => dispatchEvent(new Event('focus')));
+  await page.goto('/storage/add/nfs');
+  await field(page, 'ID').fill('typed');
+  const other = await page.context().newPage();
+  await other.goto('/storage');
+  await button(other, 'admin@pve').click();
+  await other.getByRole('menuitem', { name: 'Log out' }).click();
+  await button(other, 'Log in').waitFor();
+  await comeBack();
+  await see(page, 'Your login has expired');
+
+  await submitLogin(other);
+  await button(other, 'admin@pve').waitFor();
+  await comeBack();
+  await gone(page.getByRole('dialog'));
+  expect(await field(page, 'ID').inputValue()).toBe('typed');
+
+  await logIn(other, 'tenant@pve');
+  await comeBack();
+  await button(page, 'tenant@pve').waitFor();
+});
+
+test('a slow change does not take the user away from the next page', async ({ page }) => {
+  await page.goto('/storage/add/dir');
+  await field(page, 'Path').fill('/srv/fast/slow');
+  await see(page, 'The check passed.');
+  await page.route('**/json/storage', async (route) => {
+    if (route.request().method() === 'POST')
+      await page.getByRole('heading', { name: 'Tasks', level: 1 }).waitFor();
+    await route.continue();
+  });
+  const answer = page.waitForEvent('requestfinished', (request) => request.method() === 'POST');
+  await button(page, 'Add storage').click();
+  await page.getByRole('link', { name: /^Tasks/ }).click();
+  await answer;
+  await page.getByRole('combobox', { name: 'Find' }).fill('slow');
+  await page.getByRole('option', { name: 'slow' }).waitFor();
+  await control('api', 'DELETE', '/storage/slow');
+  expect(new URL(page.url()).pathname).toBe('/tasks');
+});
+
 test('actions that need more rights are disabled and say why', async ({ visitor: page }) => {
   await logIn(page, 'tenant@pve');
   await button(page, 'Add').and(page.locator('[aria-disabled=true]')).hover();

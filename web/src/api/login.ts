@@ -1,6 +1,9 @@
 import { request } from './client';
-import { beginSession, storedTicket } from './session';
+import { beginSession, expireSession, storedTicket } from './session';
 import type { Ticket } from './types';
+
+/** The last ticket that this tab has received or tried. */
+let knownTicket: string | undefined;
 
 /** Returns the challenge if a second factor is needed. */
 export async function logIn(
@@ -14,6 +17,7 @@ export async function logIn(
     'tfa-challenge': challenge,
   });
   if (answer.NeedTFA) return answer.ticket;
+  knownTicket = answer.ticket;
   beginSession(answer.username, answer.ticket ?? '', answer.CSRFPreventionToken ?? '');
   return undefined;
 }
@@ -22,9 +26,18 @@ export async function logIn(
 export async function renewSession() {
   try {
     const ticket = storedTicket();
+    knownTicket = ticket;
     const user = ticket?.split(':')[1];
     if (ticket && user) await logIn(decodeURIComponent(user), ticket);
   } catch {
     // A refusal leads to the login form; after any other failure the old ticket is still good.
   }
+}
+
+/** Tabs share the cookie, so another one may have logged in, logged out or changed the user. */
+export function followOtherTabs() {
+  const ticket = storedTicket();
+  if (!ticket) expireSession();
+  else if (ticket !== knownTicket) void renewSession();
+  knownTicket = ticket;
 }
