@@ -11,12 +11,12 @@ import { TextField } from '../../parts/field';
 import { matches } from '../../parts/search';
 import { Marks, Named } from '../../parts/state';
 import { useRescan } from '../san/lun-actions';
-import { arrayName, hasAlias, lunName, worstOf, wwidEnd } from '../san/model';
+import { lunName, worstOf, wwidEnd } from '../san/model';
 import { lunPage, MODIFY } from '../san/queries';
 import { tellContent } from '../san/sentences';
 import { t as sanText } from '../san/texts';
 import type { San } from '../san/types';
-import { candidates, hasData, type Candidate, type Draft } from './model';
+import { candidates, confirmation, hasData, type Candidate, type Draft } from './model';
 import { t } from './texts';
 
 /** Longer lists get a filter, so that Next stays in sight. */
@@ -32,7 +32,7 @@ interface Props {
 const columnsOf = ({ draft, change }: Props): Column<Candidate>[] => [
   {
     title: 'LUN',
-    width: 30,
+    width: 34,
     cell: ({ lun, refusal }) => (
       <label className="lun-choice">
         <input
@@ -42,7 +42,7 @@ const columnsOf = ({ draft, change }: Props): Column<Candidate>[] => [
           checked={lun.wwid === draft.wwid}
           onChange={() => change({ wwid: lun.wwid, erase: undefined })}
         />
-        <Named name={lunName(lun)} what={hasAlias(lun) ? `…${wwidEnd(lun.wwid)}` : arrayName(lun)} />
+        <Named name={lunName(lun)} what={<code>{lun.wwid}</code>} />
       </label>
     ),
   },
@@ -118,10 +118,10 @@ export function LunStep(props: Props) {
       {chosen && hasData(chosen) && (
         <TextField
           name="wipe-signature"
-          label={t('confirm', { digits: wwidEnd(chosen.wwid) })}
+          label={t('confirm', { digits: wwidEnd(chosen) })}
           help={t('confirmHelp', { content: tellContent(chosen) })}
           value={draft.erase?.typed ?? ''}
-          onChange={(typed) => change({ erase: { typed, signature: chosen.signature } })}
+          onChange={(typed) => change({ erase: confirmation(chosen, typed) })}
         />
       )}
     </>

@@ -45,7 +45,10 @@ export function LunWizard() {
                   san={san}
                   draft={draft}
                   change={(changes) => setDraft({ ...draft, ...changes })}
-                  onStart={setUpid}
+                  onStart={(started) => {
+                    setDraft({ ...draft, erase: undefined });
+                    setUpid(started);
+                  }}
                 />
               )}
             </Loaded>

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
 import { exampleSan } from '../san/example';
-import { candidates, missingIn, paramsOf, type Draft } from './model';
+import { withEnds } from '../san/model';
+import { candidates, confirmation, missingIn, paramsOf, type Draft } from './model';
 
-const ext4 = { ...exampleSan().lun(1), content: 'filesystem', signature: 'ext4' };
+const ext4 = { ...exampleSan().lun(1), end: '000001', content: 'filesystem', signature: 'ext4' };
 const draft: Draft = { wwid: ext4.wwid, vgname: 'ibm', content: ['images'] };
-const confirmed = { ...draft, erase: { typed: '000001', signature: 'ext4' } };
+const confirmed = { ...draft, erase: confirmation(ext4, '000001') };
 
 test('usable LUNs come first, the others say why not', () => {
   const { san, lun } = exampleSan({ luns: 5 });
@@ -22,7 +23,7 @@ test('usable LUNs come first, the others say why not', () => {
 });
 
 test('erasing takes the end of the WWID', () => {
-  const mistyped = { ...draft, erase: { typed: '000002', signature: 'ext4' } };
+  const mistyped = { ...draft, erase: confirmation(ext4, '000002') };
   expect(missingIn('lun', mistyped, ext4)).toMatch(/Confirm/);
   expect(paramsOf(mistyped)).not.toHaveProperty('force');
   expect(missingIn('lun', confirmed, ext4)).toBeUndefined();
@@ -36,4 +37,16 @@ test('a confirmation does not cover data that appeared later', () => {
 test('the ID follows the name of the group until it is edited', () => {
   expect(paramsOf(draft).storage).toBe('ibm');
   expect(missingIn('storage', { ...draft, storage: '' }, ext4)).toBe('Enter a name');
+});
+
+test('a confirmation fits one LUN only, even if all WWIDs end alike', () => {
+  const luns = withEnds(
+    ['3600c0ff000446ebe2901736a01000000', '3600c0ff00052098834d1c16001000000'].map((wwid) => ({
+      ...ext4,
+      wwid,
+    })),
+  );
+  const erased = (typed: string) => luns.map((lun) => confirmation(lun, typed).signature);
+  expect(erased('000000')).toEqual([undefined, undefined]);
+  expect(erased('a01000000')).toEqual(['ext4', undefined]);
 });

@@ -9,7 +9,7 @@ export type Step = (typeof STEPS)[number];
 
 export interface Draft {
   wwid: string;
-  /** What the user typed to allow erasing, and the signature that the LUN had at that moment. */
+  /** What the user typed to allow erasing and, if it was right, the signature that the LUN had at that moment. */
   erase?: { typed: string; signature?: string };
   vgname: string;
   /** Follows the name of the volume group until it is edited. */
@@ -54,8 +54,12 @@ export function candidates(san: San): Candidate[] {
 }
 
 /** Only what the user has seen and confirmed is erased, not data that appeared on the LUN afterwards. */
-export const signatureToErase = ({ wwid, erase }: Draft) =>
-  erase?.typed === wwidEnd(wwid) ? erase.signature : undefined;
+export const confirmation = (lun: Lun, typed: string) => ({
+  typed,
+  signature: typed === wwidEnd(lun) ? lun.signature : undefined,
+});
+
+export const signatureToErase = (draft: Draft) => draft.erase?.signature;
 
 /** What the user still has to answer in this step. */
 export function missingIn(step: Step, draft: Draft, lun: Lun | undefined): string | undefined {

@@ -1,6 +1,7 @@
 import { list, size } from '../../i18n/format';
 import { StateText } from '../../parts/state';
 import { arrayName, lunName } from '../san/model';
+import { tellContent } from '../san/sentences';
 import type { Lun } from '../san/types';
 import { contentLabel } from '../storages/model';
 import { hasData, storageId, type Draft } from './model';
@@ -21,9 +22,15 @@ export function Plan({ draft, lun, locking, answered }: Props) {
       <h2>{t('plan')}</h2>
       <StateText
         state={erases ? 'warning' : lun ? 'ok' : 'pending'}
-        why={erases ? t('erases') : lun && `${size(lun.size)}, ${arrayName(lun)}`}
+        why={erases ? `${tellContent(lun)}. ${t('erases')}` : lun && `${size(lun.size)}, ${arrayName(lun)}`}
       >
-        LUN {lun && lunName(lun)}
+        LUN{' '}
+        {lun && (
+          <>
+            {lunName(lun)}
+            <small>{lun.wwid}</small>
+          </>
+        )}
       </StateText>
       <StateText
         state={answered > 1 ? 'ok' : 'pending'}

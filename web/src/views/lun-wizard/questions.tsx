@@ -113,6 +113,8 @@ export function Questions({ san, draft, change, onStart }: Props) {
           </Button>
           <ActionButton
             type="submit"
+            // A double click on Next must not answer the following step, too.
+            onClick={(event) => event.detail > 1 && event.preventDefault()}
             form={FORM_ID}
             variant={erases ? 'danger' : 'primary'}
             obstacle={obstacle}

@@ -73,10 +73,10 @@ export const t = catalogue({
     'Не готовий на {nodes}',
   ],
   confirm: [
-    "Type the WWID's last 6 digits to erase it: {digits}",
-    'Zum Löschen die letzten 6 Stellen der WWID eingeben: {digits}',
-    '输入 WWID 的最后 6 位以擦除：{digits}',
-    'Щоб стерти, введіть останні 6 знаків WWID: {digits}',
+    'Type the end of the WWID to erase it: {digits}',
+    'Zum Löschen das Ende der WWID eingeben: {digits}',
+    '输入 WWID 的末尾以擦除：{digits}',
+    'Щоб стерти, введіть кінець WWID: {digits}',
   ],
   confirmHelp: [
     "On it: {content}. This can't be taken back.",
@@ -148,5 +148,6 @@ export const t = catalogue({
     'Уже створено: група томів {vg}.',
   ],
   resume: ['Continue', 'Fortsetzen', '继续', 'Продовжити'],
+  forget: ['Leave it as it is', 'So belassen', '保持现状', 'Залишити як є'],
   undo: ['Take back', 'Rückgängig machen', '撤销', 'Скасувати зміни'],
 });

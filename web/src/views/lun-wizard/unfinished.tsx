@@ -1,4 +1,4 @@
-import { path, request, useApi, useChange, useObstacle } from '../../api';
+import { finished, path, request, useApi, useChange, useObstacle } from '../../api';
 import { reasonText } from '../../i18n/reasons';
 import { ActionButton } from '../../parts/actions';
 import { ErrorNote } from '../../parts/feedback';
@@ -20,6 +20,7 @@ function Stalled({ setup: { storage, made, error, error_msg }, onStart }: Props 
     (method: 'POST' | 'DELETE') => request<string>(method, SETUPS + path`/${storage}`),
     onStart,
   );
+  const forget = useChange(() => finished(request('DELETE', SETUPS + path`/${storage}`, { keep: true })));
   return (
     <section className="panel">
       <h2>
@@ -30,13 +31,16 @@ function Stalled({ setup: { storage, made, error, error_msg }, onStart }: Props 
       {made.map(({ id }) => (
         <p key={id}>{t('made', { vg: id })}</p>
       ))}
-      <ErrorNote error={change.error} />
+      <ErrorNote error={change.error ?? forget.error} />
       <div className="ways">
         <ActionButton variant="secondary" obstacle={obstacle} onClick={() => change.mutate('POST')}>
           {t('resume')}
         </ActionButton>
         <ActionButton variant="link" obstacle={obstacle} onClick={() => change.mutate('DELETE')}>
           {t('undo')}
+        </ActionButton>
+        <ActionButton variant="link" obstacle={obstacle} onClick={() => forget.mutate()}>
+          {t('forget')}
         </ActionButton>
       </div>
     </section>

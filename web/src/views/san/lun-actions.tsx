@@ -22,8 +22,9 @@ const allow = (wwid: string, alias?: string) => request('PUT', path`/cluster/mul
 
 /** Starts a resize or a removal, and shows its steps on the LUN's page. */
 export async function startJob(method: 'PUT' | 'DELETE', wwid: string) {
+  const startedOn = location.pathname;
   const upid = await request<string>(method, lunRoute(wwid));
-  navigate(path`/san/${wwid}?task=${upid}`);
+  if (location.pathname === startedOn) navigate(path`/san/${wwid}?task=${upid}`);
 }
 
 export const useRescan = () => useChange(() => finished(request('POST', '/cluster/luns')));
@@ -60,10 +61,13 @@ function Remove({ lun, onClose }: DialogProps) {
       run={() => startJob('DELETE', lun.wwid)}
       onClose={onClose}
       danger
-      typeToConfirm={lun.content === 'none' ? undefined : wwidEnd(lun.wwid)}
+      typeToConfirm={lun.content === 'none' ? undefined : wwidEnd(lun)}
       command={['pvesm', 'lun', 'remove', lun.wwid]}
     >
       <p>{t('removeHelp')}</p>
+      <p>
+        WWID: <code>{lun.wwid}</code>
+      </p>
       <p>
         {word('content')}: {tellContent(lun)}
       </p>

@@ -13,7 +13,7 @@ import { useTasks } from '../tasks/queries';
 import { TaskPanel } from '../tasks/task-panel';
 import { startJob, useLunActions } from './lun-actions';
 import { LunPaths } from './lun-paths';
-import { arrayName, isFree, lunName, wwidEnd } from './model';
+import { arrayName, isFree, lunName } from './model';
 import { MODIFY, useSan } from './queries';
 import { SanIssues } from './san-issues';
 import { t } from './texts';
@@ -69,7 +69,7 @@ export function LunPage() {
   const upid = running?.upid ?? started;
   const lun = query.data?.luns.find((lun) => lun.wwid === wwid);
   const removal = query.data?.removals?.find((removal) => removal.wwid === wwid);
-  const name = lun ? lunName(lun) : `…${wwidEnd(wwid)}`;
+  const name = lun ? lunName(lun) : wwid;
   const actions = lun && (
     <>
       {isFree(lun) && (

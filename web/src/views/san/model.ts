@@ -13,10 +13,19 @@ export function isOnSan(lun: Lun): boolean {
 
 export const hasAlias = (lun: Lun) => !!lun.name && lun.name !== lun.wwid;
 
-/** The LUNs of one array differ in the last digits of their WWIDs. */
-export const wwidEnd = (wwid: string) => wwid.slice(-6);
+const MIN_DIGITS = 6;
 
-export const lunName = (lun: Lun) => (lun.name && hasAlias(lun) ? lun.name : `…${wwidEnd(lun.wwid)}`);
+/** Gives each LUN an end of its WWID that no other has. On some arrays all WWIDs end in the same digits. */
+export function withEnds(luns: Lun[]): Lun[] {
+  const count = (digits: number) => new Set(luns.map(({ wwid }) => wwid.slice(-digits))).size;
+  let digits = MIN_DIGITS;
+  while (count(digits) < count(Infinity)) digits++;
+  return luns.map((lun) => ({ ...lun, end: lun.wwid.slice(-digits) }));
+}
+
+export const wwidEnd = (lun: Lun) => lun.end ?? lun.wwid;
+
+export const lunName = (lun: Lun) => (lun.name && hasAlias(lun) ? lun.name : `…${wwidEnd(lun)}`);
 
 export const arrayName = (lun: Lun) => [lun.vendor, lun.product].filter(Boolean).join(' ');
 

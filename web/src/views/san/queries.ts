@@ -1,6 +1,6 @@
 import { useMemo } from 'react';
 import { path, useApi } from '../../api';
-import { cellsOf, isBad, isOnSan, worstOf } from './model';
+import { cellsOf, isBad, isOnSan, withEnds, worstOf } from './model';
 import type { LunDetail, NodePorts, San } from './types';
 
 /** What changing a LUN takes. */
@@ -11,7 +11,10 @@ export const lunRoute = (wwid: string) => path`/cluster/luns/${wwid}`;
 
 export function useSan() {
   const { data, error } = useApi<San>('/cluster/luns', { summary: true });
-  return { data: useMemo(() => data && { ...data, luns: data.luns.filter(isOnSan) }, [data]), error };
+  return {
+    data: useMemo(() => data && { ...data, luns: withEnds(data.luns.filter(isOnSan)) }, [data]),
+    error,
+  };
 }
 
 export const useLun = (wwid: string | undefined) => useApi<LunDetail>(wwid ? lunRoute(wwid) : undefined);
