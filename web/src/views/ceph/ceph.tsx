@@ -28,7 +28,7 @@ export function CephPage() {
         actions={
           <>
             {chooser}
-            <CreatePoolButton storage={source.storage} variant="secondary" />
+            <CreatePoolButton key={source.storage} storage={source.storage} variant="secondary" />
           </>
         }
       >

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { openChecks, upMarks, verdict } from './model';
-import { sourcesOf } from './sources';
+import { chooseSource, sourcesOf } from './sources';
 import type { Check } from './types';
 
 const check = (code: string, more: Partial<Check> = {}): Check => ({
@@ -55,4 +55,10 @@ test('storages with the same monitors are on one cluster', () => {
       { storage: 'd', digest: '', type: 'dir' },
     ]),
   ).toEqual([{ storages: ['c'] }, { storage: 'a', storages: ['a', 'b'] }]);
+});
+
+test('a storage that is gone does not lead to another cluster', () => {
+  const own = { storages: ['a'] };
+  expect(chooseSource([own], '')).toBe(own);
+  expect(chooseSource([own], 'removed')).toBeUndefined();
 });

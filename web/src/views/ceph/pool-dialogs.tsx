@@ -97,6 +97,7 @@ export function EditPool({ pool, storage, onClose }: Props & { pool: Pool }) {
       title={title}
       verb={title}
       onClose={onClose}
+      danger={Number(size) < pool.size || Number(minimum) < pool.min_size}
       command={command('set', pool.pool_name, params)}
       run={() => finished(request('PUT', poolRoute(pool.pool_name), params))}
     >

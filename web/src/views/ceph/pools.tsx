@@ -51,10 +51,16 @@ export function PoolsPage() {
   const storage = source?.storage;
   const query = useApi<Pool[]>(source && `${CEPH}/pool`, { storage }, POLLED);
   const obstacle = useObstacle()(MODIFY);
-  const [open, setOpen] = useState<{ Form: typeof EditPool; pool: Pool }>();
+  // A dialog stays with its cluster: another one may have a pool of the same name.
+  const [open, setOpen] = useState<{ Form: typeof EditPool; pool: Pool; storage?: string }>();
   const actions = (pool: Pool) => [
-    { label: word('edit'), obstacle, run: () => setOpen({ Form: EditPool, pool }) },
-    { label: `${word('remove')}…`, obstacle, isDanger: true, run: () => setOpen({ Form: RemovePool, pool }) },
+    { label: word('edit'), obstacle, run: () => setOpen({ Form: EditPool, pool, storage }) },
+    {
+      label: `${word('remove')}…`,
+      obstacle,
+      isDanger: true,
+      run: () => setOpen({ Form: RemovePool, pool, storage }),
+    },
   ];
   if (!source) return <NoCeph />;
   return (
@@ -65,7 +71,7 @@ export function PoolsPage() {
         actions={
           <>
             {chooser}
-            <CreatePoolButton storage={storage} />
+            <CreatePoolButton key={storage} storage={storage} />
           </>
         }
       />
@@ -82,7 +88,7 @@ export function PoolsPage() {
             />
           )}
         </Loaded>
-        {open && <open.Form pool={open.pool} storage={storage} onClose={() => setOpen(undefined)} />}
+        {open && <open.Form pool={open.pool} storage={open.storage} onClose={() => setOpen(undefined)} />}
       </PageSection>
     </>
   );

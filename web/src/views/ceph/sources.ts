@@ -31,6 +31,10 @@ export function sourcesOf(definitions: Definition[]): Source[] {
   return [...byMonitors.values()];
 }
 
+/** Never another cluster in place of the one that the address names. */
+export const chooseSource = (sources: Source[], wanted: string) =>
+  sources.find(({ storages }) => !wanted || storages.includes(wanted));
+
 export const useSources = () => sourcesOf(useApi<Definition[]>('/storage').data ?? []);
 
 export const useHealth = (source: Source | undefined, options?: typeof POLLED) =>

@@ -2,7 +2,7 @@ import { useState } from 'react';
 import { path } from '../../api';
 import { useQueryParam } from '../../parts/query';
 import { ToggleGroup, ToggleGroupItem } from '../../pf';
-import { POLLED, useHealth, useSources } from './sources';
+import { chooseSource, POLLED, useHealth, useSources } from './sources';
 import { t } from './texts';
 
 const OWN = { storages: [] };
@@ -16,7 +16,7 @@ export function useCeph() {
   if (!own.isPending && lacksOwn !== (own.error?.status === 404)) setLacksOwn(!lacksOwn);
 
   const sources = useSources().filter(({ storages }) => storages.length > 0 || !lacksOwn);
-  const source = sources.find(({ storages }) => storages.includes(wanted)) ?? sources[0];
+  const source = chooseSource(sources, wanted);
   const chooser = sources.length > 1 && (
     <ToggleGroup aria-label={t('cluster')}>
       {sources.map(({ storage }) => (
