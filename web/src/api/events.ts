@@ -36,8 +36,13 @@ function applyBatch() {
   setTimeout(applyBatch, BATCH_MS);
 }
 
-export function applyEvent(type: EventType, data: { storage?: string }) {
+export function applyEvent(type: EventType, data: { storage?: string; type?: string; status?: string }) {
   if (type === 'status') statuses.set(keyOf(data as StorageStatus), data as StorageStatus);
   noteChange(type, data.storage);
+  // No other event tells that a LUN's journal or a Ceph pool has changed.
+  if (type === 'task' && data.status === 'stopped') {
+    if (data.type?.startsWith('lun')) noteChange('lun');
+    if (data.type?.startsWith('ceph')) noteChange('health');
+  }
   if (!isPausing) applyBatch();
 }

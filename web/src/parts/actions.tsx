@@ -26,16 +26,20 @@ export function ActionButton({
   ...props
 }: Omit<ButtonProps, 'ref'> & { obstacle?: string; to?: string }) {
   const button = useRef<HTMLButtonElement>(null);
+  // The reason may arrive after the focus, which the tooltip itself would miss.
+  const [hasFocus, setFocus] = useState(false);
   return (
     <>
       <Button
         ref={button}
         onClick={to ? () => navigate(to) : undefined}
+        onFocus={({ target }) => setFocus(target.matches(':focus-visible'))}
+        onBlur={() => setFocus(false)}
         {...props}
         isAriaDisabled={!!obstacle || props.isLoading || props.isAriaDisabled}
         aria-description={obstacle}
       />
-      {obstacle && <Tooltip triggerRef={button} content={obstacle} aria="none" />}
+      {obstacle && <Tooltip triggerRef={button} content={obstacle} aria="none" isVisible={hasFocus} />}
     </>
   );
 }

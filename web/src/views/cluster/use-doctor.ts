@@ -1,11 +1,14 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { request, useCluster, type ApiError } from '../../api';
 import { useStorageRows } from '../storages/use-storages';
+import { problemsOf } from './model';
 import type { Finding } from './types';
+
+const RECHECK_MS = 30_000;
 
 /**
  * The doctor tries every storage, which itself causes events. So it is not asked after each event,
- * but when a node or a storage gets into trouble or out of it.
+ * but when a node or a storage gets into trouble or out of it, and regularly while it finds a problem.
  */
 export function useDoctor(route: string, enabled = true) {
   const { nodes } = useCluster();
@@ -19,6 +22,7 @@ export function useDoctor(route: string, enabled = true) {
     enabled: enabled && nodes.length > 0 && storages.isFetched,
     placeholderData: keepPreviousData,
     refetchOnWindowFocus: false,
+    refetchInterval: ({ state }) => (state.error || problemsOf(state.data ?? []).length > 0) && RECHECK_MS,
     gcTime: 0,
   });
 }
