@@ -18,6 +18,7 @@ check-web: all web ## tests of the web interface, in Chromium
 
 soak-tests: $(if $(HAVE_NPM),web)
 check-programs: $(if $(HAVE_NPM),web web-types)
+soak-lab: $(if $(HAVE_NPM),web)
 lint: $(if $(HAVE_NPM),web-types)
 
 $(WEB_MODULES): web/package-lock.json

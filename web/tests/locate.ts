@@ -2,10 +2,15 @@ import type { Locator, Page } from 'playwright-core';
 
 type Scope = Page | Locator;
 
-export const button = (scope: Scope, name: string) => scope.getByRole('button', { name, exact: true });
-export const link = (scope: Scope, name: string) => scope.getByRole('link', { name, exact: true });
-export const field = (scope: Scope, name: string) => scope.getByRole('textbox', { name, exact: true });
+export const button = (scope: Scope, name: string | RegExp) =>
+  scope.getByRole('button', { name, exact: true });
+export const link = (scope: Scope, name: string | RegExp) => scope.getByRole('link', { name, exact: true });
+export const field = (scope: Scope, name: string | RegExp) =>
+  scope.getByRole('textbox', { name, exact: true });
 export const row = (page: Page, name: string) => page.getByRole('row').filter({ has: link(page, name) });
+export const rowWith = (scope: Scope, hasText: string) => scope.getByRole('row').filter({ hasText });
+export const region = (scope: Scope, name: string) => scope.getByRole('region', { name, exact: true });
+export const problems = (page: Page) => page.getByRole('list', { name: 'Needs attention' });
 export const see = (scope: Scope, text: string | RegExp) => scope.getByText(text).first().waitFor();
 export const gone = (locator: Locator) => locator.waitFor({ state: 'detached' });
 
