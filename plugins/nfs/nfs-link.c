@@ -19,6 +19,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #include <nfsc/libnfs-raw.h>
 #include <nfsc/libnfs-raw-mount.h>
@@ -118,9 +121,36 @@ static int find_ports(Link *l, uint32_t version, uint64_t deadline_ms, uint16_t 
         return 0;
 }
 
+/* LeakSanitizer is told about the leak in set_client_name(), which only libnfs could avoid. */
+static struct nfs_context *init_context(void)
+{
+#ifdef __SANITIZE_ADDRESS__
+        struct nfs_context *nfs;
+
+        __lsan_disable();
+        nfs = nfs_init_context();
+        __lsan_enable();
+        return nfs;
+#else
+        return nfs_init_context();
+#endif
+}
+
+/*
+ * libnfs names an NFSv4 client by its process id and the time in seconds. Nodes that boot alike and connect together
+ * get the same name, and the server takes each for a restart of the other. libnfs leaks the name that this replaces.
+ */
+static void set_client_name(struct nfs_context *nfs)
+{
+        char name[64];
+
+        (void) snprintf(name, sizeof(name), "storaged %08x%08x%08x", arc4random(), arc4random(), arc4random());
+        nfs4_set_client_name(nfs, name);
+}
+
 static struct nfs_context *new_context(uint32_t version, uint16_t port, uint16_t mount_port)
 {
-        struct nfs_context *nfs = nfs_init_context();
+        struct nfs_context *nfs = init_context();
         struct nfs_url *url;
         char text[128];
 
@@ -135,6 +165,8 @@ static struct nfs_context *new_context(uint32_t version, uint16_t port, uint16_t
                 return NULL;
         }
         nfs_destroy_url(url);
+        if (version == 4)
+                set_client_name(nfs);
         nfs_set_autoreconnect(nfs, 0);
         nfs_set_dircache(nfs, 0);
         return nfs;

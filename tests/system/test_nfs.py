@@ -6,8 +6,11 @@ Runs in a network and mount namespace of its own: NFSv3 needs a portmapper, and 
 """
 import json
 import os
+import pathlib
+import re
 import socket
 import statistics
+import subprocess
 import sys
 import time
 import unittest
@@ -266,6 +269,21 @@ class NfsV4(Nfs):
     def setUp(self):
         super().setUp()
         self.options = f"vers=4,port={self.server.state['port']}"
+
+    @needs_program("strace")
+    def test_each_connection_has_its_own_client_name(self):
+        """libnfs' default, process id and time, can be the same on two nodes."""
+        trace = pathlib.Path(self.tmp, "trace")
+        with subprocess.Popen(["strace", "-f", "-s", "400", "-o", trace, "-p", str(self.d.pid)], stderr=subprocess.PIPE) as strace:
+            try:
+                self.assertIn(b"attached", strace.stderr.readline())
+                self.define("one", "two")
+                self.d.pvesm("list", "one", check=False)
+                self.d.pvesm("list", "two", check=False)
+                wait_until(lambda: len(set(re.findall("storaged [0-9a-f]{24}", trace.read_text()))) >= 2, "two names were sent", 60)
+            finally:
+                strace.terminate()
+        self.assertNotIn("Libnfs pid", trace.read_text())
 
 
 @needs_root()
