@@ -81,6 +81,19 @@ static int code_of(int status)
         }
 }
 
+/* For an invalid parameter, `message` is a fixed phrase and `errors` has the reason. */
+static const char *reason_of(json_object *refusal)
+{
+        json_object *errors = json_get(refusal, "errors");
+
+        if (json_object_is_type(errors, json_type_object) && json_object_object_length(errors) > 0) {
+                struct json_object_iterator first = json_object_iter_begin(errors);
+
+                return json_object_get_string(json_object_iter_peek_value(&first));
+        }
+        return json_get_string(refusal, "message");
+}
+
 static void take_answer(NodeAnswer *answer, int status, const char *body, size_t len)
 {
         const char *message;
@@ -91,7 +104,7 @@ static void take_answer(NodeAnswer *answer, int status, const char *body, size_t
                                  status);
                 return;
         }
-        message = json_get_string(o, "message");
+        message = reason_of(o);
         if (status == 200)
                 answer->data = json_object_get(json_get(o, "data"));
         else
