@@ -217,7 +217,7 @@ uint64_t guard_get_silence_usec(void)
                 Lane *l = &guard.lanes[i];
 
                 (void) pthread_mutex_lock(&l->mutex);
-                if (l->job && now - l->begun_usec > longest)
+                if (l->job && now > l->begun_usec + longest) /* another thread may have begun it after `now` */
                         longest = now - l->begun_usec;
                 (void) pthread_mutex_unlock(&l->mutex);
         }

@@ -197,6 +197,28 @@ static void a_waiting_caller_does_not_sleep_until_its_timeout(void **state)
         }
 }
 
+static void *call_often(void *userdata)
+{
+        for (int i = 0; i < 500; i++)
+                (void) call_once(NULL);
+        atomic_store((atomic_bool *) userdata, true);
+        return NULL;
+}
+
+static void a_call_that_has_just_begun_is_not_silence(void **state)
+{
+        atomic_bool is_done = false;
+        bool has_wrapped = false;
+        pthread_t other;
+
+        (void) state;
+        assert_int_equal(pthread_create(&other, NULL, call_often, &is_done), 0);
+        while (!atomic_load(&is_done))
+                has_wrapped |= guard_get_silence_usec() > INT64_MAX;
+        assert_int_equal(pthread_join(other, NULL), 0);
+        assert_false(has_wrapped);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -205,6 +227,7 @@ int main(void)
                 cmocka_unit_test(hang_costs_one_timeout_and_recovers),
                 cmocka_unit_test(reads_continue_while_a_write_hangs),
                 cmocka_unit_test(a_waiting_caller_does_not_sleep_until_its_timeout),
+                cmocka_unit_test(a_call_that_has_just_begun_is_not_silence),
                 cmocka_unit_test(a_bare_directory_is_not_the_cluster),
         };
 
