@@ -66,7 +66,7 @@ class OneNode(DaemonTest):
             events.expect("task", upid=upid, status="running", user="root@pam")
             with server.accept()[0] as stream:
                 stream.sendall(struct.pack("<Q", 32 * MiB) + b"x" * 16 * MiB)
-                self.assertEqual(events.expect("task", lambda task: "progress" in task, upid=upid)["progress"]["total"], 32 * MiB)
+                self.assertEqual(events.expect("task", lambda task: task.get("progress", {}).get("total"), upid=upid)["progress"]["total"], 32 * MiB)
                 stream.sendall(b"x" * 16 * MiB)
             events.expect("task", upid=upid, status="stopped", exitstatus="OK")
             events.expect("status", storage="st", used=32 * MiB)
