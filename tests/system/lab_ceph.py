@@ -48,7 +48,8 @@ class Memory(CephCase):
 
     def test_1_pool_without_an_application_is_warned_of(self):
         ceph.make_pools(self.lab, [self.POOL], application=None)
-        self.tell("before", f"an empty pool: {ceph.wait_healthy(self.lab)}")
+        before = ceph.wait_healthy(self.lab) if ceph.release() < 18 else ceph.wait_checks(self.lab, has=["POOL_APP_NOT_ENABLED"])
+        self.tell("before", f"an empty pool: {before}")
         self.assert_works("first")
         since = time.monotonic()
         during = ceph.wait_checks(self.lab, has=["POOL_APP_NOT_ENABLED"])

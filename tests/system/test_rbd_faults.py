@@ -124,7 +124,7 @@ class OneOfEach(FaultCase):
         known = self.new_key("poor", mon="allow r")
         elsewhere = self.new_key("elsewhere", mon="profile rbd", osd="profile rbd pool=another")
         # From Ceph 18 on, an OSD does not answer a client without any osd caps.
-        is_ignored = int(run("dpkg-query", "-W", "-f", "${source:Upstream-Version}", "librados2").out.split(".")[0]) >= 18
+        is_ignored = ceph.release() >= 18
         strange = "[client.admin]\n\tkey = AQA/nQFrMVPMHxAAjrvL8VXJV+OxtR2m3JPP4A==\n"
         for name, keyring, more, words in (
                 ("strange", strange, {}, "permission denied: needs profile rbd"),

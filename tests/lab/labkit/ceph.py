@@ -87,6 +87,7 @@ osd_op_complaint_time = 300
 paxos_propose_interval = 0.05
 paxos_min_wait = 0.02
 mon_down_mkfs_grace = 0
+mon_down_uptime_grace = 0
 mon_tick_interval = 1
 mon_lease = 2
 mon_election_timeout = 1
@@ -368,6 +369,11 @@ def checks(lab):
 def wait_checks(lab, has=(), lacks=(), timeout=30):
     """Waits until these health checks are raised and those are not; the cluster's state in a line."""
     return client(lab, "wait", *(f"+{c}" for c in has), *(f"-{c}" for c in lacks), timeout=timeout).stdout.strip()
+
+
+def release() -> int:
+    """Ceph's major version: 16 on Debian 12, 18 on Debian 13."""
+    return int(run(["dpkg-query", "-W", "-f", "${source:Upstream-Version}", "librados2"]).stdout.split(".")[0])
 
 
 def wait_healthy(lab, timeout=60):
