@@ -111,7 +111,7 @@ test('follow and stop a task of another node', async ({ page }) => {
 test('a change on one node shows in the browser of another', async ({ page }) => {
   await page.goto('/storage');
   await see(rowWith(page, 'ibm'), 'all 3');
-  await on(3, 'pvesm add dir shelf --path /var/lib/shelf --content iso');
+  await on(3, 'pvesm add dir shelf --path /srv/shelf --content iso');
   const times: number[] = [];
   for (let round = 0; round < 5; round++) {
     const [content, label] = round % 2 ? ['iso', 'ISO images'] : ['snippets', 'Snippets'];
