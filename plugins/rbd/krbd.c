@@ -125,6 +125,7 @@ static int map(RbdStore *s, const char *name, const char *snap, const char *more
                         s->cluster.user, s->cluster.user, is_v2 ? ",ms_mode=prefer-crc" : "", more,
                         s->namespace ? ",_pool_ns=" : "", s->namespace ? s->namespace : "", s->pool, name,
                         snap ? snap : "-");
+        ceph_watch_again(&s->cluster.watch); /* the kernel connects anew, and needs its whole mount_timeout */
         r = bus_write(s, "add", command);
         if (r == -ENOENT && access(BUS, F_OK) != 0)
                 return error_set(err, r, "storage '%s': the kernel module rbd is not loaded: run `modprobe rbd`",
