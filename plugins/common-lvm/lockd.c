@@ -102,6 +102,15 @@ int lockd_enable_global(const char *vg, struct storaged_error *err)
         return ask_for("enable_gl", vg, "move the global lock to it", 0, err);
 }
 
+int lockd_check_alone(const char *vg, struct storaged_error *err)
+{
+        long result = 0;
+
+        if (ask("busy_vg", vg, NULL, &result) == 0 && result == -EBUSY)
+                return error_set(err, -EBUSY, "volume group \"%s\": its locks are not stopped on other hosts", vg);
+        return ask_for("busy_vg", vg, "look for other hosts", 0, err);
+}
+
 int lockd_drop(const char *vg, struct storaged_error *err)
 {
         return ask_for("drop_vg", vg, "release its locks", NO_LOCKSPACE, err);

@@ -13,5 +13,7 @@ bool lockd_is_running(void);
 bool lockd_has_global(void);
 /* Enables the global lock in this volume group. Only one of the groups that a node sees may have it. */
 int lockd_enable_global(const char *vg, struct storaged_error *err);
+/* -EBUSY: another host has the lockspace of this volume group started. */
+int lockd_check_alone(const char *vg, struct storaged_error *err);
 /* Releases all locks of the volume group. Before that, make sure that this node no longer writes to it. */
 int lockd_drop(const char *vg, struct storaged_error *err);

@@ -12,6 +12,8 @@
 #include <limits.h>
 #include <poll.h>
 #include <string.h>
+
+#include <libdevmapper.h>
 #include <unistd.h>
 
 #include <storaged/cleanup.h>
@@ -135,12 +137,47 @@ static int keep_global(const struct storaged_host *host, LvmCmd *c, const char *
         return *ret_has ? 0 : r;
 }
 
+/*
+ * lvmlockd 2.03.31 fails to release the leases of a sanlock group that is being removed: vgremove hangs, and sanlock
+ * makes lvmlockd stop its other lockspaces. 2.03.16, which has libdevmapper 1.02.185, is known to work.
+ */
+static bool can_remove_with_leases(void)
+{
+        char version[64];
+
+        return dm_get_library_version(version, sizeof(version)) && strverscmp(version, "1.02.186") < 0;
+}
+
+/* Makes the same check for other hosts as vgremove, then removes the group as one without locks. */
+static int remove_without_leases(const struct storaged_host *host, LvmCmd *c, const char *vg,
+                                 struct storaged_error *err)
+{
+        bool has_global = true;
+        int r = lvm_cmd_start_locks(c, vg, err);
+
+        if (r < 0)
+                return r;
+        for (int i = 1; (r = lockd_check_alone(vg, err)) == -EBUSY && i < LEAVE_TRIES; i++)
+                (void) poll(NULL, 0, LEAVE_PAUSE_MSEC);
+        if (r >= 0)
+                r = lvm_cmd(c, "stop the locks of the volume group", err, "vgchange --lock-stop %s", vg);
+        if (r >= 0)
+                r = lvm_cmd(c, "remove the locks of the volume group", err,
+                            "vgchange -y --locktype none --lockopt force %s", vg);
+        if (r >= 0)
+                r = keep_global(host, c, vg, &has_global, err);
+        c->is_unlocked = !has_global;
+        return r < 0 ? r : lvm_cmd(c, "remove the volume group", err, "vgremove -qq %s", vg);
+}
+
 int locks_remove_vg(const struct storaged_host *host, LvmCmd *c, const char *vg, const char *lock_type,
                     struct storaged_error *err)
 {
         bool has_global = true;
         int r = -EBUSY;
 
+        if (strcmp(lock_type, "sanlock") == 0 && !can_remove_with_leases())
+                return remove_without_leases(host, c, vg, err);
         for (int i = 0; r == -EBUSY && i < LEAVE_TRIES; i++) {
                 if (i > 0)
                         (void) poll(NULL, 0, LEAVE_PAUSE_MSEC);
