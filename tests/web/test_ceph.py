@@ -24,7 +24,8 @@ class Ceph(CephTest):
         return {pool["pool_name"]: list(pool["application_metadata"]) for pool in self.mon("osd dump")["pools"]}
 
     def count_untagged(self):
-        return len(self.mon("health", detail="detail")["checks"].get("POOL_APP_NOT_ENABLED", {}).get("detail", []))
+        lines = self.mon("health", detail="detail")["checks"].get("POOL_APP_NOT_ENABLED", {}).get("detail", [])
+        return sum(f"'{pool}'" in line["message"] for line in lines for pool in UNTAGGED)
 
     def kill_monitor(self):
         ceph.mon_kill(self.lab, "a")
