@@ -9,7 +9,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void check_lines(const TextFile *t, size_t size)
+static void check_lines(const TextFile *t, const uint8_t *file, size_t size)
 {
         size_t at = 0, end = 0;
 
@@ -20,7 +20,9 @@ static void check_lines(const TextFile *t, size_t size)
                 for (size_t k = 0, n; k < l->len; k += n)
                         assert((n = str_utf8_sequence(l->s + k, l->len - k)) > 0);
                 at += l->len + 1;
-                assert(l->offset >= end && l->offset - end <= 3);
+                for (; end < l->offset; end += 3) /* only byte-order marks are left out */
+                        assert(memcmp(file + end, "\xef\xbb\xbf", 3) == 0);
+                assert(end == l->offset);
                 end = l->offset + l->size;
         }
         assert(at == t->len && t->text[at] == '\0');
@@ -34,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (size == 0)
                 return 0;
         assert(textfile_read(data + 1, size - 1, data[0] & TEXTFILE_TRIM, &once) == 0);
-        check_lines(&once, size - 1);
+        check_lines(&once, data + 1, size - 1);
         if (once.nul_line == 0) {
                 assert(textfile_read(once.text, once.len, data[0] & TEXTFILE_TRIM, &twice) == 0);
                 assert(once.n_lines == twice.n_lines);
