@@ -106,8 +106,11 @@ static int service_progress(void *handle, uint64_t done, uint64_t total)
 
         if (is_cancelled(s))
                 return -ECANCELED;
-        if (s->socket < 0 || now < s->next_progress)
+        /* The first total is never held back: a stream may pause right after its header. */
+        if (s->socket < 0 || (now < s->next_progress && (total == 0 || s->call_with_total == s->call)))
                 return 0;
+        if (total > 0)
+                s->call_with_total = s->call;
         s->next_progress = now + PROGRESS_EVERY_USEC;
         n = snprintf(body, sizeof(body), "{\"done\":%llu,\"total\":%llu}", (unsigned long long) done,
                      (unsigned long long) total);

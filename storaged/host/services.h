@@ -15,8 +15,9 @@ typedef struct Services {
 
         /* the current call */
         uint32_t call;
-        uint64_t deadline;      /* usec of CLOCK_MONOTONIC; UINT64_MAX: none */
-        uint64_t next_progress; /* usec; none is sent earlier, so that a fast plugin can't flood the daemon */
+        uint64_t deadline;        /* usec of CLOCK_MONOTONIC; UINT64_MAX: none */
+        uint64_t next_progress;   /* usec; none is sent earlier, so that a fast plugin can't flood the daemon */
+        uint64_t call_with_total; /* the last call whose total was sent */
         bool is_cancelled;
 
         char *node, *root, *run_dir;
