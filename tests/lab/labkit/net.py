@@ -39,6 +39,10 @@ def _layout(nodes):
         for b in BRIDGES:
             yield f"tuntap add {tap(n, b)} mode tap"
             yield f"link set {tap(n, b)} master br{b} up"
+    # A bridge without its own address takes that of a port, and changes it when a split removes the port.
+    # Set any earlier, the bridge has no IPv6 address yet when Ganesha starts, and its two servers collide.
+    for b in BRIDGES:
+        yield f"link set br{b} address 02:ff:00:00:0{b}:fe"
 
 
 def up(lab, nodes):
