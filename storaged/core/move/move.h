@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Moving volumes to another storage, whether their guest runs or not. All of it runs on this node. */
+#include "core/job/job.h"
+
+typedef struct MoveSpec {
+        const char *const *volumes; /* ids, NULL ends. Disks of one running guest switch together. */
+        const char *storage;        /* the target */
+        const char *format;         /* NULL: the source's if the target has it, else one that keeps its snapshots */
+        const char *user;           /* NULL: root@pam */
+        bool has_bwlimit;
+        uint64_t bwlimit;    /* KiB/s, 0: unlimited; without has_bwlimit the configured limits apply */
+        bool delete_source;  /* else the old volume is kept, and marked */
+        bool drop_snapshots; /* move even if snapshots can't go along */
+        /* NULL: the progress and the steps are those of the job's task. */
+        void (*progress)(void *userdata, uint64_t done, uint64_t total);
+        void *userdata;
+} MoveSpec;
+
+/*
+ * Whether and how volumes[0] could move; changes nothing. An array with a row for spec->storage, or for each storage if
+ * that is NULL: {"storage", "type", "possible", "code"?, "reason"?, "remedy"?, "node"?, "format"?, "method"?, "size",
+ * "needed"?, "avail"?, "snapshots": {"names", "fate", "reason"?}, "linked"?}. Fails only if the source can't be read.
+ */
+int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
+/*
+ * Moves them within the job's task: [{"from", "to", "method", "source": "kept" or "deleted", "path"}]. A volume that
+ * has moved to that storage before, and was kept, is only reported. An interrupted move of it is settled first.
+ */
+int job_move(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
+/* Unfinished moves and kept old volumes, as this node sees them: [{"from", "to"?, "state", "node", "since"}]. */
+int job_move_list(Job *j, json_object **ret, struct storaged_error *err);
+/* Deletes an old volume that a move has kept. 0 also if it is gone; -EINVAL: it exists, and is not marked. */
+int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err);
+
+/* The same as jobs of their own; move_begin() replies with a UPID. */
+void move_begin(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
+void move_plan(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
+void move_list(Core *c, reply_fn fn, void *userdata);
+/* Settles the moves that a crash of this node has interrupted, in the background. */
+void moves_recover(Core *c);
