@@ -31,7 +31,9 @@ class CephNode(Node):
         self.netns = self.lab.labs[self.id - 1].netns
         run("ip", "link", "add", self.link, "type", "veth", "peer", "name", "peer0", "netns", self.netns)
         run("ip", "link", "set", self.link, "master", "br0", "up")
-        for words in ("addr flush dev br0", f"addr add {self.ip}/24 dev br0", "link set peer0 master br0 up"):
+        # The bridges of all labs have the same MAC address, and here two of them meet.
+        for words in (f"link set br0 address 02:ff:00:01:00:0{self.id}", "addr flush dev br0",
+                      f"addr add {self.ip}/24 dev br0", "link set peer0 master br0 up"):
             run("ip", "-n", self.netns, *words.split())
 
     def end_network(self):
