@@ -21,6 +21,7 @@
 #include "base/str.h"
 
 #define N_SLOTS 32
+#define SESSION_NAME_MAX 1024
 /* An attribute that a client must always ask the servers for: the total size of all files below. */
 #define ASKS_THE_SERVER "ceph.dir.rbytes"
 
@@ -141,29 +142,40 @@ void cephfs_disconnect(CephFs *f)
         ceph_shutdown(TAKE(f->session));
 }
 
-/* Locks the lowest free number, and returns it as text. The lock is held until this process exits. */
-static int take_slot(CephFs *f, char *ret, size_t size, STORAGED_ERR)
+/* Returns the locked file of that number, and the name of its session. -EWOULDBLOCK: a running worker has it. */
+static int lock_slot(const CephCluster *c, unsigned number, int flags, char ret[static SESSION_NAME_MAX])
 {
-        const CephCluster *c = &f->cluster;
-        AUTO(fclosep) FILE *id = fopen("/etc/machine-id", "re");
+        AUTO(fclosep) FILE *id = NULL;
+        AUTO(closep) int fd = -EBADF;
         char machine[40] = "", path[512];
 
+        (void) snprintf(path, sizeof(path), "%s/cephfs-%s.%u", c->host->run_dir, c->storage, number);
+        fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | flags, 0600);
+        if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
+                return -errno;
+        id = fopen("/etc/machine-id", "re");
         if (!id || !fgets(machine, sizeof(machine), id))
                 machine[0] = '\0'; /* then the node's name must be unique */
         machine[strcspn(machine, "\n")] = '\0';
-        for (unsigned i = 0; i < N_SLOTS; i++) {
-                AUTO(closep) int fd = -EBADF;
+        (void) snprintf(ret, SESSION_NAME_MAX, "storaged:%s:%s:%s:%s:%u", machine, c->host->node, c->host->run_dir,
+                        c->storage, number);
+        return TAKE_FD(fd);
+}
 
-                (void) snprintf(path, sizeof(path), "%s/cephfs-%s.%u", c->host->run_dir, c->storage, i);
-                fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-                if (fd < 0)
-                        return error_set(err, -errno, "storage '%s': can't create %s: %s", c->storage, path,
-                                         strerror(errno));
-                if (flock(fd, LOCK_EX | LOCK_NB) < 0)
+/* Locks the lowest free number until this process exits, and returns the name of its session. */
+static int take_slot(CephFs *f, char ret[static SESSION_NAME_MAX], STORAGED_ERR)
+{
+        const CephCluster *c = &f->cluster;
+
+        for (unsigned i = 0; i < N_SLOTS; i++) {
+                int r = lock_slot(c, i, O_CREAT, ret);
+
+                if (r == -EWOULDBLOCK)
                         continue;
-                (void) snprintf(ret, size, "storaged:%s:%s:%s:%s:%u", machine, c->host->node, c->host->run_dir,
-                                c->storage, i);
-                f->slot = TAKE_FD(fd);
+                if (r < 0)
+                        return error_set(err, r, "storage '%s': can't create a lock file in %s: %s", c->storage,
+                                         c->host->run_dir, strerror(-r));
+                f->slot = r;
                 return 0;
         }
         return error_set(err, -EAGAIN, "storage '%s': it is already used by %u workers on this node; try again later",
@@ -201,6 +213,24 @@ static void shutdown_sessionp(struct ceph_mount_info **session)
                 ceph_shutdown(*session);
 }
 
+static void end_old_session(struct ceph_mount_info *s, const char *name)
+{
+        (void) ceph_start_reclaim(s, name, CEPH_RECLAIM_RESET); /* fails if there is no old session, which is fine */
+        ceph_finish_reclaim(s);
+}
+
+/* A dead worker may have had another number than its successor, because the lower ones were taken at the time. */
+static void end_orphaned_sessions(const CephFs *f, struct ceph_mount_info *s)
+{
+        for (unsigned i = 0; i < N_SLOTS; i++) {
+                char name[SESSION_NAME_MAX];
+                AUTO(closep) int fd = lock_slot(&f->cluster, i, 0, name);
+
+                if (fd >= 0)
+                        end_old_session(s, name);
+        }
+}
+
 static int begin_session(CephFs *f, const char *name, STORAGED_ERR)
 {
         AUTO(shutdown_sessionp) struct ceph_mount_info *s = NULL;
@@ -210,8 +240,8 @@ static int begin_session(CephFs *f, const char *name, STORAGED_ERR)
                 r = ceph_init(s);
         if (r < 0)
                 return cephfs_fail(f, r, err, "prepare a session with the metadata servers");
-        (void) ceph_start_reclaim(s, name, CEPH_RECLAIM_RESET); /* fails if there is no old session, which is fine */
-        ceph_finish_reclaim(s);
+        end_old_session(s, name);
+        end_orphaned_sessions(f, s);
         ceph_set_uuid(s, name);
         r = ceph_mount(s, f->subdir);
         if (r == -ENOENT || r == -ENOTDIR)
@@ -226,7 +256,7 @@ static int begin_session(CephFs *f, const char *name, STORAGED_ERR)
 
 static int connect_session(CephFs *f, STORAGED_ERR)
 {
-        char name[1024];
+        char name[SESSION_NAME_MAX];
         int r = 0;
 
         if (f->cluster.is_stale)
@@ -241,7 +271,7 @@ static int connect_session(CephFs *f, STORAGED_ERR)
         if (f->slot >= 0)
                 (void) close(f->slot);
         f->slot = -EBADF;
-        r = take_slot(f, name, sizeof(name), err);
+        r = take_slot(f, name, err);
         return r < 0 ? r : begin_session(f, name, err);
 }
 

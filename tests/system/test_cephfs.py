@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The cephfs storage on a real Ceph file system, mounted by ceph-fuse: what it keeps, its metadata servers, monitors and OSDs
 failing, its mount dying."""
+import fcntl
 import hashlib
 import json
 import os
@@ -159,13 +160,27 @@ class Files(CephFsTest):
         """A client that dies without a word keeps its promises for a minute; its successor has it thrown out at once."""
         self.put("a.iso")
         for _ in range(3):
-            self.d.content("files")
+            self.replace_worker()
+
+    def test_a_worker_killed_had_another_number_than_its_successor(self):
+        self.put("a.iso")
+        with open(f"{self.root}/run/storaged/cephfs-files.0", "rb") as first:
+            self.replace_worker(meanwhile=lambda: fcntl.flock(first, fcntl.LOCK_EX))
+        self.replace_worker()
+
+    def replace_worker(self, meanwhile=lambda: None):
+        self.d.content("files")
+        os.kill(self.d.pid, signal.SIGSTOP)  # no successor yet
+        try:
             for pid in self.d.workers():
                 os.kill(pid, signal.SIGKILL)
-            begun = time.monotonic()
-            wait_until(lambda: self.d.request("GET", self.d.at("files", "/content")).status == 200, "a list", 60)
-            self.put("b.iso")  # needs what the dead client held
-            self.assertLess(time.monotonic() - begun, 20)
+            meanwhile()
+        finally:
+            os.kill(self.d.pid, signal.SIGCONT)
+        begun = time.monotonic()
+        wait_until(lambda: self.d.request("GET", self.d.at("files", "/content")).status == 200, "a list", 60)
+        self.put("b.iso")  # needs what the dead client held
+        self.assertLess(time.monotonic() - begun, 20)
 
 
 class Faults(CephFsTest):
