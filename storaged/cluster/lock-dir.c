@@ -15,6 +15,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +27,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/fault.h"
 #include "base/fs-parts.h"
 #include "base/guard.h"
 #include "base/str.h"
@@ -114,16 +116,16 @@ static void lock_dir_expire(const LockDir *d)
 {
         static const struct timespec zero[2];
 
-        if (is_fuse(d->parent))
+        if (d->is_shared)
                 (void) utimensat(AT_FDCWD, d->path, zero, AT_SYMLINK_NOFOLLOW);
         else
                 plain_expire(d);
 }
 
 /*
- * Opens the note before the lock is taken. A daemon that is killed between taking the lock and writing the note leaves
- * the lock until it expires, so only one stat() and one write() may come between. A note that can't be written (full
- * disk) has the same effect, and so is not worth a flush.
+ * Opens the note before the lock is taken. On a cluster file system, a daemon that is killed between taking the lock
+ * and writing the note leaves the lock until it expires, so only one stat() and one write() may come between. A note
+ * that can't be written (full disk) has the same effect, and so is not worth a flush.
  */
 static void note_open(LockDir *d)
 {
@@ -143,56 +145,98 @@ static void note_open(LockDir *d)
                 d->note_fd = open(d->note, flags, 0600);
 }
 
-static void note_write(const LockDir *d)
+static int note_write(LockDir *d, const char *path)
 {
         char text[FILEID_TEXT_MAX];
+        int r = fault_point("lock.before-note");
 
+        if (r >= 0)
+                r = fileid_look(path, &d->id);
+        if (r < 0)
+                return r;
         fileid_print(&d->id, text);
         if (d->note_fd >= 0)
                 (void) fs_write_all(d->note_fd, text, strlen(text));
+        return 0;
 }
 
-static int try_mkdir(const LockDir *d)
+static void note_clear(LockDir *d)
 {
-        int r = mkdir(d->path, 0700) < 0 ? -errno : 0;
+        note_close(d);
+        note_open(d);
+}
+
+static int make_and_note(LockDir *d, const char *path)
+{
+        int r = mkdir(path, 0700) < 0 ? -errno : 0;
 
         if (r == -ENOENT) {
                 r = fs_plain_mkdir_p(d->parent, 0700);
                 if (r >= 0)
-                        r = mkdir(d->path, 0700) < 0 ? -errno : 0;
+                        r = mkdir(path, 0700) < 0 ? -errno : 0;
         }
-        /* This is how pmxcfs reports that there is no quorum. */
-        return r == -EACCES || r == -EPERM ? -EROFS : r;
+        if (r < 0) /* EACCES is how pmxcfs reports that there is no quorum */
+                return r == -EACCES || r == -EPERM ? -EROFS : r;
+        r = note_write(d, path);
+        if (r < 0)
+                (void) rmdir(path); /* made a moment ago, so it is ours */
+        return r;
+}
+
+/* A draft is named after its note, so that the next daemon finds it. */
+static int draft_path(const char *parent, const char *note, char **ret)
+{
+        FileId id;
+        int r = fileid_look(note, &id);
+
+        return r < 0 ? r : str_printf(ret, "%s/.draft-%" PRIx64 "-%" PRId64, parent, id.ino, id.born_ns);
+}
+
+/*
+ * On a plain directory the lock is made under another name, noted, and then renamed, so that it never exists without
+ * its note. Cluster file systems don't rename locks.
+ */
+static int try_take(LockDir *d)
+{
+        AUTO(freep) char *draft = NULL;
+        int r;
+
+        if (d->is_shared)
+                return make_and_note(d, d->path);
+        if (access(d->path, F_OK) == 0)
+                return -EEXIST; /* a draft would wake the other waiters for nothing */
+        if (draft_path(d->parent, d->note, &draft) < 0 || make_and_note(d, draft) < 0)
+                return make_and_note(d, d->path);
+        if (renameat2(AT_FDCWD, draft, AT_FDCWD, d->path, RENAME_NOREPLACE) == 0)
+                return 0;
+        r = -errno;
+        note_clear(d); /* before somebody else's lock can get that inode */
+        (void) rmdir(draft);
+        return r == -EEXIST ? r : make_and_note(d, d->path); /* NFS lacks RENAME_NOREPLACE */
 }
 
 int lock_dir_take(LockDir *d)
 {
         int r = guard_check_mounted();
 
-        if (r >= 0) {
-                note_open(d);
-                r = try_mkdir(d);
-        }
-        if (r == -EEXIST) {
-                lock_dir_expire(d);
-                r = try_mkdir(d);
-        }
-        if (r == -EEXIST)
-                return LOCK_DIR_E_BUSY;
         if (r < 0)
                 return r;
-        r = fileid_look(d->path, &d->id);
-        if (r >= 0) {
-                note_write(d);
-                d->fd = open(d->path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-                r = d->fd < 0 ? -errno : 0;
+        d->is_shared = is_fuse(d->parent);
+        note_open(d);
+        r = try_take(d);
+        if (r == -EEXIST) {
+                lock_dir_expire(d);
+                r = try_take(d);
         }
-        if (r < 0) {
-                (void) rmdir(d->path); /* made a moment ago, so it is ours */
-                note_close(d);
+        if (r < 0)
+                return r == -EEXIST ? LOCK_DIR_E_BUSY : r;
+        d->fd = open(d->path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (d->fd < 0) {
+                r = -errno;
+                note_clear(d);
+                (void) rmdir(d->path);
                 return r;
         }
-        d->is_shared = is_fuse(d->parent);
         d->is_held = true;
         return 0;
 }
@@ -285,26 +329,30 @@ static int recover_one(const char *path, const char *note)
 
 int lock_dir_recover(const char *cluster_dir, const char *state_dir)
 {
-        AUTO(freep) char *notes = NULL;
+        AUTO(freep) char *notes = NULL, *parent = NULL;
         struct dirent *e;
         int n = 0, r;
         DIR *dir;
 
         r = str_printf(&notes, "%s/locks", state_dir);
+        if (r >= 0)
+                r = str_printf(&parent, "%s/priv/lock", cluster_dir);
         if (r < 0)
                 return r;
         dir = opendir(notes);
         if (!dir)
                 return errno == ENOENT ? 0 : -errno;
         while ((e = readdir(dir))) {
-                AUTO(freep) char *path = NULL, *note = NULL;
+                AUTO(freep) char *path = NULL, *note = NULL, *draft = NULL;
 
                 if (e->d_name[0] == '.')
                         continue;
-                if (str_printf(&path, "%s/priv/lock/%s", cluster_dir, e->d_name) < 0 ||
+                if (str_printf(&path, "%s/%s", parent, e->d_name) < 0 ||
                     str_printf(&note, "%s/%s", notes, e->d_name) < 0)
                         continue;
                 r = recover_one(path, note);
+                if (draft_path(parent, note, &draft) >= 0)
+                        (void) rmdir(draft);
                 if (r >= 0)
                         (void) unlink(note);
                 n += r > 0;
