@@ -32,6 +32,7 @@
 #include <storaged/cleanup.h>
 
 #include "common-lvm/lockd.h"
+#include "common-lvm/quorum.h"
 
 #define SAID_MAX 512
 #define MAPPER "/dev/mapper/"
@@ -225,6 +226,11 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, struct storaged_error *err)
         const char *restarted = c->vg;
         int r = -EIO;
 
+        if (c->uses_dlm && lockspace_lacks_quorum(vg))
+                return error_set(err, -EHOSTDOWN,
+                                 "%s: cannot start the locks of volume group '%s' without quorum; they start when this "
+                                 "node has joined the cluster",
+                                 c->what, vg);
         c->vg = NULL; /* avoids recursion: lvm_cmd() would start the locks */
         for (int i = 0; i < START_TRIES; i++) {
                 r = lvm_cmd(c, "start the locks of its volume group", &why, "vgchange --lock-start %s", vg);

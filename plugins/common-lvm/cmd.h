@@ -14,6 +14,7 @@ typedef struct LvmCmd {
         bool is_mapped;   /* `filter` contains only device-mapper devices, so LVM needn't search all of /dev */
         unsigned host_id; /* for sanlock; 0: the host's configuration */
         bool is_hosts;    /* use only the host's configuration: to find out or change what the host's own LVM does */
+        bool uses_dlm;    /* the group is known to be shared by DLM */
         bool is_unlocked; /* don't use lvmlockd: the last sanlock group is gone, and with it the global lock */
         const char *vg; /* borrowed: if a command finds that the locks of this group are not started, start them; NULL:
                            fail */

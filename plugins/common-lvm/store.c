@@ -76,6 +76,7 @@ int lvm_reach(Lvm *l, struct storaged_error *err)
                         l->storage, l->vg);
         if (!vg_is_shared(&l->state))
                 return 0;
+        l->cmd.uses_dlm = strcmp(l->state.lock_type, "dlm") == 0;
         /* Also waits until they are ready. */
         r = lvm_cmd_start_locks(&l->cmd, l->vg, err);
         if (r < 0 && access("/run/lvm/lvmlockd.socket", F_OK) < 0)

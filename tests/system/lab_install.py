@@ -244,11 +244,16 @@ class ThreeNodes(InstallCase):
         self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
 
     def reboot(self):
-        """The locks outlast storaged, even if it is slow to stop."""
+        """The locks outlast storaged, even if it is slow to stop. They start again only when the node has found the others."""
         self.wait_active("san", 3)
         self.sh("systemd-run --unit guests --remain-after-exit -p After=storaged.service -p ExecStop='/bin/sleep 5' true", 3)
         systemd.power_off(self.lab, 3)
+        self.fault("split", "1,2", "3")
         self.fault("boot", 3)
+        wait_until(lambda: "without quorum" in self.on(3, "pvesm status --storage san --output-format json", timeout=SLOW)[1],
+                   "the locks wait for quorum", 600, 1)
+        self.assertNotIn("lvm_", self.sh("ls /sys/kernel/dlm", 3))
+        self.fault("heal")
         self.assertRegex(self.sh("journalctl -b -1 -o cat", 3), r"(?s)Stopping lvmlocks.*Stopped storaged\.service.*lvm_san: leaving the lockspace")
         self.assertEqual(self.volumes("filer", 3), ["filer:100/vm-100-disk-0.raw"])
         self.assertEqual(self.volumes("san", 3), ["san:vm-100-disk-0"])
