@@ -43,6 +43,7 @@ extern const Route storage_routes[], node_routes[], content_routes[], volume_rou
         config_routes[], schema_routes[], action_routes[], migrate_routes[], lun_routes[], ceph_routes[],
         cluster_routes[], cert_routes[], vg_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[];
+extern const Route member_routes[];
 extern const Route events_routes[], metrics_routes[], alarms_routes[];
 extern const Route resource_routes[], machine_routes[], transfer_routes[], download_routes[];
 

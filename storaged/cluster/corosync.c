@@ -125,6 +125,11 @@ static void read_node(cmap_handle_t h, unsigned pos, MemberList *list)
                 (void) snprintf(n.name, sizeof(n.name), "%s", n.ip);
         resolve(n.ip, sizeof(n.ip));
         read_other_links(h, pos, &n);
+        for (size_t i = 0; !n.ip[0] && i < MEMBER_LINKS_MAX - 1; i++) /* link 0 was removed */
+                memcpy(n.ip, n.other_ips[i], sizeof(n.ip));
+        (void) snprintf(key, sizeof(key), "nodelist.node.%u.quorum_votes", pos);
+        if (cmap_get_uint32(h, key, &n.votes) != CS_OK)
+                n.votes = 1;
         n.is_local = n.id == list->local_id;
         (void) VEC_PUSH(&list->nodes, n); /* if there is no memory, the node is missing until the next look */
 }
@@ -154,6 +159,9 @@ static bool read_list(MemberList *list)
                 }
                 (void) cmap_iter_finalize(h, it);
         }
+        if (get_string(h, "quorum.device.model", key, sizeof(key)) &&
+            cmap_get_uint32(h, "quorum.device.votes", &list->device_votes) != CS_OK)
+                list->device_votes = (uint32_t) list->nodes.n - 1; /* Corosync's default */
         (void) cmap_finalize(h);
         return list->local_id != 0;
 }

@@ -13,7 +13,7 @@ typedef struct MemberSource MemberSource;
 typedef struct MemberList {
         char name[256]; /* of the cluster */
         uint64_t version;
-        uint32_t local_id;
+        uint32_t local_id, device_votes;
         VEC(Member) nodes;
 } MemberList;
 

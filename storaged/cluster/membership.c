@@ -89,7 +89,7 @@ static void membership_tell(Membership *m)
 /* Sets the list to this node alone: there is no cluster, or nothing is known about it yet. */
 static int membership_reset(Membership *m)
 {
-        Member self = { .is_online = true, .is_local = true };
+        Member self = { .votes = 1, .is_online = true, .is_local = true };
         int r;
 
         VEC_DEINIT(&m->list.nodes);
@@ -319,6 +319,11 @@ const char *membership_get_name(const Membership *m)
 uint64_t membership_get_version(const Membership *m)
 {
         return m->list.version;
+}
+
+uint32_t membership_get_device_votes(const Membership *m)
+{
+        return m->list.device_votes;
 }
 
 /* --- start and end */

@@ -20,7 +20,8 @@ typedef struct Membership Membership;
 typedef struct Member {
         char name[256]; /* as in corosync.conf, else its address */
         uint32_t id;    /* 0: no cluster */
-        char ip[64];    /* numeric, of the first ring; "": unknown */
+        uint32_t votes;
+        char ip[64]; /* numeric, of the first ring; "": unknown */
         char other_ips[MEMBER_LINKS_MAX - 1][64];
         bool is_online, is_local;
         uint64_t gone_usec; /* CLOCK_MONOTONIC; since then offline without a break while we were quorate; or 0 */
@@ -53,3 +54,5 @@ bool membership_has_address(const Membership *m, const char *ip);
 /* The cluster's name, and the version of its configuration; NULL and 0 for a single node. */
 const char *membership_get_name(const Membership *m);
 uint64_t membership_get_version(const Membership *m);
+/* The votes that corosync.conf gives to the quorum device; 0: there is none. */
+uint32_t membership_get_device_votes(const Membership *m);

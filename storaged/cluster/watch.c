@@ -213,6 +213,13 @@ int watch_new(Watch **ret, const char *cluster, const char *socket, sd_event *ev
         return 0;
 }
 
+void watch_renew(Watch *w)
+{
+        unsubscribe(w);
+        w->pause = RETRY_USEC;
+        arm(w, 0);
+}
+
 bool watch_is_told(const Watch *w)
 {
         return w && w->was_subscribed;

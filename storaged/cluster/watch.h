@@ -24,3 +24,5 @@ int watch_new(Watch **ret, const char *cluster, const char *socket, sd_event *ev
 bool watch_is_told(const Watch *w);
 Watch *watch_free(Watch *w);
 DEFINE_CLEANUP(Watch *, watch_free)
+/* clusterfs has just been started: subscribes at once, also if this was a plain directory. */
+void watch_renew(Watch *w);

@@ -117,6 +117,8 @@ static int node_to_status_json(const Member *m, json_object **ret)
         if (r >= 0)
                 r = json_add_uint(o, "nodeid", m->id);
         if (r >= 0)
+                r = json_add_uint(o, "votes", m->votes);
+        if (r >= 0)
                 r = json_add_string(o, "level", ""); /* of a subscription; Prometheus' exporter fails without it */
         if (r >= 0 && m->ip[0])
                 r = json_add_string(o, "ip", m->ip);
@@ -132,6 +134,18 @@ static int node_to_status_json(const Member *m, json_object **ret)
         return r;
 }
 
+static int add_votes(const Core *c, json_object *o)
+{
+        size_t n;
+        const Member *members = membership_get_members(c->members, &n);
+        uint64_t votes = membership_get_device_votes(c->members);
+        int r = json_add_bool01(o, "qdevice", votes > 0);
+
+        for (size_t i = 0; i < n; i++)
+                votes += members[i].votes;
+        return r < 0 ? r : json_add_uint(o, "expected_votes", votes);
+}
+
 static int cluster_to_json(const Core *c, size_t n_nodes, json_object **ret)
 {
         AUTO_JSON *o = json_object_new_object();
@@ -143,6 +157,8 @@ static int cluster_to_json(const Core *c, size_t n_nodes, json_object **ret)
                 r = json_add_string(o, "name", membership_get_name(c->members));
         if (r >= 0)
                 r = json_add_uint(o, "nodes", n_nodes);
+        if (r >= 0)
+                r = add_votes(c, o);
         if (r >= 0)
                 r = json_add_bool01(o, "quorate", membership_is_quorate(c->members));
         if (r >= 0)

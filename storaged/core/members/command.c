@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Runs a MemberCommand as a job, here or on other nodes. */
+#include "core/members/command.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/parse.h"
+#include "core/members/files.h"
+#include "core/members/services.h"
+#include "wire/json.h"
+
+#define LOCK_NAME "pvecm"
+#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
+
+typedef struct Call {
+        const MemberCommand *command;
+        json_object *args;
+} Call;
+
+static void call_free(void *data)
+{
+        Call *call = data;
+
+        json_object_put(call->args);
+        free(call);
+}
+
+static int call_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Call *call = data;
+        ClusterLock *lock = NULL;
+        int r = call->command->is_exclusive ? job_lock(j, LOCK_NAME, true, LOCK_WAIT_USEC, &lock, err) : 0;
+
+        if (r >= 0)
+                r = call->command->run(j, call->args, ret, err);
+        (void) cluster_lock_release(lock);
+        return r;
+}
+
+void member_begin(Core *c, const MemberCommand *command, json_object *args, const char *user, reply_fn fn,
+                  void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(freep) Call *call = calloc(1, sizeof(*call));
+        const char *id = command->id ? json_get_string(args, command->id) : NULL;
+        JobSpec spec = { .name = command->name,
+                         .id = id ? id : "",
+                         .has_task = command->has_task,
+                         .is_sync = command->is_sync,
+                         .user = user,
+                         .run = call_run,
+                         .free_data = call_free };
+        int r = call && args ? 0 : out_of_memory(&err);
+
+        if (r >= 0 && command->is_change)
+                r = services_check(c, &err);
+        if (r < 0) {
+                fn(userdata, NULL, &err);
+                return;
+        }
+        *call = (Call) { command, json_object_get(args) };
+        spec.data = TAKE(call);
+        job_begin(c, &spec, fn, userdata);
+}
+
+bool member_get_flag(json_object *args, const char *name)
+{
+        bool value = false;
+
+        return parse_bool(json_get_string(args, name) ?: "0", &value) >= 0 && value;
+}
+
+void member_add_form(StrBuf *form, json_object *args)
+{
+        json_object_object_foreach (args, name, value) {
+                everywhere_add_param(form, name, json_object_get_string(value));
+        }
+}
+
+static void ask_here(Core *c, void *data, reply_fn fn, void *userdata)
+{
+        const Call *call = data;
+
+        member_begin(c, call->command, call->args, NULL, fn, userdata);
+}
+
+int job_member_ask(Job *j, const MemberCommand *command, const char *node, json_object *args,
+                   struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const char *nodes[] = { node, NULL };
+        Call call = { command, args };
+        EverywhereCall ask = { .nodes = node ? nodes : NULL,
+                               .method = "POST",
+                               .path = command->path,
+                               .here = ask_here,
+                               .here_data = &call };
+        int r;
+
+        member_add_form(&form, args);
+        if (strbuf_error(&form) < 0)
+                return out_of_memory(err);
+        ask.form = form.data;
+        r = job_ask(j, &ask, &answers, err);
+        for (size_t i = 0; i < answers.n; i++)
+                if (answers.items[i].err.code < 0)
+                        return error_set(err, r, "%s: %s", answers.items[i].node, answers.items[i].err.text);
+        return r;
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The operations on a cluster's members. Each is a job whose parameters are a JSON object of strings. */
+#include "core/job/job.h"
+#include "core/nodes/everywhere.h"
+
+typedef struct MemberCommand {
+        const char *name; /* of its job or task */
+        const char *id;   /* the parameter that names its object, or NULL */
+        const char *path; /* below /nodes/{node}, if other nodes ask for it with POST */
+        bool has_task;
+        bool is_sync;      /* JobSpec */
+        bool is_change;    /* only where storaged manages the cluster's services */
+        bool is_exclusive; /* one at a time on this node */
+        int (*run)(Job *j, json_object *args, json_object **ret, struct storaged_error *err);
+} MemberCommand;
+
+/* `args` is borrowed. fn is called once, maybe before this returns. */
+void member_begin(Core *c, const MemberCommand *command, json_object *args, const char *user, reply_fn fn,
+                  void *userdata);
+/* Runs it on one node, or on all if `node` is NULL. Returns the first error. */
+int job_member_ask(Job *j, const MemberCommand *command, const char *node, json_object *args,
+                   struct storaged_error *err);
+bool member_get_flag(json_object *args, const char *name);
+/* Appends all parameters as name=value&… */
+void member_add_form(StrBuf *form, json_object *args);
+
+/* conf-admin.c */
+extern const MemberCommand command_set_votes, command_reload;
+/* qdevice.c */
+extern const MemberCommand command_qdevice_service, command_qdevice_remove;

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Changes of corosync.conf. The file is written to the cluster directory; from there each node's clusterfs hands it to
+ * Corosync, and the writer's reloads all nodes a second later. Every Corosync tells the others which version it runs
+ * with, so the confirmation needs neither storaged nor a certificate on the other nodes.
+ */
+#include "core/members/conf.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "base/clock.h"
+#include "base/corosync-conf.h"
+#include "base/fault.h"
+#include "base/parse.h"
+#include "cluster/membership.h"
+#include "core/job/thread.h"
+#include "core/members/files.h"
+#include "core/members/runtime.h"
+
+#define LOCK_NAME "file-corosync_conf"      /* as in Proxmox VE */
+#define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
+#define CONFIRM_S 30
+#define RELOAD_AGAIN_USEC (4 * USEC_PER_SEC)
+#define FILE_CANDIDATE "/run/storaged/corosync.conf.new"
+
+int job_conf_read(Job *j, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        int r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
+
+        if (r == -ENOENT || (r >= 0 && corosync_conf_is_alone(text)))
+                return error_set(err, -ENOENT, "node '%s' is not in a cluster: use pvecm create or pvecm add",
+                                 job_get_core(j)->node);
+        return r < 0 ? r : coroconf_parse(text, ret, err);
+}
+
+int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error *err)
+{
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        AUTO(freep) char *path = member_path(job_get_core(j), FILE_CANDIDATE), *text = coroconf_format(conf);
+        int r;
+
+        if (!path || !text)
+                return out_of_memory(err);
+        r = coroconf_verify(conf, err);
+        if (r >= 0)
+                r = job_member_write(j, FILE_CANDIDATE, text, strlen(text), 0600, NULL, err);
+        if (r >= 0)
+                r = job_run(j, (const char *[]) { "corosync", "-t", "-c", path, NULL }, RUNTIME_TIMEOUT_S, &result,
+                            err);
+        if (r < 0)
+                return r;
+        if (result.status != 0)
+                return error_set_param(
+                        err, -EINVAL, "error0",
+                        "Corosync rejects the new corosync.conf (%s): for details, run corosync -t -c %s",
+                        result.last_error, path);
+        *ret = TAKE(text);
+        return 0;
+}
+
+static bool is_online(const Core *c, json_object *node)
+{
+        const Member *m = membership_find(c->members, coroconf_get_name(node));
+
+        return m && m->is_online;
+}
+
+typedef struct Confirmation {
+        json_object *conf;
+        uint64_t reload_usec;
+} Confirmation;
+
+static bool is_behind(json_object *keys, json_object *node, uint64_t version)
+{
+        uint64_t id = coroconf_get_number(node, "nodeid", 0), running = 0;
+
+        (void) parse_u64(runtime_get(keys, "runtime.members.%" PRIu64 ".config_version", id) ?: "0", &running);
+        return running < version && str_eq(runtime_get(keys, "runtime.members.%" PRIu64 ".status", id), "joined");
+}
+
+static int check_confirmed(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf behind = STRBUF_INIT;
+        AUTO_JSON *keys = NULL;
+        Confirmation *w = data;
+        uint64_t version = coroconf_get_version(w->conf);
+        json_object *node;
+        int r = job_runtime_read(j, "icmap", "runtime.members.", &keys, err);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; (node = coroconf_get_node(w->conf, i)); i++)
+                if (is_behind(keys, node, version))
+                        strbuf_addf(&behind, "%s%s", behind.len ? ", " : "", coroconf_get_name(node));
+        if (strbuf_error(&behind) < 0)
+                return out_of_memory(err);
+        if (behind.len == 0 && membership_get_version(job_get_core(j)->members) >= version)
+                return runtime_check_writable(j, NULL, err);
+        /* A slow node may have got the file only after the first reload. */
+        if (now_usec() >= w->reload_usec) {
+                (void) job_run(j, (const char *[]) { "corosync-cfgtool", "-R", NULL }, RUNTIME_TIMEOUT_S, NULL, err);
+                w->reload_usec = now_usec() + RELOAD_AGAIN_USEC;
+        }
+        return error_set(
+                err, -ETIME,
+                "it is not in use on %s. Check clusterfs and Corosync's log there, then run pvesm cluster reload",
+                behind.data ?: job_get_core(j)->node);
+}
+
+static int confirm(Job *j, json_object *conf, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Confirmation w = { conf, now_usec() + RELOAD_AGAIN_USEC };
+        uint64_t version = coroconf_get_version(conf);
+        json_object *node;
+        int r = job_retry(j, CONFIRM_S, check_confirmed, &w, &why);
+
+        if (r < 0)
+                return error_set(err, r == -ECANCELED ? r : -ETIME,
+                                 "corosync.conf version %" PRIu64 " was written, but: %s", version, why.text);
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
+                job_log(j, "corosync.conf version %" PRIu64 ": %s %s", version,
+                        is_online(job_get_core(j), node) ? "confirmed by" : "not received by offline node",
+                        coroconf_get_name(node));
+        return 0;
+}
+
+static int write_conf(Job *j, json_object *conf, const ClusterLock *lock, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        int r;
+
+        if (coroconf_set_number(json_get(conf, "totem"), "config_version", coroconf_get_version(conf) + 1) < 0)
+                return out_of_memory(err);
+        r = job_conf_verify(j, conf, &text, err);
+        if (r < 0)
+                return r;
+        (void) fault_point("member.conf.verified");
+        r = job_member_write(j, FILE_SHARED_CONF, text, strlen(text), 0640, lock, err);
+        (void) fault_point("member.conf.written");
+        return r;
+}
+
+int job_conf_change(Job *j, conf_edit_fn edit, void *data, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, LOCK_NAME, false, LOCK_WAIT_USEC, &lock, err);
+
+        if (r >= 0)
+                r = job_conf_read(j, &conf, err);
+        if (r >= 0)
+                r = edit(j, conf, data, err);
+        if (r == 0)
+                r = write_conf(j, conf, lock, err);
+        if (r >= 0)
+                r = confirm(j, conf, err);
+        (void) cluster_lock_release(lock);
+        return r;
+}
+
+int conf_check_online(const Core *c, json_object *conf, struct storaged_error *err)
+{
+        json_object *node;
+
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
+                if (!is_online(c, node))
+                        return error_set(err, -EHOSTDOWN,
+                                         "node '%s' is offline: start it, or remove it with pvecm delnode",
+                                         coroconf_get_name(node));
+        return 0;
+}
+
+int conf_check_no_device(json_object *conf, struct storaged_error *err)
+{
+        if (coroconf_get_device(conf))
+                return error_set(err, -EBUSY,
+                                 "the cluster has a quorum device: run pvecm qdevice remove first, and set it up again "
+                                 "afterwards");
+        return 0;
+}
+
+/* --- votes and members */
+
+typedef struct Votes {
+        const char *node;
+        unsigned votes;
+} Votes;
+
+/*
+ * two_node and expected_votes override the sum of the votes: after a change they could make both sides of a split
+ * quorate.
+ */
+static int recount(const Core *c, json_object *conf, struct storaged_error *err)
+{
+        json_object *node, *quorum = json_get(conf, "quorum");
+        uint64_t all = 0, online = 0;
+
+        if (json_get(quorum, "expected_votes"))
+                json_object_object_del(quorum, "expected_votes");
+        if (json_get(quorum, "two_node") && coroconf_set_number(quorum, "two_node", 0) < 0)
+                return out_of_memory(err);
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
+                all += coroconf_get_votes(node);
+                online += is_online(c, node) ? coroconf_get_votes(node) : 0;
+        }
+        if (online <= all / 2)
+                return error_set(err, -EBUSY,
+                                 "the online nodes would have %" PRIu64 " of %" PRIu64
+                                 " votes and lose their quorum: start the other nodes first",
+                                 online, all);
+        return conf_check_no_device(conf, err);
+}
+
+static int edit_votes(Job *j, json_object *conf, void *data, struct storaged_error *err)
+{
+        const Votes *v = data;
+        json_object *node = coroconf_find_node(conf, v->node);
+
+        if (!node)
+                return error_set(err, -ENOENT, "no such node '%s' in corosync.conf", v->node);
+        if (coroconf_get_votes(node) == v->votes)
+                return CONF_E_UNCHANGED;
+        if (coroconf_set_number(node, "quorum_votes", v->votes) < 0)
+                return out_of_memory(err);
+        return recount(job_get_core(j), conf, err);
+}
+
+int job_conf_set_votes(Job *j, const char *node, unsigned votes, struct storaged_error *err)
+{
+        return job_conf_change(j, edit_votes, &(Votes) { node, votes }, err);
+}
+
+static int edit_remove(Job *j, json_object *conf, void *name, struct storaged_error *err)
+{
+        const json_object *node = coroconf_find_node(conf, name);
+
+        if (!node)
+                return CONF_E_UNCHANGED;
+        coroconf_remove(json_get(conf, "nodelist"), "node", node);
+        return recount(job_get_core(j), conf, err);
+}
+
+int job_conf_remove_node(Job *j, const char *node, struct storaged_error *err)
+{
+        return job_conf_change(j, edit_remove, (void *) node, err);
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Checked changes of the cluster's corosync.conf. */
+#include "core/job/job.h"
+#include "wire/coroconf.h"
+
+#define CONF_E_UNCHANGED 1
+
+/* 0, CONF_E_UNCHANGED or an error. It runs under the file's lock, and may wait. */
+typedef int (*conf_edit_fn)(Job *j, json_object *conf, void *data, struct storaged_error *err);
+
+/* The file in the cluster directory; new reference. -ENOENT: this node is not in a cluster. */
+int job_conf_read(Job *j, json_object **ret, struct storaged_error *err);
+/*
+ * Locks, reads and edits the file, raises config_version, verifies and writes it. Then waits until Corosync runs with
+ * it on every online node, also if it was unchanged. -ETIME: it was written, but the nodes in `err` do not use it.
+ */
+int job_conf_change(Job *j, conf_edit_fn edit, void *data, struct storaged_error *err);
+
+/* Both are idempotent, and refuse if there is a quorum device or if the online nodes would lose their quorum. */
+int job_conf_set_votes(Job *j, const char *node, unsigned votes, struct storaged_error *err);
+int job_conf_remove_node(Job *j, const char *node, struct storaged_error *err);
+
+/* -EHOSTDOWN, with its name, if a node of `conf` is offline. */
+int conf_check_online(const Core *c, json_object *conf, struct storaged_error *err);
+/* -EBUSY if there is a quorum device: members and votes can only change without one. */
+int conf_check_no_device(json_object *conf, struct storaged_error *err);
+/* Our own checks, then Corosync's. *ret is the file's text, which the caller frees. */
+int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error *err);

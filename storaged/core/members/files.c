@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads and writes the files of a node's membership without blocking the event loop. */
+#include "core/members/files.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <sys/stat.h>
+
+#include "core/job/thread.h"
+
+#define FILE_SIZE_MAX (1u << 20)
+#define REMOVE_TIMEOUT_S 60
+
+typedef struct FileAccess {
+        const char *path;
+        const void *data;
+        char **ret;
+        size_t *len;
+        mode_t mode;
+        const Fence *fence;
+} FileAccess;
+
+char *member_path(const Core *c, const char *file)
+{
+        char *path = NULL;
+
+        return str_printf(&path, "%s%s", c->paths.root, file) < 0 ? NULL : path;
+}
+
+bool member_file_exists(const Core *c, const char *file)
+{
+        AUTO(freep) char *path = member_path(c, file);
+        struct stat st;
+
+        return path && lstat(path, &st) == 0;
+}
+
+int member_file_rename(const Core *c, const char *from, const char *to, struct storaged_error *err)
+{
+        AUTO(freep) char *source = member_path(c, from), *target = member_path(c, to);
+        int r;
+
+        if (!source || !target)
+                return out_of_memory(err);
+        r = rename(source, target) < 0 ? -errno : fs_fsync_dir_of(target);
+        return r < 0 ? error_set(err, r, "can't rename %s to %s: %s", source, target, strerror(-r)) : 0;
+}
+
+static int read_file(Core *c, void *data, struct storaged_error *err)
+{
+        FileAccess *a = data;
+        int r = fs_read_file(a->path, FILE_SIZE_MAX, a->ret, a->len);
+
+        (void) c;
+        return r < 0 ? error_set(err, r, "can't read %s: %s", a->path, fs_strerror(r)) : 0;
+}
+
+int job_member_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err)
+{
+        AUTO(freep) char *path = member_path(job_get_core(j), file);
+        FileAccess a = { .path = path, .ret = ret, .len = ret_len };
+
+        return path ? job_aside(j, read_file, &a, err) : out_of_memory(err);
+}
+
+static int write_file(Core *c, void *data, struct storaged_error *err)
+{
+        const FileAccess *a = data;
+        AUTO(freep) char *copy = strdup(a->path);
+        int r = copy ? fs_mkdir_p(dirname(copy), 0755) : -ENOMEM;
+
+        (void) c;
+        if (r >= 0 && a->data)
+                r = fs_write_fenced(a->path, a->data, *a->len, a->mode, a->fence);
+        else if (r >= 0 && (r = fs_unlink_fenced(a->path, a->fence)) >= 0)
+                r = fs_fsync_dir_of(a->path);
+        return r < 0 ? error_set(err, r, "can't %s %s: %s", a->data ? "write" : "remove", a->path, fs_strerror(r)) : 0;
+}
+
+int job_member_write(Job *j, const char *file, const void *data, size_t len, mode_t mode, const ClusterLock *lock,
+                     struct storaged_error *err)
+{
+        AUTO(freep) char *path = member_path(job_get_core(j), file);
+        AUTO(fence_deinit) Fence fence = { 0 };
+        FileAccess a = { .path = path, .data = data, .len = &len, .mode = mode, .fence = lock ? &fence : FENCE_NONE };
+        int r = path ? cluster_lock_prove(lock, &fence, err) : out_of_memory(err);
+
+        return r < 0 ? r : job_aside(j, write_file, &a, err);
+}
+
+int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err)
+{
+        AUTO(freep) char *path = member_path(job_get_core(j), dir);
+        const char *argv[] = { "rm", "-rf", "--one-file-system", "--", path, NULL };
+
+        return path ? job_run(j, argv, REMOVE_TIMEOUT_S, NULL, err) : out_of_memory(err);
+}

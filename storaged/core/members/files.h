@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The files of a node's membership. All paths are relative to --root. */
+#include "core/job/job.h"
+
+#define FILE_SHARED_CONF "/etc/pve/corosync.conf"
+#define FILE_OWN_CONF "/etc/corosync/corosync.conf"
+#define FILE_AUTHKEY "/etc/corosync/authkey"
+
+#define out_of_memory(err) error_set(err, -ENOMEM, "out of memory")
+
+/* The caller frees it; NULL: out of memory. */
+char *member_path(const Core *c, const char *file);
+/* Not for the cluster directory. */
+bool member_file_exists(const Core *c, const char *file);
+int member_file_rename(const Core *c, const char *from, const char *to, struct storaged_error *err);
+
+/* ret_len may be NULL. */
+int job_member_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err);
+/* Atomically, with its directories. data NULL removes the file. `lock` may be NULL. */
+int job_member_write(Job *j, const char *file, const void *data, size_t len, mode_t mode, const ClusterLock *lock,
+                     struct storaged_error *err);
+/* Removes a local directory with its contents, if it exists. */
+int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err);

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The services must not be storaged's children: they would inherit its sandbox and end with it. */
+#include "core/members/services.h"
+
+#include <errno.h>
+#include <systemd/sd-daemon.h>
+
+#include "cluster/membership.h"
+#include "cluster/watch.h"
+#include "core/job/thread.h"
+#include "core/members/files.h"
+
+#define CONTROL "/etc/storaged/service-control"
+#define TIMEOUT_S 200 /* longer than systemd's own limits */
+
+int services_check(const Core *c, struct storaged_error *err)
+{
+        if (member_file_exists(c, "/usr/bin/pmxcfs"))
+                return error_set(err, -EOPNOTSUPP, "Proxmox VE manages the cluster of node '%s': use its pvecm",
+                                 c->node);
+        if (c->is_passive)
+                return error_set(err, -EOPNOTSUPP, "storaged is not running: start it first");
+        if (member_file_exists(c, CONTROL) || (!c->paths.root[0] && sd_booted() > 0))
+                return 0;
+        return error_set(err, -EOPNOTSUPP,
+                         "can't control Corosync and clusterfs on node '%s' %s: provide %s" CONTROL ", see pvecm(1)",
+                         c->node, c->paths.root[0] ? "with --root" : "without systemd", c->paths.root);
+}
+
+static int control(Job *j, const char *verb, const char *service, struct storaged_error *err)
+{
+        AUTO(freep) char *own = member_path(job_get_core(j), CONTROL);
+        const Core *c = job_get_core(j);
+
+        if (!own)
+                return out_of_memory(err);
+        if (c->paths.root[0] || member_file_exists(c, CONTROL))
+                return job_run(j, (const char *[]) { own, verb, service, NULL }, TIMEOUT_S, NULL, err);
+        /* Several starts in a row would hit the unit's rate limit. This fails if the unit is not loaded. */
+        if (str_eq(verb, "start"))
+                (void) job_run(j, (const char *[]) { "systemctl", "reset-failed", service, NULL }, TIMEOUT_S, NULL,
+                               err);
+        return job_run(j, (const char *[]) { "systemctl", verb, service, NULL }, TIMEOUT_S, NULL, err);
+}
+
+int job_service(Job *j, const char *verb, const char *service, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        int r = services_check(c, err);
+
+        if (r < 0)
+                return r;
+        r = control(j, verb, service, &why);
+        if (r < 0)
+                return error_set(err, r, "can't %s %s on node '%s': %s", verb, service, c->node, why.text);
+        if (str_eq(verb, "start") && str_eq(service, SERVICE_CLUSTERFS)) {
+                watch_renew(c->watch);
+                c->events->cluster_answers(c);
+        }
+        membership_refresh(c->members);
+        return 0;
+}

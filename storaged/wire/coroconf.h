@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * corosync.conf as a JSON object: a section is an object, a value is a string, and whatever is repeated is an array.
+ * `node` and `interface` are always arrays.
+ */
+#include <storaged/error.h>
+
+#include "wire/json.h"
+
+#define COROCONF_SIZE_MAX (256u << 10)
+#define COROCONF_LINKS 8u
+
+int coroconf_parse(const char *text, json_object **ret, struct storaged_error *err);
+/* The text as Proxmox VE writes it: sorted, without comments. The caller frees it; NULL: out of memory. */
+char *coroconf_format(json_object *conf);
+/* -EINVAL if nodes, links and votes do not fit together. */
+int coroconf_verify(json_object *conf, struct storaged_error *err);
+
+/* All results are borrowed, and NULL if there is no such thing. */
+json_object *coroconf_get_node(json_object *conf, size_t index);
+size_t coroconf_count_nodes(json_object *conf);
+/* By its name, or by its address on any link. */
+json_object *coroconf_find_node(json_object *conf, const char *name);
+json_object *coroconf_find_interface(json_object *conf, unsigned link);
+json_object *coroconf_get_device(json_object *conf);
+const char *coroconf_get_name(json_object *node);
+const char *coroconf_get_address(json_object *node, unsigned link);
+uint64_t coroconf_get_votes(json_object *node);
+uint64_t coroconf_get_version(json_object *conf);
+uint64_t coroconf_get_number(json_object *section, const char *key, uint64_t dflt);
+bool coroconf_has_link(json_object *conf, unsigned link);
+
+int coroconf_set_number(json_object *section, const char *key, uint64_t value);
+/* address NULL removes it. */
+int coroconf_set_address(json_object *node, unsigned link, const char *address);
+/* Appends an empty `node` or `interface` to its section and returns it, borrowed. NULL: out of memory. */
+json_object *coroconf_append(json_object *section, const char *key);
+void coroconf_remove(json_object *section, const char *key, const json_object *item);
+
+typedef struct CoroLink {
+        char address[256];
+        unsigned priority;
+} CoroLink;
+
+/* The value of --link0: [address=]ADDRESS[,priority=N]. */
+int coroconf_parse_link(const char *param, const char *text, CoroLink *ret, struct storaged_error *err);
+/* A host name or a numeric address. */
+bool coroconf_is_address(const char *text);
+/* The name of a node or a cluster. */
+bool coroconf_is_name(const char *text);
