@@ -29,7 +29,7 @@ LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(L
 LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
-CORE_ROOMS := job config nodes storage volume san ceph doctor monitor move
+CORE_ROOMS := job config nodes storage volume guest san ceph doctor monitor move
 CORE_ROOMS += members
 ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access access/login api
 MAINS := storaged/main.c storaged/host/worker-main.c
@@ -65,6 +65,7 @@ all: $(B)/storaged $(B)/storaged-worker $(B)/pvesm $(PLUGINS:%=$(B)/plugins/%.so
 include $(wildcard plugins/*/plugin.mk)
 -include $(wildcard tests/*.mk docs/*.mk)
 -include clusterfs/clusterfs.mk
+include storaged/guest/guest.mk
 include udev/udev.mk
 include storaged/notify/notify.mk
 include dist/release.mk

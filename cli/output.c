@@ -350,3 +350,12 @@ int output_object(FILE *f, json_object *o)
         (void) fwrite(b.data ? b.data : "", 1, b.len, f);
         return strbuf_error(&b);
 }
+
+void output_array(const Column *columns, size_t n_columns, json_object *data)
+{
+        AUTO(freep) json_object **rows = NULL;
+        size_t n = 0;
+
+        if (output_rows(data, &rows, &n) >= 0)
+                (void) output_table(stdout, columns, n_columns, rows, n, false);
+}

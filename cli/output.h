@@ -51,6 +51,8 @@ int output_table(FILE *f, const Column *columns, size_t n_columns, json_object *
                  bool without_header);
 /* The elements of a JSON array, borrowed; the caller frees *ret. No rows if it is not an array. 0 or -ENOMEM. */
 int output_rows(json_object *array, json_object ***ret, size_t *ret_n);
+/* Prints a JSON array as a table on stdout. */
+void output_array(const Column *columns, size_t n_columns, json_object *data);
 /* Prints `key: value` lines with aligned values. 0 or -ENOMEM. */
 int output_object(FILE *f, json_object *o);
 /* The text of a value; "" for null; `buf` is for numbers. */

@@ -7,15 +7,6 @@
 #include "cli/verbs.h"
 #include "wire/json.h"
 
-static void show_table(const Column *columns, size_t n_columns, json_object *data)
-{
-        AUTO(freep) json_object **rows = NULL;
-        size_t n = 0;
-
-        if (output_rows(data, &rows, &n) >= 0)
-                (void) output_table(stdout, columns, n_columns, rows, n, false);
-}
-
 static const char *cell_since(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         time_t since = (time_t) json_get_int(row, "since", 0);
@@ -42,7 +33,7 @@ static void show_alarms(Cli *c, json_object *data)
         };
 
         (void) c;
-        show_table(columns, sizeof(columns) / sizeof(columns[0]), data);
+        output_array(columns, sizeof(columns) / sizeof(columns[0]), data);
 }
 
 static const char *cell_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
@@ -71,7 +62,7 @@ static void show_targets(Cli *c, json_object *data)
         };
 
         (void) c;
-        show_table(columns, sizeof(columns) / sizeof(columns[0]), data);
+        output_array(columns, sizeof(columns) / sizeof(columns[0]), data);
 }
 
 #define P_NAME { .name = "name", .flags = POS, .text = "Name of the target." }

@@ -42,6 +42,7 @@ extern const Route user_routes[], token_routes[], group_routes[], role_routes[],
 extern const Route storage_routes[], node_routes[], content_routes[], volume_routes[], task_routes[], scan_routes[],
         config_routes[], schema_routes[], action_routes[], migrate_routes[], lun_routes[], ceph_routes[],
         cluster_routes[], cert_routes[], vg_routes[];
+extern const Route guest_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[];
 extern const Route member_routes[];
 extern const Route events_routes[], metrics_routes[], alarms_routes[];

@@ -88,6 +88,8 @@ struct Core {
         Streams *streams;                    /* core/nodes/stream.h */
         Proofs *proofs;                      /* core/storage/proof.h */
         struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */
+        struct GuestAgents *agents;          /* core/guest/agent.h; NULL until the first call */
+        struct Resumer *resumer;             /* core/guest/resume.h */
         Gather *gather;                      /* core/nodes/gather.h */
         json_object *onsets;                 /* wire/onset.h */
         VolumeUse *uses;                     /* core/volume/volume-busy.c */

@@ -25,6 +25,7 @@
 #include "cluster/watch.h"
 #include "core/ceph/ceph.h"
 #include "core/config/config-file.h"
+#include "core/guest/agent.h"
 #include "core/job/aside.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
@@ -522,6 +523,7 @@ Core *daemon_free(Core *c)
         c->recovery = recovery_free(c->recovery); /* after all callbacks that may use it */
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
+        guest_agents_end(c);
         login_close(c);
         access_files_close(c);
         (void) cluster_locks_free(c->locks);

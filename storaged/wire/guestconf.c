@@ -12,8 +12,9 @@
 
 #include <storaged/error.h>
 
+#include "base/parse.h"
 #include "base/textfile.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 #include "wire/volname.h"
 
 typedef struct Text {
@@ -94,24 +95,38 @@ static bool is_cloudinit(Text volume)
         return begins(name, "cloudinit", &rest) && (rest.len == 0 || rest.p[0] == '.');
 }
 
+static bool is_word(Text t, const char *word)
+{
+        return t.len == strlen(word) && memcmp(t.p, word, t.len) == 0;
+}
+
+/* Empty if there is none. */
+static Text option_of(Text value, const char *prefix)
+{
+        Text found = { value.p, 0 };
+
+        while (value.len > 0)
+                (void) begins(trim(cut(&value, ',')), prefix, &found);
+        return found;
+}
+
+static Text volume_of(Text value)
+{
+        Text file = option_of(value, "file="), volume = option_of(value, "volume="), first = trim(cut(&value, ','));
+
+        if (file.len > 0)
+                return file;
+        return volume.len > 0 || memchr(first.p, '=', first.len) ? volume : first;
+}
+
 static int add_disk(Text value, bool is_any, StrList *ret)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         char volid[STORAGE_ID_MAX + STORAGED_VOLNAME_MAX + 1], storage[STORAGE_ID_MAX];
         const char *volname;
-        Text volume = { NULL, 0 };
-        bool is_cdrom = false;
+        Text volume = volume_of(value);
+        bool is_cdrom = is_word(option_of(value, "media="), "cdrom");
 
-        for (bool is_first = true; value.len > 0; is_first = false) {
-                Text option = trim(cut(&value, ',')), rest;
-
-                if (begins(option, "media=", &rest) && rest.len == 5 && memcmp(rest.p, "cdrom", 5) == 0)
-                        is_cdrom = true;
-                if (begins(option, "file=", &rest) || begins(option, "volume=", &rest))
-                        volume = rest;
-                else if (is_first && !memchr(option.p, '=', option.len))
-                        volume = option;
-        }
         if (volume.len == 0 || volume.len >= sizeof(volid) || memchr(volume.p, '\0', volume.len) ||
             (is_cdrom && !is_any && !is_cloudinit(volume)))
                 return 0;
@@ -143,11 +158,6 @@ int guestconf_disks(const char *text, size_t len, StrList *ret)
         return r;
 }
 
-static bool is_word(Text t, const char *word)
-{
-        return t.len == strlen(word) && memcmp(t.p, word, t.len) == 0;
-}
-
 int guestconf_describe(const char *text, size_t len, char ret_name[static GUESTCONF_NAME_MAX], StrList *ret)
 {
         AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
@@ -167,4 +177,168 @@ int guestconf_describe(const char *text, size_t len, char ret_name[static GUESTC
                         (void) str_show(value.p, value.len, ret_name, GUESTCONF_NAME_MAX);
         }
         return r;
+}
+
+/* --- entries with their place in the text */
+
+typedef struct Entry {
+        Text line, key, value; /* `line` includes its end */
+        bool is_in_section, is_in_snapshot;
+} Entry;
+
+static bool next_entry(Text *rest, Entry *e)
+{
+        const char *start = rest->p;
+        Text ignored;
+
+        if (rest->len == 0)
+                return false;
+        e->value = cut(rest, '\n');
+        e->line = (Text) { start, (size_t) (rest->p - start) };
+        (void) begins(e->value, "\xef\xbb\xbf", &e->value);
+        e->key = trim(cut(&e->value, ':'));
+        e->value = trim(e->value);
+        if (begins(e->key, "[", &ignored)) {
+                e->is_in_section = true;
+                e->is_in_snapshot =
+                        !is_word(e->key, "[PENDING]") && !is_word(e->key, "[special") && !is_word(e->key, "[pve");
+        }
+        return true;
+}
+
+static int add_text(json_object *o, const char *key, Text t)
+{
+        return t.len > 0 && json_is_utf8(t.p, t.len)
+                       ? json_add_new(o, key, json_object_new_string_len(t.p, (int) t.len))
+                       : 0;
+}
+
+static int read_disk(const Entry *e, json_object *disks)
+{
+        Text volume = volume_of(e->value), rest;
+        bool is_path = begins(volume, "/", &rest) || is_word(volume, "cdrom");
+        json_object *disk;
+
+        if (volume.len == 0 || (!is_path && !memchr(volume.p, ':', volume.len)))
+                return 0;
+        if (json_count_rows(disks) >= GUESTCONF_VOLUMES_MAX)
+                return -E2BIG;
+        disk = json_push_object(disks);
+        if (add_text(disk, "key", e->key) < 0 || add_text(disk, is_path ? "path" : "volume", volume) < 0 ||
+            (is_word(option_of(e->value, "shared="), "1") && json_add_bool01(disk, "shared", true) < 0))
+                return -ENOMEM;
+        return json_add_bool01(disk, "cdrom", is_word(option_of(e->value, "media="), "cdrom"));
+}
+
+static int read_order(Text value, json_object *conf)
+{
+        Text t = option_of(value, "order=");
+        char digits[10];
+        uint64_t order;
+
+        if (t.len == 0)
+                t = cut(&value, ',');
+        (void) snprintf(digits, sizeof(digits), "%.*s", (int) t.len, t.p);
+        return parse_u64(digits, &order) < 0 ? 0 : json_add_uint(conf, "order", order);
+}
+
+int guestconf_read(const char *text, size_t len, json_object **ret)
+{
+        AUTO(strlist_deinit) StrList volids = STRLIST_INIT;
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        AUTO_JSON *conf = json_object_new_object();
+        json_object *disks = json_ensure(conf, "disks", json_object_new_array);
+        json_object *volumes = json_ensure(conf, "volumes", json_object_new_array);
+        char name[GUESTCONF_NAME_MAX];
+        Entry e = { 0 };
+        int r = disks && volumes ? guestconf_describe(text, len, name, &volids) : -ENOMEM;
+
+        if (r >= 0)
+                r = json_add_text(conf, "name", name);
+        for (size_t i = 0; r >= 0 && i < volids.n; i++)
+                r = json_push(volumes, json_object_new_string(volids.items[i]));
+        if (r >= 0)
+                r = textfile_read(text, len, 0, &file);
+        for (Text rest = { file.text, file.len }; r >= 0 && next_entry(&rest, &e) && !e.is_in_section;)
+                if (is_disk(e.key))
+                        r = read_disk(&e, disks);
+                else if (is_word(e.key, "lock"))
+                        r = add_text(conf, "lock", e.value);
+                else if (is_word(e.key, "startup"))
+                        r = read_order(e.value, conf);
+        if (r >= 0)
+                *ret = TAKE(conf);
+        return r;
+}
+
+/* A linked clone is named BASE/NAME, on file storages VMID/BASE/VMID/NAME. */
+static const char *skip_base(const char *volname)
+{
+        size_t digits = strspn(volname, "0123456789");
+        const char *base = digits > 0 && volname[digits] == '/' ? volname + digits + 1 : volname;
+        const char *end = str_skip(base, "base") ? strchr(base, '/') : NULL;
+
+        return end ? end + 1 : volname;
+}
+
+bool guestconf_is_same_volume(const char *a, const char *b)
+{
+        size_t n = a ? strcspn(a, ":") : 0;
+
+        return a && b && a[n] && strncmp(a, b, n + 1) == 0 && str_eq(skip_base(a + n + 1), skip_base(b + n + 1));
+}
+
+static enum guestconf_role role_of(const Entry *e, const char *volid)
+{
+        char found[STORAGE_ID_MAX + STORAGED_VOLNAME_MAX + 1];
+        Text volume = volume_of(e->value), rest;
+        bool is_unused = begins(e->key, "unused", &rest);
+
+        if (volume.len == 0 || volume.len >= sizeof(found) ||
+            !(is_unused || is_disk(e->key) || is_word(e->key, "vmstate")))
+                return GUESTCONF_ABSENT;
+        memcpy(found, volume.p, volume.len);
+        found[volume.len] = '\0';
+        if (!guestconf_is_same_volume(found, volid))
+                return GUESTCONF_ABSENT;
+        return e->is_in_snapshot ? GUESTCONF_SNAPSHOT : is_unused ? GUESTCONF_UNUSED : GUESTCONF_CURRENT;
+}
+
+enum guestconf_role guestconf_role(const char *text, size_t len, const char *volid)
+{
+        enum guestconf_role highest = GUESTCONF_ABSENT;
+        Entry e = { 0 };
+
+        for (Text rest = { text, len }; next_entry(&rest, &e);)
+                if (role_of(&e, volid) > highest)
+                        highest = role_of(&e, volid);
+        return highest;
+}
+
+static void replace_in_line(const Entry *e, const GuestconfChange *change, StrBuf *ret)
+{
+        Text volume = volume_of(e->value), format = option_of(e->value, "format=");
+
+        for (const char *p = e->line.p; p < e->line.p + e->line.len;)
+                if (p == volume.p) {
+                        strbuf_adds(ret, change->to);
+                        p += volume.len;
+                } else if (p == format.p && format.len > 0 && change->format) {
+                        strbuf_adds(ret, change->format);
+                        p += format.len;
+                } else {
+                        strbuf_addc(ret, *p++);
+                }
+}
+
+int guestconf_replace(const char *text, size_t len, const GuestconfChange *change, StrBuf *ret)
+{
+        Entry e = { 0 };
+
+        for (Text rest = { text, len }; next_entry(&rest, &e);)
+                if (role_of(&e, change->from) == GUESTCONF_ABSENT || (e.is_in_snapshot && !change->in_snapshots))
+                        strbuf_add(ret, e.line.p, e.line.len);
+                else if (change->to)
+                        replace_in_line(&e, change, ret);
+        return strbuf_error(ret);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Finds the disks of a virtual machine or container in Proxmox VE's <vmid>.conf. Pure; fuzzed. */
+/* Finds and replaces the disks of a virtual machine or container in Proxmox VE's <vmid>.conf. Pure; fuzzed. */
 #include <stddef.h>
 
-#include "base/str.h"
+#include "wire/json.h"
 
 #define GUESTCONF_SIZE_MAX (1u << 20)
 #define GUESTCONF_DISKS_MAX 256u
@@ -22,3 +22,25 @@ int guestconf_disks(const char *text, size_t len, StrList *ret);
  * of snapshots. -E2BIG: there are more than GUESTCONF_VOLUMES_MAX.
  */
 int guestconf_describe(const char *text, size_t len, char ret_name[static GUESTCONF_NAME_MAX], StrList *ret);
+/*
+ * {"name"?, "lock"?, "order"?: of `startup`, "volumes": as guestconf_describe(), "disks": [{"key", "volume" or "path",
+ * "cdrom", "shared"?: the path exists on all nodes}]}
+ */
+int guestconf_read(const char *text, size_t len, json_object **ret);
+
+/* Whether both ids name one volume; that of a linked clone may lack its base. False if one is NULL. */
+bool guestconf_is_same_volume(const char *a, const char *b);
+
+enum guestconf_role { GUESTCONF_ABSENT, GUESTCONF_SNAPSHOT, GUESTCONF_UNUSED, GUESTCONF_CURRENT };
+
+/* The highest role that the volume has in the file. */
+enum guestconf_role guestconf_role(const char *text, size_t len, const char *volid);
+
+typedef struct GuestconfChange {
+        const char *from, *to; /* `to` NULL: removes the line */
+        const char *format;    /* replaces the option `format` where there is one; or NULL */
+        bool in_snapshots;
+} GuestconfChange;
+
+/* Appends the text with that change. All other bytes stay as they are. 0 or -ENOMEM. */
+int guestconf_replace(const char *text, size_t len, const GuestconfChange *change, StrBuf *ret);

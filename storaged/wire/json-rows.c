@@ -47,3 +47,11 @@ void json_release(void *o)
 {
         json_object_put(o);
 }
+
+int json_push_unique(json_object *strings, const char *text)
+{
+        for (size_t i = 0; i < json_count_rows(strings); i++)
+                if (str_eq(json_object_get_string(json_get_row(strings, i)), text))
+                        return 0;
+        return json_push(strings, json_object_new_string(text));
+}

@@ -9,6 +9,8 @@ size_t json_count_rows(json_object *rows);
 json_object *json_get_row(json_object *rows, size_t i);
 /* Appends an empty object and returns it, borrowed. NULL: out of memory, which json_add() reports in turn. */
 json_object *json_push_object(json_object *rows);
+/* Appends a string unless the array has it. 0 or -ENOMEM. */
+int json_push_unique(json_object *strings, const char *text);
 /* Copies those of the members `keys` (NULL ends) that exist. 0 or -ENOMEM. */
 int json_copy_members(json_object *to, json_object *from, const char *const *keys);
 /* Adds to the number in that member, or to 0. */

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Calls to storaged-guest and storaged-libvirt, the processes that talk to guests. */
+#include "core/job/job.h"
+#include "host/worker.h"
+
+enum guest_agent { AGENT_QEMU, AGENT_LIBVIRT, AGENT_MAX };
+
+/*
+ * Keeps one connection to a monitor across several commands, so that no other client gets in between. A monitor serves
+ * one client at a time: hold it only for a moment. Zeroed is closed.
+ */
+typedef struct QmpHold {
+        Worker *worker;
+} QmpHold;
+void qmp_hold_deinit(QmpHold *h);
+
+/*
+ * Runs a QMP command in a guest or use (guest.h). `hold`, `args` (borrowed) and `ret` may be NULL. A stopped task still
+ * waits for the answer. -ESRCH: that QEMU process has ended; -EREMOTEIO: QEMU refused the command, and `err` ends with
+ * its reason. After any other error the command may or may not have run.
+ */
+int job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json_object *args, json_object **ret,
+            struct storaged_error *err);
+
+/* Any operation of an agent. `guest`, `args` and `ret` may be NULL. */
+int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest, json_object *args, json_object **ret,
+              struct storaged_error *err);
+
+void guest_agents_end(Core *c);

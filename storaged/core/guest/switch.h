@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* A guest's configuration: its <vmid>.conf, or its persistent definition in libvirt. `use`: see guest.h. */
+#include "core/job/job.h"
+
+typedef struct GuestSwitch {
+        const char *from, *to;        /* volume ids */
+        const char *to_path, *format; /* as `pvesm path` prints it; raw or qcow2 */
+        bool with_snapshots;          /* the snapshots have moved, too; otherwise their sections keep `from` */
+} GuestSwitch;
+
+/* False for plain QEMU without a <vmid>.conf, and for a transient domain. */
+bool guest_has_config(json_object *use);
+/*
+ * Replaces all these volumes in one atomic write. Idempotent; does nothing for a guest without a configuration.
+ * -ESTALE: it names neither volume of a pair; -EBUSY: it is locked. After other errors it may have been written.
+ */
+int job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
+
+enum guest_names { GUEST_NAMES_NEITHER, GUEST_NAMES_FROM, GUEST_NAMES_TO };
+
+/* Which of the two the guest would use at its next start. Neither, if it has no configuration. */
+int job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
+                    struct storaged_error *err);
+
+/* Takes Proxmox VE's lock of the configuration until *ret_fd is closed. Without Proxmox VE, *ret_fd is untouched. */
+int job_guest_lock(Job *j, json_object *use, int *ret_fd, struct storaged_error *err);

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * storaged-guest: finds the QEMU processes of this node and talks to their monitors, which may hang. It keeps no state
+ * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
+ */
+#include "guest/place.h"
+#include "host/guest-process.h"
+#include "guest/qmp.h"
+#include "guest/scan.h"
+#include "host/serve.h"
+#include "wire/json-rows.h"
+
+#define EXIT_WAIT_MS 5000 /* QEMU closes its monitor before it has ended */
+
+static Qmp *connection;
+
+/* storaged accepts only shallow JSON. What is cut off here are the deeper layers of backing chains. */
+static void prune(json_object *o, unsigned depth)
+{
+        for (size_t i = 0; i < json_count_rows(o); i++)
+                prune(json_get_row(o, i), depth + 1);
+        if (!json_object_is_type(o, json_type_object))
+                return;
+        json_object_object_foreach (o, key, value) {
+                if (depth + 4 >= JSON_DEPTH_MAX)
+                        json_object_object_del(o, key);
+                else
+                        prune(value, depth + 1);
+        }
+}
+
+static int run_command(json_object *guest, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
+        int r = guest_process_has_ended(guest, 0) ? -ESRCH : 0;
+
+        if (r >= 0 && !connection)
+                r = qmp_new(&connection, json_get_string(guest, "qmp") ?: "", pid, err);
+        if (r >= 0)
+                r = qmp_call(connection, json_get_string(args, "command") ?: "", json_get(args, "arguments"), ret, err);
+        if (!json_get_bool(args, "hold", false) || (r < 0 && r != -EREMOTEIO))
+                connection = qmp_free(connection);
+        if (r < 0 && r != -EREMOTEIO && guest_process_has_ended(guest, r == -ETIMEDOUT ? 0 : EXIT_WAIT_MS))
+                return error_set(err, -ESRCH, "it is no longer running");
+        prune(*ret, 0);
+        return r;
+}
+
+static int scan(const char *root, json_object *places, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *found = json_object_new_object();
+        json_object *guests = json_ensure(found, "guests", json_object_new_array);
+        json_object *containers = json_ensure(found, "containers", json_object_new_array);
+        int r = guests && containers ? scan_guests(root, places, guests) : -ENOMEM;
+
+        if (r >= 0)
+                r = guest_process_list_containers(root, containers);
+        if (r < 0)
+                return error_set(err, r, "can't list the running guests: %s", strerror(-r));
+        *ret = TAKE(found);
+        return 0;
+}
+
+static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
+{
+        json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
+        const char *root = json_get_string(call, "root") ?: "";
+
+        if (str_eq(op, "qmp"))
+                return run_command(guest, args, ret, err);
+        if (str_eq(op, "scan"))
+                return scan(root, json_get(args, "places"), ret, err);
+        if (str_eq(op, "locate")) {
+                *ret = json_object_new_object();
+                return place_describe(json_get(args, "places"), json_get_string(args, "path") ?: "", *ret);
+        }
+        return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation '%s'", op);
+}
+
+int main(void)
+{
+        return serve_calls("storaged-guest", run);
+}

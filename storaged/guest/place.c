@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A name is compared as it is first, because that works while its storage hangs. Only then are links resolved, and
+ * devices looked up in sysfs.
+ */
+#include "guest/place.h"
+
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "base/fs.h"
+#include "wire/json-rows.h"
+#include "wire/qemu-args.h"
+
+static char *read_attribute(dev_t device, const char *name)
+{
+        char path[96], *text = NULL;
+
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/%s", major(device), minor(device), name);
+        if (fs_read_file(path, 4096, &text, NULL) >= 0)
+                text[strcspn(text, "\n")] = '\0';
+        return text;
+}
+
+static void add_logical_volume(StrBuf *b, const char *map)
+{
+        strbuf_adds(b, "/dev/");
+        for (const char *p = map; *p; p += str_skip(p, "--") ? 2 : 1) /* a dash in a name is doubled */
+                strbuf_addc(b, p[0] == '-' && p[1] != '-' ? '/' : *p);
+}
+
+/* /dev/VG/LV or rbd:POOL/IMAGE; NULL for other devices. */
+static char *name_device(dev_t device)
+{
+        AUTO(freep) char *map = read_attribute(device, "dm/name"), *uuid = read_attribute(device, "dm/uuid");
+        AUTO(freep) char *pool = read_attribute(device, "device/pool"), *image = read_attribute(device, "device/name");
+        AUTO(freep) char *space = read_attribute(device, "device/pool_ns");
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        if (pool && image) {
+                strbuf_addf(&b, "rbd:%s/%s%s%s", pool, space ?: "", space && space[0] ? "/" : "", image);
+        } else if (map && uuid && str_skip(uuid, "LVM-")) {
+                add_logical_volume(&b, map);
+        }
+        return b.len > 0 ? strbuf_take(&b) : NULL;
+}
+
+/* The same from the name of a link, for a device that is not active. */
+static char *name_link(const char *path)
+{
+        const char *map = str_skip(path, "/dev/mapper/"), *cluster = str_skip(path, "/dev/rbd-pve/");
+        const char *image = cluster && strchr(cluster, '/') ? strchr(cluster, '/') + 1 : str_skip(path, "/dev/rbd/");
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        if (image)
+                strbuf_addf(&b, "rbd:%s", image);
+        else if (map)
+                add_logical_volume(&b, map);
+        return b.len > 0 ? strbuf_take(&b) : NULL;
+}
+
+static char *resolve(const char *path)
+{
+        struct stat st;
+
+        if (stat(path, &st) < 0)
+                return name_link(path);
+        return S_ISBLK(st.st_mode) ? name_device(st.st_rdev) : realpath(path, NULL);
+}
+
+/* The rest of the path, if it is in that place. */
+static const char *match(json_object *place, const char *path, bool is_resolved)
+{
+        const char *dir = json_get_string(place, "dir") ?: "", *rest;
+        bool is_local = dir[0] == '/' && !json_get_bool(place, "remote", false);
+        bool is_flat = str_skip(dir, "rbd:") != NULL; /* or it would match the images of its namespaces */
+        AUTO(freep) char *real = is_resolved && is_local && path[0] == '/' ? realpath(dir, NULL) : NULL;
+
+        rest = str_skip(path, real ?: dir);
+        if (!rest || rest[0] != '/' || strstr(rest, "/.") || strstr(rest, "//") || (is_flat && strchr(rest + 1, '/')))
+                return NULL;
+        return json_is_utf8(rest, strlen(rest)) ? rest + 1 : NULL;
+}
+
+static bool is_hinted(json_object *place, const char *name)
+{
+        json_object *hints = json_get(place, "hints");
+
+        for (size_t i = 0; i < json_count_rows(hints); i++) {
+                const char *hint = json_object_get_string(json_get_row(hints, i));
+
+                for (const char *at = name; (at = strstr(at, hint)); at++)
+                        if (strchr("\\\":;]", at[strlen(hint)]))
+                                return true;
+        }
+        return false;
+}
+
+/* Returns the number of places. Two Ceph clusters may have the same pool: those that `name` points to are preferred. */
+static int collect(json_object *places, const char *name, const char *path, bool is_resolved, json_object *volids)
+{
+        int n = 0;
+
+        for (int pass = 0; pass < 2 && n == 0; pass++)
+                for (size_t i = 0; i < json_count_rows(places); i++) {
+                        json_object *place = json_get_row(places, i);
+                        const char *rest = pass > 0 || is_hinted(place, name) ? match(place, path, is_resolved) : NULL;
+                        AUTO(freep) char *volid = NULL;
+
+                        if (!rest)
+                                continue;
+                        if (str_printf(&volid, "%s:%s%s", json_get_string(place, "storage"),
+                                       json_get_string(place, "prefix") ?: "", rest) < 0 ||
+                            json_push_unique(volids, volid) < 0)
+                                return -ENOMEM;
+                        n++;
+                }
+        return n;
+}
+
+int place_find(json_object *places, const char *name, json_object *volids)
+{
+        AUTO(freep) char *real = NULL;
+        AUTO_JSON *file = NULL;
+        int r = qemu_file_parse(name, &file);
+        const char *path = json_get_string(file, "path");
+
+        if (r >= 0 && path)
+                r = collect(places, name, path, false, volids);
+        if (r == 0 && path && path[0] == '/')
+                real = resolve(path);
+        if (real)
+                r = collect(places, name, real, true, volids);
+        return r < 0 ? r : 0;
+}
+
+int place_describe(json_object *places, const char *name, json_object *disk)
+{
+        AUTO_JSON *volids = json_object_new_array(), *file = NULL;
+        int r = volids ? qemu_file_parse(name, &file) : -ENOMEM;
+
+        if (r >= 0)
+                r = place_find(places, name, volids);
+        if (r >= 0)
+                r = json_copy_members(disk, file, (const char *const[]) { "path", "format", NULL });
+        if (r >= 0)
+                r = json_add_string(disk, "volume", json_object_get_string(json_get_row(volids, 0)));
+        return r >= 0 && json_count_rows(volids) > 1 ? json_add(disk, "aliases", TAKE(volids)) : r;
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Which volume a guest's file is. `places` says where the storages keep their volumes: [{"storage", "dir": a directory,
+ * /dev/VG or rbd:POOL[/NAMESPACE], "prefix": of the volumes' names, "hints": [what identifies its Ceph cluster],
+ * "remote": its directory may hang}].
+ */
+#include "wire/json.h"
+
+/* Appends its ids on all storages that contain it, unless `volids` has them. `name`: see qemu_file_parse(). */
+int place_find(json_object *places, const char *name, json_object *volids);
+/* Sets "path", "volume" and "aliases" of a disk, and "format" if the name has one. */
+int place_describe(json_object *places, const char *name, json_object *disk);

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* A blocking client of QEMU's monitor protocol. */
+#include <sys/types.h>
+
+#include <storaged/error.h>
+
+#include "wire/json.h"
+
+typedef struct Qmp Qmp;
+
+/* -EPERM: the socket is not served by that process, or QEMU was started by an unprivileged user. */
+int qmp_new(Qmp **ret, const char *path, pid_t pid, struct storaged_error *err);
+Qmp *qmp_free(Qmp *q);
+DEFINE_CLEANUP(Qmp *, qmp_free)
+
+/* `args` and `ret` may be NULL. -EREMOTEIO: QEMU refused. After other errors the connection is unusable. */
+int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err);

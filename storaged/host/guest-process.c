@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A process is identified by its id, its start time and the boot, since a journal may outlive all three. */
+#include "host/guest-process.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#include "base/fs.h"
+#include "base/parse.h"
+#include "wire/json-rows.h"
+#include "wire/qemu-args.h"
+
+#define FILE_MAX (16u << 20)
+#define STAT_THREADS 17 /* fields of /proc/PID/stat, counted from the state */
+#define STAT_START 19
+
+static int read_proc(pid_t pid, const char *name, char **ret, size_t *ret_len)
+{
+        char path[64];
+        int r;
+
+        (void) snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
+        r = fs_read_file(path, FILE_MAX, ret, ret_len);
+        return r == -ENOENT ? -ESRCH : r;
+}
+
+static int read_start(pid_t pid, char **ret)
+{
+        AUTO(strlist_deinit) StrList fields = STRLIST_INIT;
+        AUTO(freep) char *stat = NULL, *boot = NULL;
+        int r = fs_read_file("/proc/sys/kernel/random/boot_id", 64, &boot, NULL);
+
+        if (r >= 0)
+                r = read_proc(pid, "stat", &stat, NULL);
+        if (r >= 0)
+                r = strlist_split(&fields, strrchr(stat, ')') ?: "", ") ");
+        if (r < 0 || fields.n <= STAT_START)
+                return r < 0 ? r : -EBADMSG;
+        /* The other threads of a zombie may still be writing. */
+        if (strchr("ZX", fields.items[0][0]) && atoi(fields.items[STAT_THREADS]) <= 1)
+                return -ESRCH;
+        return str_printf(ret, "%.36s/%s", boot, fields.items[STAT_START]);
+}
+
+bool guest_process_has_ended(json_object *process, int wait_ms)
+{
+        pid_t pid = (pid_t) json_get_int(process, "pid", 0);
+        AUTO(closep) int fd = (int) syscall(SYS_pidfd_open, pid, 0);
+        AUTO(freep) char *start = NULL;
+        int r = pid > 0 ? read_start(pid, &start) : -EINVAL;
+
+        if (r < 0)
+                return r == -ESRCH;
+        return !str_eq(start, json_get_string(process, "started")) ||
+               (fd >= 0 && poll(&(struct pollfd) { .fd = fd, .events = POLLIN }, 1, wait_ms) > 0);
+}
+
+static bool is_qemu(pid_t pid)
+{
+        char link[64], program[PATH_MAX] = "";
+        const char *name;
+
+        (void) snprintf(link, sizeof(link), "/proc/%d/exe", pid);
+        if (readlink(link, program, sizeof(program) - 1) < 0)
+                return false;
+        name = strrchr(program, '/') ?: "";
+        return str_skip(name, "/qemu-system-") || str_skip(name, "/qemu-kvm") || str_eq(name, "/kvm") ||
+               str_eq(name, "/kvm (deleted)");
+}
+
+static bool is_below(const char *path, const char *root)
+{
+        const char *rest = path ? str_skip(path, root) : NULL;
+
+        return rest && rest[0] == '/';
+}
+
+static bool belongs_to(pid_t pid, json_object *args, const char *root)
+{
+        json_object *monitors = json_get(args, "monitors");
+        AUTO(freep) char *environment = NULL;
+        size_t len = 0;
+
+        if (!root[0] || is_below(json_get_string(args, "pidfile"), root))
+                return true;
+        for (size_t i = 0; i < json_count_rows(monitors); i++)
+                if (is_below(json_object_get_string(json_get_row(monitors, i)), root))
+                        return true;
+        if (read_proc(pid, "environ", &environment, &len) < 0)
+                return false;
+        for (size_t at = 0; at < len; at += strlen(environment + at) + 1)
+                if (str_eq(str_skip(environment + at, "STORAGED_ROOT="), root))
+                        return true;
+        return false;
+}
+
+static int add_process(pid_t pid, const char *root, json_object *rows)
+{
+        AUTO(freep) char *cmdline = NULL, *start = NULL;
+        AUTO_JSON *row = NULL;
+        size_t len = 0;
+        int r = read_start(pid, &start);
+
+        if (r >= 0)
+                r = read_proc(pid, "cmdline", &cmdline, &len);
+        if (r >= 0)
+                r = qemu_args_parse(cmdline, len, &row);
+        if (r < 0 || !belongs_to(pid, row, root))
+                return r == -ESRCH ? 0 : r;
+        if (json_add_int(row, "pid", pid) < 0 || json_add_string(row, "started", start) < 0)
+                return -ENOMEM;
+        return json_push(rows, TAKE(row));
+}
+
+int guest_process_list_qemu(const char *root, json_object *rows)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = fs_list_dir("/proc", &names);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                uint64_t pid;
+
+                if (parse_u64(names.items[i], &pid) >= 0 && is_qemu((pid_t) pid))
+                        r = add_process((pid_t) pid, root, rows);
+        }
+        return r;
+}
+
+/* LXC serves the abstract socket /var/lib/lxc/NAME/command while a container runs. */
+int guest_process_list_containers(const char *root, json_object *vmids)
+{
+        AUTO(freep) char *sockets = NULL, *prefix = NULL;
+        int r = str_printf(&prefix, " @%s/var/lib/lxc/", root);
+
+        if (r >= 0)
+                r = fs_read_file("/proc/net/unix", FILE_MAX, &sockets, NULL);
+        for (const char *at = sockets; r >= 0 && (at = strstr(at, prefix));) {
+                uint32_t vmid;
+                size_t len;
+
+                at += strlen(prefix);
+                len = strcspn(at, "/");
+                if (str_skip(at + len, "/command") && parse_vmid(at, len, &vmid) >= 0)
+                        r = json_push(vmids, json_object_new_int64(vmid));
+        }
+        return r;
+}
+
+int guest_process_list_written(pid_t pid, StrList *ret)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        char link[64];
+        int r;
+
+        (void) snprintf(link, sizeof(link), "/proc/%d/fd", pid);
+        r = fs_list_dir(link, &names);
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                char path[PATH_MAX] = "";
+                struct stat st;
+
+                /* The link's mode is that of the descriptor. Neither call touches the file, whose server may hang. */
+                (void) snprintf(link, sizeof(link), "/proc/%d/fd/%s", pid, names.items[i]);
+                if (lstat(link, &st) == 0 && (st.st_mode & S_IWUSR) && readlink(link, path, sizeof(path) - 1) > 0 &&
+                    path[0] == '/')
+                        r = strlist_adds(ret, path);
+        }
+        return r == -ENOENT || r == -ESRCH ? 0 : r;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What /proc says about guests. */
+#include <sys/types.h>
+
+#include "wire/json.h"
+
+/*
+ * Appends the QEMU processes: qemu_args_parse() with "pid" and "started". With a `root`, only those that have their
+ * monitor or pid file below it, or STORAGED_ROOT=root in their environment.
+ */
+int guest_process_list_qemu(const char *root, json_object *rows);
+/* Appends the VMIDs of Proxmox VE's running containers. */
+int guest_process_list_containers(const char *root, json_object *vmids);
+/* Appends the files that it has open for writing. */
+int guest_process_list_written(pid_t pid, StrList *ret);
+/* Whether the process with this "pid" and "started" has certainly ended, now or within `wait_ms`. */
+bool guest_process_has_ended(json_object *process, int wait_ms);

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An option's value is JSON or a list of KEY=VALUE, in which a comma is doubled and the first key may be implied. */
+#include "wire/qemu-args.h"
+
+#include "wire/json-rows.h"
+
+static int parse_list(const char *text, const char *implied, json_object *ret)
+{
+        int r = 0;
+
+        for (; r >= 0 && *text; implied = NULL) {
+                AUTO(strbuf_deinit) StrBuf item = STRBUF_INIT;
+                char *value;
+
+                for (; *text && (*text != ',' || text[1] == ','); text += *text == ',' ? 2 : 1)
+                        strbuf_addc(&item, *text);
+                text += *text == ',';
+                r = strbuf_error(&item);
+                if (r < 0 || item.len == 0)
+                        continue;
+                value = strchr(item.data, '=');
+                if (value)
+                        *value++ = '\0';
+                r = !value && implied ? json_add_string(ret, implied, item.data)
+                                      : json_add_string(ret, item.data, value ?: "on");
+        }
+        return r;
+}
+
+static bool is_server(json_object *list)
+{
+        const char *value = json_get_string(list, "server");
+
+        return str_eq(value, "on") || str_eq(value, "yes") || str_eq(value, "true");
+}
+
+static int push_text(json_object *array, const char *text)
+{
+        return text ? json_push(array, json_object_new_string(text)) : 0;
+}
+
+static int add_drive(json_object *files, const char *value, json_object *list)
+{
+        AUTO(freep) char *name = NULL;
+        const char *pool = json_get_string(list, "pool") ?: json_get_string(list, "file.pool");
+        const char *space = json_get_string(list, "namespace") ?: json_get_string(list, "file.namespace");
+        const char *image = json_get_string(list, "image") ?: json_get_string(list, "file.image");
+        int r = 0;
+
+        if (value[0] == '{')
+                r = str_printf(&name, "json:%s", value);
+        else if (pool && image)
+                r = str_printf(&name, "rbd:%s/%s%s%s", pool, space ?: "", space ? "/" : "", image);
+        return r < 0 ? r : push_text(files, name ?: json_get_string(list, "file"));
+}
+
+/* `sockets` has the paths of character devices by id; `monitors` has "unix:PATH" and "chardev:ID". */
+static int add_option(const char *option, const char *value, json_object *sockets, StrList *monitors, json_object *ret)
+{
+        AUTO_JSON *list = json_object_new_object();
+        AUTO(freep) char *monitor = NULL;
+        const char *first;
+        int r = parse_list(value, "", list);
+
+        if (r < 0)
+                return r;
+        first = json_get_string(list, "") ?: "";
+        if (str_eq(option, "name"))
+                return json_add_text(ret, "name", json_get_string(list, "guest") ?: first);
+        if (str_eq(option, "uuid") || str_eq(option, "pidfile"))
+                return json_add_text(ret, option, value);
+        if (str_eq(option, "drive") || str_eq(option, "blockdev"))
+                return add_drive(json_get(ret, "files"), value, list);
+        if (str_eq(option, "chardev") && str_eq(first, "socket") && is_server(list))
+                return json_add_string(sockets, json_get_string(list, "id") ?: "", json_get_string(list, "path"));
+        if ((str_eq(option, "qmp") || str_eq(option, "qmp-pretty")) && (is_server(list) || str_skip(first, "chardev:")))
+                return strlist_adds(monitors, first);
+        if (!str_eq(option, "mon") || !str_eq(json_get_string(list, "mode"), "control"))
+                return 0;
+        r = str_printf(&monitor, "chardev:%s", json_get_string(list, "chardev") ?: first);
+        return r < 0 ? r : strlist_adds(monitors, monitor);
+}
+
+int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT, monitors = STRLIST_INIT;
+        AUTO_JSON *args = json_object_new_object(), *sockets = json_object_new_object();
+        int r = json_add_new(args, "monitors", json_object_new_array());
+
+        if (r >= 0)
+                r = json_add_new(args, "files", json_object_new_array());
+        for (size_t at = 0, n; r >= 0 && at < len; at += n + 1) {
+                n = strnlen(cmdline + at, len - at);
+                r = strlist_add(&words, cmdline + at, json_is_utf8(cmdline + at, n) ? n : 0);
+        }
+        for (size_t i = 1; r >= 0 && i + 1 < words.n; i++) {
+                const char *option = str_skip(words.items[i], "--") ?: str_skip(words.items[i], "-");
+
+                if (option)
+                        r = add_option(option, words.items[i + 1], sockets, &monitors, args);
+        }
+        for (size_t i = 0; r >= 0 && i < monitors.n; i++) {
+                const char *id = str_skip(monitors.items[i], "chardev:");
+
+                r = push_text(json_get(args, "monitors"),
+                              id ? json_get_string(sockets, id) : str_skip(monitors.items[i], "unix:"));
+        }
+        if (r >= 0)
+                *ret = TAKE(args);
+        return r;
+}
+
+/* --- file names */
+
+/* rbd:POOL/IMAGE:KEY=VALUE:…, where a backslash escapes the next character. */
+static int parse_rbd(const char *text, json_object *ret)
+{
+        json_object *options = json_ensure(ret, "options", json_object_new_object);
+        int r = 0;
+
+        for (bool is_first = true; r >= 0 && *text; is_first = false) {
+                AUTO(strbuf_deinit) StrBuf item = STRBUF_INIT;
+                char *value;
+
+                strbuf_adds(&item, is_first ? "rbd:" : "");
+                for (; *text && *text != ':'; text++) {
+                        text += text[0] == '\\' && text[1];
+                        strbuf_addc(&item, *text);
+                }
+                text += *text == ':';
+                if (strbuf_error(&item) < 0)
+                        return -ENOMEM;
+                value = item.data ? strchr(item.data, '=') : NULL;
+                if (is_first) {
+                        r = json_add_string(ret, "path", item.data);
+                } else if (value) {
+                        *value++ = '\0';
+                        r = json_add_string(options, item.data, value);
+                }
+        }
+        return r;
+}
+
+/* Descends through filters and the format to the node that has the data. */
+static int parse_node(json_object *node, json_object *ret)
+{
+        const char *driver = json_get_string(node, "driver"), *space = json_get_string(node, "namespace") ?: "";
+        const char *pool = json_get_string(node, "pool"), *image = json_get_string(node, "image");
+        const char *file = json_get_string(node, "filename");
+        json_object *child = json_get(node, "file") ?: json_get(node, "backing");
+        AUTO(freep) char *path = NULL;
+        int r = 0;
+
+        if (str_eq(driver, "raw") || str_eq(driver, "qcow2") || str_eq(driver, "vmdk"))
+                r = json_add_string(ret, "format", driver);
+        if (r < 0 || child)
+                return r < 0 ? r : parse_node(child, ret);
+        if (file && str_skip(file, "rbd:"))
+                return parse_rbd(file + strlen("rbd:"), ret);
+        if (str_eq(driver, "rbd") && pool && image)
+                r = str_printf(&path, "rbd:%s/%s%s%s", pool, space, space[0] ? "/" : "", image);
+        return r < 0 ? r : json_add_text(ret, "path", path ?: file);
+}
+
+int qemu_file_parse(const char *name, json_object **ret)
+{
+        AUTO_JSON *file = json_object_new_object(), *node = NULL;
+        const char *json = str_skip(name, "json:"), *rbd = str_skip(name, "rbd:");
+        int r;
+
+        if (!file)
+                return -ENOMEM;
+        if (json) {
+                /* Not json_parse(): each layer of a backing chain is one level deeper. */
+                json_tokener *tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
+
+                if (!tokener)
+                        return -ENOMEM;
+                node = json_tokener_parse_ex(tokener, json, -1);
+                json_tokener_free(tokener);
+                r = parse_node(node, file);
+        } else {
+                r = rbd ? parse_rbd(rbd, file) : json_add_text(file, "path", name);
+        }
+        if (r >= 0)
+                *ret = TAKE(file);
+        return r;
+}

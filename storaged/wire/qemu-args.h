@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* QEMU's command line, and the file names that it reports. Pure; fuzzed. */
+#include "wire/json.h"
+
+#define QEMU_JSON_DEPTH_MAX 256
+
+/*
+ * Parses /proc/PID/cmdline into {"name"?, "uuid"?, "pidfile"?, "monitors": [Unix sockets on which it serves QMP],
+ * "files": [file names of its drives]}. 0 or -ENOMEM.
+ */
+int qemu_args_parse(const char *cmdline, size_t len, json_object **ret);
+
+/*
+ * Parses a file name (a path, rbd:… or json:…) into {"path": "/…" or "rbd:POOL[/NAMESPACE]/IMAGE", "format"?,
+ * "options"?: {KEY: value} of an rbd: name}. Other protocols stay as they are, or have no "path". 0 or -ENOMEM.
+ */
+int qemu_file_parse(const char *name, json_object **ret);

@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A real QEMU guest that writes 18 numbers a second to its first disk (tests/lab/counter.S)."""
+import json
+import os
+import socket
+import struct
+import subprocess
+from harness import NODE, REPO, die_with_parent, run, wait_until
+
+PATIENCE = 120.0
+BLOCKS, PACE = 64, 509
+
+
+def counter_image(folder):
+    """The diskette that the guest boots from."""
+    image = os.path.join(folder, "counter.img")
+    if not os.path.exists(image):
+        run("as", "--32", "-o", image + ".o", f"{REPO}/tests/lab/counter.S")
+        run("ld", "-m", "elf_i386", "--oformat", "binary", "-Ttext", "0x7c00", "-o", image, image + ".o")
+        with open(image, "r+b") as f:
+            f.seek(PACE)
+            f.write(b"\1")
+            f.truncate(2880 * 512)
+    return image
+
+
+def format_of(path):
+    return "qcow2" if path.endswith(".qcow2") else "raw"
+
+
+def numbers(path):
+    """The number in each block of a disk."""
+    if path.startswith("/") and format_of(path) == "raw":
+        with open(path, "rb") as f:
+            data = f.read(BLOCKS * 512)
+    else:
+        with open(os.memfd_create("blocks"), "rb") as f:
+            run("qemu-img", "dd", "-U", "-f", format_of(path), f"bs={BLOCKS * 512}", "count=1", "if=" + path,
+                f"of=/proc/{os.getpid()}/fd/{f.fileno()}")
+            data = f.read()
+    return [struct.unpack_from("<I", data, 512 * i)[0] for i in range(BLOCKS)]
+
+
+def counts(path):
+    """Waits until a guest has written more to this disk."""
+    before = max(numbers(path))
+    wait_until(lambda: max(numbers(path)) > before + 1, f"the guest writes to {path}", PATIENCE, 0.05)
+
+
+def damage(path):
+    """Which of the last 64 numbers are missing. The guest must not be writing."""
+    found = numbers(path)
+    return [n for n in range(max(1, max(found) - BLOCKS + 1), max(found) + 1) if found[n % BLOCKS] != n]
+
+
+def write_conf(daemon, vmid, text, node=NODE, kind="qemu-server"):
+    path = f"{daemon.root}/etc/pve/nodes/{node}/{kind}/{vmid}.conf"
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(text)
+    return path
+
+
+class Monitor:
+    """A connection to a QMP socket."""
+
+    def __init__(self, path):
+        self.events = []
+        with socket.socket(socket.AF_UNIX) as s:
+            s.connect(path)
+            s.settimeout(PATIENCE)
+            self.file = s.makefile("rw")
+        self("qmp_capabilities")
+
+    def __call__(self, command, **arguments):
+        self.file.write(json.dumps({"execute": command, "id": "test", "arguments": {k.replace("_", "-"): v for k, v in arguments.items()}}))
+        self.file.flush()
+        for line in self.file:
+            reply = json.loads(line)
+            if "event" in reply:
+                self.events.append(reply)
+            if reply.get("id") == "test":
+                assert "return" in reply, reply
+                return reply["return"]
+        raise ConnectionResetError(command)
+
+    def close(self):
+        self.file.close()
+
+
+class QemuGuest:
+    """Ends with the test. `qmp` is a monitor that storaged can't see. With a VMID as its name, its socket is where Proxmox VE has it."""
+
+    def __init__(self, test, daemon, name, paths, drive="", more=(), monitor=True):
+        folder = f"{daemon.root}/run/qemu-server"
+        os.makedirs(folder, exist_ok=True)
+        self.socket = f"{folder}/{name}.qmp"
+        argv = ["qemu-system-x86_64", "-M", "pc", "-accel", "tcg,tb-size=16", "-m", "16", "-nodefaults", "-display", "none", "-boot", "a",
+                "-name", str(name), "-pidfile", f"{folder}/{name}.pid", *more,
+                "-drive", f"if=floppy,format=raw,readonly=on,file={counter_image(test.tmp)}"]
+        for i, path in enumerate(paths):
+            argv += ["-drive", f"if=virtio,id=drive-virtio{i},format={format_of(path)},cache=writethrough,file={path.replace(',', ',,')}{drive}"]
+        if monitor:
+            argv += ["-qmp", f"unix:{self.socket},server=on,wait=off"]
+        with socket.socket(socket.AF_UNIX) as private:
+            private.bind("")
+            private.listen()
+            address = private.getsockname()
+            argv += ["-chardev", f"socket,id=test,fd={private.fileno()},server=on,wait=off", "-mon", "test,mode=control"]
+            self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, pass_fds=[private.fileno()], preexec_fn=die_with_parent)
+        test.addCleanup(self.kill)
+        self.qmp = Monitor(address)
+        test.addCleanup(self.qmp.close)
+
+    def state(self):
+        return self.qmp("query-status")["status"]
+
+    def wait_state(self, state):
+        wait_until(lambda: self.state() == state, f"the guest is {state}", PATIENCE, 0.05)
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
