@@ -48,6 +48,12 @@ static const Param task_log_params[] = {
         P_NODE_END,
 };
 
+static const Param limit_params[] = {
+        P_UPID,
+        { .name = "bwlimit", .type = PARAM_INTEGER, .flags = POS, .text = "Limit in KiB/s; 0: none." },
+        P_NODE_END,
+};
+
 const Verb cluster_verbs[] = {
         { .name = "config check",
           .text = "Check a storage.cfg. The exit code is 0 if it is correct, 1 if there are warnings (storaged ignores "
@@ -80,6 +86,12 @@ const Verb cluster_verbs[] = {
           .text = "Stop a task.",
           .params = task_params,
           .method = "DELETE",
+          .path = NODE "/tasks/{upid}" },
+        { .name = "task limit",
+          .text = "Change the bandwidth limit of a running task.",
+          .params = limit_params,
+          .flags = VERB_EXACT,
+          .method = "PUT",
           .path = NODE "/tasks/{upid}" },
         { .name = "cluster locks",
           .text = "List cluster locks and who waits for them.",

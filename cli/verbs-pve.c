@@ -169,6 +169,7 @@ static const Param export_params[] = {
         { .name = "snapshot", .text = "Snapshot to export instead of the current state." },
         { .name = "snapshot-list", .type = PARAM_LIST, .text = "Snapshots to include." },
         { .name = "with-snapshots", .type = PARAM_BOOLEAN, .text = "Include all snapshots." },
+        P_BWLIMIT,
         P_NODE_END,
 };
 
@@ -186,6 +187,7 @@ static const Param import_params[] = {
         { .name = "delete-snapshot", .text = "Snapshot to remove after the import." },
         { .name = "snapshot", .text = "Snapshot that the stream contains." },
         { .name = "with-snapshots", .type = PARAM_BOOLEAN, .text = "The stream contains snapshots." },
+        P_BWLIMIT,
         P_NODE_END,
 };
 

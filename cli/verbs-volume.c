@@ -36,6 +36,7 @@ static const Param copy_params[] = {
         P_VOLUME,
         { .name = "target", .flags = POS, .complete = "storage", .text = "Volume or storage to copy to." },
         { .name = "target_node", .complete = "node", .text = "Node to copy to." },
+        P_BWLIMIT,
         P_NODE_END,
 };
 

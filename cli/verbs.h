@@ -8,6 +8,10 @@
 #define POS PARAM_POSITIONAL
 #define P_STORAGE { .name = "storage", .flags = POS, .complete = "storage", .text = "Storage id." }
 #define P_VOLUME { .name = "volume", .flags = POS, .complete = "volume", .text = "Volume id: STORAGE:NAME." }
+#define P_BWLIMIT                \
+        { .name = "bwlimit",     \
+          .type = PARAM_INTEGER, \
+          .text = "Bandwidth limit in KiB/s; 0: none. Default: from storage.cfg and datacenter.cfg." }
 #define P_END { 0 }
 /* The end of the table of a command that runs on one node. */
 #define P_NODE_END                                                \

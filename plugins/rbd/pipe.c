@@ -24,8 +24,10 @@ void pipe_deinit(Pipe *p)
 static int tell(Pipe *p, STORAGED_ERR)
 {
         const struct storaged_host *host = p->store->cluster.host;
+        int r = host->progress(host->handle, p->done, p->total); /* waits if there is a bandwidth limit */
 
-        if (host->progress(host->handle, p->done, p->total) == 0)
+        ceph_watch_resume(&p->store->cluster.watch);
+        if (r == 0)
                 return 0;
         return error_set(err, -ECANCELED, "storage '%s': the stream was cancelled after %llu bytes",
                          p->store->cluster.storage, (unsigned long long) p->done);
@@ -49,7 +51,6 @@ int pipe_write(Pipe *p, const void *data, size_t n, STORAGED_ERR)
                 n -= (size_t) k;
                 p->done += (uint64_t) k;
         }
-        ceph_watch_resume(&p->store->cluster.watch);
         return tell(p, err);
 }
 
@@ -87,7 +88,6 @@ int pipe_read(Pipe *p, void *to, size_t n, STORAGED_ERR)
                 n -= (size_t) k;
                 p->done += (uint64_t) k;
         }
-        ceph_watch_resume(&p->store->cluster.watch);
         return tell(p, err);
 }
 

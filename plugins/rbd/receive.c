@@ -116,8 +116,8 @@ static int on_progress(uint64_t done, uint64_t total, void *userdata)
         RbdStore *s = userdata;
 
         ceph_watch_again(&s->cluster.watch);
-        (void) s->cluster.host->progress(s->cluster.host->handle, done,
-                                         total); /* can't be cancelled: half a rollback is useless */
+        (void) done, (void) total; /* not bytes of the stream, which are limited */
+        (void) s->cluster.host->progress(s->cluster.host->handle, 0, 0); /* half a rollback is useless: no cancel */
         return 0;
 }
 

@@ -239,6 +239,7 @@ static const ParamSpec copy_params[] = {
           .max_length = 63,
           .arg = "target_node",
           .description = "Node for the copy; default: the node that copies it." },
+        BWLIMIT_PARAM,
         SYNC_PARAM,
         { 0 },
 };

@@ -6,6 +6,7 @@
 #include "access/names.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "api/volume-api.h"
 #include "base/clock.h"
 #include "base/parse.h"
 #include "core/job/task.h"
@@ -147,6 +148,21 @@ static void stop_task(Request *r)
                 request_reply(r, NULL);
 }
 
+static void limit_task(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *answer = json_object_new_object();
+        uint64_t kib = get_uint(r, "bwlimit", 0);
+        int n = task_store_request_bwlimit(r->core->tasks, request_get(r, "upid"), r->user, kib, &kib, &err);
+
+        if (n >= 0)
+                n = json_add_uint(answer, "bwlimit", kib);
+        if (n < 0)
+                request_fail(r, n, &err);
+        else
+                request_reply(r, answer);
+}
+
 static const char *const outcomes[] = { "ok", "error", "warning", "unknown", NULL };
 static const char *const sources[] = { "archive", "active", "all", NULL };
 
@@ -181,6 +197,15 @@ static const ParamSpec status_params[] = {
         NUMBER("seen", "`seq` of the last status received."),
         { 0 },
 };
+static const ParamSpec limit_params[] = {
+        { .name = "bwlimit",
+          .type = PARAM_INTEGER,
+          .flags = PARAM_REQUIRED,
+          .min = 0,
+          .max = BWLIMIT_MAX,
+          .description = "Bandwidth limit in KiB/s; 0: none." },
+        { 0 },
+};
 static const ParamSpec log_params[] = {
         NUMBER("start", "Number of lines to skip."),
         NUMBER("limit", "Maximum number of lines; 0: all. Default 50."),
@@ -197,6 +222,9 @@ const Route task_routes[] = {
         { "GET", BASE "/{upid}", .permission = OWN, .description = "List the paths below.", .handler = get_task },
         { "DELETE", BASE "/{upid}", .permission = PERMIT_IF(permit_task, "own tasks, or /nodes/{node}: Sys.Modify"),
           .description = "Stop a task.", .handler = stop_task },
+        { "PUT", BASE "/{upid}", limit_params,
+          .permission = PERMIT_IF(permit_task, "own tasks, or /nodes/{node}: Sys.Modify"),
+          .description = "Change the bandwidth limit of a running task.", .handler = limit_task },
         { "GET", BASE "/{upid}/status", status_params, .flags = ROUTE_POLL, .permission = OWN,
           .description = "State of a task.", .handler = get_status },
         { "GET", BASE "/{upid}/log", log_params, .permission = OWN, .description = "Log of a task.",

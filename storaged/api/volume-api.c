@@ -224,6 +224,7 @@ static const ParamSpec export_params[] = {
           .type = PARAM_BOOLEAN,
           .arg = "with_snapshots",
           .description = "Include all snapshots." },
+        BWLIMIT_PARAM,
         SYNC_PARAM,
         { 0 },
 };
@@ -256,6 +257,7 @@ static const ParamSpec import_params[] = {
           .max_length = 128,
           .arg = "delete_snapshot",
           .description = "Snapshot to remove after the import." },
+        BWLIMIT_PARAM,
         SYNC_PARAM,
         { 0 },
 };

@@ -21,5 +21,13 @@ extern const char *const upload_contents[], *const checksum_algorithms[];
         { .name = "sync",        \
           .type = PARAM_BOOLEAN, \
           .description = "Wait for completion and return the result, not the task." }
+#define BWLIMIT_MAX (INT64_C(1) << 40)
+#define BWLIMIT_PARAM            \
+        { .name = "bwlimit",     \
+          .type = PARAM_INTEGER, \
+          .min = 0,              \
+          .max = BWLIMIT_MAX,    \
+          .arg = "bwlimit",      \
+          .description = "Bandwidth limit in KiB/s; 0: none. Default: from storage.cfg and datacenter.cfg." }
 /* Sets r->upload, before the body arrives. `length`: that of the body, or 0. */
 int content_begin_upload(Request *r, uint64_t length, struct storaged_error *err);

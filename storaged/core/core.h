@@ -50,6 +50,8 @@ typedef struct CoreEvents {
         void (*members_changed)(Core *c); /* a node joined, left, or can be reached again */
         /* A storage's status offers a repair. */
         void (*repair_offered)(Core *c, const StorageConfig *s, const char *codes);
+        /* Whether the user may change the bwlimit of that storage, or (NULL) of datacenter.cfg. */
+        bool (*may_change_limit)(Core *c, const char *user, const char *storage);
         /* These are only for monitoring, and may be NULL. */
         void (*status_known)(Core *c, const char *storage); /* after each refresh, and when the state changes */
         void (*volume_changed)(Core *c, const char *storage, const char *action, const char *volname);

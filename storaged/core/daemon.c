@@ -359,7 +359,14 @@ static void on_members_changed(Core *c)
         monitor_on_members(c);
 }
 
+static bool may_change_limit(Core *c, const char *user, const char *storage)
+{
+        return storage ? access_may(c, user, PRIV_DATASTORE_ALLOCATE, "/storage", storage)
+                       : access_may(c, user, PRIV_SYS_MODIFY, "/", NULL);
+}
+
 static const CoreEvents events = {
+        .may_change_limit = may_change_limit,
         .job_waited = on_job_waited,
         .config_changed = on_config_changed,
         .cluster_answers = on_cluster_answers,

@@ -58,6 +58,15 @@ static int call_stream(Call *c, const char *key, int *ret)
         return 0;
 }
 
+/* tar works on the descriptor itself, so the plugin has no progress by which it could be paced. */
+static int relay_tar(Call *c, const char *format, bool is_output, PaceRelay *relay, int *fd)
+{
+        int r = c->target->rate && str_eq(format, "tar+size") ? pace_relay_begin(relay, c->target->rate, is_output, fd)
+                                                              : 0;
+
+        return r < 0 ? error_set(c->err, r, "can't relay the stream: %s", strerror(-r)) : 0;
+}
+
 /* The snapshot that the argument `key` names; NULL if absent. */
 static int call_named_snapshot(Call *c, const char *key, const char **ret)
 {
@@ -81,7 +90,8 @@ int call_export(Call *c)
 {
         struct storaged_difference_spec spec = { .size = sizeof(spec) };
         struct storaged_volname vol;
-        int fd = -EBADF, r;
+        PaceRelay relay = { 0 };
+        int fd = -EBADF, r, sent;
 
         r = call_volume(c, &vol);
         if (r >= 0)
@@ -94,12 +104,18 @@ int call_export(Call *c)
                 return no_differences(c);
         if (r >= 0)
                 r = call_stream(c, "to", &fd);
+        if (r >= 0)
+                r = relay_tar(c, spec.stream_format, true, &relay, &fd);
         if (r < 0)
                 return r;
         spec.with_snapshots = json_get_bool(c->args, "with_snapshots", false);
-        return spec.base ? c->ops->export_difference(c->self, &vol, &spec, fd, c->err)
-                         : c->ops->export_stream(c->self, &vol, spec.stream_format, spec.snapshot, spec.with_snapshots,
-                                                 fd, c->err);
+        r = spec.base ? c->ops->export_difference(c->self, &vol, &spec, fd, c->err)
+                      : c->ops->export_stream(c->self, &vol, spec.stream_format, spec.snapshot, spec.with_snapshots, fd,
+                                              c->err);
+        sent = pace_relay_end(&relay, r >= 0);
+        return sent < 0 ? error_set(c->err, sent, "the receiver stopped before the end of the stream: %s",
+                                    strerror(-sent))
+                        : r;
 }
 
 /* Deletes a snapshot that came with the stream and is not wanted. The volume is complete even if this fails. */
@@ -116,6 +132,7 @@ int call_import(Call *c)
         struct storaged_import_spec spec = { .size = sizeof(spec) };
         struct storaged_volname vol;
         const char *unwanted = NULL;
+        PaceRelay relay = { 0 };
         char made[STORAGED_VOLNAME_MAX] = "";
         int fd = -EBADF, r;
 
@@ -135,12 +152,15 @@ int call_import(Call *c)
                                        c->ops->name);
         if (r >= 0)
                 r = call_stream(c, "from", &fd);
+        if (r >= 0)
+                r = relay_tar(c, spec.stream_format, false, &relay, &fd);
         if (r < 0)
                 return r;
         spec.volname = vol.volname;
         spec.allow_rename = json_get_bool(c->args, "allow_rename", false);
         spec.with_snapshots = json_get_bool(c->args, "with_snapshots", false);
         r = c->ops->import_stream(c->self, &spec, &vol, fd, made, c->err);
+        (void) pace_relay_end(&relay, false);
         if (r >= 0 && unwanted)
                 r = delete_after(c, made, unwanted);
         return r < 0 ? r : call_reply_volume(c, made);

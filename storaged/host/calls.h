@@ -7,6 +7,7 @@
 #include <storaged/plugin.h>
 
 #include "base/str.h"
+#include "host/pace.h"
 #include "host/rows.h"
 #include "wire/json.h"
 
@@ -18,6 +19,7 @@ typedef struct CallTarget {
         const char *storage; /* id; NULL: the worker has no storage, so only check_config, scan and some actions work */
         rows_flush_fn flush; /* sends the start of a long list while the rest is written; or NULL */
         void *flush_userdata;
+        const PaceRate *rate; /* or NULL */
 } CallTarget;
 
 /*

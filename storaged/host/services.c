@@ -73,9 +73,18 @@ void services_log(void *handle, int level, const char *fmt, ...)
         strbuf_deinit(&b);
 }
 
+void services_set_rate(Services *s, const char *body, size_t len)
+{
+        AUTO_JSON *o = NULL;
+
+        if (len > 0 && json_parse(body, len, &o) >= 0)
+                s->rate = json_get_uint(o, "rate", 0);
+}
+
 static bool is_cancelled(Services *s)
 {
         while (!s->is_cancelled && s->socket >= 0) {
+                char packet[sizeof(FrameHeader) + 64];
                 FrameHeader h;
                 ssize_t n = recv(s->socket, &h, sizeof(h), MSG_PEEK | MSG_DONTWAIT);
 
@@ -88,18 +97,19 @@ static bool is_cancelled(Services *s)
                         break;
                 }
                 if ((size_t) n < sizeof(h) || h.magic != FRAME_MAGIC || h.version != FRAME_VERSION ||
-                    h.type != FRAME_CANCEL)
+                    (h.type != FRAME_CANCEL && h.type != FRAME_RATE))
                         break; /* the main loop will handle it */
-                (void) recv(s->socket, &h, sizeof(h), MSG_DONTWAIT);
-                if (h.call == s->call) /* a cancel for an earlier call came too late */
+                n = recv(s->socket, packet, sizeof(packet), MSG_DONTWAIT);
+                if (h.type == FRAME_RATE && n > (ssize_t) sizeof(h))
+                        services_set_rate(s, packet + sizeof(h), (size_t) n - sizeof(h));
+                if (h.type == FRAME_CANCEL && h.call == s->call) /* a cancel for an earlier call came too late */
                         s->is_cancelled = true;
         }
         return s->is_cancelled;
 }
 
-static int service_progress(void *handle, uint64_t done, uint64_t total)
+static int send_progress(Services *s, uint64_t done, uint64_t total)
 {
-        Services *s = handle;
         uint64_t now = now_usec();
         char body[80];
         int n;
@@ -119,7 +129,23 @@ static int service_progress(void *handle, uint64_t done, uint64_t total)
         return 0;
 }
 
-/* Waits for an answer. While a call runs, the daemon sends only cancels and answers. */
+/* Waiting here makes every plugin obey a bandwidth limit without knowing of it. */
+static int service_progress(void *handle, uint64_t done, uint64_t total)
+{
+        Services *s = handle;
+        int r = send_progress(s, done, total);
+
+        if (done == 0) /* only a sign of life */
+                return r;
+        if (done > s->done)
+                s->pace.ahead += (double) (done - s->done);
+        s->done = done;
+        while (r == 0 && pace_wait(&s->pace, s->rate))
+                r = send_progress(s, done, total);
+        return r;
+}
+
+/* Waits for an answer. While a call runs, the daemon sends only cancels, rates and answers. */
 static int receive_answer(Services *s, StrBuf *ret)
 {
         char packet[sizeof(FrameHeader) + FRAME_PIECE_MAX];
@@ -133,6 +159,8 @@ static int receive_answer(Services *s, StrBuf *ret)
                 if (n < (ssize_t) sizeof(h))
                         return -ECANCELED; /* the daemon is gone */
                 (void) memcpy(&h, packet, sizeof(h));
+                if (h.type == FRAME_RATE)
+                        services_set_rate(s, packet + sizeof(h), (size_t) n - sizeof(h));
                 if (h.magic != FRAME_MAGIC || h.version != FRAME_VERSION || h.call != s->call)
                         continue;
                 if (h.type == FRAME_CANCEL)
@@ -397,6 +425,8 @@ void services_begin(Services *s, uint32_t call, uint64_t deadline_ms)
 
         s->call = call;
         s->next_progress = 0;
+        s->done = 0;
+        s->pace = (Pace) { 0 };
         s->is_cancelled = false;
         if (deadline_ms == 0 || __builtin_mul_overflow(deadline_ms, USEC_PER_MSEC, &usec) ||
             __builtin_add_overflow(usec, now_usec(), &s->deadline))

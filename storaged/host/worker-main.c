@@ -143,6 +143,7 @@ static int worker_call(Worker *w, uint32_t call, const char *op, json_object *ar
                 .host = &w->services.host,
                 .self = w->self,
                 .storage = w->is_started ? w->config.config.storage : NULL,
+                .rate = &w->services.rate,
                 .flush = flush_reply,
                 .flush_userdata = w,
         };
@@ -160,6 +161,10 @@ static int worker_handle(Worker *w, const Frame *f)
 
         if (f->type == FRAME_CANCEL)
                 return 0; /* the call that it was for has ended */
+        if (f->type == FRAME_RATE) {
+                services_set_rate(&w->services, f->body.data, f->body.len);
+                return 0;
+        }
         if (f->type != FRAME_CALL)
                 return -EPROTO;
         if (!w->plugin)

@@ -535,6 +535,15 @@ void worker_cancel(Worker *w, uint64_t grace_usec)
                 (void) frame_send(w->fd, FRAME_CANCEL, w->call_number, "", 0, -1);
 }
 
+void worker_set_rate(Worker *w, uint64_t rate)
+{
+        char body[40];
+        int n = snprintf(body, sizeof(body), "{\"rate\":%llu}", (unsigned long long) rate);
+
+        if (!w->is_gone) /* if sending fails, the worker has ended or hangs */
+                (void) frame_send(w->fd, FRAME_RATE, 0, body, (size_t) n, -1);
+}
+
 bool worker_is_idle(const Worker *w)
 {
         return !w->has_call && !w->is_gone;

@@ -110,6 +110,8 @@ typedef struct WorkerCall {
 int worker_call(Worker *w, const WorkerCall *call, struct storaged_error *err);
 /* Asks the running call to stop at its next progress point. Kills its process group if it has not after grace_usec. */
 void worker_cancel(Worker *w, uint64_t grace_usec);
+/* Limits the running call and later ones to this many bytes of progress a second; 0: no limit. */
+void worker_set_rate(Worker *w, uint64_t rate);
 bool worker_is_idle(const Worker *w);
 /* For how long an answer has been outstanding; 0 if none is, or while the process starts. */
 uint64_t worker_get_busy_usec(const Worker *w);

@@ -27,6 +27,7 @@ enum frame_type {
         FRAME_CANCEL = 7,   /* daemon → worker: stop the current call at its next progress point */
         FRAME_ASK = 8,      /* worker → daemon: {}: does the lock still hold? {"lock": bool}: take or release it */
         FRAME_ANSWER = 9,   /* daemon → worker: {} or {"lock", "id"}: yes; {"code": -errno, "text"}: no */
+        FRAME_RATE = 10,    /* daemon → worker, at any time: {"rate"}: bytes a second from now on; 0: no limit */
         FRAME_TYPE_MAX,
 };
 

@@ -8,7 +8,7 @@
 
 #define FILE_MAX (1u << 20)
 
-static int read_options(Core *c, void *ret, struct storaged_error *err)
+int options_read(Core *c, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         AUTO(freep) char *text = NULL;
@@ -20,6 +20,11 @@ static int read_options(Core *c, void *ret, struct storaged_error *err)
         if (r >= 0 || r == -ENOENT)
                 r = datacenter_parse(text ? text : "", len, ret);
         return r < 0 ? error_set(err, r, "can't read %s/datacenter.cfg: %s", c->paths.cluster, fs_strerror(r)) : 0;
+}
+
+static int read_options(Core *c, void *ret, struct storaged_error *err)
+{
+        return options_read(c, ret, err);
 }
 
 int job_read_options(Job *j, json_object **ret, struct storaged_error *err)

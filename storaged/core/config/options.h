@@ -5,3 +5,5 @@
 
 /* A missing file has no options. */
 int job_read_options(Job *j, json_object **ret, struct storaged_error *err);
+/* The same for work that is done aside: it blocks. */
+int options_read(Core *c, json_object **ret, struct storaged_error *err);

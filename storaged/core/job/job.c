@@ -462,6 +462,11 @@ const char *job_get_upid(const Job *j)
         return job_whole(j)->task ? task_get_upid(job_whole(j)->task) : NULL;
 }
 
+Task *job_get_task(const Job *j)
+{
+        return job_whole(j)->task;
+}
+
 const ClusterLock *job_get_lock(const Job *j)
 {
         return job_whole(j)->lock;

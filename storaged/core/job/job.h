@@ -51,8 +51,9 @@ json_object *jobs_to_json(const Core *c);
 /* --- these do not wait */
 
 Core *job_get_core(const Job *j);
-const char *job_get_name(const Job *j); /* "add c2" */
-const char *job_get_upid(const Job *j); /* NULL without a task */
+const char *job_get_name(const Job *j);  /* "add c2" */
+const char *job_get_upid(const Job *j);  /* NULL without a task */
+struct Task *job_get_task(const Job *j); /* likewise */
 const ClusterLock *job_get_lock(const Job *j);
 /* A line in the log of its task, if it has one; the task's progress. */
 void job_log(const Job *j, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

@@ -79,6 +79,8 @@ int task_add_outline(const Task *t, json_object *o)
         r = object ? json_add(o, "object", object) : 0;
         if (r >= 0 && t->steps)
                 r = json_add(o, "steps", json_object_get(t->steps));
+        if (r >= 0 && t->change_bwlimit)
+                r = json_add_uint(o, "bwlimit", t->bwlimit);
         if (r >= 0 && str_eq(t->exit_status, TASK_STOPPED))
                 r = json_add_bool01(o, "stopped", true);
         return r < 0 ? r : json_add_bool01(o, "can_stop", t->is_running && !t->is_stopping && !t->is_unstoppable);

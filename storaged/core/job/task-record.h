@@ -35,6 +35,9 @@ struct Task {
         bool is_unstoppable;
         void (*cancel)(void *userdata);
         void *cancel_userdata;
+        uint64_t bwlimit;
+        task_bwlimit_fn change_bwlimit;
+        void *bwlimit_userdata;
 };
 
 /* Someone who waits for news of a task. The timer fires at the timeout, or at once if there are news. */

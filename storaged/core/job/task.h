@@ -44,6 +44,10 @@ void task_reach(Task *t, const char *step);
 void task_set_unstoppable(Task *t);
 /* `fn` is called at most once, when somebody stops the task; the work must then call task_finish(). */
 void task_on_cancel(Task *t, void (*fn)(void *userdata), void *userdata);
+/* While `fn` is set, the task has a bandwidth limit, and users may ask for another one. In KiB/s; 0: none. */
+typedef int (*task_bwlimit_fn)(void *userdata, const char *user, uint64_t kib);
+void task_on_bwlimit(Task *t, task_bwlimit_fn fn, void *userdata);
+void task_set_bwlimit(Task *t, uint64_t kib);
 /* Ends the task. err NULL: OK; -ECANCELED: "received interrupt", as in Proxmox VE. Don't use `t` afterwards. */
 void task_finish(Task *t, const struct storaged_error *err);
 
@@ -71,6 +75,9 @@ int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct 
 /* [{"n": 1, "t": "text"}, …] */
 int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, json_object **ret,
                    uint64_t *ret_total, struct storaged_error *err);
+/* *ret: the limit that is now in force. */
+int task_store_request_bwlimit(TaskStore *s, const char *upid, const char *user, uint64_t kib, uint64_t *ret,
+                               struct storaged_error *err);
 int task_store_stop(TaskStore *s, const char *upid, struct storaged_error *err);
 /*
  * Calls fn once from the event loop, never before this returns: when the task has news (log, progress, end) after

@@ -16,7 +16,8 @@
 #include "core/nodes/stream.h"
 #include "wire/json.h"
 
-#define NEWS_WAIT_S 25u /* how long the other node holds back its answer while the task has no news */
+#define NEWS_WAIT_S 25u      /* how long the other node holds back its answer while the task has no news */
+#define NO_LIMIT "bwlimit=0" /* the sender obeys the limits of both storages */
 
 static int ask(Job *j, const FarImport *f, const char *method, const char *path, const char *form, json_object **ret,
                struct storaged_error *err)
@@ -69,6 +70,7 @@ static int request(Job *j, FarImport *f, const char *token, struct storaged_erro
         if (str_printf(&path, "/storage/%s/import", f->storage) < 0 ||
             str_printf(&from, "node://%s/%s", job_get_core(j)->node, token) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
+        strbuf_adds(&form, NO_LIMIT);
         everywhere_add_param(&form, "volume", f->volname);
         everywhere_add_param(&form, "format", f->format);
         everywhere_add_param(&form, "from", from);
@@ -79,6 +81,8 @@ static int request(Job *j, FarImport *f, const char *token, struct storaged_erro
         if (strbuf_error(&form) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = ask(j, f, "POST", path, form.data, &upid, &why);
+        if (r == -EINVAL) /* an older node, which has no limits, refuses the parameter */
+                r = ask(j, f, "POST", path, form.data + strlen(NO_LIMIT "&"), &upid, &why);
         if (r < 0)
                 return error_set(err, r, "node '%s': %s", f->node, why.text);
         if (!json_object_is_type(upid, json_type_string))

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/str.h"
 #include "core/job/job.h"
+#include "core/storage/limit.h"
 #include "wire/json.h"
 
 #define ACTIVATE_TIMEOUT_USEC (30 * USEC_PER_SEC)
@@ -33,9 +34,23 @@ struct OneShot {
         sd_event_source *spare; /* set while it is kept: when it ends */
 };
 
+static void on_rate(void *userdata)
+{
+        OneShot *o = userdata;
+
+        worker_set_rate(o->worker, limit_get_rate(o->call.limit));
+}
+
+static void forget_limit(OneShot *o)
+{
+        if (o->call.limit)
+                limit_watch(TAKE(o->call.limit), NULL, NULL);
+}
+
 /* Kills the worker; `done` is not called. */
 static void oneshot_free(OneShot *o)
 {
+        forget_limit(o);
         (void) sd_event_source_disable_unref(o->spare);
         (void) worker_free(o->worker);
         closep(&o->fd);
@@ -104,6 +119,7 @@ static void oneshot_end(OneShot *o, const char *body, size_t len, const struct s
         if (o->is_over)
                 return;
         o->is_over = true;
+        forget_limit(o);
         is_kept = !err && oneshot_keep(o);
         call.done(call.userdata, body, len, err); /* this may begin the next call, and take the worker */
         if (!is_kept)
@@ -168,6 +184,10 @@ static int oneshot_call(OneShot *o, struct storaged_error *err)
 
         if (o->is_cancelled) /* the activation before it has succeeded all the same */
                 return error_set(err, -ECANCELED, "%s: '%s' was cancelled", o->label, o->op);
+        if (o->call.limit) {
+                limit_watch(o->call.limit, on_rate, o);
+                on_rate(o);
+        }
         return worker_call(o->worker, &call, err);
 }
 

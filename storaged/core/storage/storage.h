@@ -45,6 +45,7 @@ typedef struct StorageCall {
         /* Gets log lines, too, but only of a worker for this one call; or NULL. */
         void (*log)(void *userdata, int level, const char *text);
         void *userdata;
+        struct Limit *limit; /* paces a worker for this one call, whose progress must count bytes; or NULL */
         bool is_one_of_many; /* without a storage: more such calls follow, so the worker is kept for some time */
 } StorageCall;
 

@@ -27,6 +27,7 @@ typedef struct Copy {
         CallLock moment; /* the target's, while the importer wants it */
         FarImport far;   /* the importer of another node */
         char *volid;     /* of the copy */
+        Limit *limit;    /* paces the exporter */
 } Copy;
 
 static void copy_free(void *data)
@@ -36,6 +37,7 @@ static void copy_free(void *data)
         call_lock_deinit(&copy->moment);
         closep(&copy->out);
         closep(&copy->in);
+        (void) limit_free(copy->limit);
         free(copy->target_storage);
         free(copy->target_volname);
         free(copy->node);
@@ -229,9 +231,12 @@ static int export_here(Job *j, void *data, struct storaged_error *err)
         AUTO(closep) int fd = TAKE_FD(copy->out); /* closed when the worker has ended: the end of the stream */
         const StorageConfig *from = core_find_usable(job_get_core(j), copy->request->storage, err);
         AUTO_JSON *args = stream_args(copy, copy->request->volname, false);
-        StorageCall call = {
-                .op = "export", .args = args, .fd = fd, .needs_activation = true, .progress = ignore_progress
-        };
+        StorageCall call = { .op = "export",
+                             .args = args,
+                             .fd = fd,
+                             .needs_activation = true,
+                             .progress = ignore_progress,
+                             .limit = copy->limit };
         int r;
 
         if (!from || !args)
@@ -312,6 +317,16 @@ static int transfer(Job *j, Copy *copy, struct storaged_error *err)
         return job_both(j, import_here, export_here, copy, err);
 }
 
+static int open_limit(Job *j, Copy *copy, struct storaged_error *err)
+{
+        LimitSpec spec = { .operation = copy->node ? "migration" : "clone",
+                           .storages = { copy->request->storage, copy->target_storage },
+                           .user = copy->request->user,
+                           .requested = json_get_int(copy->request->args, "bwlimit", LIMIT_UNSET) };
+
+        return job_limit(j, &spec, &copy->limit, err);
+}
+
 static int copy_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Copy *copy = data;
@@ -319,6 +334,8 @@ static int copy_run(Job *j, void *data, json_object **ret, struct storaged_error
         AUTO_JSON *row = NULL;
         int r = parse_target(copy, job_get_core(j), err);
 
+        if (r >= 0)
+                r = open_limit(j, copy, err);
         if (r >= 0)
                 r = job_volume(j, &stat, &row, err);
         if (r >= 0)

@@ -2,6 +2,7 @@
 #pragma once
 /* An operation on a volume while it runs. For this room only; others include core/volume/volume.h. */
 #include "core/storage/call-lock.h"
+#include "core/storage/limit.h"
 #include "core/storage/storage.h"
 #include "core/volume/volume.h"
 
@@ -19,6 +20,7 @@ enum volume_op_flag {
         OP_GIVES_VOLUME = 1 << 10, /* the result {"volume"} becomes a volume id */
         OP_USAGE = 1 << 11,        /* changes how much of the storage is used */
         OP_LOST = 1 << 12,         /* works on a lost storage: needs activation only if the type has a control plane */
+        OP_LIMITED = 1 << 13,      /* a stream that obeys the bandwidth limit for migrations */
 };
 
 typedef struct VolumeOp {
@@ -52,6 +54,7 @@ typedef struct VolumeJob {
         ClusterLock *lock;
         CallLock moment; /* without OP_LOCKED: the storage's lock, while the worker needs it */
         OneShot *oneshot;
+        Limit *limit;
         bool is_stopped;        /* its task */
         sd_event_source *delay; /* if the operation has not ended by then, the answer is the UPID */
         VolumeUse *use;

@@ -35,12 +35,14 @@ const VolumeOp volume_ops[VOLUME_OP_MAX] = {
                               OP_VOLUME | OP_DATA | OP_LOCKED | OP_WRITES | OP_ENDS_VOLUME | OP_GIVES_VOLUME },
         [VOLUME_RENAME] = { "rename", "rename", SCHEMA_OP_RENAME, 120,
                             OP_VOLUME | OP_DATA | OP_LOCKED | OP_WRITES | OP_ENDS_VOLUME | OP_GIVES_VOLUME },
-        [VOLUME_EXPORT] = { "export", "export", SCHEMA_OP_EXPORT_STREAM, 0, OP_VOLUME | OP_DATA | OP_LONG | OP_READS },
+        [VOLUME_EXPORT] = { "export", "export", SCHEMA_OP_EXPORT_STREAM, 0,
+                            OP_VOLUME | OP_DATA | OP_LONG | OP_READS | OP_LIMITED },
         [VOLUME_IMPORT] = { "import", "import", SCHEMA_OP_IMPORT_STREAM, 0,
-                            OP_VOLUME | OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE },
+                            OP_VOLUME | OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE | OP_LIMITED },
         /* It changes an existing volume, so other nodes must not hold it, nor keep devices of it: as for a rollback. */
         [VOLUME_IMPORT_DIFFERENCE] = { "import", "import", SCHEMA_OP_EXPORT_DIFFERENCE, 0,
-                                       OP_VOLUME | OP_DATA | OP_LONG | OP_WRITES | OP_GIVES_VOLUME | OP_USAGE },
+                                       OP_VOLUME | OP_DATA | OP_LONG | OP_WRITES | OP_GIVES_VOLUME | OP_USAGE |
+                                               OP_LIMITED },
         [VOLUME_UPLOAD] = { "upload", "imgupload", SCHEMA_OP_UPLOAD, 0,
                             OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE },
         [VOLUME_SET_ATTRIBUTES] = { "set_notes", NULL, -1, 20, OP_VOLUME | OP_DATA | OP_LOCKED },

@@ -80,6 +80,7 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
         j->lock = cluster_lock_release(j->lock); /* before the answer: the caller may continue at once */
         call_lock_deinit(&j->moment);
         j->use = volume_use_end(j->use);
+        j->limit = limit_free(j->limit);
         if (j->task) {
                 if (!err)
                         task_set_result(j->task, result);
@@ -205,6 +206,7 @@ int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct 
                              .done = done,
                              .progress = volume_job_on_progress,
                              .ask = volume_job_on_ask,
+                             .limit = j->limit,
                              .userdata = j };
         int fd, r;
 
@@ -295,6 +297,28 @@ static void job_take_lock(VolumeJob *j)
                                          now_usec() + LOCK_WAIT_USEC, on_locked, j, NULL);
         if (r < 0) {
                 (void) error_set(&err, r, "storage '%s': can't request its lock: %s", j->storage, strerror(-r));
+                volume_job_end(j, NULL, &err);
+        }
+}
+
+static void on_limit_known(void *userdata)
+{
+        job_take_lock(userdata);
+}
+
+/* A part of a larger task is limited by that task. */
+static void job_start(VolumeJob *j)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        LimitSpec spec = { .operation = "migration",
+                           .storages = { j->storage },
+                           .user = j->user,
+                           .requested = json_get_int(j->args, "bwlimit", LIMIT_UNSET) };
+
+        if (!volume_op_has(j->op, OP_LIMITED) || !j->task) {
+                job_take_lock(j);
+        } else if (limit_new(j->core, j->task, &spec, on_limit_known, j, &j->limit) < 0) {
+                (void) error_set(&err, -ENOMEM, "out of memory");
                 volume_job_end(j, NULL, &err);
         }
 }
@@ -605,7 +629,7 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
         if (j->task && call->upid)
                 *call->upid = json_object_new_string(task_get_upid(j->task));
         if (r >= 0)
-                job_take_lock(j);
+                job_start(j);
         else
                 volume_job_end(j, NULL, &err);
 }

@@ -263,7 +263,7 @@ static void export_fails_here(void **state)
 
 static void check_cut_here(Core *c)
 {
-        assert_string_equal(play->text, play->cut_at == 6 ? "OK" : "received interrupt");
+        assert_string_equal(play->text, play->cut_at == 7 ? "OK" : "received interrupt");
         check_left(c);
 }
 
@@ -271,14 +271,15 @@ static void cut_off_here(void **state)
 {
         (void) setup(state);
         (void) play_teardown(state);
-        assert_int_equal(play_cuts(PLAY_STOPPED, prepare, begin, check_cut_here), 6);
-        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_cut_here), 6);
+        assert_int_equal(play_cuts(PLAY_STOPPED, prepare, begin, check_cut_here), 7);
+        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_cut_here), 7);
 }
 
 /* --- to another node */
 
-#define POST                                                                                                         \
-        "n2 POST /storage/own/import volume=100%2Fvm-100-disk-0.qcow2&format=qcow2%2Bsize&from=node%3A%2F%2Fn1%2FT&" \
+#define POST                                                                      \
+        "n2 POST /storage/own/import bwlimit=0&volume=100%2Fvm-100-disk-0.qcow2&" \
+        "format=qcow2%2Bsize&from=node%3A%2F%2Fn1%2FT&"                           \
         "with-snapshots=1&allow-rename=1\n"
 #define STATUS(seen) "n2 GET " TASK "/status?wait=25&seen=" seen " \n"
 #define EXPORT "export s1 {\"volume\":\"" QCOW2 "\",\"format\":\"qcow2+size\",\"with_snapshots\":true}\n"
@@ -303,6 +304,16 @@ static void node_refuses(void **state)
         (void) state;
         play->fails[0] = "n2 POST";
         run(STAT POST, "node 'n2': played");
+}
+
+static void node_without_limits(void **state)
+{
+        (void) state;
+        play->fails[0] = "n2 POST /storage/own/import bwlimit";
+        play->fail_code = -EINVAL;
+        play_run(begin);
+        assert_non_null(strstr(play->calls.data, "import volume="));
+        assert_string_equal(play->text, "OK");
 }
 
 static void no_way_to_node(void **state)
@@ -342,7 +353,8 @@ static void node_lost(void **state)
 /* Once the other node has a task, a stop reaches it. When storaged ends, it sees the end of its stream. */
 static void check_cut_there(Core *c)
 {
-        bool has_ended = play->cut_at == 10, has_task = play->cut_at > 2, is_told = strstr(play->calls.data, "DELETE");
+        bool has_ended = play->cut_at == 11, has_task = play->cut_at > 3;
+        bool is_told = play->calls.data && strstr(play->calls.data, "DELETE");
 
         assert_string_equal(play->text, has_ended ? "OK" : "received interrupt");
         assert_int_equal(is_told, play->cut == PLAY_STOPPED && has_task && !has_ended);
@@ -353,8 +365,8 @@ static void cut_off_there(void **state)
 {
         (void) setup_there(state);
         (void) play_teardown(state);
-        assert_int_equal(play_cuts(PLAY_STOPPED, prepare, begin, check_cut_there), 10);
-        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_cut_there), 10);
+        assert_int_equal(play_cuts(PLAY_STOPPED, prepare, begin, check_cut_there), 11);
+        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_cut_there), 11);
 }
 
 #define HERE(name) cmocka_unit_test_setup_teardown(name, setup, play_teardown)
@@ -376,6 +388,7 @@ int main(void)
                 cmocka_unit_test(cut_off_here),
                 THERE(to_node),
                 THERE(node_refuses),
+                THERE(node_without_limits),
                 THERE(no_way_to_node),
                 THERE(import_fails_there),
                 THERE(export_fails_to_node),

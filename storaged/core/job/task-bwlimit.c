@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A task shows its bandwidth limit, and passes a request for another one on to its work. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "core/job/task-record.h"
+
+void task_on_bwlimit(Task *t, task_bwlimit_fn fn, void *userdata)
+{
+        t->change_bwlimit = fn;
+        t->bwlimit_userdata = userdata;
+        t->bwlimit = 0;
+}
+
+void task_set_bwlimit(Task *t, uint64_t kib)
+{
+        t->bwlimit = kib;
+        if (kib > 0)
+                task_log(t, "bandwidth limit: %" PRIu64 " KiB/s", kib);
+        else
+                task_log(t, "bandwidth limit: none");
+}
+
+int task_store_request_bwlimit(TaskStore *s, const char *upid, const char *user, uint64_t kib, uint64_t *ret,
+                               struct storaged_error *err)
+{
+        Task *t = task_store_find(s, upid);
+
+        if (!t)
+                return error_set_param(err, -ENOENT, "upid", "no such task: '%.255s'", upid);
+        if (!t->is_running || !t->change_bwlimit)
+                return error_set_param(err, -EINVAL, "upid", "can't limit task '%s': it %s", upid,
+                                       t->is_running ? "is not transferring a volume" : "has ended");
+        if (t->change_bwlimit(t->bwlimit_userdata, user, kib) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = t->bwlimit;
+        return 0;
+}

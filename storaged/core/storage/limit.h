@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The bandwidth limit of a task, by the rules of Proxmox VE (docs/limits.md). It follows changes of storage.cfg,
+ * datacenter.cfg and the request while the task runs. StorageCall.limit makes a worker obey it.
+ */
+#include "core/job/job.h"
+#include "core/job/task.h"
+
+#define LIMIT_UNSET (-1)
+
+typedef struct Limit Limit;
+
+typedef struct LimitSpec {
+        const char *operation;   /* a string literal: "move", "clone", "migration" */
+        const char *storages[2]; /* the second one may be NULL */
+        const char *user;        /* NULL: root@pam */
+        int64_t requested;       /* KiB/s; 0: no limit; or LIMIT_UNSET */
+} LimitSpec;
+
+/*
+ * `task` may be NULL; else free the limit before the task ends. *ret is set before `ready` is called, which happens
+ * once, when the rate is known: maybe before this returns, and never after limit_free().
+ */
+int limit_new(Core *c, Task *task, const LimitSpec *spec, void (*ready)(void *userdata), void *userdata, Limit **ret);
+/* The same for a job's task; waits until the rate is known. */
+int job_limit(Job *j, const LimitSpec *spec, Limit **ret, struct storaged_error *err);
+Limit *limit_free(Limit *l);
+DEFINE_CLEANUP(Limit *, limit_free)
+
+/* Bytes a second; 0: no limit. */
+uint64_t limit_get_rate(const Limit *l);
+/* The same if `target` were the second storage. */
+uint64_t limit_get_rate_to(Limit *l, const char *target);
+int64_t limit_get_requested(const Limit *l);
+/* Calls `fn` when the rate changes. There is one such function; NULL removes it. */
+void limit_watch(Limit *l, void (*fn)(void *userdata), void *userdata);

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Keeps a worker's transfer within a rate that may change at any time. */
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef _Atomic uint64_t PaceRate; /* bytes a second; 0: no limit */
+
+typedef struct Pace {
+        double ahead;  /* bytes that were transferred early; the caller adds to it */
+        uint64_t usec; /* when `ahead` was last reduced; 0: never */
+} Pace;
+
+/* Sleeps for a moment if the transfer is ahead of the rate. False: it is not, and may continue. */
+bool pace_wait(Pace *p, uint64_t rate);
+
+/* A thread that paces a stream which a program reads or writes without reporting progress. */
+typedef struct PaceRelay {
+        const PaceRate *rate; /* NULL: not running */
+        int from, to;
+        int ours, theirs; /* a socket pair */
+        pthread_t thread;
+        _Atomic bool is_ending;
+        int result;
+} PaceRelay;
+
+/* Replaces *fd, which stays the caller's, by a descriptor that is valid until pace_relay_end(). */
+int pace_relay_begin(PaceRelay *r, const PaceRate *rate, bool is_output, int *fd);
+/* With `flush`, waits until all output is sent, and returns -errno if that fails. Takes a zeroed relay, too. */
+int pace_relay_end(PaceRelay *r, bool flush);

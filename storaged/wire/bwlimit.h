@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The value of bwlimit in storage.cfg and datacenter.cfg: "default=10240,move=512.5", in KiB/s. Pure; fuzzed. */
+#include <stdint.h>
+
+/*
+ * The limit for an operation, or else the default, in bytes a second; 0: explicitly none. -ENOENT: the text, which may
+ * be NULL, has neither; -EINVAL: it is malformed.
+ */
+int bwlimit_find(const char *text, const char *operation, uint64_t *ret);
