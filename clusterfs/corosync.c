@@ -24,6 +24,7 @@
 #define RECONNECT_USEC (USEC_PER_SEC / 2)
 #define RECONNECT_USEC_MAX (30 * USEC_PER_SEC)
 #define PATIENCE_USEC (5 * USEC_PER_SEC) /* for an attempt to connect, before it is reported */
+#define RECOUNT_USEC USEC_PER_SEC
 #define END_WAIT_USEC USEC_PER_SEC
 
 typedef struct Attempt Attempt;
@@ -35,15 +36,16 @@ struct Corosync {
         cpg_handle_t cpg;
         quorum_handle_t quorum;
         bool has_cpg, has_quorum, has_cmap, is_joined, is_lost, is_quorate;
-        bool is_ring_due; /* nodes have left: the ring and quorum for it are still to come */
-        size_t n_members; /* of the group */
+        bool is_ring_due;                  /* nodes have left: the ring and quorum for it are still to come */
+        uint32_t members[CPG_MEMBERS_MAX]; /* of the group */
+        size_t n_members;
         struct cpg_ring_id ring;
         struct quorum_ring_id quorum_ring;
         uint32_t online[CPG_MEMBERS_MAX];
         size_t n_online;
         ClusterInfo info;
         cmap_handle_t cmap;
-        sd_event_source *cpg_io, *quorum_io, *cmap_io, *timer;
+        sd_event_source *cpg_io, *quorum_io, *cmap_io, *timer, *recount;
         Offload *offload; /* for attempts */
         Attempt *attempt; /* the one in progress; it owns its handles until it is done */
         OffloadJob leaving;
@@ -84,6 +86,7 @@ static void get_string(cmap_handle_t h, const char *key, char *ret, size_t size)
 static void read_node(cmap_handle_t h, unsigned pos, ClusterInfo *info)
 {
         ClusterNode n = { 0 };
+        uint32_t votes = 1;
         char key[CMAP_KEYNAME_MAXLEN + 1];
 
         (void) snprintf(key, sizeof(key), "nodelist.node.%u.nodeid", pos);
@@ -94,6 +97,8 @@ static void read_node(cmap_handle_t h, unsigned pos, ClusterInfo *info)
         (void) snprintf(n.name, sizeof(n.name), "%s", n.ip);
         (void) snprintf(key, sizeof(key), "nodelist.node.%u.name", pos);
         get_string(h, key, n.name, sizeof(n.name));
+        (void) snprintf(key, sizeof(key), "nodelist.node.%u.quorum_votes", pos);
+        n.has_no_vote = cmap_get_uint32(h, key, &votes) == CS_OK && votes == 0;
         (void) VEC_PUSH(&info->nodes, n);
 }
 
@@ -149,16 +154,26 @@ bool corosync_quorum_is_current(const Corosync *c)
                c->ring.nodeid == c->quorum_ring.nodeid;
 }
 
+static size_t count_voters(const Corosync *c, const uint32_t *nodeids, size_t n)
+{
+        size_t count = 0;
+
+        for (size_t i = 0; i < n; i++)
+                count += cluster_is_voter(&c->info, nodeids[i]);
+        return count;
+}
+
 bool corosync_is_enough(const Corosync *c, size_t n_members)
 {
-        size_t majority = c->info.nodes.n / 2 + 1;
+        size_t majority = cluster_count_voters(&c->info) / 2 + 1, online = count_voters(c, c->online, c->n_online);
 
-        return n_members >= (majority < c->n_online ? majority : c->n_online);
+        return n_members >= (majority < online ? majority : online);
 }
 
 bool corosync_is_quorate(const Corosync *c)
 {
-        return corosync_quorum_is_current(c) && c->is_quorate && corosync_is_enough(c, c->n_members);
+        return corosync_quorum_is_current(c) && c->is_quorate &&
+               corosync_is_enough(c, count_voters(c, c->members, c->n_members));
 }
 
 /* While the quorum of the present ring is unknown, "quorate" is not withdrawn. */
@@ -201,8 +216,11 @@ static void on_members(cpg_handle_t h, const struct cpg_name *group, const struc
         if (cpg_context_get(h, &context) != CS_OK)
                 return;
         c = context;
-        for (size_t i = 0; i < n && i < CPG_MEMBERS_MAX; i++)
+        n = n < CPG_MEMBERS_MAX ? n : CPG_MEMBERS_MAX;
+        for (size_t i = 0; i < n; i++) {
+                c->members[i] = list[i].nodeid;
                 members[i] = (Member) { .nodeid = list[i].nodeid, .pid = list[i].pid };
+        }
         for (size_t i = 0; i < n_left; i++)
                 c->is_ring_due = c->is_ring_due || left[i].reason == CPG_REASON_NODEDOWN;
         c->is_joined = true;
@@ -224,6 +242,27 @@ static void on_message(cpg_handle_t h, const struct cpg_name *group, uint32_t no
         c->events.message(c->events.userdata, (Member) { nodeid, pid }, data, len);
 }
 
+static int on_recount(sd_event_source *s, uint64_t usec, void *userdata)
+{
+        Corosync *c = userdata;
+
+        (void) s, (void) usec;
+        c->is_quorate = false;
+        tell_quorum(c);
+        c->events.settled(c->events.userdata);
+        return 0;
+}
+
+/*
+ * When votes change, votequorum adjusts the votes and the quorum in separate messages, and may report no quorum in
+ * between. While all nodes are in this ring nobody else can have quorum, so it is safe to wait for the next report.
+ */
+static bool is_recounting(const Corosync *c, bool is_quorate, struct quorum_ring_id ring, size_t n_online)
+{
+        return c->is_quorate && !is_quorate && ring.seq == c->quorum_ring.seq && ring.nodeid == c->quorum_ring.nodeid &&
+               n_online == c->info.nodes.n;
+}
+
 static void on_quorum(quorum_handle_t h, uint32_t quorate, struct quorum_ring_id ring, uint32_t n, const uint32_t *list)
 {
         const void *context = NULL;
@@ -232,11 +271,17 @@ static void on_quorum(quorum_handle_t h, uint32_t quorate, struct quorum_ring_id
         if (quorum_context_get(h, &context) != CS_OK)
                 return;
         c = (Corosync *) context;
+        read_info(c);
+        if (is_recounting(c, quorate != 0, ring, n)) {
+                (void) sd_event_source_set_time_relative(c->recount, RECOUNT_USEC);
+                (void) sd_event_source_set_enabled(c->recount, SD_EVENT_ONESHOT);
+                return;
+        }
+        (void) sd_event_source_set_enabled(c->recount, SD_EVENT_OFF);
         c->is_quorate = quorate != 0;
         c->quorum_ring = ring;
         c->n_online = n < CPG_MEMBERS_MAX ? n : CPG_MEMBERS_MAX;
         memcpy(c->online, list, c->n_online * sizeof(*list));
-        read_info(c);
         mark_online(c);
         tell_quorum(c);
 }
@@ -340,6 +385,8 @@ static int on_cmap_io(sd_event_source *s, int fd, uint32_t revents, void *userda
         (void) s, (void) fd, (void) revents;
         if (r != CS_OK && r != CS_ERR_TRY_AGAIN)
                 connection_lost(c, (int) r);
+        else
+                c->events.settled(c->events.userdata);
         return 0;
 }
 
@@ -520,6 +567,10 @@ int corosync_new(sd_event *event, const char *group, const CorosyncEvents *event
         r = offload_new(&c->offload, event);
         if (r >= 0)
                 r = sd_event_add_time_relative(event, &c->timer, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_timer, c);
+        if (r >= 0)
+                r = sd_event_add_time_relative(event, &c->recount, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_recount, c);
+        if (r >= 0)
+                r = sd_event_source_set_enabled(c->recount, SD_EVENT_OFF);
         if (r < 0)
                 return r;
         *ret = TAKE(c);
@@ -548,6 +599,7 @@ Corosync *corosync_free(Corosync *c)
                 return NULL;
         drop_sources(c);
         c->timer = sd_event_source_disable_unref(c->timer);
+        c->recount = sd_event_source_disable_unref(c->recount);
         c->leaving = (OffloadJob) { .run = leave_run, .userdata = c };
         if ((c->has_cpg || c->has_quorum || c->has_cmap || c->attempt) && offload_submit(c->offload, &c->leaving) < 0)
                 leave_run(&c->leaving);

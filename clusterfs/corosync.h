@@ -22,6 +22,7 @@ typedef struct ClusterNode {
         uint32_t nodeid;
         char name[256], ip[64];
         bool is_online;
+        bool has_no_vote; /* it is joining or leaving */
 } ClusterNode;
 
 typedef struct ClusterInfo {
@@ -30,6 +31,24 @@ typedef struct ClusterInfo {
         uint32_t nodeid; /* our own */
         VEC(ClusterNode) nodes;
 } ClusterInfo;
+
+/* Majorities are counted among the nodes that have a vote. */
+static inline bool cluster_is_voter(const ClusterInfo *info, uint32_t nodeid)
+{
+        for (size_t i = 0; i < info->nodes.n; i++)
+                if (info->nodes.items[i].nodeid == nodeid)
+                        return !info->nodes.items[i].has_no_vote;
+        return true;
+}
+
+static inline size_t cluster_count_voters(const ClusterInfo *info)
+{
+        size_t n = 0;
+
+        for (size_t i = 0; i < info->nodes.n; i++)
+                n += !info->nodes.items[i].has_no_vote;
+        return n;
+}
 
 /* Callbacks to the owner, all on the event loop's thread. */
 typedef struct CorosyncEvents {
@@ -61,7 +80,7 @@ bool corosync_is_joined(const Corosync *c);
  * node: a majority of all nodes or, where Corosync accepts fewer (two_node, qdevice), all nodes of the ring.
  */
 bool corosync_is_quorate(const Corosync *c);
-/* Would that many members of the group be enough? */
+/* Would that many voters in the group be enough? */
 bool corosync_is_enough(const Corosync *c, size_t n_members);
 bool corosync_quorum_is_current(const Corosync *c);
 void corosync_ring(const Corosync *c, uint32_t *ret_node, uint64_t *ret_seq);

@@ -22,10 +22,10 @@
 /* The number of nodes that every majority shares one with; at most the present members. */
 static size_t acks_needed(const Engine *e)
 {
-        size_t members = 0, total = corosync_info(e->corosync)->nodes.n, need;
+        size_t members = 0, total = cluster_count_voters(corosync_info(e->corosync)), need;
 
         for (size_t i = 0; i < e->peers.n; i++)
-                members += e->peers.items[i].is_admitted;
+                members += e->peers.items[i].is_admitted && engine_is_voter(e, &e->peers.items[i]);
         total = total > members ? total : members;
         need = total / 2 + 1;
         return need < members ? need : members;
@@ -53,12 +53,12 @@ static bool waits_for_store(const Engine *e)
 
 static bool is_confirmed(const Engine *e, uint64_t index)
 {
-        size_t have = 1, slow = 0, need = acks_needed(e);
+        size_t have = cluster_is_voter(corosync_info(e->corosync), engine_nodeid(e)), slow = 0, need = acks_needed(e);
 
         for (size_t i = 0; i < e->peers.n; i++) {
                 const Peer *p = &e->peers.items[i];
 
-                if (p->member.nodeid == engine_nodeid(e) || !p->is_admitted)
+                if (p->member.nodeid == engine_nodeid(e) || !p->is_admitted || !engine_is_voter(e, p))
                         continue;
                 have += p->acked >= index;
                 slow += p->acked < index && p->is_slow;
@@ -257,6 +257,7 @@ static void after_store(Engine *e)
 {
         confirm(e);
         engine_open(e);
+        engine_make_identity(e);
         engine_answer(e);
         engine_pump(e);
 }

@@ -192,8 +192,10 @@ void engine_on_message(void *userdata, Member from, const void *data, size_t len
         FrameMessage m = { 0 };
         FrameHeader h;
         const uint8_t *piece;
-        Peer *p;
+        Peer *p = engine_find_peer(e, from);
 
+        if (p && p->is_stranger)
+                return;
         if (frame_decode(data, len, &h, &piece) < 0) {
                 log_warning("node id %u sent an invalid frame", from.nodeid);
                 return;

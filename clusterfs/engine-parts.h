@@ -13,7 +13,7 @@
 #include "clusterfs/resync.h"
 #include "clusterfs/sync.h"
 
-enum phase { PHASE_LOCAL, PHASE_DOWN, PHASE_WAIT, PHASE_RECEIVE, PHASE_ACTIVE, PHASE_EXCLUDED };
+enum phase { PHASE_LOCAL, PHASE_DOWN, PHASE_WAIT, PHASE_RECEIVE, PHASE_ACTIVE, PHASE_EXCLUDED, PHASE_REFUSED };
 
 /* A change made on this node, from its submission to its answer. */
 typedef struct Change Change;
@@ -45,8 +45,9 @@ typedef struct Held {
 typedef struct Peer {
         Member member;
         bool has_state, is_admitted;
-        bool is_excused; /* did not send its state in time: this configuration continues without it */
-        bool is_slow;    /* does not acknowledge: nobody waits for it until it does */
+        bool is_excused;  /* did not send its state in time: this configuration continues without it */
+        bool is_stranger; /* does not belong to the cluster: its frames are dropped */
+        bool is_slow;     /* does not acknowledge: nobody waits for it until it does */
         MemberState state;
         uint64_t last_index; /* index of the tree when the last message of this member was delivered */
         uint64_t acked;      /* it has stored everything up to this index */
@@ -74,6 +75,9 @@ struct Engine {
         uint64_t ack_later_usec; /* when to acknowledge changes that nobody waits for; 0: there are none */
         bool is_open;            /* this node may send changes in this term */
         ChangeList sent, applied; /* sent: not yet delivered; applied: not yet answered */
+        bool is_refused;          /* the last time that it met the others */
+        bool is_identity_due;     /* the tree may lack a confirmed identity */
+        uint64_t proposed_term;   /* in which this node last proposed one */
         Donor *donor;
         Receiver *receiver;
         VEC(Held) held;
@@ -97,6 +101,7 @@ void change_list_add(ChangeList *l, Change *c);
 Change *change_list_take(ChangeList *l, Change **at);
 void change_finish(Change *c, int result);
 void change_list_fail(ChangeList *l, int error);
+bool engine_is_voter(const Engine *e, const Peer *p);
 void engine_arm_retry(Engine *e, uint64_t usec);
 void engine_tell_all_changed(Engine *e);
 
@@ -142,6 +147,12 @@ void engine_deliver_state(Engine *e, Member from, const uint8_t *body, size_t le
 
 /* engine-term.c: after a split */
 void engine_split(Engine *e, const Member *members, size_t n);
+
+/* engine-identity.c */
+void engine_add_identity(const Engine *e, MemberState *s);
+void engine_identity_on_change(Engine *e, const char *path);
+void engine_make_identity(Engine *e);
+bool engine_refuse_strangers(Engine *e);
 
 /* engine-excuse.c */
 void engine_watch(Engine *e);

@@ -82,6 +82,7 @@ void engine_send_state(Engine *e)
         corosync_ring(e->corosync, &s.ring_node, &s.ring_seq);
         if (getrandom(&s.random, sizeof(s.random), 0) < 0 || tree_checksum(e->tree, s.checksum) < 0)
                 return;
+        engine_add_identity(e, &s);
         member_state_encode(&b, &s);
         (void) engine_send(e, FRAME_STATE, 0, 0, &b, false);
 }

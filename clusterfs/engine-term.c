@@ -150,6 +150,9 @@ static void sync_point(Engine *e)
                 n++;
         }
         sync_decide(states, n, &d);
+        for (size_t i = 0; i < n; i++)
+                if (e->peers.items[at[i]].is_stranger && states[i].nodeid == d.leader)
+                        return; /* it leaves without sending its tree */
         e->term = d.term;
         e->wire = d.wire;
         e->tree->max_bytes = d.max_bytes;
@@ -186,7 +189,8 @@ void engine_become_active(Engine *e)
         e->active_usec = now_usec();
         if (e->was_cut_off)
                 engine_renew_locks(e);
-        e->was_cut_off = false;
+        e->is_refused = e->was_cut_off = false;
+        e->is_identity_due = true;
         if (e->options.wire_max > FRAME_VERSION) {
                 StrBuf b = STRBUF_INIT;
 
@@ -202,18 +206,24 @@ void engine_become_active(Engine *e)
 /* Excused members don't count: the others must be as many as quorum requires, and each must be quorate. */
 void engine_try_sync(Engine *e)
 {
-        size_t n = 0;
+        size_t n = 0, n_voters = 0;
 
+        for (size_t i = 0; i < e->peers.n; i++)
+                if (!e->peers.items[i].is_excused && !e->peers.items[i].has_state)
+                        return;
+        if (!engine_refuse_strangers(e))
+                return;
         for (size_t i = 0; i < e->peers.n; i++) {
                 const Peer *p = &e->peers.items[i];
 
                 if (p->is_excused)
                         continue;
-                if (!p->has_state || !p->state.is_quorate)
+                if (!p->state.is_quorate)
                         return;
                 n++;
+                n_voters += engine_is_voter(e, p);
         }
-        if (n == e->peers.n || corosync_is_enough(e->corosync, n))
+        if (n == e->peers.n || corosync_is_enough(e->corosync, n_voters))
                 sync_point(e);
 }
 
@@ -273,15 +283,16 @@ void engine_split(Engine *e, const Member *members, size_t n)
 {
         Term half = { .term = e->term.term + 1, .nonce = e->term.nonce, .start = e->tree->version.index };
         uint64_t agreed = e->term.start; /* every member has it, or is taking it over */
-        size_t n_stay = 0;
+        size_t n_stay = 0, n_voters = 0;
 
         if (e->phase != PHASE_ACTIVE)
                 return;
         for (size_t i = 0; i < e->peers.n; i++) {
                 const Peer *p = &e->peers.items[i];
 
-                if (is_among(members, n, p->member)) {
+                if (!p->is_stranger && is_among(members, n, p->member)) {
                         n_stay++;
+                        n_voters += engine_is_voter(e, p);
                         half.nonce += mix(p->member);
                 } else if (p->is_admitted && p->member.nodeid != engine_nodeid(e) && p->last_index > agreed) {
                         agreed = p->last_index;
@@ -289,7 +300,7 @@ void engine_split(Engine *e, const Member *members, size_t n)
         }
         if (n_stay == e->peers.n)
                 return;
-        if (n_stay > corosync_info(e->corosync)->nodes.n / 2) {
+        if (n_voters > cluster_count_voters(corosync_info(e->corosync)) / 2) {
                 if (history_add(&e->history, half) < 0)
                         log_error("out of memory: the history is incomplete");
                 db_term(e->db, half);

@@ -35,7 +35,8 @@ static const char *const phase_names[] = { "local",
                                            "waiting for all members",
                                            "receiving the tree",
                                            "active",
-                                           "left out: version too different" };
+                                           "left out: version too different",
+                                           "refused: not of the same cluster" };
 
 void change_list_init(ChangeList *l)
 {
@@ -73,6 +74,11 @@ void change_list_fail(ChangeList *l, int error)
 {
         while (l->first)
                 change_finish(change_list_take(l, &l->first), error);
+}
+
+bool engine_is_voter(const Engine *e, const Peer *p)
+{
+        return cluster_is_voter(corosync_info(e->corosync), p->member.nodeid);
 }
 
 void engine_arm_retry(Engine *e, uint64_t usec)
@@ -114,7 +120,8 @@ bool engine_is_local(const Engine *e)
 
 bool engine_is_quorate(const Engine *e)
 {
-        return e->phase == PHASE_LOCAL || (e->is_quorate && e->phase != PHASE_EXCLUDED && e->phase != PHASE_DOWN);
+        return e->phase == PHASE_LOCAL ||
+               (e->is_quorate && e->phase != PHASE_EXCLUDED && !e->is_refused && e->phase != PHASE_DOWN);
 }
 
 /* In a cluster, a change that can't be stored here would still be made on the other nodes: refuse it first. */
@@ -186,6 +193,7 @@ static void sink_changed(void *userdata, const Node *n)
         AUTO(freep) char *path = node_path(n);
 
         tell_touched(e, n);
+        engine_identity_on_change(e, path);
         if (path && e->events.changed)
                 e->events.changed(e->events.userdata, path, e->tree->version.index, e->current_writer);
 }

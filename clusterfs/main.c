@@ -389,6 +389,14 @@ static int new_engine(Daemon *d, bool local, struct storaged_error *err)
         return engine_new(d->event, &options, &events, &d->engine, err);
 }
 
+/* storaged sets this mark while the node leaves its cluster: no copy of corosync.conf may bring it back. */
+static bool is_leaving(const Options *o)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s/local", o->state) >= 0 && fs_exists(path) > 0;
+}
+
 /*
  * The engine starts in local mode to see what the tree holds. It changes to cluster mode if there is the corosync.conf
  * of a cluster, in the tree or as Corosync's own.
@@ -402,6 +410,10 @@ static int start_engine(Daemon *d, struct storaged_error *err)
 
         if (r < 0)
                 return r;
+        if (is_leaving(&d->options)) {
+                log_info("local mode: %s/local exists", d->options.state);
+                return 0;
+        }
         if (!d->options.is_local)
                 import_corosync_conf(d);
         in_tree = handover_has_cluster(engine_tree(d->engine));

@@ -14,6 +14,35 @@
 /* The size of an index entry without its name. */
 #define INDEX_ENTRY_FIXED (8 + 8 + 1 + 4 + 8 + 8 + 8 + 2 + 4 + TREE_HASH_SIZE)
 
+static void encode_identity(StrBuf *b, const MemberState *s)
+{
+        char line[CLUSTER_ID_LINE_MAX];
+
+        put_text(b, line, cluster_id_format(&s->id, line));
+        put_u16(b, (uint16_t) s->removed.n);
+        for (size_t i = 0; i < s->removed.n; i++) {
+                put_u32(b, s->removed.items[i].nodeid);
+                put_u32(b, s->removed.items[i].token);
+        }
+}
+
+static int decode_identity(Reader *r, MemberState *s)
+{
+        size_t len = 0;
+        const char *line = reader_text(r, CLUSTER_ID_LINE_MAX, &len);
+
+        s->removed.n = reader_u16(r);
+        if (r->bad || s->removed.n > CLUSTER_REMOVED_MAX)
+                return -EPROTO;
+        s->has_identity = true;
+        s->id = cluster_id_parse(line, len);
+        for (size_t i = 0; i < s->removed.n; i++) {
+                s->removed.items[i].nodeid = reader_u32(r);
+                s->removed.items[i].token = reader_u32(r);
+        }
+        return r->bad ? -EPROTO : 0;
+}
+
 void member_state_encode(StrBuf *b, const MemberState *s)
 {
         put_u16(b, s->wire_max);
@@ -30,6 +59,8 @@ void member_state_encode(StrBuf *b, const MemberState *s)
         put_u32(b, s->ring_node);
         put_u64(b, s->ring_seq);
         strbuf_add(b, s->checksum, TREE_HASH_SIZE);
+        if (s->has_identity)
+                encode_identity(b, s);
 }
 
 int member_state_decode(const void *body, size_t len, MemberState *ret)
@@ -55,12 +86,13 @@ int member_state_decode(const void *body, size_t len, MemberState *ret)
         if (!sum || s.wire_min > s.wire_max || (s.last.term & TREE_TERM_LOCAL))
                 return -EPROTO;
         memcpy(s.checksum, sum, TREE_HASH_SIZE);
+        if (r.left > 0 && decode_identity(&r, &s) < 0)
+                return -EPROTO;
         *ret = s;
         return 0;
 }
 
-/* > 0: a's tree is preferred to b's. */
-static int compare(const MemberState *a, const MemberState *b)
+int sync_compare(const MemberState *a, const MemberState *b)
 {
         if (a->last.term != b->last.term)
                 return a->last.term > b->last.term ? 1 : -1;
@@ -129,7 +161,7 @@ void sync_decide(const MemberState *states, size_t n, SyncDecision *ret)
         uint64_t term = 0;
 
         for (size_t i = 0; i < n; i++) {
-                if (compare(&states[i], best) > 0)
+                if (sync_compare(&states[i], best) > 0)
                         best = &states[i];
                 if (states[i].last.term > term)
                         term = states[i].last.term;

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/cluster-id.h"
 #include "base/str.h"
 #include "base/vec.h"
 #include "clusterfs/history.h"
@@ -27,11 +28,17 @@ typedef struct MemberState {
         uint32_t ring_node;
         uint64_t ring_seq;
         uint8_t checksum[TREE_HASH_SIZE];
+        bool has_identity; /* the following was sent; the first release does not */
+        ClusterId id;
+        Removals removed;
 } MemberState;
 
 void member_state_encode(StrBuf *b, const MemberState *s);
 /* -EPROTO. Fields after the known ones are ignored. */
 int member_state_decode(const void *body, size_t len, MemberState *ret);
+
+/* > 0: a's tree is preferred to b's. */
+int sync_compare(const MemberState *a, const MemberState *b);
 
 typedef struct SyncDecision {
         uint32_t leader;                 /* node id: its tree is taken, and it sends it to those who lack it */

@@ -37,6 +37,8 @@ static void decode_all(Tree *t, Donor *donor, Receiver *receiver, const uint8_t 
                         abort();
         }
         (void) member_state_decode(body, len, &state);
+        state.id = cluster_id_parse(body, len);
+        removals_parse(body, len, &state.removed);
         (void) clusterlog_decode(body, len, &entry);
         if (receiver_index(receiver, body, len) > 0)
                 receiver_need(receiver, &b);
