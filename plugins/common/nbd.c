@@ -3,70 +3,17 @@
  * Reads and writes the guest's data in an image at any offset, as streams need it: qemu-nbd knows the image formats,
  * libnbd talks to it. (qemu-img only converts whole files.) The child inherits the socket (socket activation), which
  * has no name in the file system. qemu-nbd exits when its one connection ends, also if this process is killed.
- *
- * libnbd is loaded with the first image. It depends on some twenty other libraries (TLS, XML, Unicode), which would
- * slow down the start of every worker, and few workers read images.
  */
 #include "common/nbd.h"
 
-#include <dlfcn.h>
 #include <errno.h>
-#include <libnbd.h>
 #include <string.h>
 
+#include "base/libnbd.h"
 #include "common/store.h"
 
-#define LIBRARY "libnbd.so.0"
 #define EXTENT_MAX (1ull << 30)
 #define STATE_ZERO 2u /* base:allocation */
-
-#define EACH_FUNCTION(X)                     \
-        X(add_meta_context)                  \
-        X(block_status)                      \
-        X(can_meta_context)                  \
-        X(close)                             \
-        X(connect_systemd_socket_activation) \
-        X(create)                            \
-        X(flush)                             \
-        X(get_errno)                         \
-        X(get_error)                         \
-        X(get_size)                          \
-        X(pread)                             \
-        X(pwrite)                            \
-        X(shutdown)
-
-#define MEMBER(name) __typeof__(nbd_##name) *name;
-static struct {
-        void *library; /* never unloaded */
-        EACH_FUNCTION(MEMBER)
-} nbd;
-
-#define ROW(name) { "nbd_" #name, (void **) &nbd.name },
-static const struct {
-        const char *name;
-        void **to;
-} functions[] = { EACH_FUNCTION(ROW) };
-
-static int library_load(struct storaged_error *err)
-{
-        void *library = nbd.library ? nbd.library : dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
-
-        if (!library)
-                return error_set(err, -ENOPKG,
-                                 "can't read images without " LIBRARY
-                                 ", and loading it failed (%s): is the package libnbd0 installed?",
-                                 dlerror());
-        for (size_t i = 0; !nbd.library && i < sizeof(functions) / sizeof(functions[0]); i++) {
-                *functions[i].to = dlsym(library, functions[i].name);
-                if (!*functions[i].to) {
-                        (void) dlclose(library);
-                        return error_set(err, -ENOPKG, LIBRARY " has no function %s: is it too old?",
-                                         functions[i].name);
-                }
-        }
-        nbd.library = library;
-        return 0;
-}
 
 static int fail(NbdImage *n, const char *action, struct storaged_error *err)
 {
@@ -85,7 +32,7 @@ static int serve(FileStore *fs, const char *rel, const char *file, const char *f
         char *argv[8] = { (char *) "qemu-nbd", (char *) "--shared=1" };
         NbdImage n = { .rel = rel };
         size_t k = 2;
-        int r = library_load(err);
+        int r = libnbd_load(err);
 
         if (r < 0)
                 return r;

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * libnbd is loaded with the first image. It depends on some twenty other libraries (TLS, XML, Unicode), which would
+ * slow down the start of every worker, and few workers read images.
+ */
+#include <libnbd.h>
+
+#include <storaged/error.h>
+
+#define LIBNBD_EACH_FUNCTION(X)              \
+        X(add_meta_context)                  \
+        X(block_status)                      \
+        X(can_meta_context)                  \
+        X(close)                             \
+        X(connect_systemd_socket_activation) \
+        X(create)                            \
+        X(flush)                             \
+        X(get_errno)                         \
+        X(get_error)                         \
+        X(get_size)                          \
+        X(pread)                             \
+        X(pwrite)                            \
+        X(shutdown)                          \
+        X(zero)
+
+#define LIBNBD_MEMBER(name) __typeof__(nbd_##name) *name;
+typedef struct Libnbd {
+        void *library; /* never unloaded */
+        LIBNBD_EACH_FUNCTION(LIBNBD_MEMBER)
+} Libnbd;
+
+extern Libnbd nbd; /* usable after libnbd_load() */
+
+int libnbd_load(struct storaged_error *err);
