@@ -241,6 +241,8 @@ static int follow_run(Follow *f, json_object **ret_result)
                 if (is_over)
                         return finish(f, a.data, ret_result);
                 progress = json_get(a.data, "progress");
+                f->progress.speed = json_get_uint(a.data, "speed", 0);
+                f->progress.eta = json_get_uint(a.data, "eta", 0);
                 if (progress)
                         progress_update(&f->progress, json_get_uint(progress, "done", 0),
                                         json_get_uint(progress, "total", 0));

@@ -55,7 +55,7 @@ void progress_update(Progress *p, uint64_t done, uint64_t total)
 {
         struct winsize ws = { .ws_col = 80 };
         uint64_t now;
-        char line[256];
+        char line[256], speed[32], tail[80] = "";
 
         if (!p->file || total == 0)
                 return;
@@ -64,8 +64,12 @@ void progress_update(Progress *p, uint64_t done, uint64_t total)
                 return;
         if (ioctl(fileno(p->file), TIOCGWINSZ, &ws) < 0 || ws.ws_col == 0)
                 ws.ws_col = 80;
-        (void) progress_format(line, sizeof(line), ws.ws_col - 1u, done, total);
-        (void) fprintf(p->file, "\r%s\033[K", line);
+        format_bytes(speed, sizeof(speed), p->speed);
+        if (p->speed > 0 && ws.ws_col >= 72)
+                (void) snprintf(tail, sizeof(tail), ", %s/s, %u:%02u left", speed, (unsigned) (p->eta / 60),
+                                (unsigned) (p->eta % 60));
+        (void) progress_format(line, sizeof(line), ws.ws_col - 1u - (unsigned) strlen(tail), done, total);
+        (void) fprintf(p->file, "\r%s%s\033[K", line, tail);
         (void) fflush(p->file);
         p->is_drawn = true;
         p->drawn_usec = now;

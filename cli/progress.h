@@ -10,6 +10,7 @@ typedef struct Progress {
         FILE *file;    /* NULL: no terminal, nothing is drawn */
         bool is_drawn; /* it is on the screen now */
         uint64_t drawn_usec;
+        uint64_t speed, eta; /* bytes a second, 0: unknown; seconds left */
 } Progress;
 
 /* Nothing is drawn if `file` is not a terminal. */

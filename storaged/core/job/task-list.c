@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/fs.h"
 #include "core/job/task-record.h"
 #include "wire/catalog.h"
@@ -46,6 +47,18 @@ static bool filter_matches(const TaskFilter *f, const Task *t)
         return (!f->since || t->fields.start >= f->since) && (!f->until || t->fields.start <= f->until);
 }
 
+static int speed_add(json_object *o, const Task *t)
+{
+        uint64_t usec = now_usec() - t->samples[0].usec, speed;
+        int r;
+
+        if (!t->is_running || usec < USEC_PER_SEC)
+                return 0;
+        speed = (uint64_t) ((double) (t->done - t->samples[0].done) * USEC_PER_SEC / (double) usec);
+        r = json_add_uint(o, "speed", speed);
+        return r < 0 || speed == 0 || t->total < t->done ? r : json_add_uint(o, "eta", (t->total - t->done) / speed);
+}
+
 static int progress_add(json_object *o, const Task *t)
 {
         AUTO_JSON *p = json_object_new_object();
@@ -53,6 +66,8 @@ static int progress_add(json_object *o, const Task *t)
 
         if (r >= 0)
                 r = json_add_uint(p, "total", t->total);
+        if (r >= 0)
+                r = speed_add(o, t);
         return r < 0 ? r : json_add(o, "progress", TAKE(p));
 }
 

@@ -27,6 +27,9 @@ struct Task {
         uint64_t end_order; /* the finished tasks with the lowest numbers are removed first */
         uint64_t seq;
         bool has_progress;
+        struct {
+                uint64_t usec, done;
+        } samples[2]; /* the speed is measured from the first, the older one */
         uint64_t done, total;
         json_object *result;
         const char *step;    /* borrowed; NULL: unknown */

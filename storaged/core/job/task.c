@@ -251,10 +251,27 @@ void task_news(Task *t)
                         (void) sd_event_source_set_time(w->timer, 0);
 }
 
+#define SAMPLE_USEC (3 * USEC_PER_SEC)
+
+static void task_sample(Task *t, uint64_t done)
+{
+        bool is_new = !t->has_progress || done < t->done;
+        uint64_t now = now_usec();
+
+        if (!is_new && now - t->samples[1].usec < SAMPLE_USEC)
+                return;
+        t->samples[0] = t->samples[1];
+        t->samples[1].usec = now;
+        t->samples[1].done = done;
+        if (is_new)
+                t->samples[0] = t->samples[1];
+}
+
 void task_progress(Task *t, uint64_t done, uint64_t total)
 {
         if (!t->is_running || (t->has_progress && t->done == done && t->total == total))
                 return;
+        task_sample(t, done);
         t->has_progress = true;
         t->done = done;
         t->total = total;
