@@ -14,12 +14,12 @@
 #include "wire/volname.h"
 
 static const Route *const tables[] = {
-        schema_routes,   storage_routes, node_routes,   content_routes,  volume_routes,  task_routes,
-        scan_routes,     config_routes,  action_routes, migrate_routes,  lun_routes,     ceph_routes,
-        cluster_routes,  cert_routes,    vg_routes,     events_routes,   metrics_routes, alarms_routes,
-        login_routes,    realm_routes,   tfa_routes,    user_routes,     token_routes,   group_routes,
-        role_routes,     acl_routes,     pool_routes,   resource_routes, machine_routes, transfer_routes,
-        download_routes, guest_routes,   member_routes
+        schema_routes,   storage_routes,  node_routes,   move_routes,   content_routes,  volume_routes,
+        task_routes,     scan_routes,     config_routes, action_routes, migrate_routes,  lun_routes,
+        ceph_routes,     cluster_routes,  cert_routes,   vg_routes,     events_routes,   metrics_routes,
+        alarms_routes,   login_routes,    realm_routes,  tfa_routes,    user_routes,     token_routes,
+        group_routes,    role_routes,     acl_routes,    pool_routes,   resource_routes, machine_routes,
+        transfer_routes, download_routes, guest_routes,  member_routes
 };
 
 /* The parameters in paths; each means the same in all routes. */
@@ -115,13 +115,29 @@ static bool is_volume(Slice part)
         return part.len == strlen("{volume}") && memcmp(part.data, "{volume}", part.len) == 0;
 }
 
+static bool ends_with(Slice s, Slice end)
+{
+        return s.len >= end.len && memcmp(s.data + s.len - end.len, end.data, end.len) == 0;
+}
+
+/* `suffix` follows the volume. A snippet may have any name, so snippets/move is a volume. */
+static bool volume_matches(Slice path, Slice suffix)
+{
+        Slice volume = { path.data, path.len - suffix.len };
+
+        if (path.len <= 1 + suffix.len || path.data[0] != '/' || !ends_with(path, suffix))
+                return false;
+        return suffix.len == 0 || !ends_with(volume, (Slice) { "snippets", strlen("snippets") }) ||
+               memchr(volume.data + 1, '/', volume.len - 1);
+}
+
 static bool pattern_matches(const char *pattern, Slice path)
 {
         Slice rest = { pattern, strlen(pattern) }, want, have;
 
         while (next_part(&rest, &want)) {
                 if (is_volume(want))
-                        return path.len > 1 && path.data[0] == '/';
+                        return volume_matches(path, rest);
                 if (!next_part(&path, &have))
                         return want.len == 0 && path.len == 0; /* the pattern "/" */
                 if (want.len > 0 && want.data[0] == '{') {
@@ -160,7 +176,7 @@ static int take_parts(const char *pattern, Slice path, Params *params, struct st
                 char name[PARAM_NAME_MAX + 1] = "";
 
                 if (is_volume(want))
-                        have = (Slice) { path.data + 1, path.len - 1 };
+                        have = (Slice) { path.data + 1, path.len - 1 - rest.len };
                 else if (!next_part(&path, &have))
                         break;
                 if (want.len < 2 || want.data[0] != '{')

@@ -27,7 +27,7 @@ enum {
 
 typedef struct Route {
         const char *method;
-        /* Below /api2/json, as /nodes/{node}/storage. {volume} is always last and may contain slashes. */
+        /* Below /api2/json, as /nodes/{node}/storage. {volume} may contain slashes; only a word may follow it. */
         const char *path;
         const ParamSpec *params; /* without those in the path; ends with name NULL; or NULL */
         unsigned flags;
@@ -43,6 +43,7 @@ extern const Route storage_routes[], node_routes[], content_routes[], volume_rou
         config_routes[], schema_routes[], action_routes[], migrate_routes[], lun_routes[], ceph_routes[],
         cluster_routes[], cert_routes[], vg_routes[];
 extern const Route guest_routes[];
+extern const Route move_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[];
 extern const Route member_routes[];
 extern const Route events_routes[], metrics_routes[], alarms_routes[];

@@ -30,6 +30,7 @@
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/monitor/monitor.h"
+#include "core/move/move.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/gather.h"
 #include "core/nodes/links.h"
@@ -449,6 +450,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = lun_jobs_resume(c);
         if (r < 0)
                 return error_set(err, r, "can't resume removals of LUNs: %s", strerror(-r));
+        moves_recover(c);
         r = recovery_new(&c->recovery, c);
         return r < 0 ? error_set(err, r, "can't resume migrations: %s", strerror(-r)) : 0;
 }

@@ -108,5 +108,9 @@ int call_partial_append(Call *c);
 int call_partial_finish(Call *c);
 int call_partial_discard(Call *c);
 
+/* call-copy.c */
+int call_copy(Call *c);
+int call_compare_tree(Call *c);
+
 /* call-fetch.c */
 int call_fetch(Call *c);

@@ -62,6 +62,8 @@ static const struct {
         { CALL(rename, rename), true },
         { CALL(export, export_stream), true },
         { CALL(import, import_stream), true },
+        { CALL(copy, path), true },
+        { CALL(compare_tree, path), true },
         { CALL(upload, upload), true },
         { CALL(partial_append, partial), true },
         { CALL(partial_finish, partial), true },

@@ -33,7 +33,7 @@ def routes():
 
 def find_route(method, path):
     path = re.sub("/+", "/", path.partition("?")[0]).rstrip("/") or "/"
-    for route in sorted((r for m, r in routes() if m == method), key=lambda r: r.count("{")):
+    for route in sorted((r for m, r in routes() if m == method), key=lambda r: (r.count("{"), r.endswith("{volume}"))):
         if re.fullmatch(re.sub(r"{.*?}", "[^/]+", route.replace("{volume}", ".+")), path):
             return route
     raise AssertionError(f"{method} {path} is not in {DOCUMENT}")

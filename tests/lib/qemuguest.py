@@ -91,7 +91,7 @@ class Monitor:
 class QemuGuest:
     """Ends with the test. `qmp` is a monitor that storaged can't see. With a VMID as its name, its socket is where Proxmox VE has it."""
 
-    def __init__(self, test, daemon, name, paths, drive="", more=(), monitor=True):
+    def __init__(self, test, daemon, name, paths, drive="", more=(), monitor=True, wrapper=()):
         folder = f"{daemon.root}/run/qemu-server"
         os.makedirs(folder, exist_ok=True)
         self.socket = f"{folder}/{name}.qmp"
@@ -107,7 +107,7 @@ class QemuGuest:
             private.listen()
             address = private.getsockname()
             argv += ["-chardev", f"socket,id=test,fd={private.fileno()},server=on,wait=off", "-mon", "test,mode=control"]
-            self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, pass_fds=[private.fileno()], preexec_fn=die_with_parent)
+            self.process = subprocess.Popen([*wrapper, *argv], stdin=subprocess.DEVNULL, pass_fds=[private.fileno()], preexec_fn=die_with_parent)
         test.addCleanup(self.kill)
         self.qmp = Monitor(address)
         test.addCleanup(self.qmp.close)

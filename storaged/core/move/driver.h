@@ -14,8 +14,10 @@ typedef struct MirrorDisk {
         const char *from, *to;           /* volume ids; `to` is NULL until a driver that allocates has named it */
         const char *from_path, *to_path; /* as `pvesm path` prints them */
         const char *storage, *format;    /* of the target */
-        uint64_t size, to_size;          /* virtual; the target may have been rounded up */
-        json_object *notes;              /* an object for the driver; Mirror.save writes it to the journal */
+        const char *from_format;
+        uint64_t size, to_size; /* virtual; the target may have been rounded up */
+        bool with_snapshots;    /* they are on the target already */
+        json_object *notes;     /* an object for the driver; Mirror.save writes it to the journal */
 } MirrorDisk;
 
 /* The disks of one guest that move together. */
@@ -48,10 +50,10 @@ typedef struct MirrorDriver {
         /* Switches the guest and its configuration to the targets. */
         int (*complete)(Job *j, Mirror *m, struct storaged_error *err);
         /*
-         * Always called last: after success, failure, a stop or a crash, even if `start` was not. Cancels or finishes
-         * what is left, lets the guest run, has it close the other volume, and makes its configuration name the live
-         * one. ret[i] says which that is for disk i. An error: it can't be told; both volumes are kept, and it is
-         * called again later.
+         * Always called last: after success, failure, a stop or a crash, once `start` may have been. Cancels or
+         * finishes what is left, lets the guest run, has it close the other volume, and makes its configuration name
+         * the live one. ret[i] says which that is for disk i. An error: it can't be told; both volumes are kept, and it
+         * is called again later.
          */
         int (*settle)(Job *j, Mirror *m, enum mirror_side *ret, struct storaged_error *err);
 } MirrorDriver;

@@ -12,7 +12,9 @@ typedef struct MoveSpec {
         uint64_t bwlimit;    /* KiB/s, 0: unlimited; without has_bwlimit the configured limits apply */
         bool delete_source;  /* else the old volume is kept, and marked */
         bool drop_snapshots; /* move even if snapshots can't go along */
-        /* NULL: the progress and the steps are those of the job's task. */
+        bool skip_verify;    /* do not read the copy of a stopped volume back */
+        bool has_steps;      /* the job's task shows the steps of the move */
+        /* NULL: the progress is that of the job's task. */
         void (*progress)(void *userdata, uint64_t done, uint64_t total);
         void *userdata;
 } MoveSpec;
@@ -37,5 +39,7 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err);
 void move_begin(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
 void move_plan(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
 void move_list(Core *c, reply_fn fn, void *userdata);
+/* Makes a marked volume usable again; refused while a node that is online still works on its move. */
+void move_unmark(Core *c, const char *volid, reply_fn fn, void *userdata);
 /* Settles the moves that a crash of this node has interrupted, in the background. */
 void moves_recover(Core *c);

@@ -12,6 +12,8 @@ struct Activation {
         char *volid, *lease_path, *ticket_path; /* ticket_path NULL: the storage is not shared */
         Lease lease, before;                    /* `before`: as the record was read */
         Ticket ticket;
+        char *mark_path;
+        json_object *mark;          /* mark.h; or NULL */
         json_object *given;         /* the caller's arguments; those of the job are the plugin's */
         enum ticket_state decision; /* of commit and abort */
         bool is_renewed;            /* prepare: there was a ticket already */

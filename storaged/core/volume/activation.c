@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/lock.h"
+#include "core/volume/mark.h"
 #include "wire/json.h"
 
 Activation *activation_free(Activation *a)
@@ -25,6 +26,8 @@ Activation *activation_free(Activation *a)
         free(a->volid);
         free(a->lease_path);
         free(a->ticket_path);
+        free(a->mark_path);
+        json_object_put(a->mark);
         json_object_put(a->given);
         fence_deinit(&a->fence);
         free(a);
@@ -50,6 +53,8 @@ static int records_name(Core *c, const char *storage, const char *volname, bool 
 
         if (r >= 0)
                 r = lease_path(&c->paths, storage, volname, !is_shared, &a->lease_path);
+        if (r >= 0)
+                r = mark_path(&c->paths, a->volid, !is_shared, &a->mark_path);
         if (r >= 0 && is_shared)
                 r = ticket_path(&c->paths, a->volid, &a->ticket_path);
         return r < 0 ? error_set(err, r, "out of memory") : 0;
@@ -61,8 +66,15 @@ static int records_load(Activation *a, struct storaged_error *err)
 
         if (r >= 0 && a->ticket_path)
                 r = ticket_load(a->ticket_path, a->volid, &a->ticket, err);
+        if (r >= 0)
+                r = mark_load(a->mark_path, &a->mark, err);
         a->before = a->lease;
         return r;
+}
+
+static int check_mark(const Activation *a, enum mark_purpose purpose, struct storaged_error *err)
+{
+        return a->job->is_move ? 0 : mark_check(a->mark, &a->lease, activation_here(a), purpose, err);
 }
 
 static int activation_new(VolumeJob *j, Activation **ret, struct storaged_error *err)
@@ -344,6 +356,8 @@ static void activate(Activation *a)
                         activation_fail(a, &err);
                 else
                         activation_call_plugin(a, "read-only", activation_finish);
+        } else if (check_mark(a, is_forced ? MARK_TO_TAKE_OVER : MARK_TO_USE, &err) < 0) {
+                activation_fail(a, &err);
         } else if (is_forced && lease_is_held(&a->lease) && (!is_mine || lease_is_shared(&a->lease))) {
                 takeover_begin(a);
         } else if (is_mine) {
@@ -435,6 +449,7 @@ static void holders(Activation *a)
 
 static void loaded(Activation *a)
 {
+        struct storaged_error err = STORAGED_ERROR_INIT;
         const VolumeOp *op = a->job->op;
 
         if (op == &volume_ops[VOLUME_ACTIVATE])
@@ -443,6 +458,8 @@ static void loaded(Activation *a)
                 deactivate(a);
         else if (op == &volume_ops[VOLUME_HOLDERS])
                 holders(a);
+        else if (str_eq(json_get_string(a->given, "step"), "prepare") && check_mark(a, MARK_TO_USE, &err) < 0)
+                activation_fail(a, &err);
         else
                 handover_begin(a);
 }
@@ -477,6 +494,8 @@ static void check_writer(Activation *a)
         else if (ticket_is_for(&a->ticket, &a->lease))
                 r = error_set_param(&err, -EBUSY, "volume", "volume '%s' is being migrated from node '%s' to '%s'",
                                     a->volid, a->ticket.source, a->ticket.target);
+        else
+                r = check_mark(a, MARK_TO_CHANGE, &err);
         if (r < 0)
                 activation_fail(a, &err);
         else
@@ -502,6 +521,15 @@ static void forgotten(Activation *a)
         lease_done(a);
 }
 
+static void unmark_run(Aside *work)
+{
+        Activation *a = work->userdata;
+
+        load_run(work);
+        if (a->mark && fs_unlink(a->mark_path) < 0)
+                log_warning("can't remove %s", a->mark_path);
+}
+
 static void forget(Activation *a)
 {
         if (a->result >= 0 && lease_leave(&a->lease, activation_here(a)))
@@ -520,7 +548,7 @@ void activation_forget(VolumeJob *j, void (*then)(VolumeJob *j))
                 return;
         }
         j->activation->seen = then;
-        work_begin(j->activation, load_run, work_done, forget);
+        work_begin(j->activation, unmark_run, work_done, forget);
 }
 
 int volume_records_load(const Paths *p, const char *volid, VolumeRecords *ret, struct storaged_error *err)

@@ -47,7 +47,7 @@ typedef struct VolumeJob {
         const VolumeOp *op;
         char *storage, *volname, *user; /* volname "" where there is none */
         json_object *args;
-        bool is_sync;
+        bool is_sync, is_move;
         reply_fn fn; /* NULL once answered */
         void *userdata;
         Task *task;

@@ -588,6 +588,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
         *j = (VolumeJob) {
                 .core = c, .op = &volume_ops[call->op], .is_sync = call->is_sync, .fn = fn, .userdata = userdata
         };
+        j->is_move = call->is_move;
         j->stream_fd = call->stream_fd ? TAKE_FD(*call->stream_fd) : -EBADF;
         j->storage = strdup(call->storage);
         j->volname = strdup(call->volname ? call->volname : "");

@@ -44,6 +44,7 @@ typedef struct VolumeCall {
         json_object *args;   /* borrowed; may be NULL */
         const char *user;    /* NULL: root@pam */
         bool is_part;        /* of a larger task: it gets no task of its own */
+        bool is_move;        /* by a move, so marks do not apply */
         bool is_sync;        /* with a task: the reply is the result, not the UPID */
         int *stream_fd;      /* for the worker, or NULL; set to -EBADF if it was taken */
         json_object **upid;  /* or NULL; gets a new reference before volume_call() returns, if a task was started */

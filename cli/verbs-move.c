@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands that move volumes to another storage. */
+#include "cli/verbs.h"
+
+#include "cli/cli.h"
+#include "cli/run.h"
+#include "wire/json-rows.h"
+#include "wire/json.h"
+
+static void print_line(const char *label, const char *text)
+{
+        if (!text)
+                return;
+        (void) printf("  %s: ", label);
+        output_text(stdout, text);
+        (void) putchar('\n');
+}
+
+static void print_plan(json_object *row)
+{
+        json_object *snapshots = json_get(row, "snapshots");
+        size_t n = json_count_rows(json_get(snapshots, "names"));
+
+        (void) printf("%s: %s\n", json_get_string(row, "storage"), json_get(row, "code") ? "no" : "yes");
+        print_line("reason", json_get_string(row, "reason"));
+        print_line("remedy", json_get_string(row, "remedy"));
+        if (json_get(row, "code"))
+                return;
+        print_line("method", json_get_string(row, "method"));
+        print_line("format", json_get_string(row, "format"));
+        print_line("link to its template", json_get_string(row, "linked"));
+        if (n > 0)
+                (void) printf("  snapshots: %zu, %s\n", n, json_get_string(snapshots, "fate"));
+}
+
+static int run_dry(Cli *c)
+{
+        static const Param local = { .flags = PARAM_LOCAL };
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, params = STRBUF_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        bool is_possible = false;
+        int r;
+
+        if (args_get(&c->args, "with"))
+                return cli_param_error(c, "with", "a dry run checks one volume at a time");
+        for (Arg *arg = c->args.list.items; arg < c->args.list.items + c->args.list.n; arg++)
+                if (verb_list_has("bwlimit, delete, verify", arg->name, strlen(arg->name)))
+                        arg->param = &local; /* they do not change the plan */
+        r = cli_build(c, &path, &params);
+        if (r == 0)
+                r = cli_call(c, "GET", path.data, &params, &a);
+        if (r != 0)
+                return r;
+        for (size_t i = 0; i < json_count_rows(a.data); i++) {
+                is_possible |= json_get_bool(json_get_row(a.data, i), "possible", false);
+                if (c->format == OUTPUT_TEXT)
+                        print_plan(json_get_row(a.data, i));
+        }
+        r = cli_show(c, a.data);
+        return r != 0 || is_possible ? r : CLI_FOUND;
+}
+
+static int run_move(Cli *c)
+{
+        return args_get_bool(&c->args, "dry-run") ? run_dry(c) : run_task(c);
+}
+
+static void show_moves(Cli *c, json_object *data)
+{
+        static const Column columns[] = {
+                { .title = "Volume", .key = "volume", .fits_title = true },
+                { .title = "State", .key = "state", .fits_title = true },
+                { .title = "Node", .key = "node", .fits_title = true },
+                { .title = "Target", .key = "to", .fits_title = true },
+        };
+        AUTO(freep) json_object **rows = NULL;
+        size_t n = 0;
+
+        (void) c;
+        if (output_rows(data, &rows, &n) < 0 ||
+            output_table(stdout, columns, sizeof(columns) / sizeof(columns[0]), rows, n, false) < 0)
+                (void) cli_oom();
+}
+
+static const Param move_params[] = {
+        P_VOLUME,
+        { .name = "target-storage",
+          .flags = POS | PARAM_OPTIONAL,
+          .complete = "storage",
+          .text = "Storage to move to. Without it, a dry run checks all storages." },
+        { .name = "format",
+          .hint = "raw|qcow2|vmdk",
+          .complete = "raw qcow2 vmdk",
+          .text = "Default: the present format if the target has it, or one that keeps the snapshots." },
+        P_BWLIMIT,
+        { .name = "delete",
+          .type = PARAM_BOOLEAN,
+          .text = "Delete the old volume afterwards. Default: keep and mark it." },
+        { .name = "drop-snapshots",
+          .type = PARAM_BOOLEAN,
+          .text = "Move the volume even if its snapshots can't go along." },
+        { .name = "verify",
+          .type = PARAM_BOOLEAN,
+          .text = "Read the copy of a stopped volume back and compare checksums. Default: 1." },
+        { .name = "with",
+          .type = PARAM_LIST,
+          .complete = "volume",
+          .text = "More volumes. The disks of a running guest switch together." },
+        { .name = "dry-run",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_LOCAL,
+          .text = "Only show whether and how it can move. The exit code is 1 if it can't." },
+        P_NODE_END,
+};
+
+const Verb move_verbs[] = {
+        { .name = "move",
+          .text = "Move a volume to another storage, also while its guest runs.",
+          .params = move_params,
+          .flags = VERB_DATA | VERB_EXACT,
+          .method = "POST",
+          .path = STORAGE "/content/{volume}/move",
+          .run = run_move },
+        { .name = "moves",
+          .text = "List unfinished moves and the old volumes that moves have kept.",
+          .params = node_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = NODE "/moves",
+          .show = show_moves },
+        { .name = "unmark",
+          .text = "Make a volume usable again that a move has left behind. Its data may be outdated.",
+          .params = volume_params,
+          .flags = VERB_EXACT,
+          .method = "DELETE",
+          .path = NODE "/moves" },
+        { 0 },
+};

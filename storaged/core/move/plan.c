@@ -1,0 +1,325 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Decides whether and how a volume can move to a storage. A move and its dry run use the same row. */
+#include "core/move/parts.h"
+
+#include <inttypes.h>
+
+#include "core/config/config.h"
+#include "core/nodes/nodes.h"
+#include "core/storage/status.h"
+#include "wire/volname.h"
+
+typedef struct Plan {
+        Core *core;
+        const MoveSpec *spec;
+        json_object *source, *stat, *use, *status;
+        const StorageConfig *from, *to;
+        const char *volid, *old_format;
+        size_t n_snapshots;
+        bool is_running;
+
+        const char *format, *stream; /* stream: that carries the volume as it is; NULL: it is copied by blocks */
+        const char *loss;            /* why its snapshots can't go along */
+        bool is_linked;
+        uint64_t needed;
+        const char *code, *remedy, *node;
+        struct storaged_error why;
+} Plan;
+
+__attribute__((format(printf, 4, 5))) static bool refuse(Plan *p, const char *code, const char *remedy, const char *fmt,
+                                                         ...)
+{
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) storaged_error_setv(&p->why, -EINVAL, NULL, fmt, ap);
+        va_end(ap);
+        p->code = code;
+        p->remedy = remedy;
+        return false;
+}
+
+static bool has_chains(const StorageConfig *s)
+{
+        return str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1");
+}
+
+static bool has_format(const StorageConfig *s, const char *format)
+{
+        return (s->type->formats & format_from_string(format)) &&
+               (s->type->naming != STORAGED_NAMING_LVM || !str_eq(format, "qcow2") || has_chains(s));
+}
+
+static bool has_feature(const StorageConfig *s, const char *format, uint32_t feature)
+{
+        const Feature *f = type_find_feature(s->type, format, false);
+
+        return f && (f->current & feature) && has_format(s, format);
+}
+
+static bool check_mark(Plan *p)
+{
+        json_object *mark = json_get(p->source, "mark");
+
+        if (str_eq(json_get_string(mark, "state"), "moved"))
+                return refuse(p, "moved", "delete it with `pvesm free`", "it is the old copy of '%s'",
+                              json_get_string(mark, "to"));
+        if (mark)
+                return refuse(p, "moving", "wait for that move, or stop its task",
+                              "it is part of an unfinished move on node '%s'", json_get_string(mark, "node"));
+        return true;
+}
+
+static bool check_storage(Plan *p)
+{
+        const char *id = json_get_string(p->status, "storage"), *reason = json_get_string(p->status, "reason");
+        const char *content = json_get_string(json_get(p->source, "name"), "vtype");
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (str_eq(id, p->from->id))
+                return refuse(p, "same-storage", "choose another storage", "it is on storage '%s' already", id);
+        p->to = core_find_usable(p->core, id, &why);
+        if (!p->to || node_check_quorum(p->core, p->to, &why) < 0 || node_check_quorum(p->core, p->from, &why) < 0)
+                return refuse(p, "unusable", "see `pvesm status`", "%s", why.text);
+        if (source_is_image(p->source))
+                content = str_eq(json_get_string(p->use, "type"), "lxc") || str_eq(p->old_format, "subvol") ||
+                                          !(p->from->contents & STORAGED_CONTENT_IMAGES)
+                                  ? "rootdir"
+                                  : "images";
+        if (!(p->to->contents & content_from_string(content)))
+                return refuse(p, "content", "allow it with `pvesm set --content`, or choose another storage",
+                              "storage '%s' does not hold content '%s'", id, content);
+        if (!json_get_bool(p->status, "active", false) && !str_eq(json_get_string(p->status, "state"), "unknown"))
+                return refuse(p, "unusable", "see `pvesm doctor`", "storage '%s' is not active: %s", id,
+                              reason ? reason : "it does not answer");
+        if (!type_has_op(p->to->type, SCHEMA_OP_ALLOC) || !type_has_op(p->to->type, SCHEMA_OP_RENAME))
+                return refuse(p, "unsupported", "choose another storage", "type '%s' can't create and rename volumes",
+                              p->to->type_name);
+        if (source_is_image(p->source) &&
+            !json_get_uint(json_get(p->source, "name"), "vmid", json_get_uint(p->use, "vmid", 0)))
+                return refuse(p, "unsupported", "use `pvesm copy` with a name for the copy",
+                              "it belongs to no guest with a VMID");
+        return true;
+}
+
+static bool choose_format(Plan *p)
+{
+        const char *wish = p->spec->format;
+        bool is_disk = source_is_image(p->source) && !str_eq(p->old_format, "subvol");
+
+        if (!p->old_format || str_eq(p->old_format, "invalid"))
+                return refuse(p, "format", "run `qemu-img check` on it", "its header can't be read");
+        if (wish && !str_eq(wish, p->old_format) && !is_disk)
+                return refuse(p, "format", "leave the format out", "format '%s' can't be converted", p->old_format);
+        p->format = wish ? wish : p->old_format;
+        if (!is_disk)
+                p->stream = source_is_image(p->source) ? "tar+size" : "raw+size";
+        else if (!wish && p->n_snapshots > 0 && has_feature(p->to, "qcow2", STORAGED_FEATURE_SNAPSHOT))
+                p->format = "qcow2";
+        else if (!wish && !has_format(p->to, p->format))
+                p->format = format_to_string(p->to->type->default_format);
+        if (source_is_image(p->source) && !has_format(p->to, p->format))
+                return refuse(p, "format", "choose another format or storage", "storage '%s' has no format '%s'",
+                              p->to->id, p->format);
+        return true;
+}
+
+/* A clone of files is always qcow2. */
+static void choose_link(Plan *p)
+{
+        const char *base = json_get_string(p->source, "base"), *rest = base ? str_skip(base, p->to->id) : NULL;
+        const char *format = p->to->type->naming == STORAGED_NAMING_FILE ? "qcow2" : "raw";
+
+        p->is_linked = rest && *rest == ':' && strstr(rest, "base-") && !p->is_running && !p->stream &&
+                       !source_is_template(p->source) && type_has_op(p->to->type, SCHEMA_OP_CLONE) &&
+                       (!p->spec->format || str_eq(p->spec->format, format));
+        if (p->is_linked)
+                p->format = format;
+}
+
+static void choose_snapshots(Plan *p)
+{
+        const Feature *from = type_find_feature(p->from->type, p->old_format, false);
+        const Feature *to = type_find_feature(p->to->type, p->format, false);
+        bool is_file = p->from->type->naming == STORAGED_NAMING_FILE;
+
+        if (p->n_snapshots == 0)
+                return;
+        if (!from || !has_feature(p->to, p->format, STORAGED_FEATURE_SNAPSHOT))
+                p->loss = "the target has no snapshots in this format";
+        else if (source_is_template(p->source))
+                p->loss = "a new template can't have snapshots";
+        else if (p->is_running && !str_eq(json_get_string(p->use, "owner"), "qemu"))
+                p->loss = "the guest's manager copies only the current state while the guest runs";
+        else if (p->is_running && is_file && !has_chains(p->from))
+                p->loss = "snapshots inside a qcow2 file can't be read while the guest runs";
+        else if (!p->is_running && !p->is_linked && !json_get(p->stat, "parent") && !has_chains(p->from) &&
+                 !has_chains(p->to) && *to->exports_with_snapshots &&
+                 str_eq(from->exports_with_snapshots, to->exports_with_snapshots))
+                p->stream = to->exports_with_snapshots;
+        else if (json_get(p->source, "has_vmstate"))
+                p->loss = "they contain the guest's memory, which only a copy of the whole qcow2 file keeps";
+}
+
+static bool check_guest(Plan *p)
+{
+        const char *holder = json_get_string(p->source, "holder"), *id = json_get_string(p->use, "id");
+        const char *node = json_get_string(p->use, "node"), *problem = json_get_string(p->use, "problem");
+        json_object *disk = json_get(p->use, "disk");
+
+        p->node = holder && !str_eq(holder, p->core->node) ? holder
+                  : node && !str_eq(node, p->core->node)   ? node
+                                                           : NULL;
+        if (p->node)
+                return refuse(p, "elsewhere", "move it there, with --node", "it is used on node '%s'", p->node);
+        if (json_get(p->source, "problem"))
+                return refuse(p, "in-use", "stop what uses it", "%s", json_get_string(p->source, "problem"));
+        if (json_get(p->use, "lock"))
+                return refuse(p, "in-use", "wait until it is unlocked", "guest %s is locked (%s)", id,
+                              json_get_string(p->use, "lock"));
+        if (!p->is_running && source_is_image(p->source) && json_get(disk, "format") &&
+            !str_eq(json_get_string(disk, "format"), p->old_format))
+                return refuse(p, "format", "use `pvesm copy`, and change the guest by hand",
+                              "guest %s uses it as %s, but it is listed as %s", id, json_get_string(disk, "format"),
+                              p->old_format);
+        if (!p->is_running)
+                return true;
+        if (problem)
+                return refuse(p, "in-use", "stop the guest", "guest %s: %s", id, problem);
+        if (!disk || p->stream || !mirror_has_driver(p->use) || !str_eq(json_get_string(p->use, "type"), "qemu") ||
+            !source_needs_lease(p->source) || str_eq(json_get_string(disk, "key"), "tpmstate0") ||
+            json_get_bool(disk, "readonly", false) || json_get_bool(disk, "cdrom", false) ||
+            json_get_bool(disk, "shareable", false))
+                return refuse(p, "in-use", "stop the guest, or detach the volume",
+                              "guest %s runs, and only writable, unshared disks of virtual machines can be mirrored",
+                              id);
+        return true;
+}
+
+static uint64_t get_size(const Plan *p)
+{
+        return json_get_uint(p->stat, "size", json_get_uint(p->stat, "approximate-size", 0));
+}
+
+/* If it is not known how much of a thin volume is used, the move is tried. */
+static bool check_space(Plan *p)
+{
+        bool is_thin = !source_is_image(p->source) || has_feature(p->to, p->format, STORAGED_FEATURE_SPARSEINIT);
+        bool is_known = !is_thin || json_get(p->stat, "used") ||
+                        !has_feature(p->from, p->old_format, STORAGED_FEATURE_SPARSEINIT);
+        uint64_t avail = json_get_uint(p->status, "avail", 0);
+
+        p->needed = is_thin ? json_get_uint(p->stat, "used", get_size(p))
+                            : get_size(p) * (p->loss ? 1 : 1 + p->n_snapshots);
+        if (is_known && p->needed > avail && json_get_bool(p->status, "active", false))
+                return refuse(p, "space", "free some space, or choose another storage",
+                              "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free",
+                              (p->needed + (1 << 20) - 1) >> 20, p->to->id, avail >> 20);
+        return true;
+}
+
+static void decide(Plan *p)
+{
+        if (!check_mark(p) || !check_storage(p) || !choose_format(p))
+                return;
+        choose_link(p);
+        choose_snapshots(p);
+        if (check_guest(p) && check_space(p) && p->loss && !p->spec->drop_snapshots)
+                (void) refuse(p, "snapshots", "use --drop-snapshots to move it without them",
+                              "its snapshots can't go along: %s", p->loss);
+}
+
+static json_object *plan_to_json(const Plan *p)
+{
+        bool is_clone = json_get(json_get(p->source, "name"), "basename");
+        json_object *snapshots = TEXTS("fate",
+                                       p->n_snapshots == 0     ? "none"
+                                       : p->loss || !p->format ? "lost"
+                                                               : "moved",
+                                       "reason", p->loss);
+        json_object *row =
+                TEXTS("storage", json_get_string(p->status, "storage"), "type", json_get_string(p->status, "type"));
+
+        if (json_add_bool01(row, "possible", !p->code) < 0 || json_add_string(row, "code", p->code) < 0 ||
+            json_add_text(row, "reason", p->why.text) < 0 || json_add_string(row, "remedy", p->remedy) < 0 ||
+            json_add_string(row, "node", p->node) < 0 || json_add_string(row, "format", p->format) < 0 ||
+            json_add_string(row, "method", p->is_running ? "mirror" : "copy") < 0 ||
+            json_add_string(row, "stream", p->stream) < 0 ||
+            json_add_string(row, "linked",
+                            p->is_linked ? "kept"
+                            : is_clone   ? "flattened"
+                                         : NULL) < 0 ||
+            json_add_uint(row, "size", get_size(p)) < 0 || json_add_uint(row, "needed", p->needed) < 0 ||
+            json_add_uint(row, "avail", json_get_uint(p->status, "avail", 0)) < 0)
+                json_object_put(TAKE(row));
+        return move_with(row, "snapshots",
+                         move_with(snapshots, "names", json_object_get(json_get(p->source, "snapshots"))));
+}
+
+/* A file keeps its name. This waits, so afterwards the storages of the plan must not be used. */
+static void check_name(Job *j, Plan *p)
+{
+        AUTO(freep) char *volid = NULL;
+
+        if (p->code || source_is_image(p->source) || str_printf(&volid, "%s%s", p->to->id, strchr(p->volid, ':')) < 0)
+                return;
+        if (move_do(j, VOLUME_STAT, volid, &p->why) >= 0)
+                (void) refuse(p, "exists", "delete one of the two", "volume '%s' exists already", volid);
+        else
+                p->why.text[0] = '\0';
+}
+
+static int read_status(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        JobCall *call;
+
+        if (storage && !config_find(job_get_core(j)->config, storage))
+                return error_set_param(err, -ENOENT, "target-storage", "storage '%s' does not exist", storage);
+        call = job_call_new(j, err, "reading the status of the storages");
+        if (!call)
+                return err->code;
+        status_query(job_get_core(j), &(StatusFilter) { .storage = storage, .is_fresh = storage != NULL },
+                     job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, ret, err);
+}
+
+int plan_make(Job *j, const MoveSpec *spec, json_object *source, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *statuses = NULL, *rows = json_object_new_array();
+        int r = read_status(j, spec->storage, &statuses, err);
+
+        if (r >= 0 && spec->storage && json_count_rows(statuses) != 1)
+                return error_set_param(err, -ENOENT, "target-storage", "storage '%s' is not available on this node",
+                                       spec->storage);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(statuses); i++) {
+                Plan p = { .core = job_get_core(j),
+                           .spec = spec,
+                           .source = source,
+                           .stat = json_get(source, "row"),
+                           .use = json_get(source, "use"),
+                           .status = json_get_row(statuses, i),
+                           .volid = json_get_string(source, "volid"),
+                           .n_snapshots = json_count_rows(json_get(source, "snapshots")),
+                           .why = STORAGED_ERROR_INIT };
+
+                p.from = move_find_storage(j, p.volid, err);
+                if (!p.from)
+                        return err->code;
+                p.old_format = json_get_string(p.stat, "format");
+                p.is_running = json_get_bool(p.use, "running", false);
+                decide(&p);
+                check_name(j, &p);
+                r = move_check_memory(json_push(rows, plan_to_json(&p)), err);
+        }
+        if (r >= 0)
+                *ret = TAKE(rows);
+        return r;
+}
+
+int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *source = NULL;
+        int r = source_read(j, spec->volumes[0], &source, err);
+
+        return r < 0 ? r : plan_make(j, spec, source, ret, err);
+}

@@ -1,0 +1,144 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""kill -9 of each process at each named step of a move. `make check` tries the steps around the switch, `make soak` all."""
+import glob
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from harness import REPO, DaemonTest, children_of, main, wait_until
+from labcase import only_soak
+from moving import Moving
+from qemuguest import PATIENCE
+
+PREPARING = ["recorded", "allocated", "naming", "named", "activated"]
+LIVE = [*PREPARING, "started", "ready", "intended", "pending", "committed", "finalized", "dismissed", "closed", "settled", "released"]
+STOPPED = [*PREPARING, "copied", "intended", "committed", "settled", "released"]
+
+
+class Kills(Moving, DaemonTest):
+    def setUp(self):
+        super().setUp()
+        self.add_dirs("aa", "bb", shared=1)
+
+    def restart(self, faults):
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": faults})
+
+    def interrupt(self, volumes, step, victim, guest=None):
+        """Holds storaged at the step and kills the victim. Returns what a killed guest had written."""
+        self.restart(f"move.{step}=stop@1")
+        confirmed = None
+        with subprocess.Popen([self.d.build + "/pvesm", "move", volumes[0], "bb", *(f"--with={v}" for v in volumes[1:])],
+                              env=self.d.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as cli:
+            wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG) or self.assertIsNone(cli.poll()), step, PATIENCE)
+            if victim in ("guest", "node"):
+                confirmed = guest.pull_plug()
+            if victim in ("workers", "node"):
+                for pid, _ in children_of(self.d.pid):
+                    os.kill(pid, signal.SIGKILL)
+            if victim in ("daemon", "node"):
+                self.d.kill()
+                self.start_daemon()
+            else:
+                os.kill(self.d.pid, signal.SIGCONT)
+        self.wait_settled()
+        return confirmed
+
+    def live_copies(self, volumes):
+        """Either all have moved and the old ones are marked, or nothing is left of the move."""
+        for storage in "aa", "bb":
+            self.d.settled(storage, "active")
+        copies = sorted(self.d.volids("bb"))
+        self.assertEqual(sorted(self.d.volids("aa")), volumes)
+        self.assertIn(copies, ([], ["bb" + v[2:] for v in volumes]))
+        self.assertEqual(self.marks(), dict.fromkeys(volumes, "moved") if copies else {})
+        return copies or volumes
+
+    def clear(self):
+        for volume in self.d.volids("aa") + self.d.volids("bb"):
+            self.d.pvesm("free", volume)
+
+    def live_case(self, step, victim, has_config=True):
+        volumes = [self.disk("aa"), self.disk("aa", "qcow2")]
+        data = [self.read(v) for v in volumes]
+        self.configure(*volumes)
+        if not has_config:
+            self.conf.unlink()
+        guest = self.start_guest(*volumes)
+        confirmed = self.interrupt(volumes, step, victim, guest)
+        live = self.live_copies(volumes)
+        print(f"      {victim} killed at {step}: {'undone' if live == volumes else 'moved'}", flush=True)
+        if LIVE.index(step) >= LIVE.index("committed"):
+            self.assertNotEqual(live, volumes)
+        if confirmed is None:
+            self.runs_on(guest, live[0], data[0])
+            opened = {os.path.realpath(fd) for fd in glob.glob(f"/proc/{guest.process.pid}/fd/*")}
+            self.assertEqual({path for path in opened if "/stores/" in path}, {self.d.path(v) for v in live})
+            confirmed = guest.pull_plug()
+        self.has_all(live[0], confirmed, data[0])
+        self.same(self.read(live[1]), data[1])
+        self.assertEqual(sorted(v for v in {*volumes, *live} if self.is_leased(v)), live)
+        if has_config:
+            self.assertEqual(self.configured(), live)
+        self.clear()
+
+    def stopped_case(self, step, victim):
+        volume = self.disk("aa")
+        data = self.read(volume)
+        self.configure(volume)
+        self.interrupt([volume], step, victim)
+        [live] = self.live_copies([volume])
+        self.assertEqual((self.configured(), self.is_leased(volume), self.is_leased(live)), ([live], False, False))
+        self.same(self.read(live), data)
+        self.clear()
+
+    def test_all_steps_are_known(self):
+        text = "".join(f.read_text() for f in pathlib.Path(REPO, "storaged/core/move").glob("*.c"))
+        self.assertEqual(set(re.findall(r'fault_point\("move\.([a-z]+)"', text)), {*LIVE, *STOPPED})
+
+    def test_around_the_switch(self):
+        for case in ("pending", "daemon"), ("finalized", "daemon"), ("committed", "workers"), ("committed", "node", False):
+            self.live_case(*case)
+
+    def test_stopped_volume(self):
+        for step in "allocated", "named", "intended", "committed":
+            self.stopped_case(step, "daemon")
+
+    def test_worker_dies_or_runs_out_of_space_while_writing(self):
+        volume = self.disk("aa")
+        for action in "kill@3", "error:28@3":
+            self.restart(f"move.writing={action}")
+            self.assertNotEqual(self.failure(self.begin(volume, "bb", delete=1)), "OK")
+            self.wait_settled()
+            self.assertEqual(self.live_copies([volume]), [volume])
+
+    def test_recovery_spares_a_volume_that_took_the_name(self):
+        volume, other = self.disk("aa"), "bb:100/vm-100-disk-0.raw"
+        path = pathlib.Path(self.d.path(other))
+        self.restart("move.naming=kill")
+        self.d.pvesm("move", volume, "bb", check=False)
+        self.d.wait_dead()
+        path.write_bytes(bytes(1024))
+        self.start_daemon()
+        self.wait_settled()
+        self.assertEqual((self.d.volids("bb"), self.marks()), ([other], {}))
+
+    @only_soak("92 moves")
+    def test_every_process_at_every_step(self):
+        for step in LIVE:
+            for victim in "daemon", "workers", "guest", "node":
+                self.live_case(step, victim)
+                if step in ("pending", "committed", "finalized"):
+                    self.live_case(step, victim, has_config=False)
+        for step in STOPPED:
+            for victim in "daemon", "workers":
+                self.stopped_case(step, victim)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,232 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""`pvesm move` between directories: stopped volumes, and the disks of a real QEMU guest."""
+import concurrent.futures
+import os
+import pathlib
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from accounts import AccessTest
+from harness import DaemonTest, MiB, main, needs_root, tmpfs, wait_until
+from moving import SIZE, Moving, Writer
+
+
+class Case(Moving, DaemonTest):
+    def setUp(self):
+        super().setUp()
+        self.add_dirs("aa", "bb", shared=1)
+
+    def is_undone(self, target="bb"):
+        self.wait_settled()
+        self.assertEqual((self.d.volids(target), self.marks()), ([], {}))
+
+
+class Stopped(Case):
+    def test_formats_are_converted_and_holes_are_kept(self):
+        volume = self.disk("aa", size=SIZE + 1024)
+        data = self.read(volume)
+        self.configure(volume)
+        for storage, fmt in ("bb", "raw"), ("aa", "qcow2"), ("bb", "vmdk"), ("aa", "raw"):
+            self.assertIn("checksum", self.d.pvesm("move", volume, storage, "--format", fmt, "--delete", "1").out)
+            volume = f"{storage}:100/vm-100-disk-0.{fmt}"
+            self.assertEqual((self.d.volids("aa") + self.d.volids("bb"), self.configured(), self.marks()), ([volume], [volume], {}))
+            self.same(self.read(volume), data)
+            self.assertLess(os.stat(self.d.path(volume)).st_blocks * 512, 6 * MiB)
+            self.assertFalse(self.is_leased(volume))
+
+    def test_old_volume_is_kept_and_cannot_be_activated(self):
+        old, other = self.disk("aa"), self.d.alloc("bb")
+        self.d.pvesm("activate", old)
+        new = self.move(old, "bb")
+        self.assertEqual((self.move(old, "bb"), sorted(self.d.volids("bb"))), (new, [other, new]))
+        self.assertEqual((self.is_leased(old), self.is_leased(new)), (False, True))
+        self.assertEqual(self.d.pvesm("moves").lines[1].split(), [old, "moved", "n1", new])
+        self.cli_refused(self.d.pvesm("activate", old, check=False), text=f"was moved to '{new}'")
+        self.d.pvesm("unmark", old)
+        self.d.pvesm("activate", old)
+
+    def test_snapshots_go_along(self):
+        self.add_dirs("chain", snapshot_as_volume_chain=1)
+        volume = self.disk("aa", "qcow2")
+        states = self.snapshots(volume)
+        for storage in "bb", "chain", "aa":
+            volume = self.move(volume, storage, delete=1)
+            self.has_states(volume, states)
+        self.assertLess(os.stat(self.d.path(volume)).st_blocks * 512, 9 * MiB, "snapshots share what has not changed")
+
+    def test_snapshots_are_dropped_only_on_request(self):
+        volume = self.disk("aa", "qcow2")
+        data = self.snapshots(volume)[None]
+        self.cli_refused(self.d.pvesm("move", volume, "bb", "--format", "raw", check=False), text="--drop-snapshots")
+        self.is_undone()
+        self.same(self.read(self.move(volume, "bb", format="raw", drop_snapshots=1)), data)
+
+    def test_linked_clones_follow_their_template(self):
+        base = self.d.pvesm("template", self.disk("aa")).out.strip()
+        linked, alone = (self.d.done(self.d.post(self.d.at("aa", "/clone"), volume=base, vmid=vmid)) for vmid in (101, 102))
+        self.d.pvesm("resize", linked, "16M")
+        self.write(linked, 14 * MiB, 4096)
+        data = self.read(linked)
+        self.assertEqual(self.plan(alone)["bb"]["linked"], "flattened")
+        self.same(self.read(self.move(alone, "bb", delete=1)), self.read(base))
+        new = self.move(linked, "bb", delete=1, **{"with": base})
+        self.assertEqual((new, self.d.volids("aa"), self.marks()), ("bb:100/base-100-disk-0.raw/101/vm-101-disk-0.qcow2", [], {}))
+        self.same(self.read(new), data)
+        self.assertLess(os.stat(self.d.path(new)).st_blocks * 512, 2 * MiB)
+
+    def test_files_keep_name_notes_and_protection(self):
+        names = ["backup/vzdump-qemu-100-2026_01_01-10_00_00.vma", "iso/x.iso", "snippets/move"]
+        for name in names:
+            pathlib.Path(self.d.path("aa:" + name)).write_text(name)
+        self.d.put(self.d.at("aa", "/content/" + names[0]), notes="two\nlines", protected=1)
+        for name in names:
+            self.assertEqual(pathlib.Path(self.d.path(self.move("aa:" + name, "bb", delete=1))).read_text(), name)
+        row = self.d.get(self.d.at("bb", "/content/" + names[0]))
+        self.assertEqual((row["notes"], row["protected"], self.d.volids("aa")), ("two\nlines", 1, []))
+        self.assertIn("path", self.d.get(self.d.at("bb", "/content/snippets/move")))
+        pathlib.Path(self.d.path("aa:iso/x.iso")).write_text("another")
+        self.assertIn("exists already", self.failure(self.begin("aa:iso/x.iso", "bb")))
+
+    def test_directory_of_a_container(self):
+        volume = self.d.alloc("aa", size="0", format="subvol")
+        pathlib.Path(self.d.path(volume), "file").write_text("text")
+        self.assertEqual(pathlib.Path(self.d.path(self.move(volume, "bb")), "file").read_text(), "text")
+
+    @needs_root()
+    def test_dry_run_gives_a_reason_for_each_storage(self):
+        volume = self.disk("aa")
+        self.d.add_dir("isos", content="iso")
+        self.add_dirs("off", disable=1)
+        self.add_dirs("small", path=self.enterContext(tmpfs(self.tmp + "/small", "1m")))
+        self.d.settled("small", "active")
+        codes = {storage: row.get("code") for storage, row in self.plan(volume).items() if storage != "local"}
+        self.assertEqual(codes, {"aa": "same-storage", "bb": None, "isos": "content", "off": "unusable", "small": "space"})
+        self.assertIn("bb: yes", self.d.pvesm("move", volume, "--dry-run", "--delete", "1").lines)
+        self.assertEqual(self.d.pvesm("move", volume, "small", "--dry-run", check=False).rc, 1)
+        for args, text in (([], "target-storage"), (["nowhere"], "does not exist"), (["bb", "--with", volume], "twice"),
+                           (["bb", "--with", "aa:100/vm-100-disk-9.raw"], "disk-9")):
+            self.cli_refused(self.d.pvesm("move", volume, *args, check=False), text=text)
+        self.is_undone()
+
+    def test_both_volumes_are_guarded_until_the_task_is_stopped(self):
+        volume = self.disk("aa")
+        upid = self.begin_slowly(volume, "bb")
+        for guarded in volume, self.d.volids("bb")[0]:
+            for command in ["activate"], ["free"], ["resize", "1G"], ["move", "local"], ["unmark"]:
+                self.cli_refused(self.d.pvesm(command[0], guarded, *command[1:], check=False), text="move")
+        self.d.delete(self.d.task(upid))
+        self.assertEqual(self.failure(upid), "received interrupt")
+        self.is_undone()
+        self.assertFalse(self.is_leased(volume))
+
+    def test_damaged_copy_is_detected(self):
+        volume = self.disk("aa")
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "move.copied=stop"})
+        copy = self.d.path("bb:100/vm-100-disk-0.raw")
+        cli = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.d.pvesm, "move", volume, "bb", "--delete", "1", check=False)
+        wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), "the copy is written")
+        with open(copy, "r+b") as f:
+            f.write(b"\1")
+        os.kill(self.d.pid, signal.SIGCONT)
+        self.cli_refused(cli.result(), text="checksum")
+        self.is_undone()
+        self.assertEqual(self.d.volids("aa"), [volume])
+
+
+class Running(Case):
+    def test_guest_writes_while_its_disk_moves(self):
+        volume = self.disk("aa")
+        data = self.read(volume)
+        self.configure(volume)
+        guest = self.start_guest(volume)
+        for storage, fmt in ("bb", "qcow2"), ("aa", "raw"):
+            volume = self.move(volume, storage, format=fmt, delete=1)
+            self.runs_on(guest, volume, data)
+            self.assertEqual((self.d.volids("aa") + self.d.volids("bb"), self.configured()), ([volume], [volume]))
+            self.assertLess(os.stat(self.d.path(volume)).st_blocks * 512, 9 * MiB)
+
+    def test_two_disks_with_named_nodes_and_a_throttle(self):
+        first, second = self.disk("aa"), self.disk("aa", "qcow2")
+        data = [self.read(first), self.read(second)]
+        guest = Writer(self, [], more=[
+            "-blockdev", f"file,node-name=f0,filename={self.d.path(first)}", "-blockdev", "raw,node-name=d0,file=f0",
+            "-object", "throttle-group,id=g", "-blockdev", "throttle,node-name=t0,throttle-group=g,file=d0", "-device", "virtio-blk,drive=t0",
+            "-blockdev", f"file,node-name=f1,filename={self.d.path(second)}", "-blockdev", "qcow2,node-name=d1,file=f1",
+            "-device", "virtio-blk,drive=d1"])
+        self.assertIn("start it with", self.d.pvesm("move", first, "bb", "--with", second, "--delete", "1").out)
+        self.runs_on(guest, "bb" + first[2:], data[0])
+        self.same(self.read("bb" + second[2:]), data[1])
+        self.assertEqual(self.d.volids("aa"), [])
+        self.assertEqual({n["node-name"] for n in guest.qmp("query-named-block-nodes")} & {"f0", "d0", "t0", "f1", "d1"}, {"t0"})
+
+    def test_snapshot_chain_of_a_running_guest(self):
+        self.add_dirs("c1", "c2", snapshot_as_volume_chain=1)
+        volume = self.disk("c1", "qcow2")
+        states = self.snapshots(volume)
+        data = states.pop(None)
+        guest = self.start_guest(volume)
+        for storage in "c2", "bb":
+            volume = self.move(volume, storage, delete=1)
+            self.runs_on(guest, volume, data)
+            self.has_states(volume, states)
+        self.assertEqual(self.plan(volume)["aa"]["code"], "snapshots")
+
+    def test_stopped_task_leaves_the_guest_on_its_disk(self):
+        volume = self.disk("aa")
+        data = self.read(volume)
+        guest = self.start_guest(volume)
+        upid = self.begin_slowly(volume, "bb")
+        wait_until(lambda: "speed" in self.d.get(self.d.task(upid) + "/status"), "the task shows its speed", pause=0.1)
+        self.d.delete(self.d.task(upid))
+        self.assertEqual(self.failure(upid), "received interrupt")
+        self.is_undone()
+        self.runs_on(guest, volume, data)
+
+    def test_guest_is_switched_off_midway(self):
+        volume = self.disk("aa")
+        data = self.read(volume)
+        guest = self.start_guest(volume)
+        upid = self.begin_slowly(volume, "bb")
+        confirmed = guest.confirmed()
+        guest.process.terminate()
+        guest.process.wait()
+        self.assertNotEqual(self.failure(upid), "OK")
+        self.is_undone()
+        self.has_all(self.move(volume, "bb"), confirmed, data)
+
+    @needs_root()
+    def test_target_fills_up(self):
+        volume = self.disk("aa")
+        data = self.read(volume)
+        self.add_dirs("small", path=self.enterContext(tmpfs(self.tmp + "/small", "32m")))
+        guest = self.start_guest(volume)
+        upid = self.begin_slowly(volume, "small")
+        self.assertRaises(OSError, pathlib.Path(self.tmp, "small/filler").write_bytes, bytes(32 * MiB))
+        self.d.request("PUT", self.d.task(upid), {"bwlimit": 0})  # it may have failed already
+        self.assertIn("No space left", self.failure(upid))
+        self.is_undone("small")
+        self.runs_on(guest, volume, data)
+
+    def test_guest_without_a_monitor_is_refused(self):
+        volume = self.disk("aa")
+        self.start_guest(volume, monitor=False)
+        self.assertEqual(self.plan(volume)["bb"]["code"], "in-use")
+
+
+class Privileges(Moving, AccessTest):
+    def test_each_storage_needs_its_privilege(self):
+        self.add_dirs("aa", "bb", "cc")
+        volume, hidden = self.d.alloc("aa"), self.d.alloc("cc")
+        ann = self.logged_in("ann", "/storage/aa PVEDatastoreAdmin", "/storage/bb PVEDatastoreUser")
+        self.assertEqual([row["storage"] for row in ann.get(self.route(volume))], ["aa", "bb"])
+        for params in {"target-storage": "cc"}, {"target-storage": "bb", "with": hidden}:
+            self.refused(ann.request("POST", self.route(volume), params), 403)
+        self.refused(ann.request("DELETE", "/nodes/n1/moves", {"volume": hidden}), 403)
+        self.d.done(ann.request("POST", self.route(volume), {"target-storage": "bb"}).data)
+
+
+if __name__ == "__main__":
+    main()
