@@ -105,6 +105,9 @@ static void admit_node(Request *r)
                 request_fail_status(r, 403, NULL,
                                     "Permission check failed: only nodes of the cluster with a valid certificate may "
                                     "send requests here, on behalf of a user");
+        else if (links_is_foreign(r->core->links, request_header(r, REMOTE_CLUSTER_HEADER)))
+                request_fail_status(r, 403, NULL, "Permission check failed: node '%s' belongs to another cluster",
+                                    r->from_node);
         else if (request_set_user(r, name) < 0)
                 request_fail(r, -ENOMEM, NULL);
 }

@@ -30,7 +30,8 @@
 
 typedef struct Files {
         char *nodes, *ca_key, *ca, *cert;
-        char *shared_key; /* where the previous release keeps this node's key */
+        char *shared_key;      /* where the previous release keeps this node's key */
+        char *next_key, *both; /* while this node changes its key: the new one; the ids of the old and the new one */
 } Files;
 
 /* Which nodes have files. */
@@ -74,12 +75,16 @@ static void files_deinit(Files *f)
         free(f->ca);
         free(f->cert);
         free(f->shared_key);
+        free(f->next_key);
+        free(f->both);
 }
 
 static int files_init(Files *f, const CertsPlace *p, struct storaged_error *err)
 {
         if (str_printf(&f->nodes, "%s/nodes", p->dir) < 0 || str_printf(&f->ca_key, "%s/ca.key", p->dir) < 0 ||
             str_printf(&f->ca, "%s/ca.crt", p->dir) < 0 || str_printf(&f->cert, "%s/%s.crt", f->nodes, p->node) < 0 ||
+            str_printf(&f->next_key, "%s.new", p->key) < 0 ||
+            str_printf(&f->both, "%s/%s.keys", f->nodes, p->node) < 0 ||
             str_printf(&f->shared_key, "%s/%s.key", f->nodes, p->node) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return 0;
@@ -359,4 +364,67 @@ int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *e
         for (size_t i = 0; r >= 0 && is_over && i < s.left.n; i++)
                 r = remove_file(s.left.items[i], fence, err);
         return r < 0 ? r : answer;
+}
+
+/* --- replacing them on request */
+
+int certs_replace_authority(const CertsPlace *p, const Fence *fence, struct storaged_error *err)
+{
+        AUTO(survey_deinit) Survey s = { 0 };
+        AUTO(files_deinit) Files f = { 0 };
+        int r = files_init(&f, p, err);
+
+        if (r >= 0)
+                r = survey(&s, &f, p, err);
+        if (r >= 0 && s.previous.n > 0)
+                return error_set(err, -EBUSY, "node '%s' runs the previous release: upgrade storaged there",
+                                 s.previous.items[0]);
+        if (r >= 0)
+                r = remove_file(f.ca_key, fence, err);
+        return r < 0 ? r : certs_make(p, fence, err);
+}
+
+int certs_announce_key(const CertsPlace *p, const Fence *fence, struct storaged_error *err)
+{
+        AUTO(x509_pair_deinit) X509Pair own = { 0 }, next = { 0 };
+        AUTO(files_deinit) Files f = { 0 };
+        unsigned char ids[2][X509_ID_SIZE] = { 0 };
+        int r = files_init(&f, p, err);
+
+        if (r >= 0)
+                r = read_pair(p->key, f.cert, &own, err);
+        if (r < 0)
+                return r;
+        r = x509_make_key(&next.key);
+        if (r >= 0)
+                r = x509_get_key_id(next.key, ids[0]);
+        if (r >= 0 && own.key)
+                r = x509_get_key_id(own.key, ids[1]);
+        if (r < 0)
+                return tls_error(r, "can't create this node's key", err);
+        r = fs_mkdir_p(f.nodes, 0700);
+        if (r >= 0)
+                r = fs_write_fenced(f.both, ids, sizeof(ids), 0600, fence);
+        if (r < 0)
+                return error_set(err, r, "can't write %s: %s", f.both, fs_strerror(r));
+        return write_key(f.next_key, next.key, FENCE_NONE, err);
+}
+
+int certs_switch_key(const CertsPlace *p, const Fence *fence, struct storaged_error *err)
+{
+        AUTO(files_deinit) Files f = { 0 };
+        int r = files_init(&f, p, err);
+
+        if (r < 0)
+                return r;
+        r = rename(f.next_key, p->key) < 0 ? -errno : fs_fsync_dir_of(p->key);
+        return r < 0 ? error_set(err, r, "can't replace %s: %s", p->key, strerror(-r)) : certs_make(p, fence, err);
+}
+
+int certs_retire_key(const CertsPlace *p, const Fence *fence, struct storaged_error *err)
+{
+        AUTO(files_deinit) Files f = { 0 };
+        int r = files_init(&f, p, err);
+
+        return r < 0 ? r : remove_file(f.both, fence, err);
 }

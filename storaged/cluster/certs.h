@@ -16,6 +16,7 @@
 #include "base/str.h"
 
 #define CERTS_NODE_MAX 256
+#define CERTS_LOCK "storaged-certificates"
 
 /* Answers. */
 enum {
@@ -55,3 +56,10 @@ int certs_get_end(const Certs *c, int64_t *ret);
  * afterwards: the next step may have to wait until the others have seen this one.
  */
 int certs_make(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
+
+/* These need that lock, too. -EBUSY: a member runs the previous release, and would be cut off. */
+int certs_replace_authority(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
+/* The three steps to a new key: both keys are valid; the new one is published; the old one is invalid. */
+int certs_announce_key(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
+int certs_switch_key(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
+int certs_retire_key(const CertsPlace *p, const Fence *fence, struct storaged_error *err);

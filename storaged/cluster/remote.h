@@ -9,6 +9,8 @@
 
 #include "cluster/tls.h"
 
+#define REMOTE_CLUSTER_HEADER "Storaged-Cluster"
+
 typedef struct Remote Remote;
 
 /* Non-blocking sockets; -1: none. If the call succeeds, it owns them and closes them at its end. */
@@ -22,6 +24,7 @@ typedef struct RemoteCall {
         unsigned port;
         const char *method, *target;
         const char *user_header, *user; /* on whose behalf this node asks */
+        const char *cluster;            /* this cluster's identity, or NULL */
         const char *content_type;       /* of the body, or NULL */
         const void *body;
         size_t len;

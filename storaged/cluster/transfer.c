@@ -253,6 +253,8 @@ static int make_request(Transfer *t, const RemoteCall *call)
         strbuf_addf(&t->out, "%s %s HTTP/1.1\r\nHost: %s:%u\r\nConnection: close\r\n", call->method, call->target,
                     call->node, call->port);
         strbuf_addf(&t->out, "%s: %s\r\n", call->user_header, call->user);
+        if (call->cluster)
+                strbuf_addf(&t->out, REMOTE_CLUSTER_HEADER ": %s\r\n", call->cluster);
         if (has_body)
                 strbuf_addf(&t->out, "Content-Type: %s\r\n", type);
         if (t->body_fd >= 0)

@@ -159,12 +159,26 @@ static bool has_key_of(Trust *t, gnutls_x509_crt_t cert, const char *node)
 
         if (!k || x509_get_id(cert, shown) < 0 || str_printf(&path, "%s/nodes/%s.crt", t->dir, node) < 0)
                 return false;
-        r = k->seen.inode == 0 ? fs_look(path, &now) : fs_glance(path, &now);
+        /* A key that is not the known one may be new: that is worth waiting for. */
+        r = memcmp(k->id, shown, sizeof(shown)) != 0 ? fs_look(path, &now) : fs_glance(path, &now);
         if (r == 0 && now.inode != 0 && memcmp(&now, &k->seen, sizeof(now)) != 0 && read_id(path, next) == 0) {
                 k->seen = now;
                 (void) memcpy(k->id, next, sizeof(next));
         }
         return memcmp(k->id, none, sizeof(none)) != 0 && memcmp(k->id, shown, sizeof(shown)) == 0;
+}
+
+/* While a node changes its key, nodes/<node>.keys has the ids of both. */
+static bool has_announced_key(const Trust *t, gnutls_x509_crt_t cert, const char *node)
+{
+        AUTO(freep) char *path = NULL, *ids = NULL;
+        unsigned char shown[X509_ID_SIZE];
+        size_t len = 0;
+
+        if (x509_get_id(cert, shown) < 0 || str_printf(&path, "%s/nodes/%s.keys", t->dir, node) < 0 ||
+            fs_read_file(path, PEM_MAX, &ids, &len) < 0 || len != 2 * sizeof(shown))
+                return false;
+        return memcmp(ids, shown, sizeof(shown)) == 0 || memcmp(ids + sizeof(shown), shown, sizeof(shown)) == 0;
 }
 
 /* True for a daemon of the previous release, or one that is about to get its own key. */
@@ -193,7 +207,8 @@ int trust_check(Trust *t, gnutls_session_t session, const char *node, enum trust
                 return r;
         r = get_name(cert, name, sizeof(name));
         if (r == 0 && (!str_eq(name, node) || !gnutls_x509_crt_check_key_purpose(cert, purpose, 0) ||
-                       (!has_key_of(t, cert, node) && !is_signed_for_previous(t, cert, node))))
+                       (!has_key_of(t, cert, node) && !has_announced_key(t, cert, node) &&
+                        !is_signed_for_previous(t, cert, node))))
                 r = -EACCES;
         gnutls_x509_crt_deinit(cert);
         return r;

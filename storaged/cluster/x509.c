@@ -66,6 +66,13 @@ int x509_get_id(gnutls_x509_crt_t cert, unsigned char ret[static X509_ID_SIZE])
         return gnutls_x509_crt_get_key_id(cert, GNUTLS_KEYID_USE_SHA256, ret, &n);
 }
 
+int x509_get_key_id(gnutls_x509_privkey_t key, unsigned char ret[static X509_ID_SIZE])
+{
+        size_t n = X509_ID_SIZE;
+
+        return gnutls_x509_privkey_get_key_id(key, GNUTLS_KEYID_USE_SHA256, ret, &n);
+}
+
 bool x509_is_pair(const X509Pair *p)
 {
         unsigned char of_key[X509_ID_SIZE], of_cert[X509_ID_SIZE];

@@ -24,6 +24,7 @@ int x509_read_cert(const char *pem, gnutls_x509_crt_t *ret);
 int x509_read_key(const char *pem, gnutls_x509_privkey_t *ret);
 /* Identifies a public key, whatever certificate it is in. */
 int x509_get_id(gnutls_x509_crt_t cert, unsigned char ret[static X509_ID_SIZE]);
+int x509_get_key_id(gnutls_x509_privkey_t key, unsigned char ret[static X509_ID_SIZE]);
 /* True if `ca` has signed it. Its times are ignored. */
 bool x509_is_signed(gnutls_x509_crt_t cert, gnutls_x509_crt_t ca);
 

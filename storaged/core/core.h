@@ -94,6 +94,7 @@ struct Core {
         struct Resumer *resumer;             /* core/guest/resume.h */
         Gather *gather;                      /* core/nodes/gather.h */
         json_object *onsets;                 /* wire/onset.h */
+        struct Renewal *renewal;             /* core/members/renewal.h; NULL until it is needed */
         VolumeUse *uses;                     /* core/volume/volume-busy.c */
         Recovery *recovery;                  /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s; /* DaemonOptions */

@@ -15,6 +15,7 @@
 #include "access/file.h"
 #include "access/login.h"
 #include "base/clock.h"
+#include "base/cluster-id.h"
 #include "base/fs.h"
 #include "base/guard.h"
 #include "base/log.h"
@@ -29,6 +30,7 @@
 #include "core/job/aside.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
+#include "core/members/renewal.h"
 #include "core/monitor/monitor.h"
 #include "core/move/move.h"
 #include "core/nodes/https-cert.h"
@@ -169,6 +171,9 @@ static void on_cluster_change(void *userdata, const char *path)
                 multipath_config_changed(c);
         access_files_changed(c, path);
         monitor_on_file(c, path);
+        renewal_on_file(c, path);
+        if (!path || str_eq(path, CLUSTER_ID_FILE))
+                links_look(c->links);
         if (c->recovery && (!path || str_skip(path, "priv/storaged/tickets")))
                 recovery_look(c->recovery);
 }
@@ -358,6 +363,7 @@ static void on_members_changed(Core *c)
 {
         proof_members_changed(c);
         monitor_on_members(c);
+        renewal_look(c);
 }
 
 static bool may_change_limit(Core *c, const char *user, const char *storage)
@@ -523,6 +529,7 @@ Core *daemon_free(Core *c)
         c->multipath = multipath_config_free(c->multipath);
         (void) links_free(c->links); /* ends all waits for other nodes */
         monitor_close(c);
+        renewal_close(c);
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
         json_object_put(TAKE(c->onsets));

@@ -160,6 +160,7 @@ const CatalogEntry catalog_entries[] = {
         { "NO_COROSYNC",
           "no quorum: Corosync does not answer on node '{node}'; nothing was changed, see systemctl status corosync" },
         { "NO_CERTIFICATE", "this node has no certificate: it can't exchange requests with other nodes" },
+        { "KEYS_NOT_RENEWED", "a node has left the cluster, and not all keys have been replaced yet" },
         { "CERTIFICATE_ENDS", "this node's certificate expires in {days} days and should have been renewed" },
         { "CLOCK_BEHIND", "its clock is {seconds} s behind that of '{node}' (to within {error} s)" },
         { "CLOCK_AHEAD", "its clock is {seconds} s ahead of that of '{node}' (to within {error} s)" },

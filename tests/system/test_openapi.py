@@ -119,6 +119,7 @@ class RealAnswers(DaemonTest):
     def test_changes_of_storages(self):
         self.d.post("/nodes/n1/config/check", text="dir: a\n\tunknown 1\n")
         self.d.post("/nodes/n1/identity", storage="st")
+        self.d.post("/nodes/n1/keys", action="check")
         self.d.post(self.d.at("st", "/repair"))
         self.d.put("/storage/st", disable=1)
         self.d.get("/nodes/n1/storage", format=1)

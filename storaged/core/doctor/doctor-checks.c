@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "cluster/membership.h"
+#include "core/members/renewal.h"
 #include "core/nodes/links.h"
 #include "core/storage/action.h"
 #include "core/storage/storage.h"
@@ -47,9 +48,13 @@ static void check_quorum(Doctor *d)
 static void check_certificate(Doctor *d)
 {
         Core *c = d->core;
+        struct storaged_error why = STORAGED_ERROR_INIT;
         int64_t end = 0, days;
         size_t n = 0;
 
+        if (renewal_check_done(c, &why) < 0)
+                doctor_row(d, "warning", "KEYS_NOT_RENEWED", NULL,
+                           "start and upgrade storaged on all nodes; its log says what it waits for", "%s", why.text);
         (void) membership_get_members(c->members, &n);
         if (links_get_certificate_end(c->links, &end) < 0) {
                 if (n > 1)

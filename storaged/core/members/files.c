@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "core/job/thread.h"
+#include "wire/coroconf.h"
 
 #define FILE_SIZE_MAX (1u << 20)
 #define REMOVE_TIMEOUT_S 60
@@ -18,6 +19,7 @@ typedef struct FileAccess {
         size_t *len;
         mode_t mode;
         const Fence *fence;
+        StrList *names;
 } FileAccess;
 
 char *member_path(const Core *c, const char *file)
@@ -61,6 +63,38 @@ int job_member_read(Job *j, const char *file, char **ret, size_t *ret_len, struc
         FileAccess a = { .path = path, .ret = ret, .len = ret_len };
 
         return path ? job_aside(j, read_file, &a, err) : out_of_memory(err);
+}
+
+int job_member_read_optional(Job *j, const char *file, char **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_member_read(j, file, ret, NULL, &why);
+
+        return r < 0 && r != -ENOENT ? error_set(err, r, "%s", why.text) : 0;
+}
+
+int job_member_read_conf(Job *j, const char *file, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        int r = job_member_read(j, file, &text, NULL, err);
+
+        return r < 0 ? r : coroconf_parse(text, ret, err);
+}
+
+static int list_dir(Core *c, void *data, struct storaged_error *err)
+{
+        FileAccess *a = data;
+        int r = fs_list_dir(a->path, a->names);
+
+        (void) c;
+        return r < 0 && r != -ENOENT ? error_set(err, r, "can't read %s: %s", a->path, fs_strerror(r)) : 0;
+}
+
+int job_member_list(Job *j, const char *dir, StrList *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *path = member_path(job_get_core(j), dir);
+
+        return path ? job_aside(j, list_dir, &(FileAccess) { .path = path, .names = ret }, err) : out_of_memory(err);
 }
 
 static int write_file(Core *c, void *data, struct storaged_error *err)

@@ -17,8 +17,14 @@ int member_file_rename(const Core *c, const char *from, const char *to, struct s
 
 /* ret_len may be NULL. */
 int job_member_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err);
+/* *ret is untouched if there is no such file. */
+int job_member_read_optional(Job *j, const char *file, char **ret, struct storaged_error *err);
+/* A corosync.conf; new reference. */
+int job_member_read_conf(Job *j, const char *file, json_object **ret, struct storaged_error *err);
+/* A missing directory is empty. */
+int job_member_list(Job *j, const char *dir, StrList *ret, struct storaged_error *err);
 /* Atomically, with its directories. data NULL removes the file. `lock` may be NULL. */
 int job_member_write(Job *j, const char *file, const void *data, size_t len, mode_t mode, const ClusterLock *lock,
                      struct storaged_error *err);
-/* Removes a local directory with its contents, if it exists. */
+/* Removes a file, or a directory with its contents, if it exists. */
 int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err);

@@ -133,6 +133,7 @@ static void ask_there(Core *c, const EverywhereCall *call, AskedNode *n)
                           .method = call->method,
                           .user = call->user ? call->user : "root@pam",
                           .content_type = call->form ? "application/x-www-form-urlencoded" : NULL,
+                          .tries_offline = call->tries_offline,
                           .body = call->form,
                           .len = call->form ? strlen(call->form) : 0 };
         int r = str_printf(&target, "/api2/json/nodes/%s%s", answer->node, call->path);

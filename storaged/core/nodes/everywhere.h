@@ -23,6 +23,7 @@ typedef struct EverywhereCall {
         void *here_data;
         everywhere_fn fn; /* called once, maybe before everywhere_ask() returns */
         void *userdata;
+        bool tries_offline; /* also asks members that Corosync does not see */
 } EverywhereCall;
 
 /* Copies everything but here_data. -ENOMEM: fn is not called. */

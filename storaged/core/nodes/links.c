@@ -16,18 +16,17 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/cluster-id.h"
 #include "base/log.h"
 #include "base/str.h"
 #include "cluster/certs.h"
 #include "cluster/lock.h"
 #include "cluster/membership.h"
 #include "cluster/message.h"
-#include "cluster/remote.h"
 #include "cluster/trust.h"
 #include "core/job/aside.h"
 #include "core/nodes/https-cert.h"
 
-#define LOCK_NAME "storaged-certificates"
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 #define LOOK_USEC (24 * 60 * 60 * USEC_PER_SEC)
 #define RETRY_USEC (60 * USEC_PER_SEC)
@@ -43,6 +42,7 @@ struct Links {
         char *listen; /* NULL: this node's own address, if there are other nodes */
         unsigned port;
         Certs *certs;
+        ClusterId cluster;
         char *told_address;        /* what the server was last configured with */
         Remote *remote;            /* created when it is first needed, to save memory */
         ClusterLock *lock;         /* held or waited for */
@@ -148,6 +148,7 @@ typedef struct CertWork {
         StrList members;
         bool has_members; /* the list is complete: other nodes have left the cluster */
         Certs *found;
+        ClusterId cluster;
         Fence fence; /* of the lock, if it is held */
         int r;       /* 0, CERTS_E_MISSING, -errno */
         struct storaged_error err;
@@ -217,8 +218,13 @@ static void load_run(Aside *work)
 {
         CertWork *w = work->userdata;
         CertsPlace place = cert_work_place(w);
+        AUTO(freep) char *path = NULL, *text = NULL;
+        size_t len = 0;
 
         w->r = certs_load(&w->found, &place, &w->err);
+        if (w->r >= 0 && str_printf(&path, "%s/" CLUSTER_ID_NAME, w->dir) >= 0 &&
+            fs_read_file(path, CLUSTER_ID_LINE_MAX, &text, &len) >= 0)
+                w->cluster = cluster_id_parse(text, len);
 }
 
 static void make_run(Aside *work)
@@ -269,7 +275,7 @@ static void on_locked(void *userdata, ClusterLock *lock, const struct storaged_e
 static void links_make(Links *l)
 {
         if (!l->lock && membership_is_quorate(l->core->members) &&
-            cluster_lock_acquire(l->core->locks, LOCK_NAME, false, "a certificate for this node",
+            cluster_lock_acquire(l->core->locks, CERTS_LOCK, false, "a certificate for this node",
                                  now_usec() + LOCK_WAIT_USEC, on_locked, l, &l->lock) < 0)
                 links_look_after(l, RETRY_USEC);
 }
@@ -318,6 +324,7 @@ static void load_done(Aside *work)
                 links_look_after(l, RETRY_USEC);
                 return;
         }
+        l->cluster = w->cluster;
         /* The last node to be upgraded makes a new authority, and the members don't change when it does. */
         links_look_after(l, w->found && w->found->previous[0] ? SETTLE_USEC : LOOK_USEC);
         if (!is_due)
@@ -423,6 +430,16 @@ bool links_is_address_known(Links *l, const struct sockaddr *address, socklen_t 
         return true;
 }
 
+bool links_is_foreign(const Links *l, const char *cluster)
+{
+        return cluster && l->cluster.is_confirmed && !str_eq(cluster, l->cluster.text);
+}
+
+bool links_has_other_key(const Links *l, const char *key)
+{
+        return links_address(l) && l->certs && !str_eq(l->certs->key, key);
+}
+
 int links_get_certificate_end(const Links *l, int64_t *ret)
 {
         return l && l->certs ? certs_get_end(l->certs, ret) : -ENOENT;
@@ -437,6 +454,7 @@ int links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userdata, st
                               .target = call->target,
                               .user_header = LINKS_USER_HEADER,
                               .user = call->user,
+                              .cluster = l->cluster.is_confirmed ? l->cluster.text : NULL,
                               .content_type = call->content_type,
                               .body = call->body,
                               .len = call->len };
@@ -446,7 +464,7 @@ int links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userdata, st
         if (!m || !m->ip[0])
                 return error_set(err, -EHOSTDOWN, "can't connect to node '%s': Corosync on this node does not know it",
                                  call->node);
-        if (!m->is_online)
+        if (!m->is_online && !call->tries_offline)
                 return error_set(err, -EHOSTDOWN, "can't connect to node '%s': it is offline", call->node);
         if (!l->certs)
                 return error_set(err, -EAGAIN,

@@ -6,6 +6,7 @@
  */
 #include <sys/socket.h>
 
+#include "cluster/remote.h"
 #include "core/core.h"
 
 #define LINKS_PORT 8016
@@ -38,6 +39,11 @@ int links_get_peer(Links *l, void *session, char *ret, size_t size);
 /* Whether a member of the cluster may have this address. */
 bool links_is_address_known(Links *l, const struct sockaddr *address, socklen_t len);
 
+/* True if the identity that a node sent is not this cluster's. NULL: the first release, or there is none yet. */
+bool links_is_foreign(const Links *l, const char *cluster);
+/* True while this node identifies itself by another key than this one (PEM). */
+bool links_has_other_key(const Links *l, const char *key);
+
 /* Expiry of this node's certificate, in seconds since 1970; -ENOENT: it has none. */
 int links_get_certificate_end(const Links *l, int64_t *ret);
 
@@ -47,6 +53,7 @@ typedef struct LinkCall {
         size_t len;
         bool has_body_fd; /* the body is read from here; non-blocking; closed by links_pass_on() if that succeeds */
         int body_fd;
+        bool tries_offline; /* also if Corosync does not see the node */
 } LinkCall;
 
 /* The other node's reply with any status, or err. The body is borrowed. */

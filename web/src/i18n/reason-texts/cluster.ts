@@ -45,6 +45,11 @@ export const cluster: ReasonTexts = {
     "未达法定票数：节点 '{node}' 上的 Corosync 无响应；未作更改，参见 systemctl status corosync",
     "немає кворуму: Corosync на вузлі '{node}' не відповідає; нічого не змінено, див. systemctl status corosync",
   ],
+  KEYS_NOT_RENEWED: [
+    'ein Knoten hat den Cluster verlassen, und noch sind nicht alle Schlüssel ersetzt',
+    '有节点已离开集群，但尚未更换所有密钥',
+    'вузол залишив кластер, і ще не всі ключі замінено',
+  ],
   NO_CERTIFICATE: [
     'dieser Knoten hat kein Zertifikat und kann nicht mit anderen Knoten sprechen',
     '此节点没有证书，无法与其他节点通信',

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Each node's part in a renewal of keys. */
+#include "core/nodes/everywhere.h"
+
+/* "check", "install", "finish" (ring-key.h) and "node-key"; ends with NULL. */
+extern const char *const key_actions[];
+
+/* On this node. `key` is for install and finish, else NULL; it is copied. */
+void key_action_begin(Core *c, const char *action, const char *key, reply_fn fn, void *userdata);
+/* On all members, also those that Corosync does not see. `ret` may be NULL. */
+int job_key_action(Job *j, const char *action, const char *key, Answers *ret, struct storaged_error *err);

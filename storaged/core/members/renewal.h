@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* When a node leaves, the cluster replaces its keys. Any node completes that after a crash. */
+#include "core/job/job.h"
+
+#define RENEWAL_E_PENDING 1
+
+/* Call this before the node is removed from corosync.conf. It has no effect while the node is a member. */
+int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, struct storaged_error *err);
+/* And this afterwards. RENEWAL_E_PENDING: the rest follows by itself; the task's log says what it waits for. */
+int job_renewal_run(Job *j, struct storaged_error *err);
+/* -EBUSY while a renewal is incomplete. Waits only for a moment. */
+int renewal_check_done(const Core *c, struct storaged_error *err);
+
+/* Looks for unfinished work in a moment. */
+void renewal_look(Core *c);
+/* `path` in the cluster directory has changed; NULL: anything may have. */
+void renewal_on_file(Core *c, const char *path);
+/* After the jobs have ended. */
+void renewal_close(Core *c);

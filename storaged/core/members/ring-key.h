@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Replaces Corosync's key while the cluster runs. */
+#include "core/job/job.h"
+#include "wire/coroconf.h"
+
+#define RING_KEY_LEN 256u
+#define RING_KEY_E_NONE 1
+
+/* The key's file, relative to --root; borrowed from `conf`. NULL: Corosync uses none. */
+const char *ring_key_get_file(const Core *c, json_object *conf);
+
+/* Needs a cluster lock, and all members. RING_KEY_E_NONE: there is no key file to replace. */
+int job_ring_key_renew(Job *j, struct storaged_error *err);
+/* True while this node has a new key that others may lack. */
+bool ring_key_is_pending(const Core *c);
+/* Completes that. Needs no quorum. */
+int job_ring_key_resume(Job *j, struct storaged_error *err);
+
+/* --- each node's part */
+int job_ring_key_check(Job *j, struct storaged_error *err);
+int job_ring_key_install(Job *j, const char *key, struct storaged_error *err);
+int job_ring_key_finish(Job *j, const char *key, struct storaged_error *err);
