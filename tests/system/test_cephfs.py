@@ -165,10 +165,10 @@ class Files(CephFsTest):
     def test_a_worker_killed_had_another_number_than_its_successor(self):
         self.put("a.iso")
         with open(f"{self.root}/run/storaged/cephfs-files.0", "rb") as first:
-            self.replace_worker(meanwhile=lambda: fcntl.flock(first, fcntl.LOCK_EX))
+            self.kill_workers(meanwhile=lambda: fcntl.flock(first, fcntl.LOCK_EX))
         self.replace_worker()
 
-    def replace_worker(self, meanwhile=lambda: None):
+    def kill_workers(self, meanwhile=lambda: None):
         self.d.content("files")
         os.kill(self.d.pid, signal.SIGSTOP)  # no successor yet
         try:
@@ -177,8 +177,11 @@ class Files(CephFsTest):
             meanwhile()
         finally:
             os.kill(self.d.pid, signal.SIGCONT)
-        begun = time.monotonic()
         wait_until(lambda: self.d.request("GET", self.d.at("files", "/content")).status == 200, "a list", 60)
+
+    def replace_worker(self):
+        begun = time.monotonic()
+        self.kill_workers()
         self.put("b.iso")  # needs what the dead client held
         self.assertLess(time.monotonic() - begun, 20)
 
