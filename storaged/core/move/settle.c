@@ -116,6 +116,18 @@ static bool is_mirror(const Move *m)
 
 /* --- leases and marks. A volume without our mark is done, or has been taken over by the administrator. */
 
+/* Leaves the live copy active if the source was. Proxmox VE would never end a lease, so its guests get none. */
+static int restore_activation(Job *j, const Move *m, json_object *disk, const char *volid, struct storaged_error *err)
+{
+        if (json_get_bool(disk, "was_active", false))
+                return 0;
+        if (!is_mirror(m))
+                return move_do(j, VOLUME_DEACTIVATE, volid, err);
+        if (str_eq(json_get_string(json_get(disk, "use"), "owner"), "pve"))
+                return move_call(j, VOLUME_DEACTIVATE, volid, TEXTS("only_lease", "1"), NULL, err);
+        return 0;
+}
+
 static int release_target(Job *j, Move *m, json_object *disk, struct storaged_error *err)
 {
         json_object *source = json_get(disk, "source");
@@ -124,11 +136,10 @@ static int release_target(Job *j, Move *m, json_object *disk, struct storaged_er
 
         if (r <= 0)
                 return r;
-        if (source_is_image(source))
-                r = move_do(j,
-                            json_get_bool(disk, "was_active", false) || is_mirror(m) ? VOLUME_ACTIVATE
-                                                                                     : VOLUME_DEACTIVATE,
-                            to, err);
+        if (json_get_bool(disk, "was_active", false))
+                r = move_do(j, VOLUME_ACTIVATE, to, err);
+        else if (source_is_image(source))
+                r = restore_activation(j, m, disk, to, err);
         else if (json_get_bool(json_get(source, "row"), "protected", false))
                 r = move_call(j, VOLUME_SET_ATTRIBUTES, to,
                               move_with(json_object_new_object(), "protected", json_object_new_boolean(true)), NULL,
@@ -160,8 +171,8 @@ static int release_source(Job *j, Move *m, json_object *disk, struct storaged_er
 
         if (r <= 0)
                 return r;
-        if (source_needs_lease(json_get(disk, "source")) && !json_get_bool(disk, "was_active", false) && !is_mirror(m))
-                r = move_do(j, VOLUME_DEACTIVATE, from, err);
+        if (source_needs_lease(json_get(disk, "source")))
+                r = restore_activation(j, m, disk, from, err);
         return r < 0 ? r : marks_set(j, m, disk, "from", NULL, err);
 }
 

@@ -392,6 +392,8 @@ static void deactivate(Activation *a)
                                        a->volid, a->ticket.source, a->ticket.target,
                                        ticket_state_to_string(a->ticket.state));
                 activation_fail(a, &err);
+        } else if (json_get(a->given, "only_lease")) {
+                leave_and_finish(a);
         } else {
                 activation_call_plugin(a, NULL, leave_and_finish);
         }

@@ -11,7 +11,7 @@ enum volume_op {
         VOLUME_RESIZE,     /* args: size (bytes) */
         VOLUME_PATH,       /* args: snapshot? → {"path"} */
         VOLUME_ACTIVATE,   /* args: snapshot?, mode?, force?, dead_nodes? */
-        VOLUME_DEACTIVATE, /* args: snapshot? */
+        VOLUME_DEACTIVATE, /* args: snapshot?, only_lease? (the volume stays active) */
         VOLUME_HOLDERS,    /* → the lease's holders, then the plugin's */
         VOLUME_SNAPSHOT,
         VOLUME_ROLLBACK,
