@@ -8,7 +8,8 @@
  * The copy mode is "background", because cancelling a write-blocking mirror can crash QEMU 7.2. drive-mirror, unlike
  * blockdev-add, accepts Ceph's options as `pvesm path` prints them, inherits the cache mode, and closes its target.
  *
- * Notes: "nodes" (of the source, top down); on the first disk "committed", "paused" (by us), "close" (since when).
+ * Notes: "nodes" (of the source, top down); on the first disk "committed", "paused" (by us), "first" (bytes of the
+ * first pass), "close" (since when little is left after that).
  */
 #include "core/move/driver.h"
 
@@ -222,26 +223,42 @@ static int count_jobs(Session *s, const char *wanted)
         return r < 0 ? r : n;
 }
 
+static int count_writes(Session *s, MirrorProgress *p)
+{
+        AUTO_JSON *devices = NULL;
+        int r = query(s, "query-blockstats", &devices);
+
+        for (size_t i = 0; i < json_count_rows(devices); i++) {
+                json_object *stats = json_get(json_get_row(devices, i), "stats");
+
+                p->n_writes += json_get_uint(stats, "wr_operations", 0);
+                p->write_ns += json_get_uint(stats, "wr_total_time_ns", 0);
+        }
+        return r;
+}
+
 static int qmp_poll(Job *j, Mirror *m, MirrorProgress *ret, struct storaged_error *err)
 {
         SESSION(s, false);
         MirrorProgress p = { 0 };
-        uint64_t size = 0, since = json_get_uint(m->disks[0].notes, "close", now_usec());
-        int n = count_jobs(&s, "ready");
+        uint64_t first = json_get_uint(m->disks[0].notes, "first", 0);
+        uint64_t since = json_get_uint(m->disks[0].notes, "close", now_usec());
+        int n = count_jobs(&s, "ready"), r = n < 0 ? n : count_writes(&s, &p);
 
-        if (n < 0)
-                return n;
+        if (r < 0)
+                return r;
         for (const MirrorDisk *d = m->disks; d < m->disks + m->n_disks; d++) {
                 json_object *job = find_row(s.jobs, "id", NAME(d));
 
                 p.done += json_get_uint(job, "current-progress", 0);
                 p.total += json_get_uint(job, "total-progress", 0);
-                size += d->size;
         }
-        if (p.done < size || p.total - p.done > CLOSE_BYTES)
+        if (first == 0 || p.done < first || p.total - p.done > CLOSE_BYTES)
                 since = now_usec();
         p.is_ready = ((size_t) n == m->n_disks && p.total - p.done <= CLOSE_BYTES) || now_usec() - since > CLOSE_USEC;
         *ret = p;
+        if (first == 0 && json_add_uint(m->disks[0].notes, "first", p.total) < 0)
+                return move_check_memory(-ENOMEM, err);
         return move_check_memory(json_add_uint(m->disks[0].notes, "close", since), err);
 }
 
@@ -253,7 +270,7 @@ static int qmp_set_speed(Job *j, Mirror *m, uint64_t speed, struct storaged_erro
         for (const MirrorDisk *d = m->disks; r >= 0 && d < m->disks + m->n_disks; d++)
                 r = execute(&s, "block-job-set-speed",
                             move_with(TEXTS("device", NAME(d)), "speed", json_object_new_uint64(speed)), NULL);
-        return r;
+        return r == -EREMOTEIO ? 0 : r; /* the job has ended: the next query says why */
 }
 
 /* --- switching */

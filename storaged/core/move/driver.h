@@ -30,8 +30,9 @@ typedef struct Mirror {
 } Mirror;
 
 typedef struct MirrorProgress {
-        uint64_t done, total; /* of all disks */
-        bool is_ready;        /* `complete` may be called */
+        uint64_t done, total;        /* of all disks */
+        bool is_ready;               /* `complete` may be called */
+        uint64_t n_writes, write_ns; /* the guest's writes since its start, and their time; 0: unknown */
 } MirrorProgress;
 
 enum mirror_side {

@@ -3,7 +3,7 @@
 #include "core/move/parts.h"
 
 #include "base/fault.h"
-#include "core/move/driver.h"
+#include "core/move/pace.h"
 
 #define POLL_USEC (100 * USEC_PER_MSEC)
 #define STALL_USEC (60 * USEC_PER_SEC)
@@ -60,14 +60,20 @@ static Mirror describe(Move *m, MirrorDisk disks[static MOVE_DISKS_MAX])
         return mirror;
 }
 
-static uint64_t get_speed(const Move *m)
+/* A speed that the user has asked for is not reduced. */
+static uint64_t get_speed(const Move *m, const Pace *pace)
 {
-        return limit_get_rate(m->limit) / json_count_rows(m->disks);
+        uint64_t rate = limit_get_rate(m->limit);
+
+        if (limit_get_requested(m->limit) == LIMIT_UNSET && pace->speed > 0 && (rate == 0 || pace->speed < rate))
+                rate = pace->speed;
+        return rate / json_count_rows(m->disks);
 }
 
 static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, Mirror *mirror, struct storaged_error *err)
 {
-        uint64_t speed = get_speed(m), least = UINT64_MAX, gained_usec = now_usec();
+        Pace pace = { 0 };
+        uint64_t speed = get_speed(m, &pace), least = UINT64_MAX, gained_usec = now_usec();
         int r = driver->start(j, mirror, speed, err);
 
         if (r >= 0)
@@ -89,9 +95,10 @@ static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, Mirror 
                                    "limit");
                         gained_usec = now_usec();
                 }
+                pace_update(&pace, &p, now_usec());
                 r = job_sleep(j, POLL_USEC, err);
-                if (r >= 0 && driver->set_speed && speed != get_speed(m)) {
-                        speed = get_speed(m);
+                if (r >= 0 && driver->set_speed && speed != get_speed(m, &pace)) {
+                        speed = get_speed(m, &pace);
                         r = driver->set_speed(j, mirror, speed, err);
                 }
         }

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Finds the speed at which a mirror leaves the guest's writes nearly as fast as they were. Pure. */
+#include "core/move/driver.h"
+
+#define PACE_MIN (32u << 20) /* bytes a second */
+
+/* Zeroed at the start. */
+typedef struct Pace {
+        MirrorProgress last;
+        uint64_t last_usec, tolerated_ns;
+        uint64_t speed; /* bytes a second; 0: unlimited */
+} Pace;
+
+void pace_update(Pace *p, const MirrorProgress *now, uint64_t usec);
