@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
-    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm
+    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm rbd move
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
@@ -331,6 +331,10 @@ class Bench:
         import login_figures  # pylint: disable=import-outside-toplevel
         login_figures.figures(self, record)
 
+    def move(self):
+        import move_figures  # pylint: disable=import-outside-toplevel
+        move_figures.figures(self, record)
+
     def rbd(self):
         import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.figures(self, record)
@@ -360,7 +364,7 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd"]
+             "login", "lvm", "rbd", "move"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))
