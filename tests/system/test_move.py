@@ -10,7 +10,9 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from accounts import AccessTest
 from harness import DaemonTest, MiB, main, needs_root, tmpfs, wait_until
+from labcase import only_soak
 from moving import SIZE, Moving, Writer
+from nodes import Nodes
 
 
 class Case(Moving, DaemonTest):
@@ -46,6 +48,11 @@ class Stopped(Case):
         self.cli_refused(self.d.pvesm("activate", old, check=False), text=f"was moved to '{new}'")
         self.d.pvesm("unmark", old)
         self.d.pvesm("activate", old)
+
+    def test_cloud_init_drive_is_never_renamed(self):
+        volume, other = (self.d.alloc(storage, name="vm-100-cloudinit.raw") for storage in ("aa", "bb"))
+        self.assertIn("cloud-init", self.failure(self.begin(volume, "bb")))
+        self.assertEqual((self.d.volids("bb"), self.marks()), ([other], {}))
 
     def test_snapshots_go_along(self):
         self.add_dirs("chain", snapshot_as_volume_chain=1)
@@ -210,10 +217,66 @@ class Running(Case):
         self.is_undone("small")
         self.runs_on(guest, volume, data)
 
+    @only_soak("the mirror gets 13 s to catch up")
+    def test_guest_that_outruns_the_mirror_is_paused_for_the_rest(self):
+        volume = self.d.alloc("aa", size="8M")
+        guest = Writer(self, [], more=[
+            "-object", "throttle-group,id=g,x-iops-read=1", "-device", "virtio-blk,drive=t0", "-blockdev",
+            f"throttle,node-name=t0,throttle-group=g,file.driver=raw,file.file.driver=file,file.file.filename={self.d.path(volume)}"])
+        self.assertIn("pausing it", self.d.pvesm("move", volume, "bb", timeout=300).out)
+        self.runs_on(guest, "bb" + volume[2:], b"")
+
+    def test_mirror_that_is_cancelled_in_qemu(self):
+        volume = self.disk("aa")
+        data = self.read(volume)
+        guest = self.start_guest(volume)
+        upid = self.begin_slowly(volume, "bb")
+        guest.qmp("block-job-cancel", device=guest.qmp("query-jobs")[0]["id"])
+        self.assertIn("cancel", self.failure(upid))
+        self.is_undone()
+        self.runs_on(guest, volume, data)
+
     def test_guest_without_a_monitor_is_refused(self):
         volume = self.disk("aa")
         self.start_guest(volume, monitor=False)
         self.assertEqual(self.plan(volume)["bb"]["code"], "in-use")
+
+
+class TwoNodes(Moving, Nodes):
+    def setUp(self):
+        super().setUp()
+        Nodes.begin(self, "n1", "n2")
+        self.d = self.nodes["n1"]
+        self.add_dirs("bb", shared=1)
+
+    def crash_at(self, step):
+        self.d.stop()
+        self.d = self.node("n1", f"move.{step}=kill")
+        self.d.pvesm("move", self.volumes[0], "bb", check=False)
+        self.d.wait_dead()
+
+    def take_over(self):
+        return self.ask("n2", "activate", force=1, **{"dead-node": "n1"})
+
+    def test_volume_of_another_node_moves_only_there(self):
+        self.must("n2", "activate")
+        row = self.plan(self.volumes[0])["bb"]
+        self.assertEqual((row["code"], row["node"]), ("elsewhere", "n2"))
+
+    def test_source_can_be_taken_over_from_a_failed_node(self):
+        self.crash_at("copied")
+        self.refused(self.ask("n2", "activate"), 409)
+        self.assertEqual(self.take_over().status, 200)
+        self.d = self.node("n1")
+        self.wait_settled()
+        self.assertEqual((self.d.volids("bb"), self.marks(), self.lease()), ([], {}, {"n2": "exclusive"}))
+
+    def test_outdated_source_cannot_be_taken_over(self):
+        self.crash_at("settled")
+        self.assertIn("switching", self.refused(self.take_over(), 409).message)
+        self.d = self.node("n1")
+        self.wait_settled()
+        self.assertIn("outdated", self.refused(self.take_over(), 409).message)
 
 
 class Privileges(Moving, AccessTest):

@@ -7,8 +7,6 @@
  */
 #include "core/move/parts.h"
 
-#include <inttypes.h>
-
 #include "base/fault.h"
 #include "core/config/config.h"
 #include "wire/volname.h"
@@ -95,6 +93,9 @@ static int try_rename(Job *j, Move *m, json_object *disk, struct storaged_error 
         if (r < 0)
                 return r;
         get_label(json_get_string(disk, "from"), label);
+        if (str_eq(label, "cloudinit") && is_taken(rows, label)) /* Proxmox VE recognizes it by its name */
+                return error_set(err, -EBUSY, "storage '%s' has a cloud-init drive of guest %u already: free it first",
+                                 json_get_string(disk, "storage"), get_vmid(disk));
         for (unsigned n = 0; !label[0] || is_taken(rows, label); n++)
                 (void) snprintf(label, sizeof(label), "disk-%u", n);
         r = note_name(j, m, disk, "to", NULL, label, err);
