@@ -16,6 +16,7 @@
 
 #include "cephfs/cephfs.h"
 #include "common-ceph/ceph-degraded.h"
+#include "common-ceph/ceph-fence.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
 #include "common/filestore.h"
@@ -380,7 +381,44 @@ static int cephstore_try_storage(void *self, const struct storaged_identify_spec
         return r < 0 ? r : filestore_try(&s->files, spec, ret, &ret_identity->mark, err);
 }
 
+/* --- fencing */
+
+static int try_write(CephStore *s, STORAGED_ERR)
+{
+        char path[48];
+        int r = cephfs_check(&s->fs, CEPH_SHORT_MS, err);
+
+        if (r < 0)
+                return r;
+        CEPH_WATCH(&s->fs.cluster.watch, CEPH_SHORT_MS, "try a write");
+        (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
+        r = ceph_mkdir(s->fs.session, path, 0700);
+        if (r >= 0)
+                r = ceph_rmdir(s->fs.session, path);
+        return r < 0 ? cephfs_fail(&s->fs, r, err, "create and remove a directory") : 0;
+}
+
+static int cephstore_act(const struct storaged_host *host, void *self, const char *action,
+                         const struct storaged_config *args, storaged_json_fn fn, void *userdata, STORAGED_ERR)
+{
+        const FencingCall call = { host, action, args, fn, userdata };
+        CephStore *s = self;
+
+        if (str_eq(action, "fence-try"))
+                return ceph_fence_answer_trial(&call, "create a directory", try_write(s, err));
+        if (storaged_config_get_bool(args, "keep-ceph"))
+                return error_set(err, -EOPNOTSUPP,
+                                 "a node that keeps a pool of the Ceph cluster can't be cut off from its "
+                                 "file system: limit client.%s with `ceph auth caps`",
+                                 s->fs.cluster.user);
+        if (s->fs.cluster.is_stale) /* the session must end before its connection */
+                cephfs_disconnect(&s->fs);
+        return ceph_fence_act(&s->fs.cluster, &call, err);
+}
+
 /* --- what it is */
+
+static const struct storaged_action actions[] = { FENCING_ACTIONS, { 0 } };
 
 static const struct storaged_property properties[] = {
         { .name = "path", .flags = STORAGED_PROPERTY_FIXED | STORAGED_PROPERTY_REQUIRED },
@@ -446,6 +484,8 @@ static struct storaged_plugin cephfs_plugin = {
         .deactivate_storage = cephstore_deactivate_storage,
         .status = cephstore_status,
         .identify = cephstore_identify,
+        .actions = actions,
+        .act = cephstore_act,
         FILESTORE_OPERATIONS,
         /* ceph-fuse needs this, too. */
         .capabilities = STORAGED_CAPABILITIES_FILES " CAP_SYS_ADMIN",

@@ -21,6 +21,7 @@
 #include "common-ceph/ceph-mon.h"
 
 #define YEAR_S (365 * 86400)
+#define DECADE_S (10 * YEAR_S) /* `pvesm fence`: it seems to start in the future, so no reboot ends it */
 #define DAY_S 86400
 #define CLOCKS_S 5 /* maximum difference between the clocks of a monitor and this node; Ceph warns at 0.05 s */
 
@@ -221,6 +222,7 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
         json_object *entry;
         const char *until;
         bool has_booted, may_undo;
+        int64_t made;
         int r = ceph_own_address(c, ip, err);
 
         if (r >= 0)
@@ -232,6 +234,11 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
         if (!entry)
                 return 0;
         until = json_get_string(entry, "until");
+        if (until && ceph_fence_time(until, &made) >= 0 && made > time(NULL) + DAY_S)
+                return error_set(err, -ESHUTDOWN,
+                                 "storage '%s': blocklisted: this node (%s) is fenced; reboot it, then run "
+                                 "`pvesm unfence %s` on another node",
+                                 c->storage, ip, c->host->node);
         has_booted = has_booted_since(until);
         may_undo = may_unfence(c);
         if (has_booted && may_undo) {
@@ -263,4 +270,74 @@ int ceph_unfence_self(CephCluster *c, STORAGED_ERR)
                      "this node has rebooted since it was fenced: removing %s from the blocklist", address);
         r = rados_wait_for_latest_osdmap(c->rados);
         return r < 0 ? ceph_fail(c, r, err, "wait for the map in which this node is not fenced") : 1;
+}
+
+/* --- a whole node, until the administrator unfences it */
+
+static int change_all(CephCluster *c, const StrList *addresses, bool is_fence, STORAGED_ERR)
+{
+        AUTO_JSON *list = NULL;
+        int r = ceph_mon(c, &list, err, "osd blocklist ls", NULL);
+
+        for (size_t i = 0; r >= 0 && i < addresses->n; i++) {
+                char entry[CEPH_ENTRY_MAX];
+
+                entry_of_address(addresses->items[i], entry);
+                if (!is_fence && !ceph_json_find(list, "addr", entry))
+                        continue;
+                r = -ETIMEDOUT; /* each change waits for a new map, which may take longer than a command may */
+                for (int k = 0; r == -ETIMEDOUT && k < 3; k++)
+                        r = blocklist(c, is_fence ? "add" : "rm", entry, is_fence ? DECADE_S : 0, err);
+                if (!is_fence && (r == -EACCES || r == -EPERM))
+                        return error_set(err, r,
+                                         "client.%s may not remove entries: run `ceph osd blocklist rm %s` as an "
+                                         "administrator, then try again",
+                                         c->user, entry);
+        }
+        return r;
+}
+
+static int confirm_all(CephCluster *c, const StrList *addresses, STORAGED_ERR)
+{
+        AUTO_JSON *list = NULL;
+        int r = ceph_mon(c, &list, err, "osd blocklist ls", NULL);
+
+        for (size_t i = 0; r >= 0 && i < addresses->n; i++) {
+                char entry[CEPH_ENTRY_MAX];
+
+                entry_of_address(addresses->items[i], entry);
+                if (!ceph_json_find(list, "addr", entry))
+                        return error_set(err, -EBUSY, "%s is not on Ceph's blocklist", entry);
+        }
+        if (r < 0)
+                return r;
+        r = rados_wait_for_latest_osdmap(c->rados);
+        return r < 0 ? ceph_fail(c, r, err, "wait for the map in which the node is fenced") : 0;
+}
+
+int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
+        int r = fencing_get_addresses(f, "addresses", &addresses, err);
+
+        CEPH_WATCH(&c->watch, CEPH_LONG_MS, "use the blocklist");
+        if (r >= 0)
+                r = ceph_cluster_connect(c, err);
+        if (r >= 0 && !str_eq(f->action, "fence-check"))
+                r = change_all(c, &addresses, str_eq(f->action, "fence"), err);
+        if (r < 0 || str_eq(f->action, "unfence"))
+                return r;
+        r = confirm_all(c, &addresses, err);
+        return r < 0 ? r
+                     : fencing_answer(f, true, "Ceph blocklist", "the OSD map lists %s", fencing_get(f, "addresses"));
+}
+
+int ceph_fence_answer_trial(const FencingCall *f, const char *method, int code)
+{
+        if (code < 0 && code != -ESHUTDOWN && code != -EPERM && code != -EACCES)
+                return code;
+        return fencing_answer(f, code < 0, method, "%s",
+                              code >= 0            ? "accepted"
+                              : code == -ESHUTDOWN ? "blocklisted"
+                                                   : "permission denied");
 }

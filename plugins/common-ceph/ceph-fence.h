@@ -5,6 +5,7 @@
  * object: {"address": "10.0.0.1", "clients": ["10.0.0.1:0/123"]}.
  */
 #include "common-ceph/ceph-cluster.h"
+#include "common/fencing.h"
 
 #define CEPH_ADDRESS_MAX 64 /* of an IP address as text, including the NUL */
 #define CEPH_ENTRY_MAX (CEPH_ADDRESS_MAX + 8)
@@ -33,3 +34,8 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
  * When an entry was created, computed from "until" ("2027-11-21T13:33:51.446204+0000"): seconds since 1970, or -EINVAL.
  */
 int ceph_fence_time(const char *until, int64_t *ret);
+
+/* The actions fence, fence-check and unfence. Connects, and sets its own watch. */
+int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR);
+/* Answers fence-try by the result of a write. Returns `code` if that proves nothing. */
+int ceph_fence_answer_trial(const FencingCall *f, const char *method, int code);

@@ -20,6 +20,7 @@
 #include "common-lvm/dm.h"
 #include "common-lvm/lockd.h"
 #include "lvm/cutoff.h"
+#include "lvm/fencing.h"
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
 #include "lvm/locks.h"
@@ -191,6 +192,13 @@ static int vg_extend(Act *a)
         return r;
 }
 
+/* The LUN is no longer part of a group. */
+static void let_go(const Act *a, const char *device)
+{
+        guard_follow(a->host, device, false);
+        lvm_fencing_forget(a->host, device);
+}
+
 static int vg_reduce(Act *a)
 {
         const char *device = NULL;
@@ -202,7 +210,7 @@ static int vg_reduce(Act *a)
         if (r == 0)
                 r = lvm_cmd(&a->cmd, "remove LVM's label from the device", a->err, "pvremove -qq %s", device);
         if (r == 0)
-                guard_follow(a->host, device, false);
+                let_go(a, device);
         return r;
 }
 
@@ -233,7 +241,7 @@ static int vg_destroy(Act *a)
         for (size_t i = 0; r == 0 && i < v.n_pvs; i++) {
                 r = lvm_cmd(&a->cmd, "remove LVM's label from a device", a->err, "pvremove -qq %s", v.pvs[i].device);
                 if (r == 0)
-                        guard_follow(a->host, v.pvs[i].device, false);
+                        let_go(a, v.pvs[i].device);
         }
         vg_deinit(&v);
         return r;
@@ -476,6 +484,10 @@ const struct storaged_action lvm_actions[] = {
         { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
           p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },
+        FENCING_ACTIONS,
+        FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),
+        FENCING_ACTION("fence-withdraw", "Remove this node's reservation key."),
+        FENCING_ACTION("fence-unlock", "Release the locks of a fenced node."),
         { NULL, NULL, 0, p_none },
 };
 
@@ -485,6 +497,8 @@ int lvm_act(const struct storaged_host *host, void *self, const char *action, co
         Act a = { .host = host, .l = self, .args = args, .err = err, .cmd = { .what = "volume group" } };
         int r = -EOPNOTSUPP;
 
+        if (fencing_is_action(action))
+                return lvm_fencing_act(self, &(FencingCall) { host, action, args, fn, userdata }, err);
         if (guard_act(host, action, args, fn, userdata, &r, err))
                 return r;
         a.vg = arg(&a, "vgname");

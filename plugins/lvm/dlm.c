@@ -7,6 +7,7 @@
  */
 #include "lvm/dlm.h"
 
+#include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,8 @@
 #include <linux/dlmconstants.h>
 
 #include <libdlmcontrol.h>
+
+#include "base/str.h"
 
 static void explain(const struct dlmc_change *c, char *ret, size_t size)
 {
@@ -49,4 +52,27 @@ bool dlm_each_stopped(dlm_fn fn, void *userdata)
         }
         free(all);
         return is_any;
+}
+
+int dlm_report_fenced(const char *node_id, const char *groups, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList fenced = STRLIST_INIT;
+        AUTO(freep) struct dlmc_lockspace *all = NULL;
+        char id[16];
+        int n = 0;
+
+        if (strlist_split(&fenced, groups, ",") < 0 || strlist_adds(&fenced, "global") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (dlmc_lockspaces(&n, &all) < 0)
+                return error_set(err, -EHOSTDOWN, "dlm_controld does not answer");
+        for (int i = 0; i < n; i++) {
+                const char *vg = str_skip(all[i].name, "lvm_");
+
+                if (!vg || !strlist_has(&fenced, vg))
+                        return error_set(err, -EBUSY,
+                                         "DLM also has the lockspace %s, from which the node is not fenced",
+                                         all[i].name);
+        }
+        (void) snprintf(id, sizeof(id), "%s", node_id);
+        return dlmc_fence_ack(id) < 0 ? error_set(err, -EHOSTDOWN, "dlm_controld does not answer") : 0;
 }

@@ -4,6 +4,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include <storaged/error.h>
+
 #define DLM_WHY_MAX 160
 #define DLM_ACTION "run 'dlm_tool ls' on all nodes to find the node that the others wait for; fence or reboot it"
 
@@ -13,3 +15,5 @@
  */
 typedef void (*dlm_fn)(void *userdata, const char *lockspace, const char *why);
 bool dlm_each_stopped(dlm_fn fn, void *userdata);
+/* Ends DLM's wait for the fencing of a node. That affects all lockspaces, so each must be of one of these groups. */
+int dlm_report_fenced(const char *node_id, const char *groups, struct storaged_error *err);

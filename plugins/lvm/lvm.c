@@ -19,6 +19,7 @@
 #include "common-lvm/unfinished.h"
 #include "lvm/actions.h"
 #include "lvm/chain.h"
+#include "lvm/fencing.h"
 #include "lvm/lost.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -126,6 +127,8 @@ static int lvm_activate_storage(void *self, struct storaged_error *err)
                 lost_explain(l, why, told, sizeof(told));
                 return error_set(err, r, "%s", told);
         }
+        if (r == 0 && l->is_shared)
+                lvm_fencing_register(l->host, &l->state);
         return r == 0 && may_clean_up(l) ? lvm_clean_up(l, err) : r;
 }
 
@@ -341,7 +344,7 @@ static struct storaged_plugin lvm_plugin = {
         .import_stream = lvm_import_stream,
         .actions = lvm_actions,
         .act = lvm_act,
-        .capabilities = LVM_CAPABILITIES,
+        .capabilities = LVM_CAPABILITIES " CAP_SYS_RAWIO", /* for reservations */
 };
 
 STORAGED_REGISTER(lvm_plugin)

@@ -20,6 +20,7 @@
 #include <storaged/plugin.h>
 
 #include "common/filestore.h"
+#include "nfs/nfs-fencing.h"
 #include "nfs/nfs-link.h"
 #include "nfs/nfs-mount.h"
 #include "nfs/nfs-server.h"
@@ -440,6 +441,14 @@ static int nfs_try_storage(void *self, const struct storaged_identify_spec *spec
         return r < 0 ? r : filestore_try(&n->fs, spec, ret, &ret_identity->mark, err);
 }
 
+static int nfs_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
+                   storaged_json_fn fn, void *userdata, STORAGED_ERR)
+{
+        Nfs *n = self;
+
+        return nfs_fencing_act(&n->link, n->fs.storage, &(FencingCall) { host, action, args, fn, userdata }, err);
+}
+
 /* --- scan */
 
 typedef struct ScanRows {
@@ -602,6 +611,8 @@ static struct storaged_plugin nfs_plugin = {
         .deactivate_storage = nfs_deactivate_storage,
         .status = nfs_status,
         .identify = nfs_identify,
+        .actions = nfs_fencing_actions,
+        .act = nfs_act,
         FILESTORE_OPERATIONS,
         /*
          * Servers require a client port below 1024. Without systemd, mount.nfs starts rpc.statd, which drops root

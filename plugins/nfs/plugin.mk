@@ -1,1 +1,6 @@
 nfs_LIBS = -lnfs -lmount
+
+install: install-nfs
+.PHONY: install-nfs
+install-nfs:
+	install -D -m 0755 -t $(DESTDIR)$(prefix)/share/storaged/export-hooks dist/storaged-export-knfsd dist/storaged-export-ganesha

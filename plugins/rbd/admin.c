@@ -4,6 +4,7 @@
  * returns one JSON document.
  */
 #include "rbd/admin.h"
+#include "rbd/fencing.h"
 #include "rbd/store.h"
 
 #include <errno.h>
@@ -141,6 +142,7 @@ const struct storaged_action rbd_actions[] = {
         { "ceph-pool-destroy", "Remove an unused pool", STORAGED_ACTION_TASK, destroy_params },
         { "flatten", "Copy all data into a linked clone, so that it no longer needs its template",
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, flatten_params },
+        FENCING_ACTIONS,
         { 0 },
 };
 
@@ -224,6 +226,8 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
         const char *text;
         int r;
 
+        if (fencing_is_action(action))
+                return rbdstore_fencing_act(self, &(FencingCall) { host, action, args, fn, userdata }, err);
         if (self && strcmp(action, "flatten") == 0)
                 return rbdstore_flatten(self, args, fn, userdata, err);
         while (i < sizeof(runs) / sizeof(runs[0]) && strcmp(runs[i].name, action) != 0)

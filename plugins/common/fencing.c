@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Parameters and answers of the fencing actions, which are the same for all storage types. */
+#include "common/fencing.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+
+#include "wire/json.h"
+
+#define TEXT(name_, text_) \
+        { .name = (name_), .type = STORAGED_PROPERTY_STRING, .max_length = 16384, .description = (text_) }
+#define FLAG(name_, text_) { .name = (name_), .type = STORAGED_PROPERTY_BOOLEAN, .description = (text_) }
+
+const struct storaged_property fencing_params[] = {
+        TEXT("member", "The node to fence."),
+        TEXT("addresses", "Its IP addresses."),
+        TEXT("host-id", "Its host id for sanlock."),
+        TEXT("node-id", "Its id in Corosync, if it is offline."),
+        TEXT("key", "This node's reservation key."),
+        TEXT("other-keys", "Reservation keys of the nodes that stay."),
+        TEXT("needed-keys", "Those that must be registered, as NODE=KEY."),
+        TEXT("other-addresses", "IP addresses of the nodes that stay."),
+        TEXT("groups", "All volume groups from which the node is fenced."),
+        FLAG("keep-ceph", "The node keeps another pool of the Ceph cluster."),
+        FLAG("admitted", "The cluster has just confirmed that this node is not fenced."),
+        FLAG("last", "No other node is fenced from the storage."),
+        { 0 },
+};
+
+bool fencing_is_action(const char *action)
+{
+        return str_skip(action, "fence") || str_eq(action, "unfence");
+}
+
+const char *fencing_get(const FencingCall *f, const char *key)
+{
+        const char *value = storaged_config_get(f->args, key);
+
+        return value ? value : "";
+}
+
+int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, STORAGED_ERR)
+{
+        struct in6_addr unused;
+
+        if (strlist_split(ret, fencing_get(f, key), ",") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (ret->n == 0)
+                return error_set(err, -EINVAL, "%s",
+                                 str_eq(key, "addresses")
+                                         ? "the node has recorded no address of its own; does it run an older release?"
+                                         : "a node that stays has recorded no addresses; upgrade and start it first");
+        for (size_t i = 0; i < ret->n; i++)
+                if (inet_pton(strchr(ret->items[i], ':') ? AF_INET6 : AF_INET, ret->items[i], &unused) != 1)
+                        return error_set_param(err, -EINVAL, key, "invalid IP address '%.64s'", ret->items[i]);
+        return 0;
+}
+
+int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        char proof[512];
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(proof, sizeof(proof), fmt, ap);
+        va_end(ap);
+        jsonw_object_begin(&b);
+        jsonw_add_uint(&b, "refused", is_refused);
+        jsonw_add_string(&b, "method", method);
+        jsonw_add_string(&b, "proof", proof);
+        jsonw_object_end(&b);
+        return strbuf_error(&b) < 0 ? -ENOMEM : f->fn(f->userdata, b.data, b.len);
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The actions by which a storage shuts a whole node out (docs/plugin-guide.md, "Fencing a node"). */
+#include <storaged/plugin.h>
+
+#include "base/str.h"
+
+extern const struct storaged_property fencing_params[];
+
+#define FENCING_ACTION(name, summary) { name, summary, STORAGED_ACTION_STORAGE, fencing_params }
+#define FENCING_ACTIONS                                                            \
+        FENCING_ACTION("fence", "Make the storage refuse a node's writes."),       \
+                FENCING_ACTION("fence-check", "Confirm that a node is fenced."),   \
+                FENCING_ACTION("fence-try", "Try a harmless write on this node."), \
+                FENCING_ACTION("unfence", "Let a fenced node write again.")
+
+typedef struct FencingCall {
+        const struct storaged_host *host;
+        const char *action;
+        const struct storaged_config *args;
+        storaged_json_fn fn;
+        void *userdata;
+} FencingCall;
+
+bool fencing_is_action(const char *action);
+/* "" if it was not given. */
+const char *fencing_get(const FencingCall *f, const char *key);
+/* A parameter with IP addresses. -EINVAL: there is none, or an invalid one. */
+int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, STORAGED_ERR);
+/* `is_refused`: the storage refuses the node's writes. */
+int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
+        __attribute__((format(printf, 4, 5)));

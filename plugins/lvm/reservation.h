@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * SCSI-3 persistent reservations on one LUN. Errors: -EBADE: reservation conflict; -EOPNOTSUPP: the LUN lacks the
+ * command; -ENOLINK: no path answers.
+ */
+#include <stdint.h>
+
+#include "base/str.h"
+
+#define RESERVATION_TYPE 7u /* write exclusive, all registrants */
+#define RESERVATION_KEYS_MAX 4095u
+
+typedef struct Reservation {
+        StrList paths; /* "sda": those that are up */
+        char map[128]; /* of multipath, or "" */
+        unsigned type; /* 0: the LUN is not reserved */
+        size_t n_keys;
+        uint64_t keys[RESERVATION_KEYS_MAX]; /* one for each registered path of each host */
+} Reservation;
+
+/* Finds the paths below a block device and reads the state. -ENOTBLK: it is not on exactly one SCSI LUN. */
+int reservation_init(Reservation *r, const char *device);
+void reservation_deinit(Reservation *r);
+int reservation_read(Reservation *r);
+bool reservation_has_key(const Reservation *r, uint64_t key);
+/* Whether the array keeps keys and reservation across a power loss (APTPL). */
+bool reservation_is_lasting(const Reservation *r);
+/* Whether a key has the form that LVM and storaged use. */
+bool reservation_is_lvm_key(uint64_t key);
+
+/* On every path. Of the keys that a path may have, only one in LVM's form is replaced. */
+int reservation_register(const Reservation *r, uint64_t key);
+int reservation_unregister(const Reservation *r, uint64_t key);
+
+int reservation_reserve(const Reservation *r, uint64_t key);
+int reservation_release(const Reservation *r, uint64_t key);
+/* Removes the reservation and all keys. */
+int reservation_clear(const Reservation *r, uint64_t key);
+/* Removes another host's key from all its paths, and aborts its commands if the LUN supports that. */
+int reservation_preempt(const Reservation *r, uint64_t key, uint64_t victim);
+/* Sends a WRITE of no blocks over every path. Returns how many accepted it. */
+int reservation_try_write(const Reservation *r, unsigned *ret_refused);
+const char *reservation_strerror(int r);

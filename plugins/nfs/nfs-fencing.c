@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* NFS has no request to exclude a client, so the administrator provides an export hook (docs/fence.md). */
+#include "nfs/nfs-fencing.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#define HOOKS "/etc/storaged/export-hooks"
+#define HOOK_MS 60000
+#define TRIAL "create a directory on the export"
+
+const struct storaged_action nfs_fencing_actions[] = {
+        FENCING_ACTIONS,
+        FENCING_ACTION("fence-unlock", "Release the file locks of a fenced node."),
+        { 0 },
+};
+
+static int find_hook(const FencingCall *f, const char *storage, char **ret, STORAGED_ERR)
+{
+        const char *const names[] = { storage, "default" };
+
+        for (size_t i = 0; i < 2; i++) {
+                AUTO(freep) char *path = NULL;
+                struct stat st;
+
+                if (str_printf(&path, "%s" HOOKS "/%s", f->host->root, names[i]) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+                if (stat(path, &st) < 0)
+                        continue;
+                if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) || !(st.st_mode & S_IXUSR))
+                        return error_set(err, -EPERM,
+                                         "the export hook %s must be executable, and writable only by root", path);
+                *ret = TAKE(path);
+                return 0;
+        }
+        return error_set(err, -EOPNOTSUPP, "node '%s' has no export hook: install one as " HOOKS "/%s", f->host->node,
+                         storage);
+}
+
+/* `ret_line`: the first line of its output. */
+static int run_hook(const Link *l, const FencingCall *f, const char *hook, const char *verb, char ret_line[static 256],
+                    STORAGED_ERR)
+{
+        const char *argv[] = {
+                hook, verb, fencing_get(f, "member"), fencing_get(f, "addresses"), l->export_path, l->server->name, NULL
+        };
+        struct storaged_proc proc = { sizeof(proc), argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = HOOK_MS };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = f->host->proc_run(f->host->handle, &proc, &result, err);
+        AUTO(freep) char *out = result.out;
+
+        if (r < 0)
+                return r;
+        if (result.timed_out)
+                return error_set(err, -EIO, "%s %s did not finish within %d s", hook, verb, HOOK_MS / 1000);
+        if (result.status != 0)
+                return error_set(err, -EIO, "%s %s failed with status %d: %s", hook, verb, result.status,
+                                 result.last_error);
+        (void) str_show(out ? out : "", out ? strcspn(out, "\n") : 0, ret_line, 256);
+        return 0;
+}
+
+static int begin_mkdir(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
+{
+        return nfs_mkdir_async(nfs, args->path, cb, userdata);
+}
+
+static int begin_rmdir(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
+{
+        return nfs_rmdir_async(nfs, args->path, cb, userdata);
+}
+
+static int try_write(Link *l, const FencingCall *f, STORAGED_ERR)
+{
+        char path[48];
+        const LinkArgs args = { .path = path };
+        int r = link_open(l, err);
+
+        if (r == -EACCES || r == -EPERM || r == -ENOENT) /* NFSv4 hides the exports that a client may not use */
+                return fencing_answer(f, true, TRIAL, "the server does not let it mount %s", l->export_path);
+        if (r < 0)
+                return r;
+        (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
+        r = link_call(l, begin_mkdir, &args, NULL, NULL);
+        if (r == -EACCES || r == -EPERM || r == -EROFS)
+                return fencing_answer(f, true, TRIAL, "%s", strerror(-r));
+        if (r >= 0)
+                r = link_call(l, begin_rmdir, &args, NULL, NULL);
+        if (r < 0)
+                return error_set(err, r, "can't create and remove %s%s: %s", l->export_path, path, strerror(-r));
+        return fencing_answer(f, false, TRIAL, "accepted");
+}
+
+int nfs_fencing_act(Link *l, const char *storage, const FencingCall *f, STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
+        AUTO(freep) char *hook = NULL;
+        char line[256] = "";
+        int r;
+
+        if (str_eq(f->action, "fence-try"))
+                return try_write(l, f, err);
+        r = find_hook(f, storage, &hook, err);
+        if (r >= 0)
+                r = fencing_get_addresses(f, "addresses", &addresses, err);
+        if (r < 0)
+                return r;
+        if (str_eq(f->action, "unfence"))
+                return run_hook(l, f, hook, "unfence-export", line, err);
+        if (str_eq(f->action, "fence-unlock"))
+                return run_hook(l, f, hook, "expire-client", line, err);
+        if (str_eq(f->action, "fence"))
+                r = run_hook(l, f, hook, "fence-export", line, err);
+        if (r >= 0)
+                r = run_hook(l, f, hook, "check-export", line, err);
+        if (r >= 0 && !line[0])
+                return error_set(err, -EIO, "%s check-export printed no proof", hook);
+        return r < 0 ? r : fencing_answer(f, true, "export hook", "%s", line);
+}

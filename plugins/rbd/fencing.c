@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The blocklist covers the whole Ceph cluster. If the node keeps another pool there, the storage's user is limited to
+ * the addresses of the other nodes instead: each grant of its OSD caps is repeated with "network ADDRESS/32". A new key
+ * would not do, because the guests of the other nodes still run with the old one. Sessions that are open keep their
+ * caps, so this only suits a node that has closed its images.
+ */
+#include "rbd/fencing.h"
+
+#include <errno.h>
+
+#include "common-ceph/ceph-fence.h"
+#include "common-ceph/ceph-mon.h"
+
+#define NETWORK " network "
+
+static int find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR)
+{
+        static const char *const dirs[] = { "/etc/pve/priv", "/etc/ceph" };
+
+        for (size_t i = 0; i < 2; i++) {
+                AUTO(freep) char *path = NULL;
+                int r = str_printf(&path, "%s%s/ceph.client.admin.keyring", c->host->root, dirs[i]);
+                const struct storaged_pair pairs[] = { { "keyring", path }, { "monhost", c->monhost } };
+                const struct storaged_config config = {
+                        .size = sizeof(config), .storage = c->storage, .pairs = pairs, .n_pairs = c->monhost ? 2 : 1
+                };
+
+                if (r < 0 || access(path, R_OK) < 0)
+                        continue;
+                return ceph_cluster_init(ret, c->host, &config, err);
+        }
+        return error_set(err, -EOPNOTSUPP,
+                         "to change the caps of client.%s, node '%s' needs "
+                         "/etc/ceph/ceph.client.admin.keyring",
+                         c->user, c->host->node);
+}
+
+/* The distinct grants without their networks. -EINVAL: one has a network that is not a single address. */
+static int split_grants(const char *caps, StrList *ret)
+{
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
+        int r = strlist_split(&all, caps, ",;");
+
+        for (size_t i = 0; r >= 0 && i < all.n; i++) {
+                char *grant = all.items[i] + strspn(all.items[i], " "), *network = strstr(grant, NETWORK);
+
+                if (network && !str_ends_with(network, strchr(network, ':') ? "/128" : "/32"))
+                        return -EINVAL;
+                if (network)
+                        *network = '\0';
+                if (!strlist_has(ret, grant))
+                        r = strlist_adds(ret, grant);
+        }
+        return r;
+}
+
+/* Without addresses the grants are valid everywhere. */
+static void join_grants(const StrList *grants, const StrList *addresses, StrBuf *to)
+{
+        for (size_t i = 0; i < grants->n; i++) {
+                if (addresses->n == 0)
+                        strbuf_addf(to, "%s%s", to->len ? ", " : "", grants->items[i]);
+                for (size_t k = 0; k < addresses->n; k++)
+                        strbuf_addf(to, "%s%s" NETWORK "%s/%d", to->len ? ", " : "", grants->items[i],
+                                    addresses->items[k], strchr(addresses->items[k], ':') ? 128 : 32);
+        }
+}
+
+static int set_caps(CephCluster *admin, const char *entity, json_object *caps, const char *osd, STORAGED_ERR)
+{
+        AUTO_JSON *command = json_object_new_object(), *list = json_object_new_array();
+
+        json_object_object_foreach (caps, service, text)
+                if (json_push(list, json_object_new_string(service)) < 0 ||
+                    json_push(list, str_eq(service, "osd") ? json_object_new_string(osd) : json_object_get(text)) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        if (json_add_string(command, "prefix", "auth caps") < 0 || json_add_string(command, "entity", entity) < 0 ||
+            json_add(command, "caps", TAKE(list)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return ceph_mon_object(admin, command, NULL, err);
+}
+
+static int limit_user(CephCluster *admin, const char *user, const StrList *addresses, STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList grants = STRLIST_INIT;
+        AUTO(strbuf_deinit) StrBuf wanted = STRBUF_INIT;
+        AUTO_JSON *found = NULL;
+        json_object *caps;
+        char entity[256];
+        const char *osd;
+        int r;
+
+        (void) snprintf(entity, sizeof(entity), "client.%s", user);
+        CEPH_WATCH(&admin->watch, CEPH_LONG_MS, "change the caps of %s", entity);
+        r = ceph_cluster_connect(admin, err);
+        if (r >= 0)
+                r = ceph_mon(admin, &found, err, "auth get", "entity", entity, NULL);
+        if (r < 0)
+                return r;
+        caps = json_get(ceph_json_find(found, "entity", entity), "caps");
+        osd = json_get_string(caps, "osd");
+        if (!osd || strpbrk(osd, "\"'") || split_grants(osd, &grants) < 0 || grants.n == 0)
+                return error_set(err, -EOPNOTSUPP,
+                                 "can't limit the OSD caps '%.400s' of %s: change them with `ceph auth caps`",
+                                 osd ? osd : "", entity);
+        join_grants(&grants, addresses, &wanted);
+        if (strbuf_error(&wanted) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return set_caps(admin, entity, caps, wanted.data, err);
+}
+
+static int act_on_caps(RbdStore *s, const FencingCall *f, STORAGED_ERR)
+{
+        AUTO(ceph_cluster_deinit) CephCluster admin = { 0 };
+        AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
+        bool is_undo = str_eq(f->action, "unfence");
+        int r = 0;
+
+        if (str_eq(f->action, "fence-check"))
+                return error_set(err, -EOPNOTSUPP, "caps don't stop sessions that are open");
+        if (str_eq(s->cluster.user, "admin"))
+                return error_set(err, -EOPNOTSUPP,
+                                 "storage '%s' uses client.admin, which can't be limited: give it a "
+                                 "user of its own",
+                                 s->cluster.storage);
+        if (!is_undo || !storaged_config_get_bool(f->args, "last")) {
+                r = fencing_get_addresses(f, "other-addresses", &addresses, err);
+                if (r >= 0 && is_undo)
+                        r = fencing_get_addresses(f, "addresses", &addresses, err);
+        }
+        if (r >= 0)
+                r = find_admin(&s->cluster, &admin, err);
+        if (r >= 0)
+                r = limit_user(&admin, s->cluster.user, &addresses, err);
+        return r < 0 || is_undo ? r
+                                : fencing_answer(f, true, "Ceph caps", "client.%s reaches the OSDs only from %s",
+                                                 s->cluster.user, fencing_get(f, "other-addresses"));
+}
+
+/* Removing an object is a write. One that does not exist leaves nothing behind, wherever this is interrupted. */
+static int try_write(RbdStore *s, const FencingCall *f, STORAGED_ERR)
+{
+        int r;
+
+        CEPH_WATCH(&s->cluster.watch, 3 * CEPH_SHORT_MS, "try a write in pool '%s'", s->pool);
+        r = store_open(s, err);
+        if (r >= 0) {
+                r = rados_remove(s->io, "storaged-trial-write");
+                r = r < 0 && r != -ENOENT ? ceph_fail(&s->cluster, r, err, "write to pool '%s'", s->pool) : 0;
+        }
+        return ceph_fence_answer_trial(f, "remove an object from the pool", r);
+}
+
+int rbdstore_fencing_act(RbdStore *s, const FencingCall *f, STORAGED_ERR)
+{
+        if (str_eq(f->action, "fence-try"))
+                return try_write(s, f, err);
+        if (storaged_config_get_bool(f->args, "keep-ceph"))
+                return act_on_caps(s, f, err);
+        {
+                STORE_WATCH(s, "reach pool '%s'", s->pool);
+                int r = store_open(s, err); /* a new connection needs a new io context */
+
+                if (r < 0)
+                        return r;
+        }
+        return ceph_fence_act(&s->cluster, f, err);
+}
