@@ -34,5 +34,5 @@ extern const Verb san_verbs[];
 extern const Verb access_verbs[];
 extern const Verb ceph_verbs[];
 extern const Verb cert_verbs[];
-extern const Verb monitor_verbs[];
+extern const Verb fence_verbs[], monitor_verbs[];
 extern const Verb cluster_verbs[];

@@ -92,6 +92,7 @@ struct Core {
         struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */
         struct GuestAgents *agents;          /* core/guest/agent.h; NULL until the first call */
         struct Resumer *resumer;             /* core/guest/resume.h */
+        struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
         Gather *gather;                      /* core/nodes/gather.h */
         json_object *onsets;                 /* wire/onset.h */
         struct Renewal *renewal;             /* core/members/renewal.h; NULL until it is needed */

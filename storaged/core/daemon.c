@@ -27,6 +27,7 @@
 #include "core/ceph/ceph.h"
 #include "core/config/config-file.h"
 #include "core/guest/agent.h"
+#include "core/fencing/upkeep.h"
 #include "core/job/aside.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
@@ -125,6 +126,7 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
 
         (void) source;
         monitor_on_file(c, event->len > 0 ? event->name : NULL);
+        fencing_on_file(c, event->len > 0 ? event->name : NULL);
         if (event->len > 0 && str_skip(event->name, "multipath"))
                 multipath_config_freshen(c);
         access_files_changed(c, event->len > 0 ? event->name : NULL);
@@ -174,6 +176,7 @@ static void on_cluster_change(void *userdata, const char *path)
         renewal_on_file(c, path);
         if (!path || str_eq(path, CLUSTER_ID_FILE))
                 links_look(c->links);
+        fencing_on_file(c, path);
         if (c->recovery && (!path || str_skip(path, "priv/storaged/tickets")))
                 recovery_look(c->recovery);
 }
@@ -336,6 +339,7 @@ static void on_cluster_answers(Core *c)
         access_files_changed(c, NULL);
         links_look(c->links);
         monitor_on_file(c, NULL);
+        fencing_on_file(c, NULL);
         recovery_look(c->recovery);
 }
 
@@ -344,6 +348,7 @@ static void on_config_changed(Core *c)
         if (c->storages)
                 storage_table_sync(c->storages);
         monitor_on_config(c);
+        fencing_look(c);
 }
 
 /* ASan builds replace the configuration after each wait of a job, so that any use of the old one is reported. */
@@ -364,6 +369,7 @@ static void on_members_changed(Core *c)
         proof_members_changed(c);
         monitor_on_members(c);
         renewal_look(c);
+        fencing_on_members(c);
 }
 
 static bool may_change_limit(Core *c, const char *user, const char *storage)
@@ -448,6 +454,8 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 r = streams_new(&c->streams, c);
         if (r >= 0)
                 r = monitor_open(c, o->worker_path);
+        if (r >= 0)
+                r = fencing_open(c);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = links_new(&c->links, c, o->listen, o->port, err);
@@ -530,6 +538,7 @@ Core *daemon_free(Core *c)
         (void) links_free(c->links); /* ends all waits for other nodes */
         monitor_close(c);
         renewal_close(c);
+        fencing_close(c);
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
         json_object_put(TAKE(c->onsets));

@@ -75,9 +75,9 @@ int node_check_gone(const Core *c, const char *name, struct storaged_error *err)
         if (out_s < c->gone_after_s)
                 return error_set_param(err, -EBUSY, "dead-node",
                                        "node '%s' left the cluster %llu s ago, but only counts as fenced after %u s: "
-                                       "try again in %llu s",
+                                       "try again in %llu s, or run `pvesm fence %s`",
                                        name, (unsigned long long) out_s, c->gone_after_s,
-                                       (unsigned long long) (c->gone_after_s - out_s));
+                                       (unsigned long long) (c->gone_after_s - out_s), name);
         return NODE_E_GONE;
 }
 

@@ -18,6 +18,7 @@ struct Activation {
         enum ticket_state decision; /* of commit and abort */
         bool is_renewed;            /* prepare: there was a ticket already */
         bool is_taken_over;         /* from `before`, which is restored if the plugin refuses */
+        json_object *fenced;        /* core/nodes/fenced.h; only to activate a shared volume */
         size_t fence_at;            /* takeover: the holder of `before` that is being fenced, 0 or 1 */
         activation_fn then;         /* called if the plugin succeeds */
         Aside work;                 /* reading or writing the records */

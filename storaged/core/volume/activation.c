@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "cluster/lock.h"
 #include "core/volume/mark.h"
+#include "core/nodes/fenced.h"
 #include "wire/json.h"
 
 Activation *activation_free(Activation *a)
@@ -29,6 +30,7 @@ Activation *activation_free(Activation *a)
         free(a->mark_path);
         json_object_put(a->mark);
         json_object_put(a->given);
+        json_object_put(a->fenced);
         fence_deinit(&a->fence);
         free(a);
         return NULL;
@@ -103,6 +105,9 @@ static void load_run(Aside *work)
         Activation *a = work->userdata;
 
         a->result = records_load(a, &a->failure);
+        /* If this fails, no node counts as fenced: takeovers wait, and the storages still refuse a fenced node. */
+        if (a->result >= 0 && a->ticket_path && a->job->op == &volume_ops[VOLUME_ACTIVATE])
+                (void) fenced_load(&work->core->paths, &a->fenced, NULL);
 }
 
 /* If the lock expired while the process was stopped, nothing may be written. The thread checks last. */
@@ -347,7 +352,14 @@ static void activate(Activation *a)
         bool is_mine = lease_holds(&a->lease, activation_here(a)), is_forced = json_get_bool(a->given, "force", false);
         bool is_snapshot = json_get(a->given, "snapshot") != NULL, is_reader = str_eq(mode, "read-only");
 
-        if (is_snapshot) {
+        if (fenced_has(a->fenced, activation_here(a))) {
+                (void) error_set(
+                        &err, -EBUSY,
+                        "can't activate volume '%s': node '%s' is fenced; reboot it, then run `pvesm unfence %s` "
+                        "on another node",
+                        a->volid, activation_here(a), activation_here(a));
+                activation_fail(a, &err);
+        } else if (is_snapshot) {
                 activation_call_plugin(a, "read-only", activation_finish);
         } else if (is_reader && is_mine) {
                 entered(a); /* it stays a writer: as a reader it would admit another writer */

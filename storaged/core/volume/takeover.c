@@ -4,6 +4,9 @@
  * knows that, see core/nodes/nodes.c; without a cluster the caller vouches for it), and that they can no longer write
  * to the storage (the plugin fences them, if it can). Then this node becomes the holder with a new generation, which
  * makes tickets of the old lease void. If the plugin then refuses to activate the volume, the old record is restored.
+ *
+ * A node that `pvesm fence` has cut off the storage need not be gone. But the storage must confirm that once more: an
+ * array may have lost its reservations, or somebody may have changed an export.
  */
 #include "core/volume/activation-parts.h"
 
@@ -13,6 +16,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
 #include "wire/json.h"
 
@@ -23,12 +27,25 @@ static const char *holder(const Lease *l, size_t i)
         return i == 0 ? l->node : l->partner;
 }
 
+/* The parameters with which the node was fenced from this storage; NULL: it is not. */
+static json_object *find_fence(const Activation *a, const char *node)
+{
+        json_object *row = fenced_get_row(a->fenced, node, a->job->storage);
+
+        return fenced_has(a->fenced, node) && json_get_int(row, "fenced", 0) == 1 ? json_get(row, "params") : NULL;
+}
+
+static int check_gone(const Activation *a, const char *node, struct storaged_error *err)
+{
+        return find_fence(a, node) ? NODE_E_GONE : node_check_gone(a->job->core, node, err);
+}
+
 /* The caller listed no dead nodes: the cluster must know that the holders are gone. */
 static int check_unnamed(const Activation *a, StrList *ret_dead, struct storaged_error *err)
 {
         for (size_t i = 0; i < 2; i++) {
                 const char *node = holder(&a->lease, i);
-                int r = *node && strcmp(node, activation_here(a)) != 0 ? node_check_gone(a->job->core, node, err) : 1;
+                int r = *node && strcmp(node, activation_here(a)) != 0 ? check_gone(a, node, err) : 1;
 
                 if (r == 0)
                         return error_set_param(err, -EINVAL, "dead-node",
@@ -50,7 +67,7 @@ static int check_named(const Activation *a, const StrList *dead, struct storaged
         int r = 0;
 
         for (size_t i = 0; i < dead->n && r >= 0; i++)
-                r = node_check_gone(a->job->core, dead->items[i], err);
+                r = check_gone(a, dead->items[i], err);
         return r;
 }
 
@@ -74,7 +91,10 @@ static void taken(Activation *a)
         a->is_taken_over = true;
         log_warning("volume '%s': taken over from node '%s'%s%s by '%s' for user '%s'; %s%s", a->volid, a->before.node,
                     lease_is_shared(&a->before) ? " and " : "", a->before.partner, activation_here(a), a->job->user,
-                    names ? "given as dead: " : "the cluster knows that it is gone", names ? names : "");
+                    names                           ? "given as dead: "
+                    : find_fence(a, a->before.node) ? "it is fenced"
+                                                    : "the cluster knows that it is gone",
+                    names ? names : "");
         activation_call_plugin(a, "exclusive", activation_finish);
 }
 
@@ -106,8 +126,14 @@ static void on_fenced(void *userdata, const char *body, size_t len, const struct
                 fence_next(a);
                 return;
         }
-        (void) error_set(&failure, err->code, "volume '%s' was not taken over: can't fence node '%s': %s", a->volid,
-                         holder(&a->before, a->fence_at), err->text);
+        if (find_fence(a, holder(&a->before, a->fence_at)))
+                (void) error_set(&failure, err->code,
+                                 "volume '%s' was not taken over: the storage does not confirm the fence "
+                                 "(%s); run `pvesm fence %s` again",
+                                 a->volid, err->text, holder(&a->before, a->fence_at));
+        else
+                (void) error_set(&failure, err->code, "volume '%s' was not taken over: can't fence node '%s': %s",
+                                 a->volid, holder(&a->before, a->fence_at), err->text);
         activation_fail(a, &failure);
 }
 
@@ -130,20 +156,35 @@ static int submit_fence(Activation *a, const char *node, struct storaged_error *
         return volume_job_submit(a->job, "fence", on_fenced, err);
 }
 
+static int submit_confirmation(Activation *a, json_object *params, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        if (json_add_string(args, "action", "fence-check") < 0 || json_add(args, "params", json_object_get(params)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        json_object_put(a->job->args);
+        a->job->args = TAKE(args);
+        return volume_job_submit(a->job, "act", on_fenced, err);
+}
+
 static void fence_next(Activation *a)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const StorageConfig *s = core_find_usable(a->job->core, a->job->storage, &err);
-        bool has_fence = s && type_has_op(s->type, SCHEMA_OP_FENCE);
 
-        while (has_fence && a->fence_at < 2 &&
-               (!*holder(&a->before, a->fence_at) || strcmp(holder(&a->before, a->fence_at), activation_here(a)) == 0))
-                a->fence_at++;
-        if (!s)
-                activation_fail(a, &err);
-        else if (!has_fence || a->fence_at >= 2)
+        for (; s && a->fence_at < 2; a->fence_at++) {
+                const char *node = holder(&a->before, a->fence_at);
+                json_object *params = find_fence(a, node);
+
+                if (!*node || str_eq(node, activation_here(a)) || (!params && !type_has_op(s->type, SCHEMA_OP_FENCE)))
+                        continue;
+                if ((params ? submit_confirmation(a, params, &err) : submit_fence(a, node, &err)) < 0)
+                        activation_fail(a, &err);
+                return;
+        }
+        if (s)
                 take(a);
-        else if (submit_fence(a, holder(&a->before, a->fence_at), &err) < 0)
+        else
                 activation_fail(a, &err);
 }
 

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Cuts a node off shared storages and lets it in again. `storage` is an id of storage.cfg; its `nodes` and `disable`
+ * don't matter. All of this can be repeated.
+ */
+#include "core/job/job.h"
+
+typedef struct CutoffProof {
+        char method[128]; /* "SCSI reservation"; of a trial: what was tried */
+        char text[STORAGED_ERROR_TEXT];
+} CutoffProof;
+
+enum {
+        CUTOFF_KEEP_CEPH = 1 << 0, /* the node keeps another pool of that Ceph cluster: don't blocklist it */
+};
+
+/* These two run on another node than `node`. 0: the storage has confirmed it. -EOPNOTSUPP: it has no means. */
+int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned flags, CutoffProof *ret,
+                       struct storaged_error *err);
+int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storaged_error *err);
+
+/* Makes `node`, which may be this one, remove its own reservation key. Does nothing for types without keys. */
+int job_cutoff_withdraw(Job *j, const char *node, const char *storage, struct storaged_error *err);
+
+enum {
+        CUTOFF_E_WRITTEN = 1,
+        CUTOFF_E_REFUSED, /* by the storage, or the node does not see the LUN */
+};
+
+/* Makes `node`, which may be this one, try a harmless write, without activating anything. An error proves nothing. */
+int job_cutoff_try(Job *j, const char *node, const char *storage, CutoffProof *ret, struct storaged_error *err);

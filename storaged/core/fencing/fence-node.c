@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A storage that fails does not stop the others, and the node counts as fenced for each storage that has proved it. A
+ * node is let in again only after a reboot: its guests and its page cache may hold writes for volumes that have a new
+ * owner by now.
+ */
+#include "core/fencing/fence-node.h"
+
+#include <errno.h>
+
+#include "base/log.h"
+#include "core/config/config-file.h"
+#include "core/fencing/cutoff-parts.h"
+#include "core/fencing/step.h"
+#include "core/storage/action.h"
+
+typedef struct FenceNode {
+        enum fence_node_work work;
+        char node[];
+} FenceNode;
+
+/* --- fence */
+
+/* Also disabled ones, which the node may still have open; but none that only it has. */
+static int list_storages(const Config *config, const char *node, StrList *ret, struct storaged_error *err)
+{
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+
+                if (!s->is_shared || s->contents == STORAGED_CONTENT_NONE || s->nodes.n == 1 ||
+                    (s->nodes.n > 0 && !strlist_has(&s->nodes, node)))
+                        continue;
+                if (strlist_adds(ret, s->id) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        return 0;
+}
+
+/* The fence holds without this, so a failure only delays the takeover. */
+static void release_locks(Job *j, Roster *roster, const char *node, const StrList *storages)
+{
+        AUTO(strlist_deinit) StrList groups = STRLIST_INIT;
+        AUTO(freep) char *joined = NULL;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        for (size_t i = 0; i < storages->n; i++) {
+                const StorageConfig *s = config_find(job_get_core(j)->config, storages->items[i]);
+
+                if (s && str_eq(s->type_name, "lvm"))
+                        (void) strlist_adds(&groups, storage_config_get(s, "vgname"));
+        }
+        /* DLM takes no locks from a member, so it has to give them up itself. */
+        for (size_t i = 0; i < groups.n && roster_is_online(job_get_core(j), node); i++) {
+                JobAction a = {
+                        .type = "lvm", .action = "cut-off", .node = node, .args = { { "vgname", groups.items[i] } }
+                };
+                AUTO(answers_deinit) Answers answers = { 0 };
+
+                if (job_act(j, &a, &answers, &why) < 0)
+                        job_log(j, "node %s did not give up its locks of %s: %s", node, groups.items[i], why.text);
+        }
+        joined = strlist_join(&groups, ",");
+        for (size_t i = 0; joined && i < storages->n; i++)
+                if (cutoff_unlock(&(Cutoff) { j, roster, node, storages->items[i], 0 }, joined, &why) < 0)
+                        job_log(j, "%s: a takeover must wait for the node's locks: %s", storages->items[i], why.text);
+}
+
+static int set_state(Job *j, Roster *roster, const char *node, const char *state, struct storaged_error *err)
+{
+        int r = cutoff_enter(roster, node, state, err);
+
+        return r < 0 ? r : job_roster_save(j, roster, err);
+}
+
+static int fence(Job *j, Roster *roster, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, done = STRLIST_INIT;
+        int r = list_storages(job_get_core(j)->config, node, &storages, err);
+
+        if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
+                job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
+        if (r >= 0)
+                r = set_state(j, roster, node, "fencing", err);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const char *id = storages.items[i];
+                CutoffProof proof;
+
+                if (cutoff_run(&(Cutoff) { j, roster, node, id, 0 }, &proof, &why) < 0)
+                        job_log(j, "%s: NOT FENCED: %s", id, why.text);
+                else if (strlist_adds(&done, id) >= 0)
+                        job_log(j, "%s: fenced by %s: %s", id, proof.method, proof.text);
+                r = job_check_stop(j, err);
+        }
+        if (r < 0)
+                return r;
+        release_locks(j, roster, node, &done);
+        log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
+        r = set_state(j, roster, node, done.n == storages.n ? "fenced" : "incomplete", err);
+        if (r >= 0 && done.n < storages.n)
+                return error_set(err, -EBUSY,
+                                 "node '%s' is not fenced from %zu of %zu shared storages: power it off, or "
+                                 "remove the cause and fence it again",
+                                 node, storages.n - done.n, storages.n);
+        return r;
+}
+
+/* --- unfence */
+
+static int check_rebooted(const Roster *roster, const char *node, struct storaged_error *err)
+{
+        const char *then = json_get_string(json_get(roster->fenced, node), "boot"),
+                   *now = roster_get_text(roster, node, "boot");
+
+        if (!fenced_has(roster->fenced, node))
+                return error_set(err, -EBUSY,
+                                 "node '%s' was cut off by a separation: use --force only if it can no longer "
+                                 "reach the storages",
+                                 node);
+        if (then && *then && *now && !str_eq(then, now))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "node '%s' has not reported a reboot since it was fenced, and may still have writes "
+                         "pending: reboot it, or use --force if it is powered off",
+                         node);
+}
+
+/* From here on no takeover relies on the fence. */
+static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret, struct storaged_error *err)
+{
+        json_object *record = json_get(roster->records, node);
+        int r = 0;
+
+        json_object_object_foreach (json_get(json_get(roster->fenced, node), "storages"), id, row)
+                if (strlist_adds(ret, id) < 0 || json_add_bool01(row, "fenced", false) < 0 ||
+                    json_add_string(row, "proof", "being unfenced") < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        if (roster_has_watchdog(roster, node) && !roster_is_online(job_get_core(j), node)) {
+                json_object_object_del(record, "watchdog"); /* or it would be fenced again at once */
+                r = job_roster_write_record(j, node, record, err);
+        }
+        return r < 0 ? r : set_state(j, roster, node, "unfencing", err);
+}
+
+static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        size_t n_left = 0;
+        int r;
+
+        if (!json_get(roster->fenced, node)) {
+                job_log(j, "node %s is not fenced", node);
+                return 0;
+        }
+        r = is_forced ? 0 : check_rebooted(roster, node, err);
+        if (r >= 0)
+                r = begin_unfence(j, roster, node, &storages, err);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                bool is_left = cutoff_revert(&(Cutoff) { j, roster, node, storages.items[i], 0 }, &why) < 0;
+
+                job_log(j, "%s: %s%s", storages.items[i], is_left ? "NOT UNFENCED: " : "unfenced",
+                        is_left ? why.text : "");
+                n_left += is_left;
+                r = job_check_stop(j, err);
+        }
+        if (r < 0)
+                return r;
+        if (n_left == 0)
+                json_object_object_del(roster->fenced, node);
+        r = job_roster_save(j, roster, err);
+        if (r >= 0 && n_left > 0)
+                return error_set(err, -EBUSY,
+                                 "node '%s' stays fenced, because %zu of %zu storages failed: remove the cause "
+                                 "and unfence it again",
+                                 node, n_left, storages.n);
+        return r;
+}
+
+/* --- the task */
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        const Core *c = job_get_core(j);
+        const FenceNode *f = data;
+        int r = f ? job_roster_lock(j, &roster, err) : error_set(err, -ENOMEM, "out of memory");
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        if (fenced_has(roster.fenced, c->node))
+                return error_set(err, -EBUSY, "node '%s' is fenced itself: run this on another node", c->node);
+        if (!strlist_has(&roster.nodes, f->node) && !(f->work >= FENCE_NODE_UNDO && json_get(roster.fenced, f->node)))
+                return error_set(err, -ENOENT, "no such node '%s': `pvesm fence-status` lists the nodes", f->node);
+        if (f->work == FENCE_NODE_LOST && !fenced_has(roster.fenced, f->node) &&
+            (roster_is_online(c, f->node) || !roster_has_watchdog(&roster, f->node))) {
+                job_log(j, "node %s no longer needs to be fenced", f->node);
+                return 0;
+        }
+        r = job_read_config(j, err);
+        if (r < 0)
+                return r;
+        return f->work >= FENCE_NODE_UNDO ? unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err)
+                                          : fence(j, &roster, f->node, err);
+}
+
+void fence_node_begin(Core *c, enum fence_node_work work, const char *node, const char *user, reply_fn fn,
+                      void *userdata)
+{
+        FenceNode *f = malloc(sizeof(*f) + strlen(node) + 1);
+        JobSpec spec = { .name = work >= FENCE_NODE_UNDO ? "unfence" : "fence",
+                         .id = node,
+                         .has_task = true,
+                         .is_sync = work == FENCE_NODE_LOST,
+                         .user = user,
+                         .run = run,
+                         .data = f,
+                         .free_data = free };
+
+        if (f) {
+                f->work = work;
+                memcpy(f->node, node, strlen(node) + 1);
+        }
+        job_begin(c, &spec, fn, userdata);
+}
+
+/* --- the state */
+
+static int add_rows(json_object *rows, json_object *to)
+{
+        json_object_object_foreach (rows, id, row) {
+                json_object_object_del(row, "params");
+                json_object_object_del(row, "place");
+                if (json_add_string(row, "storage", id) < 0 || json_push(to, json_object_get(row)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int add_node(const Roster *roster, const char *node, json_object *to)
+{
+        AUTO_JSON *o = json_object_new_object(), *rows = json_object_new_array();
+        json_object *entry = json_get(roster->fenced, node);
+
+        if ((entry && add_rows(json_get(entry, "storages"), rows) < 0) || json_add_string(o, "node", node) < 0 ||
+            json_add_string(o, "state", entry ? json_get_string(entry, "state") : "unfenced") < 0 ||
+            json_add_string(o, "addresses", roster_get_text(roster, node, "addresses")) < 0 ||
+            json_add_bool01(o, "watchdog", roster_has_watchdog(roster, node)) < 0 ||
+            json_add_new(o, "storages", TAKE(rows)) < 0)
+                return -ENOMEM;
+        return json_push(to, TAKE(o));
+}
+
+static int query(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *o = json_object_new_object(), *nodes = json_object_new_array();
+        int r = job_roster_load(j, &roster, err);
+
+        (void) data;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; r >= 0 && i < roster.nodes.n; i++)
+                r = add_node(&roster, roster.nodes.items[i], nodes);
+        json_object_object_foreach (roster.fenced, node, entry)
+                if (r >= 0 && entry && !strlist_has(&roster.nodes, node))
+                        r = add_node(&roster, node, nodes);
+        if (r < 0 || json_add_string(o, "mode", roster.options.is_automatic ? "auto" : "manual") < 0 ||
+            json_add_text(o, "error", roster.options.error) < 0 || json_add_new(o, "nodes", TAKE(nodes)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = TAKE(o);
+        return 0;
+}
+
+void fence_node_query(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "fencestatus", .id = "cluster", .run = query }, fn, userdata);
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* `pvesm fence` and `pvesm unfence`: one node and all shared storages. */
+#include "core/core.h"
+
+enum fence_node_work {
+        FENCE_NODE,
+        FENCE_NODE_LOST, /* automatically: only if it is still offline */
+        FENCE_NODE_UNDO,
+        FENCE_NODE_UNDO_FORCED, /* although it has not rebooted */
+};
+
+/* The reply is a UPID; with FENCE_NODE_LOST it comes when the task has ended. */
+void fence_node_begin(Core *c, enum fence_node_work work, const char *node, const char *user, reply_fn fn,
+                      void *userdata);
+/* The reply of GET /cluster/fence. */
+void fence_node_query(Core *c, reply_fn fn, void *userdata);

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A dead node can't be asked for its addresses, so each node keeps a record of them. */
+#include "core/fencing/roster.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <inttypes.h>
+#include <net/if.h>
+#include <netdb.h>
+
+#include "base/clock.h"
+#include "base/parse.h"
+#include "cluster/membership.h"
+#include "core/volume/lease.h"
+#include "wire/datacenter.h"
+
+#define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
+#define OPTIONS_MAX 65536
+#define LVM_KEY UINT64_C(0x1000000000000000)
+#define FIRST_GENERATION UINT64_C(0x10000)
+
+/* --- cluster.cfg */
+
+static bool take_seconds(const char *text, int64_t min, unsigned *ret)
+{
+        int64_t n = 0;
+
+        if (parse_i64(text, &n) < 0 || n < min || n > 3600)
+                return false;
+        *ret = (unsigned) n;
+        return true;
+}
+
+/* NULL, or what to use instead. */
+static const char *take_option(FencingOptions *o, const char *key, const char *value)
+{
+        const char *number = str_skip(value, "/dev/watchdog");
+
+        if (str_eq(key, "fencing")) {
+                o->is_automatic = str_eq(value, "auto");
+                return o->is_automatic || str_eq(value, "manual") ? NULL : "manual or auto";
+        }
+        if (str_eq(key, "fence-delay"))
+                return take_seconds(value, 1, &o->delay_s) ? NULL : "1 to 3600 seconds";
+        if (str_eq(key, "watchdog-timeout"))
+                return take_seconds(value, 10, &o->watchdog_s) ? NULL : "10 to 3600 seconds";
+        if (!str_eq(key, "watchdog"))
+                return NULL; /* it may be from a newer release */
+        if (!number || strlen(number) > 2 || number[strspn(number, "0123456789")])
+                return "/dev/watchdog or /dev/watchdogN";
+        (void) snprintf(o->watchdog, sizeof(o->watchdog), "%s", value);
+        return NULL;
+}
+
+static int load_options(const Paths *p, FencingOptions *o)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        AUTO_JSON *lines = NULL;
+        size_t len = 0;
+        int r = str_printf(&path, "%s/cluster.cfg", p->cluster);
+
+        *o = (FencingOptions) { .delay_s = 20, .watchdog_s = 60, .watchdog = "/dev/watchdog" };
+        if (r >= 0)
+                r = fs_read_file(path, OPTIONS_MAX, &text, &len);
+        if (r >= 0)
+                r = datacenter_parse(text, len, &lines);
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        json_object_object_foreach (lines, key, item) {
+                const char *value = json_object_get_string(item), *remedy = take_option(o, key, value);
+                char shown[64];
+
+                if (remedy)
+                        (void) snprintf(o->error, sizeof(o->error), "cluster.cfg: invalid %.32s '%s': use %s", key,
+                                        str_show(value, strlen(value), shown, sizeof(shown)), remedy);
+        }
+        o->is_automatic &= !o->error[0];
+        return 0;
+}
+
+/* --- loading and saving */
+
+static int record_path(const Paths *p, const char *node, char **ret)
+{
+        return str_printf(ret, "%s/" FENCED_DIR "/node-%s.json", p->cluster, node);
+}
+
+/* A damaged record counts as missing, and its node replaces it. */
+static int load_records(const Paths *p, Roster *r)
+{
+        r->records = json_object_new_object();
+        for (size_t i = 0; i < r->nodes.n; i++) {
+                AUTO(freep) char *path = NULL;
+                json_object *record = NULL;
+                int e = record_path(p, r->nodes.items[i], &path);
+
+                if (e >= 0)
+                        e = record_read(path, &record);
+                if (e >= 0)
+                        e = json_add(r->records, r->nodes.items[i], record);
+                if (e < 0 && e != -ENOENT && e != -EBADMSG)
+                        return e;
+        }
+        return 0;
+}
+
+static int load(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *nodes = NULL, *ids = NULL;
+        Roster *r = data;
+        int e = 0;
+
+        if (str_printf(&nodes, "%s/nodes", c->paths.cluster) < 0 ||
+            str_printf(&ids, "%s/storaged/host-ids", c->paths.priv) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!r->is_cluster) {
+                e = fs_list_dir(nodes, &r->nodes);
+                strlist_sort(&r->nodes);
+        }
+        if (e >= 0 || e == -ENOENT)
+                e = record_read(ids, &r->host_ids);
+        if (e >= 0 || e == -ENOENT)
+                e = load_records(&c->paths, r);
+        if (e >= 0)
+                e = load_options(&c->paths, &r->options);
+        if (e < 0)
+                return error_set(err, e, "can't read the records of fencing in %s: %s", c->paths.cluster,
+                                 fs_strerror(e));
+        return fenced_load(&c->paths, &r->fenced, err);
+}
+
+int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        if (c->is_stopping) /* a file system that hangs must not delay the stop */
+                return error_set(err, -ECANCELED, "storaged is stopping");
+        ret->is_cluster = membership_is_cluster(c->members);
+        for (size_t i = 0; ret->is_cluster && i < n; i++)
+                if (strlist_adds(&ret->nodes, members[i].name) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return job_aside(j, load, ret, err);
+}
+
+int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err)
+{
+        int r = job_lock(j, "storaged-fence", false, LOCK_WAIT_USEC, &ret->lock, err);
+
+        return r < 0 ? r : job_roster_load(j, ret, err);
+}
+
+void roster_deinit(Roster *r)
+{
+        if (r->lock)
+                (void) cluster_lock_release(r->lock);
+        strlist_deinit(&r->nodes);
+        json_object_put(r->fenced);
+        json_object_put(r->records);
+        json_object_put(r->host_ids);
+}
+
+typedef struct Saving {
+        const char *path;
+        json_object *content;
+        const Fence *fence;
+} Saving;
+
+static int save(Core *c, void *data, struct storaged_error *err)
+{
+        const Saving *s = data;
+        int r = record_write(s->path, s->content, s->fence);
+
+        (void) c;
+        return r < 0 ? error_set(err, r, "can't write %s: %s", s->path, fs_strerror(r)) : 0;
+}
+
+int job_roster_save(Job *j, const Roster *r, struct storaged_error *err)
+{
+        AUTO(fence_deinit) Fence fence = { 0 };
+        AUTO_JSON *file = json_object_new_object();
+        AUTO(freep) char *path = NULL;
+        int e;
+
+        if (json_add_int(file, "version", 1) < 0 || json_add(file, "nodes", json_object_get(r->fenced)) < 0 ||
+            str_printf(&path, "%s/" FENCED_FILE, job_get_core(j)->paths.cluster) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        e = cluster_lock_prove(r->lock, &fence, err);
+        return e < 0 ? e : job_aside(j, save, &(Saving) { path, file, &fence }, err);
+}
+
+int roster_write_record(const Paths *p, const char *node, json_object *record)
+{
+        AUTO(freep) char *path = NULL;
+
+        return record_path(p, node, &path) < 0 ? -ENOMEM : record_write(path, record, FENCE_NONE);
+}
+
+int job_roster_write_record(Job *j, const char *node, json_object *record, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+
+        if (record_path(&job_get_core(j)->paths, node, &path) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_aside(j, save, &(Saving) { path, record, FENCE_NONE }, err);
+}
+
+/* --- questions */
+
+/* As in lvmpersist(8): with sanlock a generation and the host id, otherwise just a number for the host. */
+const char *roster_get_key(const Roster *r, const Core *c, const char *node, char ret[static ROSTER_KEY_SIZE])
+{
+        const Member *m = membership_find(c->members, node);
+        uint64_t host_id = json_get_uint(r->host_ids, node, 0);
+        uint64_t number = host_id ? FIRST_GENERATION | host_id : m ? m->id : 0;
+
+        ret[0] = '\0';
+        if (number)
+                (void) snprintf(ret, ROSTER_KEY_SIZE, "0x%016" PRIx64, LVM_KEY | number);
+        return ret;
+}
+
+const char *roster_get_text(const Roster *r, const char *node, const char *key)
+{
+        const char *text = json_get_string(json_get(r->records, node), key);
+
+        return text ? text : "";
+}
+
+bool roster_has_watchdog(const Roster *r, const char *node)
+{
+        return json_get_int(json_get(r->records, node), "watchdog", 0) == 1;
+}
+
+bool roster_is_out(const Roster *r, const char *node, const char *storage)
+{
+        return fenced_has(r->fenced, node) || fenced_get_row(r->fenced, node, storage);
+}
+
+bool roster_is_online(const Core *c, const char *node)
+{
+        const Member *m = membership_find(c->members, node);
+
+        return str_eq(node, c->node) || (m && m->is_online);
+}
+
+/* --- this node's record */
+
+/* All but loopback and link-local ones, which don't identify a machine. */
+static int list_addresses(StrList *ret)
+{
+        struct ifaddrs *all = NULL;
+        int r = 0;
+
+        if (getifaddrs(&all) < 0)
+                return -errno;
+        for (const struct ifaddrs *a = all; r >= 0 && a; a = a->ifa_next) {
+                int family = a->ifa_addr ? a->ifa_addr->sa_family : AF_UNSPEC;
+                socklen_t len = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+                char ip[INET6_ADDRSTRLEN + IF_NAMESIZE];
+
+                if ((family != AF_INET && family != AF_INET6) ||
+                    getnameinfo(a->ifa_addr, len, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST) != 0)
+                        continue;
+                if (!str_skip(ip, "127.") && !str_eq(ip, "::1") && !strchr(ip, '%') && !strlist_has(ret, ip))
+                        r = strlist_adds(ret, ip);
+        }
+        freeifaddrs(all);
+        strlist_sort(ret);
+        return r;
+}
+
+int roster_make_record(bool has_watchdog, json_object **ret)
+{
+        AUTO(strlist_deinit) StrList list = STRLIST_INIT;
+        AUTO(freep) char *boot = NULL, *addresses = NULL;
+        AUTO_JSON *o = json_object_new_object();
+        int r = fs_read_file("/proc/sys/kernel/random/boot_id", ROSTER_BOOT_SIZE, &boot, NULL);
+
+        if (r >= 0)
+                r = list_addresses(&list);
+        if (r < 0)
+                return r;
+        boot[strcspn(boot, "\n")] = '\0';
+        addresses = strlist_join(&list, ",");
+        if (!addresses || json_add_string(o, "boot", boot) < 0 || json_add_string(o, "addresses", addresses) < 0 ||
+            json_add_bool01(o, "watchdog", has_watchdog) < 0)
+                return -ENOMEM;
+        *ret = TAKE(o);
+        return 0;
+}

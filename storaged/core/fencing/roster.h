@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What the cluster directory knows for fencing: the nodes, their addresses and keys, who is fenced, and cluster.cfg. */
+#include "core/job/job.h"
+#include "core/nodes/fenced.h"
+
+#define ROSTER_KEY_SIZE 24
+#define ROSTER_BOOT_SIZE 40
+
+typedef struct FencingOptions {
+        bool is_automatic;
+        unsigned delay_s, watchdog_s;
+        char watchdog[32];
+        char error[256]; /* why cluster.cfg is ignored, or "" */
+} FencingOptions;
+
+typedef struct Roster {
+        ClusterLock *lock;    /* needed to save it; or NULL */
+        bool is_cluster;      /* else `nodes` are the directories in nodes/ */
+        StrList nodes;        /* by their ids */
+        json_object *fenced;  /* core/nodes/fenced.h */
+        json_object *records; /* {NODE: {"boot", "addresses", "watchdog"}}, as each node wrote it */
+        json_object *host_ids;
+        FencingOptions options;
+} Roster;
+
+void roster_deinit(Roster *r);
+int job_roster_load(Job *j, Roster *ret, struct storaged_error *err);
+/* The same under the cluster lock of fencing, which it keeps. */
+int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err);
+/* Writes `fenced`. */
+int job_roster_save(Job *j, const Roster *r, struct storaged_error *err);
+
+/* The node's reservation key; "" if it has none. Returns `ret`. */
+const char *roster_get_key(const Roster *r, const Core *c, const char *node, char ret[static ROSTER_KEY_SIZE]);
+/* A text of the node's record; "" if it has none. */
+const char *roster_get_text(const Roster *r, const char *node, const char *key);
+bool roster_has_watchdog(const Roster *r, const char *node);
+/* Whether the node is fenced, or cut off that storage. */
+bool roster_is_out(const Roster *r, const char *node, const char *storage);
+bool roster_is_online(const Core *c, const char *node);
+
+/* This node's record as it is now. */
+int roster_make_record(bool has_watchdog, json_object **ret);
+/* Blocks. */
+int roster_write_record(const Paths *p, const char *node, json_object *record);
+int job_roster_write_record(Job *j, const char *node, json_object *record, struct storaged_error *err);

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each step gets a worker of its own: the storage's worker may be waiting for a lock of the node that is to be fenced.
+ */
+#include "core/fencing/step.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "core/nodes/everywhere.h"
+#include "core/storage/storage.h"
+#include "wire/json.h"
+
+#define TIMEOUT_USEC (130 * USEC_PER_SEC) /* two calls of an export hook */
+#define TRIAL_TIMEOUT_USEC (45 * USEC_PER_SEC)
+
+bool fencing_step_is_offered(const StorageConfig *s, const char *action)
+{
+        return s && s->type && !s->broken && type_find_action(s->type, action);
+}
+
+static int run_here(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, step->storage);
+        AUTO_JSON *args = json_object_new_object();
+        StorageCall call = { .op = "act",
+                             .args = args,
+                             .fd = -1,
+                             .timeout_usec = str_eq(step->action, "fence-try") ? TRIAL_TIMEOUT_USEC : TIMEOUT_USEC };
+
+        if (!s)
+                return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", step->storage);
+        if (!fencing_step_is_offered(s, step->action))
+                return error_set(err, -EOPNOTSUPP, "storages of type %s can't fence a node", s->type_name);
+        if (json_add_string(args, "action", step->action) < 0 ||
+            (step->params && json_add(args, "params", json_object_get(step->params)) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_worker(j, s->type, s, &call, ret, err);
+}
+
+int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const char *nodes[] = { step->node, NULL };
+        EverywhereCall call = { .nodes = nodes, .method = "POST", .path = "/fence-step" };
+        int r;
+
+        if (str_eq(step->node, job_get_core(j)->node))
+                return run_here(j, step, ret, err);
+        everywhere_add_param(&form, "storage", step->storage);
+        everywhere_add_param(&form, "action", step->action);
+        everywhere_add_param(&form, "params", step->params ? json_text(step->params) : "{}");
+        if (strbuf_error(&form) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        call.form = form.data;
+        r = job_ask(j, &call, &answers, err);
+        if (r >= 0 && ret)
+                *ret = json_object_get(answers.items[0].data);
+        return r;
+}
+
+static int run_for_other(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const FencingStep step = { .storage = json_get_string(data, "storage"),
+                                   .action = json_get_string(data, "action"),
+                                   .params = json_get(data, "params") };
+
+        return data ? run_here(j, &step, ret, err) : error_set(err, -ENOMEM, "out of memory");
+}
+
+static void free_copy(void *data)
+{
+        json_object_put(data);
+}
+
+void fencing_step_run(Core *c, const FencingStep *step, reply_fn fn, void *userdata)
+{
+        JobSpec spec = { .name = "fencestep", .id = step->storage, .run = run_for_other, .free_data = free_copy };
+        AUTO_JSON *copy = json_object_new_object();
+
+        if (json_add_string(copy, "storage", step->storage) >= 0 &&
+            json_add_string(copy, "action", step->action) >= 0 &&
+            json_add(copy, "params", json_object_get(step->params)) >= 0)
+                spec.data = TAKE(copy);
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,400 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Three duties, each a job that events start and that is repeated after a failure. They are separate because each may
+ * wait for a long time: a dead SAN must not keep a node from noticing that it is fenced. Without a shared storage that
+ * can fence, nothing runs.
+ */
+#include "core/fencing/upkeep.h"
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <sys/socket.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/fencing/fence-node.h"
+#include "core/fencing/roster.h"
+#include "core/fencing/step.h"
+#include "core/fencing/watchdog.h"
+#include "core/monitor/timer.h"
+#include "host/uevents.h"
+
+#define RETRY_USEC (5 * USEC_PER_SEC)
+#define RETRY_MAX_USEC (320 * USEC_PER_SEC)
+
+typedef struct Fencing Fencing;
+
+typedef struct Duty {
+        Fencing *fencing;
+        const char *id;
+        int (*run)(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err);
+        sd_event_source *timer;
+        uint64_t retry_usec; /* 0: the last run succeeded */
+        bool is_running, is_wanted;
+} Duty;
+
+struct Fencing {
+        Core *core;
+        Duty record, keys, losses;
+        FencingOptions options;
+        Watchdog *watchdog;
+        bool is_recorded;    /* the cluster has this node's present record */
+        json_object *fenced; /* as it was read last */
+        char key[ROSTER_KEY_SIZE];
+        Uevents *paths;
+        sd_event_source *addresses;
+};
+
+/* --- duties */
+
+static void duty_want(Duty *d, uint64_t usec);
+
+static int duty_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        Duty *d = data;
+        int r = job_roster_load(j, &roster, err);
+
+        (void) ret;
+        if (r >= 0)
+                r = job_check_stop(j, err);
+        return r < 0 ? r : d->run(j, d->fencing, &roster, err);
+}
+
+static void on_duty_done(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Duty *d = userdata;
+
+        (void) reply;
+        d->is_running = false;
+        if (err && err->code != -ECANCELED && d->retry_usec == 0)
+                log_warning("fencing: %s", err->text);
+        if (!err)
+                d->retry_usec = 0;
+        else if (d->retry_usec < RETRY_MAX_USEC)
+                d->retry_usec = d->retry_usec ? 2 * d->retry_usec : RETRY_USEC;
+        if (err || d->is_wanted)
+                duty_want(d, d->is_wanted ? 0 : d->retry_usec);
+}
+
+static int on_duty_due(sd_event_source *timer, uint64_t usec, void *userdata)
+{
+        Duty *d = userdata;
+
+        (void) timer;
+        (void) usec;
+        d->is_wanted = d->is_running;
+        if (d->is_running)
+                return 0;
+        d->is_running = true;
+        job_begin(d->fencing->core, &(JobSpec) { .name = "fencing", .id = d->id, .run = duty_run, .data = d },
+                  on_duty_done, d);
+        return 0;
+}
+
+static void duty_want(Duty *d, uint64_t usec)
+{
+        if (!d->fencing->core->is_stopping)
+                timer_arm(d->fencing->core->event, &d->timer, usec, on_duty_due, d);
+}
+
+static bool has_fences(const Fencing *f)
+{
+        return f->fenced && json_object_object_length(f->fenced) > 0;
+}
+
+/* --- the key on the LUNs */
+
+static int act(Job *j, const Fencing *f, const char *storage, const char *action, bool is_admitted,
+               struct storaged_error *err)
+{
+        AUTO_JSON *params = json_object_new_object();
+
+        if (json_add_string(params, "key", f->key) < 0 ||
+            json_add_string(params, "admitted", is_admitted ? "1" : "0") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_fencing_step(j, &(FencingStep) { f->core->node, storage, action, params }, NULL, err);
+}
+
+static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *storage, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster current = { 0 };
+        int r;
+
+        if (roster_is_out(roster, f->core->node, storage))
+                return 0;
+        r = act(j, f, storage, "fence-register", false, err);
+        if (!has_fences(f) || r == -ENOTBLK || r == -EOPNOTSUPP)
+                return 0; /* nothing depends on the key */
+        if (r != -ESHUTDOWN)
+                return r;
+        /* Our copy of the record may be from before we were fenced. With the lock it is current, and stays so. */
+        r = job_roster_lock(j, &current, err);
+        if (r < 0 || roster_is_out(&current, f->core->node, storage))
+                return r;
+        return act(j, f, storage, "fence-register", true, err);
+}
+
+static int keep_keys(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        const Config *config = f->core->config;
+        int r = 0;
+
+        for (size_t i = 0; f->key[0] && i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+
+                if (s->is_shared && fencing_step_is_offered(s, "fence-register") &&
+                    (has_fences(f) || storage_config_is_enabled_on(s, f->core->node)) &&
+                    strlist_adds(&storages, s->id) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        for (size_t i = 0; r != -ECANCELED && i < storages.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (keep_key(j, f, roster, storages.items[i], &why) < 0)
+                        r = error_set(err, why.code, "storage '%s': %.900s", storages.items[i], why.text);
+        }
+        return r;
+}
+
+static void on_uevent(void *userdata, const Uevent *e)
+{
+        Fencing *f = userdata;
+
+        /* A map changes when it gets a new path. */
+        if (!e || (str_skip(e->name, "dm-") && str_eq(e->action, "change") && !str_eq(e->dm_action, "PATH_FAILED")) ||
+            (str_skip(e->name, "sd") && str_eq(e->action, "add")))
+                duty_want(&f->keys, 0);
+}
+
+/* The LVM plugin registers the key in this file when it starts a group's locks. `key` "": none. */
+static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r;
+
+        if (f->fenced && str_eq(key, f->key))
+                return 0;
+        r = str_printf(&path, "%s/reservation-key", f->core->paths.run);
+        if (r >= 0)
+                r = *key ? fs_write_atomic(path, key, strlen(key), 0600) : fs_unlink(path);
+        if (r < 0)
+                return error_set(err, r, "can't write %s/reservation-key: %s", f->core->paths.run, strerror(-r));
+        (void) snprintf(f->key, sizeof(f->key), "%s", key);
+        if (*key)
+                duty_want(&f->keys, 0);
+        return 0;
+}
+
+/* Paths matter only while a LUN may be reserved: before that, all nodes register again. */
+static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        const Core *c = f->core;
+        char key[ROSTER_KEY_SIZE];
+        bool had_fences = has_fences(f), was_out = json_get(f->fenced, c->node);
+        int r = publish_key(f, fenced_has(roster->fenced, c->node) ? "" : roster_get_key(roster, c, c->node, key), err);
+
+        json_object_put(f->fenced);
+        f->fenced = json_object_get(roster->fenced);
+        if (had_fences != has_fences(f) || was_out || f->keys.retry_usec > 0)
+                duty_want(&f->keys, 0);
+        if (!has_fences(f))
+                f->paths = uevents_free(f->paths);
+        else if (r >= 0 && !f->paths)
+                r = uevents_new(&f->paths, c->event, on_uevent, f, err);
+        return r;
+}
+
+/* --- the record and the watchdog */
+
+static int on_address(sd_event_source *source, int fd, uint32_t events, void *userdata)
+{
+        char byte;
+
+        (void) source;
+        (void) events;
+        (void) recv(fd, &byte, 1, MSG_DONTWAIT); /* drops the rest of the message */
+        fencing_look(userdata);
+        return 0;
+}
+
+static int watch_addresses(Fencing *f)
+{
+        const struct sockaddr_nl groups = { .nl_family = AF_NETLINK,
+                                            .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR };
+        AUTO(closep) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+        int r;
+
+        if (fd < 0 || bind(fd, (const struct sockaddr *) &groups, sizeof(groups)) < 0)
+                return -errno;
+        r = sd_event_add_io(f->core->event, &f->addresses, fd, EPOLLIN, on_address, f->core);
+        if (r < 0)
+                return r;
+        (void) TAKE_FD(fd);
+        return sd_event_source_set_io_fd_own(f->addresses, true);
+}
+
+/* It is armed only with quorum, so that a node that boots alone is not reset again and again. */
+static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, struct storaged_error *err)
+{
+        json_object *entry = json_get(roster->fenced, f->core->node);
+        const FencingOptions *o = &roster->options;
+        bool is_wanted = o->is_automatic && roster->is_cluster;
+        int r = 0;
+
+        if (o->error[0] && !str_eq(o->error, f->options.error))
+                log_error("%s; nodes are not fenced automatically", o->error);
+        if (!is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s)
+                f->watchdog = watchdog_free(f->watchdog);
+        f->options = *o;
+        if (is_wanted && !f->watchdog && membership_is_quorate(f->core->members))
+                r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
+        if (f->watchdog)
+                watchdog_set_fenced(f->watchdog, fenced_has(roster->fenced, f->core->node) &&
+                                                         str_eq(json_get_string(entry, "boot"), boot));
+        return r;
+}
+
+static int keep_record(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+        const Core *c = f->core;
+        bool is_member = strlist_has(&roster->nodes, c->node), is_quorate = membership_is_quorate(c->members);
+        int armed, r = is_member && !f->addresses ? watch_addresses(f) : 0;
+
+        if (r >= 0)
+                r = roster_make_record(false, &record);
+        if (r < 0)
+                return error_set(err, r, "can't read this node's addresses: %s", strerror(-r));
+        armed = keep_watchdog(f, roster, json_get_string(record, "boot"), err);
+        if (f->options.is_automatic)
+                duty_want(&f->losses, 0);
+        r = follow_fences(f, roster, err);
+        if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && is_member && is_quorate && !json_object_equal(record, json_get(roster->records, c->node))) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (job_roster_write_record(j, c->node, record, &why) < 0)
+                        return error_set(err, why.code, "%s", why.text);
+        }
+        f->is_recorded = r >= 0 && is_quorate && is_member && roster->is_cluster;
+        return r < 0 ? r : armed;
+}
+
+/* --- lost nodes */
+
+/* Of the nodes whose storaged is known to run, the one with the lowest id fences. */
+static bool is_in_charge(const Core *c, const Roster *roster)
+{
+        for (size_t i = 0; membership_is_quorate(c->members) && i < roster->nodes.n; i++) {
+                const char *node = roster->nodes.items[i];
+
+                if (roster_is_online(c, node) && roster_has_watchdog(roster, node) && !fenced_has(roster->fenced, node))
+                        return str_eq(node, c->node);
+        }
+        return false;
+}
+
+/* A node that was shut down has disarmed its watchdog, and is not lost. */
+static int fence_lost(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; roster->options.is_automatic && is_in_charge(f->core, roster) && i < roster->nodes.n; i++) {
+                const char *node = roster->nodes.items[i],
+                           *state = json_get_string(json_get(roster->fenced, node), "state");
+                const Member *m = membership_find(f->core->members, node);
+                uint64_t due, now = now_usec();
+                JobCall *call;
+
+                if (!m || m->is_online || !m->gone_usec || !roster_has_watchdog(roster, node) ||
+                    (state && !str_eq(state, "fencing")))
+                        continue;
+                due = m->gone_usec + roster->options.delay_s * USEC_PER_SEC;
+                if (due > now) {
+                        duty_want(&f->losses, due - now);
+                        continue;
+                }
+                call = job_call_new(j, err, "fencing node %s", node);
+                if (!call)
+                        return err->code;
+                fence_node_begin(f->core, FENCE_NODE_LOST, node, NULL, job_call_on_reply, call);
+                r = job_call_wait(call, NULL, NULL, NULL, err);
+        }
+        return r;
+}
+
+/* --- events */
+
+void fencing_look(Core *c)
+{
+        bool is_needed;
+
+        if (!c->fencing || c->is_stopping)
+                return;
+        is_needed = c->fencing->watchdog;
+        for (size_t i = 0; !is_needed && i < c->config->n_storages; i++)
+                is_needed =
+                        c->config->storages[i]->is_shared && fencing_step_is_offered(c->config->storages[i], "fence");
+        if (is_needed)
+                duty_want(&c->fencing->record, 0);
+}
+
+/* The cluster file system is slow just now, so it is read only if something depends on the members. */
+void fencing_on_members(Core *c)
+{
+        const Fencing *f = c->fencing;
+
+        if (f && (!f->is_recorded || f->record.retry_usec > 0 || f->options.is_automatic || has_fences(f)))
+                fencing_look(c);
+}
+
+void fencing_on_file(Core *c, const char *path)
+{
+        if (!path || str_eq(path, "cluster.cfg") || str_skip(path, FENCED_DIR) ||
+            str_eq(path, "priv/storaged/host-ids"))
+                fencing_look(c);
+}
+
+bool fencing_is_automatic(const Core *c)
+{
+        return c->fencing && c->fencing->options.is_automatic;
+}
+
+int fencing_open(Core *c)
+{
+        Fencing *f = malloc(sizeof(*f));
+
+        if (!f)
+                return -ENOMEM;
+        *f = (Fencing) { .core = c,
+                         .record = { f, "record", keep_record },
+                         .keys = { f, "keys", keep_keys },
+                         .losses = { f, "losses", fence_lost } };
+        c->fencing = f;
+        fencing_look(c);
+        return 0;
+}
+
+void fencing_close(Core *c)
+{
+        Fencing *f = TAKE(c->fencing);
+        AUTO_JSON *record = NULL;
+
+        if (!f)
+                return;
+        if (f->watchdog &&
+            (roster_make_record(false, &record) < 0 || roster_write_record(&c->paths, c->node, record) < 0))
+                log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
+        (void) watchdog_free(f->watchdog);
+        (void) sd_event_source_disable_unref(f->record.timer);
+        (void) sd_event_source_disable_unref(f->keys.timer);
+        (void) sd_event_source_disable_unref(f->losses.timer);
+        (void) sd_event_source_disable_unref(f->addresses);
+        (void) uevents_free(f->paths);
+        json_object_put(f->fenced);
+        free(f);
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* A watchdog device that resets this node when it is fenced, stays without quorum, or when storaged hangs. */
+#include "core/core.h"
+
+typedef struct Watchdog Watchdog;
+
+/* Arms it. `device` is below the root directory. */
+int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s, struct storaged_error *err);
+/* Disarms it, unless this node is fenced. */
+Watchdog *watchdog_free(Watchdog *w);
+void watchdog_set_fenced(Watchdog *w, bool is_fenced);

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The record of fenced nodes, which core/fencing writes:
+ *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "storages": {ID: ROW}}}}
+ * `state` is fencing, incomplete, fenced or unfencing; or separated, if it was cut off single storages.
+ * ROW is {"fenced", "method", "proof", "place", "params"}; it has `params` once the storage may have been changed.
+ */
+#include "base/paths.h"
+#include "wire/json.h"
+
+#include <storaged/error.h>
+
+#define FENCED_DIR "priv/storaged/fencing"
+#define FENCED_FILE FENCED_DIR "/state.json"
+
+/* Reads its member "nodes"; empty without a file. Blocks. */
+int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);
+/* Whether `pvesm fence` was run for the node, with whatever result. */
+bool fenced_has(json_object *nodes, const char *node);
+/* Borrowed, or NULL. */
+json_object *fenced_get_row(json_object *nodes, const char *node, const char *storage);
