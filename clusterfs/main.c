@@ -28,6 +28,7 @@
 #include "clusterfs/frame.h"
 #include "clusterfs/fusefs.h"
 #include "clusterfs/handover.h"
+#include "clusterfs/import.h"
 #include "clusterfs/notify.h"
 #include "clusterfs/status.h"
 
@@ -397,6 +398,22 @@ static bool is_leaving(const Options *o)
         return str_printf(&path, "%s/local", o->state) >= 0 && fs_exists(path) > 0;
 }
 
+/* If <state>/import exists, the files below the mount point are taken over. The mark goes once they are stored. */
+static int import_mount_point(Daemon *d, struct storaged_error *err)
+{
+        AUTO(freep) char *mark = NULL;
+        int r = str_printf(&mark, "%s/import", d->options.state);
+
+        if (r < 0 || fs_exists(mark) <= 0)
+                return r;
+        r = import_directory(d->engine, d->options.mount, err);
+        while (r >= 0 && (r = engine_can_store(d->engine)) >= 0 && !engine_is_idle(d->engine))
+                r = sd_event_run(d->event, USEC_PER_SEC);
+        if (r >= 0)
+                r = fs_unlink(mark);
+        return r < 0 ? r : fs_fsync_dir_of(mark);
+}
+
 /*
  * The engine starts in local mode to see what the tree holds. It changes to cluster mode if there is the corosync.conf
  * of a cluster, in the tree or as Corosync's own.
@@ -408,6 +425,8 @@ static int start_engine(Daemon *d, struct storaged_error *err)
         bool in_tree;
         int r = new_engine(d, true, err);
 
+        if (r >= 0)
+                r = import_mount_point(d, err);
         if (r < 0)
                 return r;
         if (is_leaving(&d->options)) {
