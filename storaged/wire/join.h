@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* How the secrets of a join travel. The caller frees all results. */
+#include <storaged/error.h>
+
+#include "wire/json.h"
+
+/* NULL: out of memory. */
+char *join_encode_base64(const void *data, size_t len);
+/* Appends the bytes. -EINVAL, -ENOMEM. */
+int join_decode_base64(const char *text, StrBuf *ret);
+
+/* A token is Base64 of {"address", "port", "fingerprint", "cluster", "secret"}, all strings. */
+int join_parse_token(const char *text, json_object **ret, struct storaged_error *err);
+
+/* Corosync's key as Proxmox VE sends it: a string with one character from U+0000 to U+00FF for each byte. */
+json_object *join_key_to_json(const void *key, size_t len);
+int join_key_from_json(json_object *string, StrBuf *ret);

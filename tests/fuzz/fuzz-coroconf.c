@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Any bytes as corosync.conf, a link, a token or a key. What is written reads back the same. */
+#include <assert.h>
+
+#include "wire/coroconf.h"
+#include "wire/join.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+        AUTO(freep)
+        char *text = strndup((const char *) data, size), *encoded = join_encode_base64(data, size), *written = NULL;
+        AUTO_JSON *key = join_key_to_json(data, size), *raw = json_object_new_string(text);
+        AUTO_JSON *conf = NULL, *again = NULL, *token = NULL;
+        AUTO(strbuf_deinit) StrBuf bytes = STRBUF_INIT;
+        CoroLink link;
+
+        assert(join_key_from_json(key, &bytes) == 0 && bytes.len == size);
+        assert(size == 0 || memcmp(bytes.data, data, size) == 0);
+        (void) join_key_from_json(raw, &bytes);
+        (void) join_decode_base64(text, &bytes);
+        (void) join_parse_token(encoded, &token, NULL);
+        if (coroconf_parse_link("link0", text, &link, NULL) == 0)
+                assert(!strpbrk(link.address, "{} \n"));
+        if (coroconf_parse(text, &conf, NULL) < 0)
+                return 0;
+        (void) coroconf_verify(conf, NULL);
+        written = coroconf_format(conf);
+        assert(coroconf_parse(written, &again, NULL) == 0 && json_object_equal(conf, again));
+        return 0;
+}
