@@ -58,6 +58,7 @@ static const ParamSpec path_params[] = {
         { .name = "pool", .flags = PARAM_REQUIRED, .max_length = 128, .description = "Name of a Ceph pool." },
         { .name = "alarm", .flags = PARAM_REQUIRED, .max_length = 512, .description = "Id of an alarm." },
         { .name = "name", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of a notification target." },
+        { "link", PARAM_INTEGER, PARAM_REQUIRED, 0, 7, .description = "Number of a link of Corosync." },
         { .name = "osdid", .flags = PARAM_REQUIRED, .max_length = 16, .description = "Number of an OSD." },
         { .name = "flag", .flags = PARAM_REQUIRED, .max_length = 64, .description = "A flag of the OSD map." },
         { .name = "token",

@@ -32,6 +32,7 @@
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/members/renewal.h"
+#include "core/members/entry.h"
 #include "core/monitor/monitor.h"
 #include "core/move/move.h"
 #include "core/nodes/https-cert.h"
@@ -510,6 +511,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         r = watch(c, err);
         if (r < 0)
                 return r;
+        entry_resume(c);
         if (c->is_late)
                 config_read_later(c);
         *ret = TAKE(c);

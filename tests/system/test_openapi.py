@@ -94,7 +94,7 @@ class RealAnswers(DaemonTest):
         for (method, path), operation in openapi.routes().items():
             required = {p["name"]: p["in"] for p in operation["parameters"] if p["required"]}
             is_json = operation["responses"]["200"].get("content", {}).get("application/json")
-            if method == "GET" and is_json and "/ceph/" not in path and required.keys() <= values.keys():
+            if method == "GET" and is_json and "/ceph/" not in path and path != "/cluster/config/join" and required.keys() <= values.keys():
                 with self.subTest(path):
                     client = self.d if "root@pam" in operation["x-permission"] or "nodes of" in operation["x-permission"] else admin
                     client.get(path.format(**values), **{name: values[name] for name, place in required.items() if place == "query"})

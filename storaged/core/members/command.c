@@ -49,10 +49,14 @@ void member_begin(Core *c, const MemberCommand *command, json_object *args, cons
                          .has_task = command->has_task,
                          .is_sync = command->is_sync,
                          .user = user,
+                         .lock = command->lock,
+                         .lock_wait_usec = LOCK_WAIT_USEC,
                          .run = call_run,
                          .free_data = call_free };
         int r = call && args ? 0 : out_of_memory(&err);
 
+        if (r >= 0 && command->check)
+                r = command->check(args, &err);
         if (r >= 0 && command->is_change)
                 r = services_check(c, &err);
         if (r < 0) {
@@ -71,7 +75,7 @@ bool member_get_flag(json_object *args, const char *name)
         return parse_bool(json_get_string(args, name) ?: "0", &value) >= 0 && value;
 }
 
-void member_add_form(StrBuf *form, json_object *args)
+static void add_form(StrBuf *form, json_object *args)
 {
         json_object_object_foreach (args, name, value) {
                 everywhere_add_param(form, name, json_object_get_string(value));
@@ -99,7 +103,7 @@ int job_member_ask(Job *j, const MemberCommand *command, const char *node, json_
                                .here_data = &call };
         int r;
 
-        member_add_form(&form, args);
+        add_form(&form, args);
         if (strbuf_error(&form) < 0)
                 return out_of_memory(err);
         ask.form = form.data;

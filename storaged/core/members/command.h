@@ -4,14 +4,18 @@
 #include "core/job/job.h"
 #include "core/nodes/everywhere.h"
 
+#define JOIN_API_VERSION 1
+
 typedef struct MemberCommand {
         const char *name; /* of its job or task */
         const char *id;   /* the parameter that names its object, or NULL */
         const char *path; /* below /nodes/{node}, if other nodes ask for it with POST */
+        const char *lock; /* JobSpec */
         bool has_task;
         bool is_sync;      /* JobSpec */
         bool is_change;    /* only where storaged manages the cluster's services */
         bool is_exclusive; /* one at a time on this node */
+        int (*check)(json_object *args, struct storaged_error *err); /* before the job begins; or NULL */
         int (*run)(Job *j, json_object *args, json_object **ret, struct storaged_error *err);
 } MemberCommand;
 
@@ -22,10 +26,12 @@ void member_begin(Core *c, const MemberCommand *command, json_object *args, cons
 int job_member_ask(Job *j, const MemberCommand *command, const char *node, json_object *args,
                    struct storaged_error *err);
 bool member_get_flag(json_object *args, const char *name);
-/* Appends all parameters as name=value&… */
-void member_add_form(StrBuf *form, json_object *args);
 
-/* conf-admin.c */
-extern const MemberCommand command_set_votes, command_reload;
-/* qdevice.c */
-extern const MemberCommand command_qdevice_service, command_qdevice_remove;
+extern const MemberCommand command_create, command_join, command_fingerprint, command_token, command_admit;
+extern const MemberCommand command_remove, command_remove_task, command_update_certificates;
+extern const MemberCommand command_set_votes, command_reload, command_expected;
+extern const MemberCommand command_nodes, command_totem, command_join_info, command_quorum;
+extern const MemberCommand command_link_list, command_link_check, command_link_add, command_link_set,
+        command_link_remove;
+extern const MemberCommand command_qdevice_status, command_qdevice_service, command_qdevice_remove;
+extern const MemberCommand command_qdevice_request, command_qdevice_store, command_qdevice_setup;

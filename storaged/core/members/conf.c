@@ -35,6 +35,11 @@ int job_conf_read(Job *j, json_object **ret, struct storaged_error *err)
         return r < 0 ? r : coroconf_parse(text, ret, err);
 }
 
+int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err)
+{
+        return membership_is_cluster(job_get_core(j)->members) ? job_conf_read(j, ret, err) : 0;
+}
+
 int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error *err)
 {
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
@@ -121,9 +126,14 @@ static int confirm(Job *j, json_object *conf, struct storaged_error *err)
                 return error_set(err, r == -ECANCELED ? r : -ETIME,
                                  "corosync.conf version %" PRIu64 " was written, but: %s", version, why.text);
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
-                job_log(j, "corosync.conf version %" PRIu64 ": %s %s", version,
-                        is_online(job_get_core(j), node) ? "confirmed by" : "not received by offline node",
-                        coroconf_get_name(node));
+                if (is_online(job_get_core(j), node))
+                        job_log(j, "corosync.conf version %" PRIu64 ": confirmed by %s", version,
+                                coroconf_get_name(node));
+                else
+                        job_log(j,
+                                "corosync.conf version %" PRIu64 ": %s is offline; copy " FILE_OWN_CONF
+                                " to it before it starts Corosync",
+                                version, coroconf_get_name(node));
         return 0;
 }
 
@@ -189,18 +199,22 @@ typedef struct Votes {
         unsigned votes;
 } Votes;
 
-/*
- * two_node and expected_votes override the sum of the votes: after a change they could make both sides of a split
- * quorate.
- */
+int conf_drop_overrides(json_object *conf)
+{
+        json_object *section = json_get(conf, "quorum");
+
+        if (json_get(section, "expected_votes"))
+                json_object_object_del(section, "expected_votes");
+        /* On a reload, Corosync keeps the old value of a key that is missing. */
+        return json_get(section, "two_node") ? coroconf_set_number(section, "two_node", 0) : 0;
+}
+
 static int recount(const Core *c, json_object *conf, struct storaged_error *err)
 {
-        json_object *node, *quorum = json_get(conf, "quorum");
+        json_object *node;
         uint64_t all = 0, online = 0;
 
-        if (json_get(quorum, "expected_votes"))
-                json_object_object_del(quorum, "expected_votes");
-        if (json_get(quorum, "two_node") && coroconf_set_number(quorum, "two_node", 0) < 0)
+        if (conf_drop_overrides(conf) < 0)
                 return out_of_memory(err);
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
                 all += coroconf_get_votes(node);

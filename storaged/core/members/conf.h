@@ -11,6 +11,8 @@ typedef int (*conf_edit_fn)(Job *j, json_object *conf, void *data, struct storag
 
 /* The file in the cluster directory; new reference. -ENOENT: this node is not in a cluster. */
 int job_conf_read(Job *j, json_object **ret, struct storaged_error *err);
+/* The same, but without a cluster *ret is untouched. */
+int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err);
 /*
  * Locks, reads and edits the file, raises config_version, verifies and writes it. Then waits until Corosync runs with
  * it on every online node, also if it was unchanged. -ETIME: it was written, but the nodes in `err` do not use it.
@@ -27,3 +29,5 @@ int conf_check_online(const Core *c, json_object *conf, struct storaged_error *e
 int conf_check_no_device(json_object *conf, struct storaged_error *err);
 /* Our own checks, then Corosync's. *ret is the file's text, which the caller frees. */
 int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error *err);
+/* two_node and expected_votes override the sum of the votes: after a change, both sides of a split could be quorate. */
+int conf_drop_overrides(json_object *conf);

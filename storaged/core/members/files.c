@@ -10,7 +10,7 @@
 #include "wire/coroconf.h"
 
 #define FILE_SIZE_MAX (1u << 20)
-#define REMOVE_TIMEOUT_S 60
+#define TIMEOUT_S 60
 
 typedef struct FileAccess {
         const char *path;
@@ -127,5 +127,30 @@ int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err)
         AUTO(freep) char *path = member_path(job_get_core(j), dir);
         const char *argv[] = { "rm", "-rf", "--one-file-system", "--", path, NULL };
 
-        return path ? job_run(j, argv, REMOVE_TIMEOUT_S, NULL, err) : out_of_memory(err);
+        return path ? job_run(j, argv, TIMEOUT_S, NULL, err) : out_of_memory(err);
+}
+
+int job_member_find(Job *j, const char *const *tests, char **ret, struct storaged_error *err)
+{
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        const char *argv[18] = { "find", job_get_core(j)->paths.cluster, "-ignore_readdir_race" };
+        size_t n = 3;
+        int r;
+
+        while (*tests)
+                argv[n++] = *tests++;
+        argv[n++] = "-print0";
+        argv[n] = "-quit";
+        /* A lock that is released while find enters it is still an error, so look again. */
+        for (int tries = 0; tries < 3; tries++) {
+                proc_result_deinit(&result);
+                r = job_run(j, argv, TIMEOUT_S, &result, err);
+                if (r < 0 || result.status == 0)
+                        break;
+        }
+        if (r >= 0 && result.status != 0)
+                return error_set(err, -EIO, "%s", result.last_error);
+        if (r >= 0 && result.out_len > 0)
+                *ret = TAKE(result.out);
+        return r;
 }

@@ -28,3 +28,6 @@ int job_member_write(Job *j, const char *file, const void *data, size_t len, mod
                      struct storaged_error *err);
 /* Removes a file, or a directory with its contents, if it exists. */
 int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err);
+/* The first path in the cluster directory that passes these tests of find(1), at most 12 words; else *ret is untouched.
+ */
+int job_member_find(Job *j, const char *const *tests, char **ret, struct storaged_error *err);

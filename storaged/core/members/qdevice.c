@@ -7,10 +7,59 @@
 
 #include <errno.h>
 
+#include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"
+#include "core/members/runtime.h"
 #include "core/members/services.h"
+
+/* The daemon reports only in this form: "KEY:<tabs>VALUE". */
+static int read_status(Job *j, json_object *status, struct storaged_error *err)
+{
+        static const char *const keys[] = { "Algorithm",  "Echo reply", "Last poll call", "Model",
+                                            "QNetd host", "State",      "Tie-breaker" };
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        int r = job_run(j, (const char *[]) { "corosync-qdevice-tool", "-sv", NULL }, RUNTIME_TIMEOUT_S, &result, err);
+
+        if (r == -ENOENT)
+                return error_set(err, r, "the package corosync-qdevice is missing: install it on all nodes");
+        for (char *rest = result.out; rest;) {
+                char *value = strsep(&rest, "\n");
+                const char *key = strsep(&value, ":");
+
+                for (size_t i = 0; value && i < sizeof(keys) / sizeof(keys[0]); i++)
+                        if (str_eq(key, keys[i]) && json_add_string(status, key, value + strspn(value, " \t")) < 0)
+                                return out_of_memory(err);
+        }
+        return r;
+}
+
+static int show_status(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL, *status = json_object_new_object();
+        int r = job_conf_read_if_any(j, &conf, err);
+
+        (void) args;
+        if (coroconf_get_device(conf))
+                r = read_status(j, status, err);
+        if (r >= 0)
+                *ret = TAKE(status);
+        return r;
+}
+
+const MemberCommand command_qdevice_status = { "qdevice", .run = show_status };
+
+static int check_here(Job *j, bool needs_server, struct storaged_error *err)
+{
+        AUTO_JSON *status = json_object_new_object();
+        int r = read_status(j, status, err);
+
+        if (r >= 0 && needs_server && !str_eq(json_get_string(status, "State"), "Connected"))
+                return error_set(err, -EAGAIN,
+                                 "no connection to corosync-qnetd: check that it runs, and that TCP port 5403 is open");
+        return r;
+}
 
 static int control_here(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
@@ -19,6 +68,8 @@ static int control_here(Job *j, json_object *args, json_object **ret, struct sto
         int r;
 
         (void) ret;
+        if (str_eq(state, "installed") || str_eq(state, "connected"))
+                return check_here(j, str_eq(state, "connected"), err);
         if (str_eq(state, "removed"))
                 return job_member_remove_dir(j, QDEVICE_STORE, err);
         r = job_service(j, is_on ? "enable" : "disable", SERVICE_QDEVICE, err);
@@ -28,7 +79,7 @@ static int control_here(Job *j, json_object *args, json_object **ret, struct sto
 const MemberCommand command_qdevice_service = { "qdevice", .path = "/corosync/qdevice", .is_change = true,
                                                 .run = control_here };
 
-static int control_all(Job *j, const char *state, struct storaged_error *err)
+int job_qdevice_control(Job *j, const char *state, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
 
@@ -46,8 +97,7 @@ static int edit_device(Job *j, json_object *conf, void *device, struct storaged_
         if (!json_object_is_type(quorum, json_type_object))
                 return error_set(err, -EINVAL, "corosync.conf needs one quorum section");
         json_object_object_del(quorum, "device");
-        json_object_object_del(quorum, "expected_votes");
-        if (json_get(quorum, "two_node") && coroconf_set_number(quorum, "two_node", 0) < 0)
+        if (conf_drop_overrides(conf) < 0)
                 return out_of_memory(err);
         if (device && json_add(quorum, "device", json_object_get(device)) < 0)
                 return out_of_memory(err);
@@ -58,7 +108,7 @@ int job_qdevice_enable(Job *j, json_object *device, struct storaged_error *err)
 {
         int r = job_conf_change(j, edit_device, device, err);
 
-        return r < 0 ? r : control_all(j, "started", err);
+        return r < 0 ? r : job_qdevice_control(j, "started", err);
 }
 
 int job_qdevice_disable(Job *j, struct storaged_error *err)
@@ -69,7 +119,7 @@ int job_qdevice_disable(Job *j, struct storaged_error *err)
         if (r >= 0 && coroconf_get_device(conf)) {
                 r = conf_check_online(job_get_core(j), conf, err);
                 if (r >= 0)
-                        r = control_all(j, "stopped", err);
+                        r = job_qdevice_control(j, "stopped", err);
         }
         return r < 0 ? r : job_conf_change(j, edit_device, NULL, err);
 }
@@ -86,7 +136,7 @@ static int remove_device(Job *j, json_object *args, json_object **ret, struct st
                 return error_set(err, -ENOENT, "the cluster has no quorum device");
         job_undo(j);
         r = job_qdevice_disable(j, err);
-        return r < 0 ? r : control_all(j, "removed", err);
+        return r < 0 ? r : job_qdevice_control(j, "removed", err);
 }
 
 const MemberCommand command_qdevice_remove = { "qdeviceremove", .has_task = true, .is_change = true,

@@ -82,7 +82,7 @@ static int code_of(int status)
 }
 
 /* For an invalid parameter, `message` is a fixed phrase and `errors` has the reason. */
-static const char *reason_of(json_object *refusal)
+const char *everywhere_get_reason(json_object *refusal)
 {
         json_object *errors = json_get(refusal, "errors");
 
@@ -104,7 +104,7 @@ static void take_answer(NodeAnswer *answer, int status, const char *body, size_t
                                  status);
                 return;
         }
-        message = reason_of(o);
+        message = everywhere_get_reason(o);
         if (status == 200)
                 answer->data = json_object_get(json_get(o, "data"));
         else

@@ -32,6 +32,8 @@ int everywhere_ask(Core *c, const EverywhereCall *call);
 void everywhere_encode(StrBuf *b, const char *text);
 /* Appends "name=value", encoded, after "&" if it is not the first. */
 void everywhere_add_param(StrBuf *b, const char *name, const char *value);
+/* The reason in the body of an error answer; borrowed, or NULL. */
+const char *everywhere_get_reason(json_object *refusal);
 
 /* --- for jobs */
 

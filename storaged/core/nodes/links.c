@@ -67,7 +67,7 @@ static const Member *find_local(const Links *l, size_t *ret_n)
         return NULL;
 }
 
-/* NULL: there are no other nodes. */
+/* NULL: there is no cluster. */
 static const char *links_address(const Links *l)
 {
         size_t n = 0;
@@ -75,7 +75,7 @@ static const char *links_address(const Links *l)
 
         if (l->listen)
                 return l->listen;
-        return self && n > 1 && self->ip[0] ? self->ip : NULL;
+        return self && self->ip[0] ? self->ip : NULL;
 }
 
 static const char *links_name(const Links *l)

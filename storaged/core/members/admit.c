@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The member's side of a join: adds the node to corosync.conf, and hands out that file and Corosync's key. */
+#include <errno.h>
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/members/address.h"
+#include "core/members/command.h"
+#include "core/members/conf.h"
+#include "core/members/files.h"
+#include "core/members/token.h"
+#include "wire/join.h"
+
+#define REMOVED_NODES "/etc/pve/priv/storaged/removed-nodes" /* each line begins with an id */
+
+typedef struct Admission {
+        json_object *args;
+        const char *name;
+        bool is_forced;
+        LinkSet links;
+        uint64_t id, votes;
+} Admission;
+
+static int check_params(json_object *args, struct storaged_error *err)
+{
+        const char *name = json_get_string(args, "member"), *ip = json_get_string(args, "new_node_ip");
+        LinkSet links;
+
+        if (!coroconf_is_name(name))
+                return error_set_param(err, -EINVAL, "node", "invalid node name '%s': use letters, digits and '-'",
+                                       name);
+        if (ip && !coroconf_is_address(ip))
+                return error_set_param(err, -EINVAL, "new_node_ip", "invalid address '%s'", ip);
+        return link_set_parse(args, &links, err);
+}
+
+/* Without links, the node's default address serves for the cluster's only link. */
+static int match_links(Admission *a, json_object *conf, struct storaged_error *err)
+{
+        const char *spare = a->links.n > 0 ? NULL : json_get_string(a->args, "new_node_ip") ?: a->name;
+
+        for (unsigned i = 0; i < COROCONF_LINKS; i++) {
+                CoroLink *link = &a->links.items[i];
+                bool is_needed = coroconf_has_link(conf, i);
+
+                if (is_needed && spare) {
+                        (void) snprintf(link->address, sizeof(link->address), "%s", spare);
+                        spare = NULL;
+                }
+                if (is_needed != (link->address[0] != '\0'))
+                        return error_set_param(
+                                err, -EINVAL, link_params[i],
+                                "the cluster has %s link %u: give an address for each link of pvesm cluster link list",
+                                is_needed ? "a" : "no", i);
+        }
+        return 0;
+}
+
+/* An id is never given again: lock managers and a former member may still know it. */
+static int choose_id(Job *j, Admission *a, json_object *conf, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *removed = NULL;
+        uint64_t highest = 0, wanted = coroconf_get_number(a->args, "nodeid", 0);
+        json_object *node;
+        int r = job_member_read(j, REMOVED_NODES, &removed, NULL, &why);
+
+        if (r < 0 && r != -ENOENT)
+                return error_set(err, r, "%s", why.text);
+        for (char *rest = removed; rest;) {
+                uint64_t id = strtoull(strsep(&rest, "\n"), NULL, 10);
+
+                if (id > 0 && id == wanted)
+                        return error_set_param(err, -EINVAL, "nodeid",
+                                               "this id belonged to a node that was removed: choose another one");
+                highest = id > highest ? id : highest;
+        }
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
+                uint64_t id = coroconf_get_number(node, "nodeid", 0);
+
+                highest = id > highest ? id : highest;
+        }
+        a->id = wanted > 0 ? wanted : highest + 1;
+        return 0;
+}
+
+/* The entry is that of a failed join, or of a node that was reinstalled. */
+static int take_over(const Core *c, Admission *a, json_object *old, struct storaged_error *err)
+{
+        const Member *m = membership_find(c->members, a->name);
+        uint64_t id = coroconf_get_number(old, "nodeid", 0);
+        bool is_same = coroconf_get_number(a->args, "nodeid", id) == id;
+
+        for (unsigned i = 0; i < COROCONF_LINKS; i++)
+                is_same &= str_eq(coroconf_get_address(old, i) ?: "", a->links.items[i].address);
+        if (m && m->is_online)
+                return error_set(err, -EBUSY, "a node named '%s' is online in the cluster: choose another host name",
+                                 a->name);
+        if (coroconf_get_votes(old) > 0 && !(a->is_forced && is_same))
+                return error_set(err, -EBUSY,
+                                 "the cluster already has a node '%s': remove it with pvecm delnode, or replace it "
+                                 "with --force and the same addresses",
+                                 a->name);
+        if (!is_same && a->id == id)
+                return error_set_param(err, -EINVAL, "nodeid",
+                                       "Corosync knows this id with other addresses: choose another one");
+        if (is_same)
+                a->id = id;
+        return 0;
+}
+
+static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *pattern = NULL, *guest = NULL;
+        int r;
+
+        if (str_printf(&pattern, "*/nodes/%s/*/[0-9]*.conf", name) < 0)
+                return out_of_memory(err);
+        r = job_member_find(j, (const char *[]) { "-path", pattern, NULL }, &guest, err);
+        return guest ? error_set(err, -EBUSY,
+                                 "a former node '%s' has left guests (%s): move them, or take them over with --force",
+                                 name, guest)
+                     : r;
+}
+
+static int edit(Job *j, json_object *conf, void *data, struct storaged_error *err)
+{
+        Admission *a = data;
+        const char *secret = json_get_string(a->args, "secret");
+        json_object *old = coroconf_find_node(conf, a->name);
+        int r = conf_check_no_device(conf, err);
+
+        if (!str_eq(json_get_string(json_get(conf, "totem"), "keyfile") ?: FILE_AUTHKEY, FILE_AUTHKEY))
+                return error_set(err, -EOPNOTSUPP,
+                                 "corosync.conf names its own keyfile: joining needs the key in " FILE_AUTHKEY);
+        if (!str_eq(coroconf_get_name(old), a->name))
+                old = NULL;
+        if (r >= 0)
+                r = match_links(a, conf, err);
+        if (r >= 0)
+                r = choose_id(j, a, conf, err);
+        if (r >= 0 && old)
+                r = take_over(job_get_core(j), a, old, err);
+        coroconf_remove(json_get(conf, "nodelist"), "node", old);
+        if (r >= 0 && !a->is_forced)
+                r = conf_check_online(job_get_core(j), conf, err);
+        if (r >= 0 && !a->is_forced)
+                r = check_no_guests(j, a->name, err);
+        if (r < 0)
+                return r;
+        if (link_set_add_node(&a->links, conf, a->name, a->id, a->votes) < 0 || conf_drop_overrides(conf) < 0)
+                return out_of_memory(err);
+        r = coroconf_verify(conf, err);
+        return r >= 0 && secret ? job_token_spend(j, secret, err) : r;
+}
+
+static int hand_out(Job *j, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
+        AUTO_JSON *answer = json_object_new_object();
+        AUTO(freep) char *text = NULL;
+        int r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
+
+        if (r >= 0)
+                r = job_read_authkey(j, &key, err);
+        if (r < 0)
+                return r;
+        if (json_add_string(answer, "corosync_conf", text) < 0 ||
+            json_add_new(answer, "corosync_authkey", join_key_to_json(key.data, key.len)) < 0 ||
+            json_add_new(answer, "warnings", json_object_new_array()) < 0 ||
+            (key.len == 0 &&
+             json_push(json_get(answer, "warnings"), json_object_new_string("the cluster has no authkey")) < 0))
+                return out_of_memory(err);
+        *ret = TAKE(answer);
+        return 0;
+}
+
+static int admit(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        const char *secret = json_get_string(args, "secret");
+        Admission a = { .args = args,
+                        .name = json_get_string(args, "member"),
+                        .is_forced = member_get_flag(args, "force"),
+                        .votes = member_get_flag(args, "staged") ? 0 : coroconf_get_number(args, "votes", 1) };
+        int r = secret ? job_token_check(j, secret, err) : 0; /* strangers must not take the lock */
+
+        if (r >= 0)
+                r = link_set_parse(args, &a.links, err);
+        if (r >= 0)
+                r = job_conf_change(j, edit, &a, err);
+        if (r < 0)
+                return r;
+        log_info("node '%s' was added to the cluster by %s", a.name, secret ? "a token" : "root@pam");
+        return hand_out(j, ret, err);
+}
+
+/* Not a task: its record would keep the key. */
+const MemberCommand command_admit = { "addnode", "member", .is_change = true, .check = check_params, .run = admit };

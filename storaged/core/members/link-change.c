@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Adds, changes and removes links in a running cluster. Corosync can't change the address of a link, so that takes a
+ * removal and an addition.
+ *
+ * Invariant: a link is removed only while every node reaches every other one on another link.
+ */
+#include <errno.h>
+
+#include "core/members/address.h"
+#include "core/members/command.h"
+#include "core/members/conf.h"
+#include "core/members/files.h"
+#include "core/members/runtime.h"
+
+#define CONNECT_TIMEOUT_S 30
+
+typedef struct Change {
+        unsigned link;
+        json_object *wanted; /* a configuration that has the link as it shall be */
+} Change;
+
+static int ask(Job *j, const char *node, const char *key, const char *value, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        return json_add_string(args, key, value) < 0 ? out_of_memory(err)
+                                                     : job_member_ask(j, &command_link_check, node, args, err);
+}
+
+static int check_connected(Job *j, void *links, struct storaged_error *err)
+{
+        return ask(j, NULL, "links", links, err);
+}
+
+/* Copies the link from the wanted configuration; without one, removes it. */
+static int edit(Job *j, json_object *conf, void *data, struct storaged_error *err)
+{
+        const Change *c = data;
+        json_object *node, *totem = json_get(conf, "totem"), *section = coroconf_find_interface(c->wanted, c->link);
+
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
+                if (coroconf_set_address(
+                            node, c->link,
+                            coroconf_get_address(coroconf_find_node(c->wanted, coroconf_get_name(node)), c->link)) < 0)
+                        return out_of_memory(err);
+        coroconf_remove(totem, "interface", coroconf_find_interface(conf, c->link));
+        if (section &&
+            ((!json_get(totem, "interface") && json_add_new(totem, "interface", json_object_new_array()) < 0) ||
+             json_push(json_get(totem, "interface"), json_object_get(section)) < 0))
+                return out_of_memory(err);
+        return conf_check_online(job_get_core(j), conf, err);
+}
+
+static int put(Job *j, unsigned link, json_object *wanted, struct storaged_error *err)
+{
+        return job_conf_change(j, edit, &(Change) { link, wanted }, err);
+}
+
+static int drop(Job *j, unsigned link, json_object *conf, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf others = STRBUF_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        for (unsigned i = 0; i < COROCONF_LINKS; i++)
+                if (i != link && coroconf_has_link(conf, i))
+                        strbuf_addf(&others, "%s%u", others.len ? "," : "", i);
+        if (others.len == 0)
+                return error_set(err, -EBUSY, "link %u is the only one: add another link first", link);
+        if (check_connected(j, others.data, &why) < 0)
+                return error_set(err, -EBUSY, "link %u is still needed: %s", link, why.text);
+        if (put(j, link, NULL, err) < 0)
+                return err->code;
+        /* storaged's own requests may be moving to another address. */
+        return job_retry(j, CONNECT_TIMEOUT_S, check_connected, others.data, err);
+}
+
+/* A link that does not connect is replaced with what was there before. */
+static int bring_up(Job *j, unsigned link, json_object *wanted, json_object *before, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        char name[] = { (char) ('0' + link), '\0' };
+        int r = put(j, link, wanted, &why);
+
+        if (r >= 0 && job_retry(j, CONNECT_TIMEOUT_S, check_connected, name, &why) >= 0)
+                return 0;
+        job_log(j, "%s; undoing the change", why.text);
+        r = put(j, link, NULL, err);
+        if (r >= 0 && coroconf_has_link(before, link))
+                r = put(j, link, before, err);
+        return r < 0 ? r : error_set(err, -EIO, "link %u does not work, so the change was undone: %s", link, why.text);
+}
+
+/* "n1=10.0.0.1,n2=10.0.0.2" */
+static int set_addresses(Job *j, json_object *conf, unsigned link, const char *list, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        int r = strlist_split(&words, list, ", ") < 0 ? out_of_memory(err) : 0;
+
+        for (size_t i = 0; r >= 0 && i < words.n; i++) {
+                char *address = words.items[i];
+                const char *name = strsep(&address, "=");
+                json_object *node = coroconf_find_node(conf, name);
+
+                if (!node || !address || !coroconf_is_address(address))
+                        return error_set_param(err, -EINVAL, "addresses",
+                                               "invalid entry for '%s': use NODE=ADDRESS with a node of the cluster",
+                                               name);
+                r = coroconf_set_address(node, link, address) < 0
+                            ? out_of_memory(err)
+                            : ask(j, coroconf_get_name(node), "address", address, err);
+        }
+        return r;
+}
+
+static int prepare(Job *j, json_object *args, unsigned link, json_object *before, json_object **ret,
+                   struct storaged_error *err)
+{
+        uint64_t priority = coroconf_get_number(coroconf_find_interface(before, link), "knet_link_priority", 0);
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *wanted = NULL;
+        int r;
+
+        if (json_object_deep_copy(before, &wanted, NULL) < 0 ||
+            link_set_priority(wanted, link, coroconf_get_number(args, "priority", priority)) < 0)
+                return out_of_memory(err);
+        r = set_addresses(j, wanted, link, json_get_string(args, "addresses") ?: "", err);
+        if (r >= 0)
+                r = job_conf_verify(j, wanted, &text, err);
+        if (r >= 0)
+                *ret = TAKE(wanted);
+        return r;
+}
+
+enum operation { LINK_ADD, LINK_SET, LINK_REMOVE };
+
+static int change(Job *j, json_object *args, enum operation op, struct storaged_error *err)
+{
+        unsigned link = (unsigned) coroconf_get_number(args, "link", 0);
+        AUTO_JSON *before = NULL, *wanted = NULL;
+        int r = job_conf_read(j, &before, err);
+
+        if (r < 0)
+                return r;
+        if (coroconf_has_link(before, link) == (op == LINK_ADD))
+                return error_set(err, -EINVAL, "link %u %s: see pvesm cluster link list", link,
+                                 op == LINK_ADD ? "already exists" : "does not exist");
+        r = conf_check_online(job_get_core(j), before, err);
+        if (r >= 0 && op != LINK_REMOVE)
+                r = prepare(j, args, link, before, &wanted, err);
+        if (r < 0)
+                return r;
+        job_undo(j);
+        if (json_object_equal(json_get(before, "nodelist"), json_get(wanted, "nodelist")))
+                return put(j, link, wanted, err);
+        r = op == LINK_ADD ? 0 : drop(j, link, before, err);
+        return r >= 0 && wanted ? bring_up(j, link, wanted, before, err) : r;
+}
+
+static int add(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return change(j, args, LINK_ADD, err);
+}
+
+static int set(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return change(j, args, LINK_SET, err);
+}
+
+static int remove_link(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return change(j, args, LINK_REMOVE, err);
+}
+
+/* Two removals on different nodes must not each rely on the other's link. */
+#define LINK_COMMAND(name, fn) \
+        { name, "link", .lock = "storaged-links", .has_task = true, .is_change = true, .run = fn }
+
+const MemberCommand command_link_add = LINK_COMMAND("linkadd", add);
+const MemberCommand command_link_set = LINK_COMMAND("linkset", set);
+const MemberCommand command_link_remove = LINK_COMMAND("linkremove", remove_link);

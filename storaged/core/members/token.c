@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A token is a file in the cluster directory that holds its expiry. Its name is a hash of the secret and Corosync's
+ * key. So the file does not reveal the secret, and a token that a node has made is void once that node has been
+ * removed.
+ */
+#include "core/members/token.h"
+
+#include <errno.h>
+#include <nettle/base16.h>
+#include <nettle/hmac.h>
+#include <sys/random.h>
+#include <time.h>
+
+#include "base/parse.h"
+#include "cluster/membership.h"
+#include "core/members/command.h"
+#include "core/members/conf.h"
+#include "core/members/files.h"
+#include "core/nodes/https-cert.h"
+#include "wire/join.h"
+
+#define DIRECTORY "/etc/pve/priv/storaged/join-tokens/"
+#define FILE_SIZE (sizeof(DIRECTORY) + 2 * SHA256_DIGEST_SIZE)
+#define LIFE_S (15 * 60)
+#define SECRET_SIZE 24
+#define EXPIRY_SIZE 24
+
+int job_read_authkey(Job *j, StrBuf *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *key = NULL;
+        size_t len = 0;
+        int r = member_file_exists(job_get_core(j), FILE_AUTHKEY) ? job_member_read(j, FILE_AUTHKEY, &key, &len, err)
+                                                                  : 0;
+
+        strbuf_add(ret, key, len);
+        return strbuf_error(ret) < 0 ? out_of_memory(err) : r;
+}
+
+static int name_file(Job *j, const char *secret, char ret[static FILE_SIZE], struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
+        uint8_t digest[SHA256_DIGEST_SIZE];
+        struct hmac_sha256_ctx ctx;
+        int r = job_read_authkey(j, &key, err);
+
+        if (r < 0)
+                return r;
+        hmac_sha256_set_key(&ctx, key.len, (const uint8_t *) key.data);
+        hmac_sha256_update(&ctx, strlen(secret), (const uint8_t *) secret);
+        hmac_sha256_digest(&ctx, sizeof(digest), digest);
+        base16_encode_update(stpcpy(ret, DIRECTORY), sizeof(digest), digest);
+        ret[FILE_SIZE - 1] = '\0';
+        return 0;
+}
+
+static bool is_current(const char *expiry)
+{
+        int64_t end;
+
+        return parse_i64(expiry, &end) >= 0 && time(NULL) < end;
+}
+
+static int find(Job *j, const char *secret, char file[static FILE_SIZE], struct storaged_error *err)
+{
+        AUTO(freep) char *expiry = NULL;
+
+        if (name_file(j, secret, file, err) < 0 || job_member_read(j, file, &expiry, NULL, err) < 0 ||
+            !is_current(expiry))
+                return error_set(err, -EACCES,
+                                 "the token is unknown, used or expired: make a new one with pvecm token");
+        return 0;
+}
+
+int job_token_check(Job *j, const char *secret, struct storaged_error *err)
+{
+        char file[FILE_SIZE];
+
+        return find(j, secret, file, err);
+}
+
+int job_token_spend(Job *j, const char *secret, struct storaged_error *err)
+{
+        char file[FILE_SIZE];
+        int r = find(j, secret, file, err);
+
+        return r < 0 ? r : job_member_write(j, file, NULL, 0, 0, NULL, err);
+}
+
+/* What can't be removed now is removed with the next token. */
+static int remove_expired(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = member_path(c, DIRECTORY);
+
+        (void) data, (void) err;
+        if (!dir || fs_list_dir(dir, &names) < 0)
+                return 0;
+        for (size_t i = 0; i < names.n; i++) {
+                AUTO(freep) char *path = NULL, *expiry = NULL;
+
+                if (str_printf(&path, "%s%s", dir, names.items[i]) >= 0 &&
+                    fs_read_file(path, EXPIRY_SIZE, &expiry, NULL) >= 0 && *expiry && !is_current(expiry))
+                        (void) fs_unlink(path);
+        }
+        return 0;
+}
+
+/* How to reach this node's HTTPS port. */
+static int add_contact(Job *j, json_object *token, struct storaged_error *err)
+{
+        AUTO(freep) char *door = NULL;
+        const Core *c = job_get_core(j);
+        const Member *self;
+        char address[64], port[8];
+
+        if (job_member_read(j, "/run/storaged/https", &door, NULL, err) < 0 ||
+            sscanf(door, "%63s %7s", address, port) != 2 || !https_cert_get_fingerprint(c->https_cert))
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        "node '%s' has no HTTPS port for the new node to call: see --https-listen in storaged(8)",
+                        c->node);
+        self = membership_find(c->members, c->node);
+        if (json_add_string(token, "address", self && !address[strspn(address, "0.:")] ? self->ip : address) < 0 ||
+            json_add_string(token, "port", port) < 0 ||
+            json_add_string(token, "fingerprint", https_cert_get_fingerprint(c->https_cert)) < 0 ||
+            json_add_string(token, "cluster", membership_get_name(c->members)) < 0)
+                return out_of_memory(err);
+        return 0;
+}
+
+static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_error *err)
+{
+        AUTO(freep) char *secret = NULL;
+        char file[FILE_SIZE], expiry[EXPIRY_SIZE];
+        uint8_t bytes[SECRET_SIZE];
+        int r;
+
+        if (getentropy(bytes, sizeof(bytes)) < 0)
+                return error_set(err, -EIO, "can't make a secret: %m");
+        secret = join_encode_base64(bytes, sizeof(bytes));
+        if (!secret || json_add_string(token, "secret", secret) < 0)
+                return out_of_memory(err);
+        (void) snprintf(expiry, sizeof(expiry), "%lld", (long long) end);
+        r = name_file(j, secret, file, err);
+        return r < 0 ? r : job_member_write(j, file, expiry, strlen(expiry), 0600, NULL, err);
+}
+
+static int make(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL, *token = json_object_new_object(), *answer = json_object_new_object();
+        AUTO(freep) char *encoded = NULL;
+        int64_t end = time(NULL) + LIFE_S;
+        const char *text;
+        int r = job_conf_read(j, &conf, err);
+
+        (void) args;
+        if (r >= 0)
+                r = membership_check_quorum(job_get_core(j)->members, err);
+        if (r >= 0)
+                r = job_aside(j, remove_expired, NULL, err);
+        if (r >= 0)
+                r = add_contact(j, token, err);
+        if (r >= 0)
+                r = add_secret(j, token, end, err);
+        if (r < 0)
+                return r;
+        text = json_text(token);
+        encoded = text ? join_encode_base64(text, strlen(text)) : NULL;
+        if (!encoded || json_add_string(answer, "token", encoded) < 0 || json_add_int(answer, "expire", end) < 0)
+                return out_of_memory(err);
+        *ret = TAKE(answer);
+        return 0;
+}
+
+const MemberCommand command_token = { "token", .is_change = true, .run = make };
