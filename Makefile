@@ -130,6 +130,10 @@ $(B)/storaged-fetch: $(B)/obj/storaged/fetch/main.o $(B)/libstoraged.a
 $(B)/pvesm: $(CLI_OBJ) $(B)/libstoraged.a
 	$(link) $^ $(LIBS_PVESM)
 
+all: $(B)/pvecm
+$(B)/pvecm: | $(B)/pvesm
+	$(Q)ln -sf pvesm $@
+
 # plugins/NAME/plugin.mk sets NAME_LIBS if it links more than plugins/common needs.
 # The archives are one group: common-lvm and common-ceph use plugins/common, which stands before them.
 define plugin_rule

@@ -41,7 +41,7 @@ static const struct {
         { "vg", "Manage shared volume groups" },
         { "ceph", "Check and repair a Ceph cluster, manage its pools" },
         { "rbd", "Detach a linked clone from its template" },
-        { "cluster", "Show nodes, quorum, locks and the storages of all nodes" },
+        { "cluster", "Create or join a cluster; show nodes, quorum, locks and storages" },
         { "task", "List, follow and stop tasks" },
 };
 
@@ -80,9 +80,16 @@ static void print_row(FILE *f, const char *left, const char *text, size_t len)
         print_wrapped(f, text, len, TEXT_COLUMN);
 }
 
+static void print_summary(FILE *f, const Verb *v);
+
 static void print_overview(FILE *f)
 {
         (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
+        if (verb_is_pvecm()) {
+                VERB_EACH (v)
+                        print_summary(f, v);
+                return;
+        }
         for (size_t i = 0; i < N(subjects); i++)
                 (void) fprintf(f, "%-*s%s\n", NAME_COLUMN, subjects[i].name, subjects[i].commands);
         for (size_t i = 0; i < N(groups); i++) {
@@ -127,7 +134,7 @@ static void print_group(FILE *f, const char *group)
 static bool print_subject(FILE *f, const char *word)
 {
         for (size_t i = 0; i < N(subjects); i++) {
-                if (!*word || strncasecmp(subjects[i].name, word, strlen(word)) != 0)
+                if (!*word || verb_is_pvecm() || strncasecmp(subjects[i].name, word, strlen(word)) != 0)
                         continue;
                 (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
                 VERB_EACH (v)

@@ -189,8 +189,15 @@ bool verb_has_options(const Verb *v)
         return verb_prints_data(v);
 }
 
+bool verb_is_pvecm(void)
+{
+        return str_eq(program_invocation_short_name, "pvecm");
+}
+
 const char *verb_program(void)
 {
+        if (verb_is_pvecm())
+                return "pvecm";
         return str_eq(program_invocation_short_name, "storagectl") ? "storagectl" : "pvesm";
 }
 

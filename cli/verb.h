@@ -64,9 +64,11 @@ typedef struct Verb {
 } Verb;
 
 /* All commands: tables that end with name NULL, then NULL. */
-extern const Verb *const verb_tables[];
-#define VERB_EACH(v)                                                              \
-        for (const Verb *const *v##_table = verb_tables; *v##_table; v##_table++) \
+extern const Verb *const verb_tables[], *const pvecm_tables[];
+/* Called as pvecm, this program has other commands. */
+bool verb_is_pvecm(void);
+#define VERB_EACH(v)                                                                                               \
+        for (const Verb *const *v##_table = verb_is_pvecm() ? pvecm_tables : verb_tables; *v##_table; v##_table++) \
                 for (const Verb *v = *v##_table; v->name; v++)
 
 enum verb_answer {
@@ -87,7 +89,7 @@ const char *verb_suggest(const char *group, const char *word, size_t *ret_len);
 /* True if `name` (of `len` bytes) is in a list such as "scan, set". */
 bool verb_list_has(const char *list, const char *name, size_t len);
 const Param *verb_find_param(const Verb *v, const char *name);
-/* The name for usage and hints: "storagectl" if we were called so, otherwise "pvesm". */
+/* The name for usage and hints: "storagectl" or "pvecm" if we were called so, otherwise "pvesm". */
 const char *verb_program(void);
 
 /* "pvesm alloc <storage> <vmid> <filename> <size> [OPTIONS]"; the caller's to free; NULL if out of memory. */

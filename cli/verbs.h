@@ -33,6 +33,7 @@ extern const Verb move_verbs[];
 extern const Verb san_verbs[];
 extern const Verb access_verbs[];
 extern const Verb ceph_verbs[];
+extern const Verb member_verbs[];
 extern const Verb cert_verbs[];
 extern const Verb fence_verbs[], monitor_verbs[];
 extern const Verb cluster_verbs[];

@@ -4,8 +4,8 @@ CLI_LIB_OBJ := $(filter-out $(B)/obj/cli/main.o,$(CLI_SRC:%.c=$(B)/obj/%.o))
 $(B)/libcli.a: $(CLI_LIB_OBJ)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
-$(B)/pvesm.1: docs/man/pvesm.1.in $(B)/pvesm
-	$(Q)$(B)/pvesm --dump-man > $@.commands
+$(B)/pvesm.1 $(B)/pvecm.1: $(B)/%.1: docs/man/%.1.in $(B)/% $(B)/pvesm
+	$(Q)$(B)/$* --dump-man > $@.commands
 	$(Q)sed -e '/^@COMMANDS@$$/{r $@.commands' -e 'd}' $< > $@
 
 $(B)/pvesm.bash-completion: $(B)/pvesm
@@ -16,7 +16,7 @@ $(B)/storagectl.bash-completion: $(B)/pvesm.bash-completion
 	$(Q)sed s/pvesm/storagectl/g $< > $@
 
 .PHONY: cli-docs
-cli-docs: $(B)/pvesm.1 $(B)/pvesm.bash-completion $(B)/storagectl.bash-completion ## manual page and bash completion of pvesm
+cli-docs: $(B)/pvesm.1 $(B)/pvecm.1 $(B)/pvesm.bash-completion $(B)/storagectl.bash-completion ## manual page and bash completion of pvesm
 
 # More specific than the Makefile's rule for tests/unit, so it wins.
 $(B)/tests/unit/cli/%: tests/unit/cli/%.c $(B)/libcli.a $(B)/libstoraged.a

@@ -37,6 +37,8 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 # Not over the pvesm of Proxmox VE.
 ifeq ($(wildcard $(DESTDIR)$(prefix)/share/perl5/PVE/Storage.pm),)
 	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pvesm
+	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pvecm
+	install -m 0644 $(B)/pvecm.1 $(DESTDIR)$(mandir)/man1/pvecm.1
 	install -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/pvesm.1
 	install -D -m 0644 $(B)/pvesm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvesm
 endif

@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import shlex
 import socket
 import subprocess
 import threading
@@ -79,6 +80,28 @@ class Machine(FsNode):
     def pvecm(self, *args, env=None, **kwargs):
         return self.run("setsid", "-w", f"{BUILD}/pvecm", *args, env=dict(self.d.env, **(env or {})), timeout=400, **kwargs)
 
+    def token(self):
+        return self.pvecm("token").out.strip()
+
+    def storages(self):
+        return sorted(row["storage"] for row in self.d.get("/storage"))
+
+    def set_password(self, password):
+        """Of root@pam, in the node's own PAM directory."""
+        self.path("etc/pam.d").mkdir()
+        self.path("etc/pam.d/storaged").write_text(f"auth required pam_exec.so expose_authtok quiet /bin/grep -qzxF {password}\n"
+                                                   "account required pam_permit.so\n")
+
+    def as_ssh_server(self):
+        """An environment whose `ssh` is a stand-in that runs its command on this machine."""
+        ssh = self.path("bin/ssh")
+        ssh.parent.mkdir()
+        ssh.with_name("storagectl").symlink_to(f"{BUILD}/pvesm")
+        inside = shlex.join(["nsenter", f"--mount=/proc/{os.getpid()}/ns/mnt", *self.in_network()])  # out of the caller's machine first
+        ssh.write_text(f'#!/bin/bash\nSTORAGED_ROOT={self.root} exec {inside} sh -c "${{@: -1}}"\n')
+        ssh.chmod(0o755)
+        return {"PATH": f"{ssh.parent}:{os.environ['PATH']}"}
+
     # --- the service manager
     def serve(self):
         with self.listener, contextlib.suppress(OSError):
@@ -101,8 +124,8 @@ class Machine(FsNode):
 
     def start_service(self, name):
         argv = [name, "-f"]
-        if name == "corosync":  # no real-time priority on the machine that runs the tests
-            argv = ["setpriv", "--bounding-set", "-sys_nice", *argv]
+        if name == "corosync":  # no real-time priority and no locked memory on the machine that runs the tests
+            argv = ["setpriv", "--bounding-set", "-sys_nice,-sys_resource,-ipc_lock", *argv]
         if name == "clusterfs":
             with contextlib.suppress(AssertionError):  # Wants= of its unit
                 self.control("start", "corosync")
@@ -160,7 +183,7 @@ class Machine(FsNode):
     def power_off(self):
         if self.d:
             self.d.process.kill()
-        for name in SERVICES:
+        for name in (*SERVICES, "corosync-qnetd"):
             self.service("kill", name)
         if self.d:
             self.d.kill()
@@ -175,6 +198,16 @@ class Machine(FsNode):
 
     def reaches(self, other):
         return self.d.request("GET", f"/nodes/{other.name}/clock").status == 200
+
+
+@contextlib.contextmanager
+def writing(node):
+    """Meanwhile, every change of the node's /etc/pve must succeed."""
+    script = "import os, select\nwhile not select.select([0], [], [], 0.02)[0]:\n os.mkdir('busy'); os.rmdir('busy')"
+    with subprocess.Popen(["python3", "-S", "-c", script], cwd=node.pve, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as writer:
+        yield
+        error = writer.communicate()[1]
+        assert writer.returncode == 0, f"{node.name} could not write: {error}"
 
 
 class MachinesTest(ClusterfsTest):
@@ -193,6 +226,9 @@ class MachinesTest(ClusterfsTest):
             for n in self.nodes:
                 stack.callback(n.end)
             super().take_down()
+
+    def pvecm_refused(self, node, line, text, rc=255, **kwargs):
+        return self.cli_refused(node.pvecm(*line.split(), check=False, **kwargs), rc, text)
 
     def form_cluster(self, *args, env=None, device=False):
         """Faster than pvecm create and add."""

@@ -219,16 +219,16 @@ class ThreeNodes(InstallCase):
         cluster.on_all((1, 2, 3), lambda n: self.sh(script, n))
 
     def cluster_with_nfs(self):
-        install, config, corosync, start, check, storage = blocks("Three nodes from nothing")
-        self.everywhere(install + "systemctl enable corosync")
+        install, commands, check, storage = blocks("Three nodes from nothing")
+        self.everywhere(install + "systemctl enable --now corosync")
         self.assertEqual(self.unit("clusterfs", "UnitFileState"), "disabled")
-        # The lab has other addresses, slower nodes, and a shared folder in place of ssh.
-        config = config.replace("10.0.0.", "10.77.1.").replace("token: 1000", "token: 20000")
-        keygen, _scp, restart, _quorum = corosync.splitlines()
-        self.sh(keygen + "\ncp /etc/corosync/authkey /share/")
-        self.everywhere(f"cp /share/authkey /etc/corosync/; echo {shlex.quote(config)} > /etc/corosync/corosync.conf; {restart}")
-        cluster.wait_quorum(self.lab, 1, True, [1, 2, 3], 600)
-        self.everywhere(start)
+        create, second, third = (line.split("#")[0] for line in commands.replace("10.0.0.", "10.77.1.").splitlines())
+        self.sh("echo root:lab-password | chpasswd; pvesm add dir early --path /srv/early --nodes n1; " + create)
+        # The lab's nodes are slow.
+        self.sh(r'''conf=$(sed 's/^totem {/&\n  token: 20000/' /etc/pve/corosync.conf); echo "$conf" > /etc/pve/corosync.conf; pvecm reload''')
+        self.sh(rf"printf 'lab-password\nyes\n' | setsid -w {second} --timeout 600", 2)
+        self.sh(f"{third} --timeout 600 --token {self.sh('pvecm token')}", 3)
+        self.assertRegex(self.sh("pvecm status; cat /etc/pve/storage.cfg", 3), r"(?s)Total votes: +3\n.*dir: early")
         wait_until(lambda: self.on(1, "pvesm doctor --all", timeout=SLOW)[0] == 0, "the nodes reach each other", 600, 1)
         self.sh(check)
         self.sh(storage.replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
