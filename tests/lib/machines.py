@@ -133,7 +133,7 @@ class Machine(FsNode):
                     "--run", self.path(self.run_dir), "--corosync-conf", self.conf]
         if self.is_active(name):
             return
-        address, log = self.path("ready.sock"), self.path(f"{name}.log")
+        address, log = self.path(f"{name}.sock"), self.path(f"{name}.log")
         address.unlink(missing_ok=True)
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as ready, open(log, "ab") as f:
             ready.bind(str(address))
