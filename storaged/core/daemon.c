@@ -28,6 +28,7 @@
 #include "core/config/config-file.h"
 #include "core/guest/agent.h"
 #include "core/fencing/upkeep.h"
+#include "core/drain/drain.h"
 #include "core/job/aside.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
@@ -342,6 +343,7 @@ static void on_cluster_answers(Core *c)
         monitor_on_file(c, NULL);
         fencing_on_file(c, NULL);
         recovery_look(c->recovery);
+        drains_resume(c);
 }
 
 static void on_config_changed(Core *c)
@@ -514,6 +516,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         entry_resume(c);
         if (c->is_late)
                 config_read_later(c);
+        drains_resume(c);
         *ret = TAKE(c);
         return 0;
 }

@@ -6,6 +6,7 @@
 
 #include "core/config/config.h"
 #include "core/nodes/nodes.h"
+#include "core/storage/closed.h"
 #include "core/storage/status.h"
 #include "wire/volname.h"
 
@@ -79,7 +80,8 @@ static bool check_storage(Plan *p)
         if (str_eq(id, p->from->id))
                 return refuse(p, "same-storage", "choose another storage", "it is on storage '%s' already", id);
         p->to = core_find_usable(p->core, id, &why);
-        if (!p->to || node_check_quorum(p->core, p->to, &why) < 0 || node_check_quorum(p->core, p->from, &why) < 0)
+        if (!p->to || closed_check(p->core, id, &why) < 0 || node_check_quorum(p->core, p->to, &why) < 0 ||
+            node_check_quorum(p->core, p->from, &why) < 0)
                 return refuse(p, "unusable", "see `pvesm status`", "%s", why.text);
         if (source_is_image(p->source))
                 content = str_eq(json_get_string(p->use, "type"), "lxc") || str_eq(p->old_format, "subvol") ||

@@ -19,6 +19,7 @@
 #include "core/config/secret.h"
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"
+#include "core/storage/closed.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
 #include "core/storage/revision.h"
@@ -229,6 +230,7 @@ static int remove_secrets(Core *c, void *data, struct storaged_error *err)
 
         (void) err;
         secret_remove_all(&c->paths, e->type, e->id, &e->fence);
+        (void) closed_remove(c, e->id, &e->fence); /* a new storage of that name must be open */
         return 0;
 }
 

@@ -14,6 +14,7 @@
 #include "core/job/job.h"
 #include "core/nodes/far-import.h"
 #include "core/nodes/nodes.h"
+#include "core/storage/closed.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -193,6 +194,8 @@ static int plan(Job *j, Copy *copy, json_object *row, struct storaged_error *err
         const StorageConfig *to = from ? find_target(copy, c, err) : NULL;
         int r = to ? node_check_quorum(c, to, err) : err->code;
 
+        if (r >= 0)
+                r = closed_check(c, copy->target_storage, err);
         if (r >= 0)
                 r = pick_stream(copy, from->type, to->type, row, err);
         if (r >= 0 && !copy->target_volname)

@@ -17,6 +17,7 @@
 #include "cluster/lock.h"
 #include "core/job/task.h"
 #include "core/nodes/nodes.h"
+#include "core/storage/closed.h"
 #include "core/nodes/stream.h"
 #include "core/volume/activation.h"
 #include "core/volume/guests.h"
@@ -540,6 +541,8 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         r = check_snapshot_name(j, call->op, err);
         if (r >= 0 && (volume_op_has(j->op, OP_LOCKED) || volume_op_has(j->op, OP_USAGE)))
                 r = node_check_quorum(j->core, s, err);
+        if (r >= 0 && volume_op_has(j->op, OP_GIVES_VOLUME) && !volume_op_has(j->op, OP_WRITES))
+                r = closed_check(j->core, j->storage, err);
         if (r < 0)
                 return r;
         if (call->op == VOLUME_ALLOC)

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* pvesm drain and undrain. */
+#include "cli/run.h"
+#include "cli/verbs.h"
+#include "wire/json-rows.h"
+
+static void print_member(const char *label, json_object *o, const char *key)
+{
+        if (!json_get_string(o, key))
+                return;
+        (void) fputs(label, stdout);
+        output_text(stdout, json_get_string(o, key));
+        (void) putchar('\n');
+}
+
+static const char *cell_loses(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        (void) buf;
+        if (json_get(row, "loses_snapshots"))
+                return json_get(row, "loses_nodes") ? "snapshots, nodes" : "snapshots";
+        return json_get(row, "loses_nodes") ? "nodes" : "-";
+}
+
+static void show_plan(Cli *c, json_object *plan)
+{
+        static const Column columns[] = {
+                { .title = "Volid", .key = "volid", .fits_title = true },
+                { .title = "Size", .key = "size", .fits_title = true, .is_right = true },
+                { .title = "Target", .key = "target", .fits_title = true },
+                { .title = "Format", .key = "format", .fits_title = true },
+                { .title = "Node", .key = "node", .fits_title = true },
+                { .title = "Method", .key = "method", .fits_title = true },
+                { .title = "Loses", .cell = cell_loses },
+        };
+        AUTO(freep) json_object **rows = NULL;
+        size_t n = 0;
+
+        (void) c;
+        for (size_t i = 0; i < json_count_rows(json_get(plan, "blocked")); i++) {
+                json_object *item = json_get_row(json_get(plan, "blocked"), i);
+
+                if (json_get(item, "volid"))
+                        print_member("can't move ", item, "volid");
+                else
+                        print_member("can't list the volumes on node ", item, "node");
+                print_member("  reason: ", item, "reason");
+                print_member("  remedy: ", item, "remedy");
+        }
+        if (output_rows(json_get(plan, "moves"), &rows, &n) >= 0 && n > 0)
+                (void) output_table(stdout, columns, sizeof(columns) / sizeof(columns[0]), rows, n, false);
+        for (size_t i = 0; i < json_count_rows(json_get(plan, "old")); i++)
+                print_member("has moved and will be deleted: ", json_get_row(json_get(plan, "old"), i), "volid");
+        print_member("state: ", plan, "state");
+        print_member("task:  ", plan, "upid");
+        print_member("error: ", plan, "error");
+}
+
+static int run_drain(Cli *c)
+{
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, all = STRBUF_INIT, params = STRBUF_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        int r;
+
+        if (!args_get_bool(&c->args, "dry-run"))
+                return run_task(c);
+        if (args_get(&c->args, "to"))
+                client_add_param(&params, "to", args_get(&c->args, "to"));
+        client_add_param(&params, "drop-snapshots", args_get_bool(&c->args, "drop-snapshots") ? "1" : "0");
+        r = strbuf_error(&params) < 0 ? cli_oom() : cli_build(c, &path, &all);
+        if (r == 0)
+                r = cli_call(c, "GET", path.data, &params, &a);
+        if (r == 0)
+                r = cli_show(c, a.data);
+        return r == 0 && json_count_rows(json_get(a.data, "blocked")) > 0 ? CLI_FOUND : r;
+}
+
+static const Param drain_params[] = {
+        P_STORAGE,
+        { .name = "to",
+          .type = PARAM_LIST,
+          .flags = POS | PARAM_OPTIONAL,
+          .complete = "storage",
+          .text = "More targets, as in --to A B." },
+        { .name = "to", .type = PARAM_LIST, .complete = "storage", .text = "Storages that get the volumes." },
+        { .name = "parallel",
+          .type = PARAM_INTEGER,
+          .text = "Number of moves at a time; they share the bandwidth limit. Default: 1." },
+        P_BWLIMIT,
+        { .name = "partial", .type = PARAM_BOOLEAN, .text = "Start even if some volumes can't move." },
+        { .name = "drop-snapshots",
+          .type = PARAM_BOOLEAN,
+          .text = "Also move volumes whose snapshots no target can keep. Those snapshots are lost." },
+        { .name = "dry-run",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_LOCAL,
+          .text = "Only print the plan; without --to, what is left of an unfinished drain. The exit code is 1 if a "
+                  "volume can't move." },
+        P_NODE_END,
+};
+
+static const Param undrain_params[] = { P_STORAGE, P_NODE_END };
+
+const Verb drain_verbs[] = {
+        { .name = "drain",
+          .text = "Move all volumes away and disable the storage. Guests keep running.",
+          .params = drain_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = STORAGE "/drain",
+          .show = show_plan,
+          .run = run_drain },
+        { .name = "undrain",
+          .text = "Stop a drain and enable the storage. Volumes do not move back.",
+          .params = undrain_params,
+          .flags = VERB_EXACT,
+          .method = "DELETE",
+          .path = STORAGE "/drain" },
+        { 0 },
+};

@@ -1,0 +1,302 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""pvesm drain and undrain: the plan, the limits, crashes, and 30 volumes with a node cut off half-way."""
+import contextlib
+import hashlib
+import http.client
+import os
+import pathlib
+import random
+import signal
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from cluster import ClusterTest, cluster_is_possible
+from clusterfs import ClusterfsTest, clusterfs_is_possible
+from harness import DaemonTest, KiB, main, needs_program, needs_root, qemu_reads, qemu_write, tmpfs, wait_until
+from labcase import only_soak
+from qemuguest import QemuGuest, counts, damage, write_conf
+
+PATIENCE = 240
+
+
+def fill(d, vmid, kib=256, storage="old"):
+    volume = d.alloc(storage, vmid, size=str(kib))
+    pathlib.Path(d.path(volume)).write_bytes(random.Random(vmid).randbytes(kib * KiB))
+    return volume
+
+
+def checksums(*folders):
+    """(guest, SHA-256) of every file with guest data, so that leftovers and duplicates show, too."""
+    return sorted((p.parent.name, hashlib.sha256(p.read_bytes()).hexdigest()) for f in folders for p in pathlib.Path(f).glob("images/*/*"))
+
+
+def drain(d, to="one,two", **more):
+    return d.post(d.at("old", "/drain"), to=to, **more)
+
+
+def running(d, kind):
+    return d.get(f"/nodes/{d.node}/tasks", source="active", typefilter=kind)
+
+
+def wait_drained(d):
+    wait_until(lambda: d.get("/storage/old").get("disable") and not running(d, "drain"), "the drain ends", PATIENCE, 0.1)
+
+
+class OneNode(DaemonTest):
+    def setUp(self):
+        super().setUp()
+        self.old = self.d.add_dir("old", content="images,iso,backup")
+        self.targets = [self.d.add_dir(name, content="images") for name in ("one", "two")]
+
+    def plan(self, **more):
+        return self.d.get(self.d.at("old", "/drain"), **more)
+
+    def put_file(self, volume):
+        path = pathlib.Path(self.d.path(volume))
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(volume.split(":")[1].encode() * 100)
+        return path.read_bytes()
+
+    def wait_limits(self, *limits):
+        wait_until(lambda: tuple(t.get("bwlimit") for t in running(self.d, "imgmove")) == limits, f"moves run with the limits {limits}")
+
+    def test_all_content_moves_and_undrain_reopens(self):
+        backup = "backup/vzdump-qemu-100-2026_01_01-10_00_00.vma"
+        self.d.add_dir("files", content="iso,backup")
+        files = {name: self.put_file("old:" + name) for name in ("iso/a.iso", backup)}
+        self.d.put(self.d.at("old", "/content/old:" + backup), notes="keep", protected=1)
+        conf = write_conf(self.d, 100, f"scsi0: {fill(self.d, 100)}\n")
+        sums, before = checksums(self.old), self.state()
+        self.assertRegex(self.d.pvesm("drain", "old", "--to", "one", "files", "--dry-run").out, r"old:iso/a.iso +900 +files")
+        self.assertEqual(self.state(), before)
+        self.assertIn("empty and disabled", self.d.pvesm("drain", "old", "--to", "one", "files").out)
+        self.assertEqual(checksums(*self.targets), sums)
+        self.assertEqual({name: pathlib.Path(self.d.path("files:" + name)).read_bytes() for name in files}, files)
+        self.assertEqual([(v["notes"], v["protected"]) for v in self.d.content("files", content="backup")], [("keep", 1)])
+        self.assertIn("scsi0: one:100/vm-100-disk-0.raw", pathlib.Path(conf).read_text())
+        self.assertEqual(self.plan()["state"], "disabled")
+        self.d.pvesm("undrain", "old")
+        self.assertEqual(self.d.volids("old"), [])
+        fill(self.d, 101)
+
+    def test_linked_clones_follow_their_template(self):
+        volume = self.d.alloc("old", 100, format="qcow2")
+        qemu_write(self.d.path(volume), 7, 0, "128k", "qcow2")
+        base = self.d.post(self.d.at("old", "/template"), volume=volume, sync=1)
+        for vmid in (101, 102):
+            qemu_write(self.d.path(self.d.post(self.d.at("old", "/clone"), volume=base, vmid=vmid, sync=1)), vmid, 0, "64k", "qcow2")
+        self.d.done(drain(self.d, parallel=3))
+        clones = [v for name in ("one", "two") for v in self.d.content(name) if v.get("parent")]
+        self.assertEqual(len(clones), 2)
+        for clone in clones:
+            path = self.d.path(clone["volid"])
+            self.assertTrue(qemu_reads(path, clone["vmid"], 0, "64k", "qcow2") and qemu_reads(path, 7, "64k", "64k", "qcow2"))
+        self.assertEqual(checksums(self.old), [])
+
+    @needs_root()
+    def test_plan_counts_the_room_of_earlier_volumes(self):
+        for vmid, kib in ((100, 2048), (101, 3072), (102, 5120)):
+            fill(self.d, vmid, kib)
+        with tmpfs(self.tmp + "/big", "6m") as big, tmpfs(self.tmp + "/small", "4m") as small:
+            self.d.add_dir("big", big)
+            self.d.add_dir("small", small)
+            plan = self.plan(to="small,big")
+        self.assertEqual([(m["vmid"], m["target"]) for m in plan["moves"]], [(102, "big"), (101, "small")])
+        self.assertEqual([(b["vmid"], b["code"]) for b in plan["blocked"]], [(100, "space")])
+
+    def test_volumes_that_cannot_move_come_first(self):
+        fill(self.d, 100)
+        self.put_file("old:iso/a.iso")
+        before = self.state()
+        r = self.d.pvesm("drain", "old", "--to", "one", "--dry-run", check=False)
+        self.assertEqual(r.rc, 1)
+        self.assertRegex(r.out, r"^can't move old:iso/a.iso\n  reason: .*content 'iso'\n  remedy: .*--content.*\nVolid")
+        self.cli_refused(self.d.pvesm("drain", "old", "--to", "one", check=False), text="nothing was changed")
+        self.assertEqual(self.state(), before)
+        self.cli_refused(self.d.pvesm("drain", "old", "--to", "one", "--partial", check=False), text="not empty")
+        self.assertEqual((self.plan()["state"], self.d.volids("old")), ("stopped", ["old:iso/a.iso"]))
+        self.d.put("/storage/one", content="images,iso")
+        self.assertEqual(self.d.done(drain(self.d)), {"moved": 1})
+
+    def test_invalid_requests_change_nothing(self):
+        self.d.pvesm("move", fill(self.d, 100), "one")
+        before = self.state()
+        for words, text in [("old", "to"), ("old --to old", "itself"), ("old --to none", "'none' does not exist"),
+                            ("none --to one", "'none' does not exist"), ("old --to one --parallel 0", "parallel"),
+                            ("old --to one --partial", "earlier moves have kept")]:
+            self.cli_refused(self.d.pvesm("drain", *words.split(), check=False), text=text)
+        self.assertEqual(self.state(), before)
+
+    def test_parallel_moves_share_a_limit_that_survives_a_crash(self):
+        for vmid in (100, 101, 102):
+            fill(self.d, vmid, 8192)
+        sums = checksums(self.old)
+        self.d.put("/storage/one", bwlimit="move=8")
+        upid = drain(self.d, "one", parallel=2)
+        self.wait_limits(4, 4)
+        self.d.pvesm("task", "limit", upid, 6)
+        self.wait_limits(3, 3)
+        self.d.kill()
+        self.start_daemon()
+        wait_until(lambda: {t.get("bwlimit") for t in running(self.d, "imgmove")} & {3, 6}, "the drain continues", PATIENCE)
+        self.d.pvesm("task", "limit", running(self.d, "drain")[0]["upid"], 0)
+        wait_drained(self.d)
+        self.assertEqual(checksums(self.old, *self.targets), sums)
+
+    def test_storage_is_closed_until_undrain(self):
+        fill(self.d, 100, 8192)
+        other = fill(self.d, 101, storage="two")
+        sums = checksums(self.old, *self.targets)
+        upid = drain(self.d, bwlimit=4)
+        self.wait_limits(4)
+        self.assertIn("already being drained", self.d.wait_task(drain(self.d))["exitstatus"])
+        self.d.delete(self.d.task(upid))
+        self.d.wait_task(upid)
+        self.d.stop()
+        self.start_daemon()
+        for command in (("alloc", "old", 102, "", 4), ("copy", other, "old"), ("move", other, "old")):
+            self.cli_refused(self.d.pvesm(*command, check=False), text="being drained")
+        self.assertEqual(self.plan()["state"], "stopped")
+        drain(self.d, bwlimit=4)
+        self.wait_limits(4)
+        self.d.pvesm("undrain", "old")
+        self.assertEqual(running(self.d, "drain") + running(self.d, "imgmove"), [])
+        self.assertEqual(checksums(self.old, *self.targets), sums)
+        fill(self.d, 102)
+
+    def test_damaged_record_ends_with_undrain_or_removal(self):
+        record = pathlib.Path(self.root, "etc/pve/priv/storaged/drains/old.json")
+        record.parent.mkdir(parents=True)
+        for verb in ("undrain", "remove"):
+            record.write_text('{"version": 1}')
+            self.assertIn("damaged", self.d.wait_task(drain(self.d))["exitstatus"])
+            self.d.pvesm(verb, "old")
+            self.assertFalse(record.exists())
+
+    def test_failing_moves_end_the_drain(self):
+        fill(self.d, 100)
+        sums = checksums(self.old)
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "move.copied=error:5"})
+        self.assertIn("is incomplete: moving 'old:100/vm-100-disk-0.raw' failed", self.d.wait_task(drain(self.d))["exitstatus"])
+        self.assertEqual((checksums(self.old), checksums(*self.targets)), (sums, []))
+        self.assertFalse(self.d.get("/storage/old").get("disable"))
+
+    def test_drain_continues_after_a_crash_at_each_step(self):
+        for i, point in enumerate(("drain.recorded", "drain.started", "move.committed", "drain.moved", "drain.emptied", "drain.disabled")):
+            with self.subTest(point):
+                fill(self.d, 100 + i)
+                fill(self.d, 200 + i)
+                sums = checksums(self.old, *self.targets)
+                self.d.stop()
+                self.start_daemon(env={"STORAGED_FAULTS": point + "=kill"})
+                with contextlib.suppress(OSError, http.client.HTTPException):
+                    drain(self.d)
+                self.assertEqual(self.d.wait_dead(), -signal.SIGKILL)
+                self.start_daemon()
+                wait_drained(self.d)
+                wait_until(lambda: self.plan()["state"] == "disabled", "the record is removed")
+                self.assertEqual((checksums(self.old), checksums(*self.targets)), ([], sums))
+                self.d.pvesm("undrain", "old")
+
+
+def wait_connected(nodes):
+    for n in nodes:
+        for m in nodes:
+            wait_until(lambda n=n, m=m: n.d.request("GET", f"/nodes/{m.name}/workers").status == 200, f"{n.name} can ask {m.name}", PATIENCE)
+
+
+def wait_known(nodes, storage):
+    for n in nodes:
+        wait_until(lambda n=n: n.d.request("GET", n.d.at(storage, "/content")).status == 200, f"{n.name} has {storage}")
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+class TwoNodes(ClusterTest):
+    n_nodes = 2
+
+    def test_local_storage_is_emptied_on_every_node(self):
+        os.mkdir(self.tmp + "/old")
+        for n in self.nodes:
+            image = pathlib.Path(n.root, f"disk/images/10{n.id}/vm-10{n.id}-disk-0.raw")
+            image.parent.mkdir(parents=True)
+            image.write_bytes(random.Random(n.id).randbytes(64 * KiB))
+            n.start(mounts=f"mount --bind {n.root}/disk {self.tmp}/old")
+        wait_connected(self.nodes)
+        d, disks = self.nodes[0].d, [n.root + "/disk" for n in self.nodes]
+        wait_until(lambda: all(n.quorate() for n in self.nodes), "quorum")
+        targets = [d.add_dir("one", nodes="n1"), d.add_dir("two", nodes="n2")]
+        d.add_dir("old", self.tmp + "/old")
+        wait_known(self.nodes, "old")
+        sums = [checksums(disk) for disk in disks]
+        self.assertEqual([b["reason"] for b in d.get(d.at("old", "/drain"), to="one")["blocked"]], ["storage 'one' is not enabled on node 'n2'"])
+        d.done(drain(d))
+        self.assertEqual(([checksums(t) for t in targets], checksums(*disks)), (sums, []))
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
+class ThreeNodes(ClusterfsTest):
+    def begin(self, victim, copies):
+        """The victim's storaged stops itself when it has made that many copies."""
+        self.start_all()
+        victim.d.stop()
+        victim.start(env={"STORAGED_FAULTS": f"move.copied=stop@{copies}"})
+        wait_connected(self.nodes)
+        self.old, *self.targets = (self.nodes[0].d.add_dir(name, f"{self.tmp}/{name}", shared=1) for name in ("old", "one", "two"))
+        wait_known(self.nodes, "two")
+
+    def cut_off(self, victim):
+        stat = pathlib.Path(f"/proc/{victim.d.pid}/stat")
+        self.addCleanup(victim.d.process.send_signal, signal.SIGCONT)
+        wait_until(lambda: stat.read_text().rpartition(")")[2].split()[0] == "T", f"{victim.name} is in the middle of a move", PATIENCE, 0.05)
+        victim.stop_network()
+        wait_until(lambda: victim.name not in self.nodes[1].online(), "the others notice", PATIENCE, 0.1)
+        victim.d.process.send_signal(signal.SIGCONT)
+
+    @only_soak("30 moves on three nodes")
+    @needs_program("qemu-system-x86_64")
+    def test_30_volumes_with_a_node_cut_off_half_way(self):
+        n1, n2, n3 = self.nodes
+        self.begin(n3, 5)
+        confs = {vmid: write_conf(n1.d, vmid, f"scsi0: {fill(n1.d, vmid)}\n", f"n{vmid % 3 + 1}") for vmid in range(102, 131)}
+        sums = checksums(self.old)
+        live = n2.d.alloc("old", 200, size="128")
+        n2.d.pvesm("activate", live)
+        confs[200] = write_conf(n1.d, 200, f"virtio0: {live}\n", "n2")
+        guest = QemuGuest(self, n2.d, 200, [n2.d.path(live)])
+        counts(n2.d.path(live))
+
+        upid = drain(n1.d)
+        self.cut_off(n3)
+        wait_until(lambda: "waiting: " in n1.d.task_log(upid), "the drain waits for n3", PATIENCE, 0.2)
+        self.assertEqual(sorted(v["vmid"] for v in n1.d.content("old")), [116, 119, 122, 125, 128])
+        n3.start_network()
+        self.assertEqual(n1.d.wait_task(upid, PATIENCE)["exitstatus"], "OK", n1.d.task_log(upid))
+
+        named = {vmid: pathlib.Path(conf).read_text().split()[1].split(",")[0] for vmid, conf in confs.items()}
+        self.assertEqual(sorted(named.values()), sorted(n1.d.volids("one") + n1.d.volids("two")))
+        self.assertEqual(([s for s in checksums(*self.targets) if s[0] != "200"], checksums(self.old)), (sums, []))
+        counts(n2.d.path(named[200]))
+        guest.qmp("stop")
+        self.assertEqual(damage(n2.d.path(named[200])), [])
+
+    def test_another_node_takes_over_from_one_that_is_cut_off(self):
+        n1, n2, _ = self.nodes
+        self.begin(n1, 2)
+        for vmid in range(100, 104):
+            fill(n1.d, vmid)
+        sums = checksums(self.old)
+        first = drain(n1.d)
+        self.cut_off(n1)
+        second = drain(n2.d, partial=1)
+        wait_until(lambda: "waiting: " in n2.d.task_log(second), "n2 waits for the move that n1 has begun", PATIENCE, 0.2)
+        n1.start_network()
+        self.assertEqual(n2.d.wait_task(second, PATIENCE)["exitstatus"], "OK", n2.d.task_log(second))
+        self.assertRegex(n1.d.wait_task(first, PATIENCE)["exitstatus"], "now belongs to|ended by another command")
+        self.assertEqual((checksums(self.old), checksums(*self.targets)), ([], sums))
+
+
+if __name__ == "__main__":
+    main(namespace=True)
