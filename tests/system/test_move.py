@@ -78,6 +78,7 @@ class Stopped(Case):
         data = self.read(linked)
         self.assertEqual(self.plan(alone)["bb"]["linked"], "flattened")
         self.same(self.read(self.move(alone, "bb", delete=1)), self.read(base))
+        self.assertEqual(self.d.done(self.begin(base, "bb", delete=1))[0]["source"], "kept")
         new = self.move(linked, "bb", delete=1, **{"with": base})
         self.assertEqual((new, self.d.volids("aa"), self.marks()), ("bb:100/base-100-disk-0.raw/101/vm-101-disk-0.qcow2", [], {}))
         self.same(self.read(new), data)
@@ -127,6 +128,16 @@ class Stopped(Case):
         self.assertEqual(self.failure(upid), "received interrupt")
         self.is_undone()
         self.assertFalse(self.is_leased(volume))
+
+    def test_source_that_changes_meanwhile_stays_live(self):
+        volume = self.disk("aa")
+        path = pathlib.Path(self.d.path(volume))
+        second = int(path.stat().st_ctime)
+        upid = self.begin_slowly(volume, "bb")
+        wait_until(lambda: path.touch() or int(path.stat().st_ctime) != second, "the file has a new time", pause=0.1)
+        self.release(upid)
+        self.assertIn("was used", self.failure(upid))
+        self.is_undone()
 
     def test_damaged_copy_is_detected(self):
         volume = self.disk("aa")
