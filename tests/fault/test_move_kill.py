@@ -105,6 +105,27 @@ class Kills(Moving, DaemonTest):
         for case in ("pending", "daemon"), ("finalized", "daemon"), ("committed", "workers"), ("committed", "node", False):
             self.live_case(*case)
 
+    def test_ide_disk_has_no_queued_write_at_the_switch(self):
+        """It would crash QEMU 7.2. If somebody continues the guest too early, the move is undone."""
+        for is_continued in False, True:
+            volume = self.disk("aa")
+            data = self.read(volume)
+            self.configure(volume)
+            guest = self.start_guest(volume, drive=",if=ide")
+            self.restart("move.committed=kill")
+            self.d.pvesm("move", volume, "bb", check=False)
+            self.d.wait_dead()
+            self.assertEqual(guest.state(), "paused")
+            if is_continued:
+                guest.qmp("cont")
+            self.start_daemon()
+            self.wait_settled()
+            [live] = self.live_copies([volume])
+            self.assertEqual((live == volume, self.configured()), (is_continued, [live]))
+            self.runs_on(guest, live, data)
+            guest.kill()
+            self.clear()
+
     def test_stopped_volume(self):
         for step in "allocated", "named", "intended", "committed":
             self.stopped_case(step, "daemon")

@@ -166,6 +166,13 @@ class Running(Case):
             self.assertEqual((self.d.volids("aa") + self.d.volids("bb"), self.configured()), ([volume], [volume]))
             self.assertLess(os.stat(self.d.path(volume)).st_blocks * 512, 9 * MiB)
 
+    def test_paused_guest_stays_paused(self):
+        volume = self.disk("aa")
+        guest = self.start_guest(volume)
+        guest.qmp("stop")
+        self.move(volume, "bb")
+        self.assertEqual(guest.state(), "paused")
+
     def test_two_disks_with_named_nodes_and_a_throttle(self):
         first, second = self.disk("aa"), self.disk("aa", "qcow2")
         data = [self.read(first), self.read(second)]

@@ -5,11 +5,13 @@
  * configuration, or by the note "committed" if it has none. Then the jobs are finalized. So at any moment the commit
  * says which copy has all confirmed writes, even if QEMU dies.
  *
+ * The guest is paused for the switch: QEMU 7.2 aborts in job-finalize if a device such as IDE has queued a write.
+ *
  * The copy mode is "background", because cancelling a write-blocking mirror can crash QEMU 7.2. drive-mirror, unlike
  * blockdev-add, accepts Ceph's options as `pvesm path` prints them, inherits the cache mode, and closes its target.
  *
- * Notes: "nodes" (of the source, top down); on the first disk "committed", "paused" (by us), "first" (bytes of the
- * first pass), "close" (since when little is left after that).
+ * Notes: "nodes" (of the source, top down); on the first disk "committed", "paused" (by us), "spoiled", "first" (bytes
+ * of the first pass), "close" (since when little is left after that).
  */
 #include "core/move/driver.h"
 
@@ -275,15 +277,17 @@ static int qmp_set_speed(Job *j, Mirror *m, uint64_t speed, struct storaged_erro
 
 /* --- switching */
 
-static int pause_guest(Session *s)
+/* If the guest runs, sets the note and pauses it. */
+static int pause_guest(Session *s, const char *note)
 {
         AUTO_JSON *status = NULL;
         int r = query(s, "query-status", &status);
 
         if (r < 0 || !json_get_bool(status, "running", false))
                 return r;
-        job_log(s->job, "the guest writes faster than the mirror copies: pausing it for the rest");
-        r = set_note(s, "paused", true);
+        r = move_check_memory(json_add_bool01(s->mirror->disks[0].notes, "paused", true), s->err);
+        if (r >= 0)
+                r = set_note(s, note, true);
         return r < 0 ? r : query(s, "stop", NULL);
 }
 
@@ -318,8 +322,13 @@ static int wait_for_all(Session *s, const char *status)
 
                 if (r < 0 || (size_t) r == s->mirror->n_disks)
                         return r;
-                if (now_usec() - begun > PAUSE_AFTER_USEC && !has_note(s->mirror, "paused"))
-                        r = pause_guest(s);
+                if (now_usec() - begun > PAUSE_AFTER_USEC && !has_note(s->mirror, "paused") &&
+                    str_eq(status, "ready")) {
+                        r = pause_guest(s, "paused");
+                        if (has_note(s->mirror, "paused"))
+                                job_log(s->job,
+                                        "the guest writes faster than the mirror copies: pausing it for the rest");
+                }
                 if (r >= 0)
                         r = linger(s, begun);
                 if (r < 0)
@@ -354,6 +363,14 @@ static int commit(Session *s)
         return job_guest_switch(s->job, m->disks[0].use, pairs, m->n_disks, s->err);
 }
 
+static bool has_failed(const Session *s)
+{
+        for (const MirrorDisk *d = s->mirror->disks; d < s->mirror->disks + s->mirror->n_disks; d++)
+                if (json_get(find_row(s->jobs, "id", NAME(d)), "error"))
+                        return true;
+        return false;
+}
+
 static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
 {
         SESSION(s, true);
@@ -363,6 +380,10 @@ static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
         if (r >= 0)
                 r = wait_for_all(&s, "ready");
         begun = now_usec();
+        if (r >= 0)
+                r = pause_guest(&s, "paused");
+        if (r >= 0) /* pausing puts the jobs on standby for a moment */
+                r = wait_for_all(&s, "ready");
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
                 r = execute(&s, "job-complete", TEXTS("id", NAME(&m->disks[i])), NULL);
         if (r >= 0)
@@ -378,6 +399,10 @@ static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
                 if (r >= 0)
                         r = move_check_fault(fault_point("move.finalized"), err);
         }
+        if (r >= 0)
+                r = read_jobs(&s);
+        if (r >= 0 && !has_failed(&s))
+                r = resume_guest(&s);
         if (r >= 0)
                 job_log(j, "the switch took %u ms", (unsigned) ((now_usec() - begun) / USEC_PER_MSEC));
         return r;
@@ -404,6 +429,11 @@ static int end_job(Session *s, const MirrorDisk *d, const char *status)
         enum guest_names names = GUEST_NAMES_FROM;
         int r = str_eq(status, "pending") ? read_commit(s, d, &names) : 0;
 
+        /* If somebody has continued the guest, finalizing could crash it. The source is still as new as the target. */
+        if (r >= 0 && names == GUEST_NAMES_TO)
+                r = pause_guest(s, "spoiled");
+        if (has_note(s->mirror, "spoiled"))
+                names = GUEST_NAMES_FROM;
         if (r >= 0 && names == GUEST_NAMES_TO) /* a note whose writing has failed is only in memory */
                 r = s->mirror->save(s->job, s->mirror, s->err);
         if (r < 0)
@@ -477,9 +507,7 @@ static int settle_running(Session *s, enum mirror_side *ret)
         AUTO_JSON *nodes = NULL, *devices = NULL;
         int r = end_jobs(s);
 
-        if (r >= 0)
-                r = resume_guest(s);
-        else if (r == -ETIMEDOUT) /* a target that hangs must not keep the guest paused */
+        if (r == -ETIMEDOUT && !has_note(s->mirror, "spoiled")) /* a target that hangs must not keep the guest paused */
                 (void) resume_guest(s);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.dismissed"), s->err);
@@ -490,7 +518,7 @@ static int settle_running(Session *s, enum mirror_side *ret)
                 r = query(s, "query-block", &devices);
         for (size_t i = 0; r >= 0 && i < s->mirror->n_disks; i++)
                 r = settle_disk(s, &s->mirror->disks[i], nodes, devices, &ret[i]);
-        return r;
+        return r < 0 ? r : resume_guest(s);
 }
 
 static int settle_gone(Session *s, const MirrorDisk *d, enum mirror_side *ret)
@@ -524,6 +552,7 @@ static int qmp_settle(Job *j, Mirror *m, enum mirror_side *ret, struct storaged_
 
         if (r != -ESRCH)
                 return r;
+        job_log(j, "warning: guest %s is no longer running", json_get_string(m->disks[0].use, "id"));
         r = 0;
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
                 r = settle_gone(&s, &m->disks[i], &ret[i]);
