@@ -29,7 +29,7 @@ LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(L
 LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
-CORE_ROOMS := job config nodes storage volume guest san ceph doctor monitor move drain
+CORE_ROOMS := job config nodes storage volume isolate guest san ceph doctor monitor move drain
 CORE_ROOMS += members
 CORE_ROOMS += fencing
 ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access access/login api

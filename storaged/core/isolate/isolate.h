@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The steps that make a member a node of its own, in the order in which they are called. Each is idempotent and keeps
+ * what its undo needs. `node` is the one that leaves.
+ */
+#include "core/job/job.h"
+
+/* --- on a node that stays */
+
+/* Quorum, all nodes online with one version of corosync.conf, no renewal of keys pending. Changes nothing. */
+int job_isolate_check(Job *j, const char *node, struct storaged_error *err);
+int job_isolate_remove_device(Job *j, const char *node, struct storaged_error *err);
+int job_isolate_restore_device(Job *j, const char *node, struct storaged_error *err);
+int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err);
+int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err);
+
+/* --- on the node that leaves, without a cluster lock. From here on the two sides can't talk. */
+
+/* Stops Corosync and restarts clusterfs alone. Refused while the node has a vote. */
+int job_isolate_leave(Job *j, const char *node, struct storaged_error *err);
+/* Undoes that. If the cluster does not take the node back, it leaves again and this fails. */
+int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err);
+/* Drops what belongs to the cluster, with its identity and keys. */
+int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err);
+
+/* --- on a node that stays */
+
+/* Waits until the node has left Corosync's ring. */
+int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err);
+int job_isolate_renew_keys(Job *j, const char *node, struct storaged_error *err);
+/* Drops the node's directory and the leases of its storages. */
+int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err);

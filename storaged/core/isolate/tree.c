@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Both sides begin with the same tree. Each archives it, and removes what belongs to the other. */
+#include "core/isolate/tree.h"
+
+#include <errno.h>
+
+#include "base/cluster-id.h"
+#include "base/fault.h"
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/config/config.h"
+#include "core/isolate/isolate.h"
+#include "core/job/thread.h"
+#include "core/members/conf.h"
+#include "core/members/files.h"
+#include "core/members/node-key.h"
+#include "core/members/runtime.h"
+#include "core/volume/lease.h"
+
+#define DIR_OURS "/etc/pve/priv/storaged"
+#define DIR_BACKUP "/var/lib/storaged/backup"
+#define FILE_ARCHIVE DIR_BACKUP "/tree.new"
+#define FILE_SSH_KEYS "/etc/pve/priv/authorized_keys"
+#define TIMEOUT_S 120
+
+/* Of no use without the cluster, or harmful: HA would recover the other nodes' guests here. */
+static const char *const cluster_only[] = {
+        DIR_UNDO_NODE,
+        DIR_UNDO_CLUSTER,
+        "/etc/corosync/qdevice/net/nssdb",
+        "/etc/pve/cluster.cfg",
+        "/etc/pve/ha",
+        "/etc/pve/replication.cfg",
+        "/etc/pve/priv/known_hosts",
+        "/etc/pve/" CLUSTER_REMOVED_FILE,
+        DIR_OURS "/alarms.json",
+        DIR_OURS "/drains",
+        DIR_OURS "/fencing",
+        DIR_OURS "/join-tokens",
+        DIR_OURS "/leaving",
+        DIR_OURS "/luns",
+        DIR_OURS "/nodes",
+        DIR_OURS "/renewal",
+        DIR_OURS "/separate",
+        DIR_OURS "/setups",
+        DIR_OURS "/tickets",
+};
+
+int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        AUTO(freep) char *path = member_path(c, FILE_ARCHIVE), *name = NULL, *conf = NULL;
+        const char *argv[] = { "tar",
+                               "-czf",
+                               path,
+                               "--ignore-failed-read",
+                               "--exclude=./.*",
+                               "--exclude=./priv/lock",
+                               "-C",
+                               c->paths.cluster,
+                               ".",
+                               NULL };
+        int r;
+
+        if (!path || str_printf(&name, DIR_BACKUP "/before-separating-%s.tar.gz", node) < 0)
+                return out_of_memory(err);
+        r = job_member_read(j, FILE_SHARED_CONF, &conf, NULL, err); /* it is mounted */
+        if (r >= 0)
+                r = job_member_write(j, FILE_ARCHIVE, "", 0, 0600, NULL, err); /* tar keeps the mode */
+        if (r >= 0)
+                r = job_run(j, argv, TIMEOUT_S, &result, err);
+        if (r >= 0 && result.status > 1) /* 1: a file changed meanwhile */
+                r = error_set(err, -EIO, "can't archive %s in %s: %s", c->paths.cluster, path, result.last_error);
+        if (r >= 0)
+                r = job_run(j, (const char *[]) { "sync", path, NULL }, TIMEOUT_S, NULL, err);
+        if (r >= 0)
+                r = member_file_rename(c, FILE_ARCHIVE, name, err);
+        if (r >= 0)
+                job_log(j, "archived %s in %s%s on node '%s'", c->paths.cluster, c->paths.root, name, c->node);
+        return r;
+}
+
+static int remove_entry(Job *j, const char *dir, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+
+        if (!name[0] || strchr(name, '/') || str_eq(name, ".."))
+                return error_set(err, -EINVAL, "invalid name '%s' in %s", name, dir);
+        return str_printf(&path, "%s/%s", dir, name) < 0 ? out_of_memory(err) : job_member_remove_dir(j, path, err);
+}
+
+static int remove_all_but(Job *j, const char *dir, const StrList *kept, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = job_member_list(j, dir, &names, err);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                if (!strlist_has(kept, names.items[i]))
+                        r = remove_entry(j, dir, names.items[i], err);
+        return r;
+}
+
+/* Proxmox VE's nodes share root's SSH keys, with the comment root@NODE. */
+static int drop_ssh_key(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf kept = STRBUF_INIT;
+        AUTO(freep) char *text = NULL, *comment = NULL;
+        int r = job_member_read_optional(j, FILE_SSH_KEYS, &text, err);
+
+        if (!text)
+                return r;
+        if (str_printf(&comment, " root@%s", node) < 0)
+                return out_of_memory(err);
+        for (char *rest = text; rest && *rest;) {
+                const char *line = strsep(&rest, "\n");
+
+                if (!str_ends_with(line, comment))
+                        strbuf_addf(&kept, "%s\n", line);
+        }
+        return strbuf_error(&kept) < 0 ? out_of_memory(err)
+                                       : job_member_write(j, FILE_SSH_KEYS, kept.data ?: "", kept.len, 0600, NULL, err);
+}
+
+static int forget_node(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(freep) char *fingerprint = NULL;
+        int r = str_printf(&fingerprint, "https-%s.sha256", node) < 0 ? out_of_memory(err) : drop_ssh_key(j, node, err);
+
+        if (r >= 0)
+                r = remove_entry(j, DIR_OURS, fingerprint, err);
+        return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
+}
+
+/* A storage that is restricted to the node leaves with it; any other shared one stays. */
+static int drop_leases(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = job_read_config(j, err);
+
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+                bool is_leaving = s->nodes.n == 1 && strlist_has(&s->nodes, node);
+                AUTO(freep) char *name = NULL;
+
+                if (s->is_shared && is_leaving != str_eq(node, c->node) &&
+                    (record_name(s->id, &name) < 0 || strlist_adds(&names, name) < 0))
+                        return out_of_memory(err);
+        }
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = remove_entry(j, DIR_OURS "/leases", names.items[i], err);
+        return r;
+}
+
+/* --- on the node */
+
+/* What follows would be a disaster in the cluster's tree, so ask clusterfs itself, too. */
+static int check_alone(Job *j, void *unused, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *members = NULL;
+        Core *c = job_get_core(j);
+        size_t len = 0;
+        int r = job_member_read(j, "/etc/pve/.members", &text, &len, err);
+
+        (void) unused;
+        membership_refresh(c->members);
+        if (r >= 0 &&
+            (membership_is_cluster(c->members) || json_parse(text, len, &members) < 0 || json_get(members, "cluster")))
+                return error_set(err, -EBUSY, "node '%s' is still configured for a cluster: see the log of clusterfs",
+                                 c->node);
+        return r;
+}
+
+static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, own_locks = STRLIST_INIT;
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < sizeof(cluster_only) / sizeof(cluster_only[0]); i++)
+                r = job_member_remove_dir(j, cluster_only[i], err);
+        if (r >= 0)
+                r = remove_all_but(j, "/var/lib/corosync", &STRLIST_INIT, err);
+        if (r >= 0)
+                r = job_member_list(j, "/var/lib/storaged/locks", &own_locks, err);
+        if (r >= 0)
+                r = remove_all_but(j, "/etc/pve/priv/lock", &own_locks, err);
+        if (r >= 0)
+                r = job_member_list(j, "/etc/pve/nodes", &nodes, err);
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++)
+                if (!str_eq(nodes.items[i], node))
+                        r = forget_node(j, nodes.items[i], err);
+        (void) fault_point("isolate.node-cleaned");
+        return r;
+}
+
+static int renew_identity(Job *j, struct storaged_error *err)
+{
+        char line[CLUSTER_ID_LINE_MAX];
+        ClusterId id;
+        int r = cluster_id_make(&id);
+
+        if (r < 0)
+                return error_set(err, r, "can't create an identity: %s", strerror(-r));
+        id.is_confirmed = true;
+        r = job_member_write(j, "/etc/pve/" CLUSTER_ID_FILE, line, cluster_id_format(&id, line), 0600, NULL, err);
+        (void) fault_point("isolate.identity");
+        if (r >= 0)
+                r = job_ticket_key_revoke(j, err);
+        if (r >= 0)
+                r = job_authority_renew(j, err);
+        return r < 0 ? r : job_node_key_renew(j, err);
+}
+
+int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
+{
+        int r = job_retry(j, TIMEOUT_S, check_alone, NULL, err);
+
+        if (r >= 0)
+                r = drop_cluster(j, node, err);
+        if (r >= 0)
+                r = drop_leases(j, node, err);
+        return r < 0 ? r : renew_identity(j, err);
+}
+
+/* --- in the cluster */
+
+int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        int r = job_conf_read(j, &conf, err);
+
+        if (r >= 0 && coroconf_find_node(conf, node))
+                r = error_set(err, -EBUSY, "node '%s' is a member of the cluster: its files are not removed", node);
+        if (r >= 0)
+                r = drop_leases(j, node, err);
+        if (r >= 0)
+                r = forget_node(j, node, err);
+        (void) fault_point("isolate.cluster-cleaned");
+        return r < 0 ? r : remove_entry(j, DIR_UNDO_CLUSTER, node, err);
+}
