@@ -245,11 +245,14 @@ class MachinesTest(ClusterfsTest):
         for n in self.nodes:
             n.path(n.conf).write_text(text)
             n.path(n.authkey).write_bytes(key)
-            n.enabled = set(SERVICES if device else SERVICES[:2])
+            n.enabled = set(SERVICES[:2])
             n.start_services()
         for n in self.nodes:
             wait_until(n.is_writable, f"{n.name}: clusterfs is quorate", 90, 0.1)
         for n in self.nodes:
+            if device:  # not earlier: Corosync 3.1.7 aborts if a node's device registers while they first meet
+                n.service("enable", "corosync-qdevice")
+                n.service("start", "corosync-qdevice")
             n.start(*args, env=env)
         self.wait_cluster(self.nodes)
         return self.nodes
