@@ -3,6 +3,7 @@
 """From one node to three, while the new node or a member is killed at every step of the create and of both joins."""
 import os
 import pathlib
+import shutil
 import signal
 import sys
 import unittest
@@ -80,6 +81,8 @@ class Killed(MachinesTest):
                 self.wait_held(n, point)
                 member.power_off()
                 os.kill(n.d.pid, signal.SIGCONT)
+                if point == JOIN[-1]:  # it may have been off during the last change: the manual's remedy
+                    shutil.copy(n.conf, member.conf)
                 member.boot()
             self.assert_entered(n)
 
