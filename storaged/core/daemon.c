@@ -29,6 +29,7 @@
 #include "core/guest/agent.h"
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
+#include "core/guest/resume.h"
 #include "core/job/aside.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
@@ -375,6 +376,26 @@ static void on_members_changed(Core *c)
         fencing_on_members(c);
 }
 
+static void on_status_known(Core *c, const char *storage)
+{
+        monitor_on_status(c, storage);
+        resume_watch_on_status(c, storage);
+}
+
+static void on_volume_changed(Core *c, const char *storage, const char *action, const char *volname)
+{
+        monitor_on_volume(c, storage, action, volname);
+        if (str_skip(action, "activate"))
+                resume_watch_expect(c);
+}
+
+static void on_luns_changed(Core *c, json_object *inventory)
+{
+        monitor_on_luns(c, inventory);
+        if (!inventory)
+                resume_watch_wake(c);
+}
+
 static bool may_change_limit(Core *c, const char *user, const char *storage)
 {
         return storage ? access_may(c, user, PRIV_DATASTORE_ALLOCATE, "/storage", storage)
@@ -388,9 +409,9 @@ static const CoreEvents events = {
         .cluster_answers = on_cluster_answers,
         .members_changed = on_members_changed,
         .repair_offered = ceph_auto_repair,
-        .status_known = monitor_on_status,
-        .volume_changed = monitor_on_volume,
-        .luns_changed = monitor_on_luns,
+        .status_known = on_status_known,
+        .volume_changed = on_volume_changed,
+        .luns_changed = on_luns_changed,
 };
 
 static int take_root(Core *c, struct storaged_error *err)
@@ -553,6 +574,7 @@ Core *daemon_free(Core *c)
         c->recovery = recovery_free(c->recovery); /* after all callbacks that may use it */
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
+        resume_watch_end(c);
         guest_agents_end(c);
         login_close(c);
         access_files_close(c);

@@ -1,11 +1,15 @@
-# storaged-guest talks to QEMU.
-all: $(B)/storaged-guest
+# storaged-guest talks to QEMU, storaged-libvirt to libvirt.
+all: $(B)/storaged-guest $(B)/storaged-libvirt
 $(B)/storaged: | $(B)/storaged-guest
 
 $(B)/storaged-guest: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/*.c)) $(B)/libstoraged.a
 	$(link) $^ $(LIBS_WORKER)
 
+$(B)/obj/storaged/guest/libvirt/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
+$(B)/storaged-libvirt: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/libvirt/*.c) storaged/guest/place.c) $(B)/libstoraged.a
+	$(link) $^ -lvirt -lxml2 $(LIBS_WORKER)
+
 .PHONY: install-guest
 install: install-guest
-install-guest: $(B)/storaged-guest
+install-guest: $(B)/storaged-guest $(B)/storaged-libvirt
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^

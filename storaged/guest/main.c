@@ -3,10 +3,12 @@
  * storaged-guest: finds the QEMU processes of this node and talks to their monitors, which may hang. It keeps no state
  * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
  */
+#include "base/fs.h"
 #include "guest/place.h"
-#include "host/guest-process.h"
+#include "guest/qm.h"
 #include "guest/qmp.h"
 #include "guest/scan.h"
+#include "host/guest-process.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
 
@@ -70,6 +72,12 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return run_command(guest, args, ret, err);
         if (str_eq(op, "scan"))
                 return scan(root, json_get(args, "places"), ret, err);
+        if (str_eq(op, "qm-start"))
+                return qm_start(root, args, err);
+        if (str_eq(op, "qm-status"))
+                return qm_get_status(args, ret, err);
+        if (str_eq(op, "qm-forget"))
+                return fs_unlink(json_get_string(args, "log") ?: "");
         if (str_eq(op, "locate")) {
                 *ret = json_object_new_object();
                 return place_describe(json_get(args, "places"), json_get_string(args, "path") ?: "", *ret);

@@ -5,8 +5,8 @@
 #include <pthread.h>
 
 #include "guest/place.h"
-#include "host/guest-process.h"
 #include "guest/qmp.h"
+#include "host/guest-process.h"
 #include "wire/json-rows.h"
 
 typedef struct Probe {
@@ -32,7 +32,9 @@ static void *ask(void *data)
         Probe *p = data;
         json_object *monitors = json_get(p->process, "monitors");
 
-        (void) error_set(&p->err, -ENOTSOCK, "it has no QMP socket: start it with -qmp unix:PATH,server=on,wait=off");
+        (void) error_set(&p->err, -ENOTSOCK,
+                         "it has no QMP socket: start it with -qmp unix:PATH,server=on,wait=off; "
+                         "a guest of libvirt needs libvirtd and the package storaged-libvirt");
         /* The last one first: a monitor that was added for us follows that of the guest's manager. */
         for (size_t i = json_count_rows(monitors); i > 0 && !p->blocks; i--) {
                 AUTO(qmp_freep) Qmp *q = NULL;

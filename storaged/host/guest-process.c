@@ -128,6 +128,22 @@ int guest_process_list_qemu(const char *root, json_object *rows)
         return r;
 }
 
+bool guest_process_any_qemu(const char *root)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO_JSON *rows = json_object_new_array();
+        uint64_t pid;
+
+        if (root[0])
+                return guest_process_list_qemu(root, rows) < 0 || json_count_rows(rows) > 0;
+        if (fs_list_dir("/proc", &names) < 0)
+                return true;
+        for (size_t i = 0; i < names.n; i++)
+                if (parse_u64(names.items[i], &pid) >= 0 && is_qemu((pid_t) pid))
+                        return true;
+        return false;
+}
+
 /* LXC serves the abstract socket /var/lib/lxc/NAME/command while a container runs. */
 int guest_process_list_containers(const char *root, json_object *vmids)
 {

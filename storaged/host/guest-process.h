@@ -10,6 +10,8 @@
  * monitor or pid file below it, or STORAGED_ROOT=root in their environment.
  */
 int guest_process_list_qemu(const char *root, json_object *rows);
+/* Whether there may be one. On the real system (root ""), it reads nothing that a hung process could block. */
+bool guest_process_any_qemu(const char *root);
 /* Appends the VMIDs of Proxmox VE's running containers. */
 int guest_process_list_containers(const char *root, json_object *vmids);
 /* Appends the files that it has open for writing. */

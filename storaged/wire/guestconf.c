@@ -224,7 +224,8 @@ static int read_disk(const Entry *e, json_object *disks)
         if (json_count_rows(disks) >= GUESTCONF_VOLUMES_MAX)
                 return -E2BIG;
         disk = json_push_object(disks);
-        if (add_text(disk, "key", e->key) < 0 || add_text(disk, is_path ? "path" : "volume", volume) < 0 ||
+        if (json_add_bool01(disk, "configured", true) < 0 || add_text(disk, "key", e->key) < 0 ||
+            add_text(disk, is_path ? "path" : "volume", volume) < 0 ||
             (is_word(option_of(e->value, "shared="), "1") && json_add_bool01(disk, "shared", true) < 0))
                 return -ENOMEM;
         return json_add_bool01(disk, "cdrom", is_word(option_of(e->value, "media="), "cdrom"));
@@ -286,6 +287,16 @@ bool guestconf_is_same_volume(const char *a, const char *b)
         size_t n = a ? strcspn(a, ":") : 0;
 
         return a && b && a[n] && strncmp(a, b, n + 1) == 0 && str_eq(skip_base(a + n + 1), skip_base(b + n + 1));
+}
+
+bool guestconf_disk_is(json_object *disk, const char *volid)
+{
+        json_object *aliases = json_get(disk, "aliases");
+
+        for (size_t i = 0; i < json_count_rows(aliases); i++)
+                if (guestconf_is_same_volume(json_object_get_string(json_get_row(aliases, i)), volid))
+                        return true;
+        return guestconf_is_same_volume(json_get_string(disk, "volume"), volid);
 }
 
 static enum guestconf_role role_of(const Entry *e, const char *volid)

@@ -24,12 +24,14 @@ int guestconf_disks(const char *text, size_t len, StrList *ret);
 int guestconf_describe(const char *text, size_t len, char ret_name[static GUESTCONF_NAME_MAX], StrList *ret);
 /*
  * {"name"?, "lock"?, "order"?: of `startup`, "volumes": as guestconf_describe(), "disks": [{"key", "volume" or "path",
- * "cdrom", "shared"?: the path exists on all nodes}]}
+ * "configured": 1, "cdrom", "shared"?: the path exists on all nodes}]}
  */
 int guestconf_read(const char *text, size_t len, json_object **ret);
 
 /* Whether both ids name one volume; that of a linked clone may lack its base. False if one is NULL. */
 bool guestconf_is_same_volume(const char *a, const char *b);
+/* Whether that is its "volume" or one of its "aliases". */
+bool guestconf_disk_is(json_object *disk, const char *volid);
 
 enum guestconf_role { GUESTCONF_ABSENT, GUESTCONF_SNAPSHOT, GUESTCONF_UNUSED, GUESTCONF_CURRENT };
 

@@ -147,7 +147,7 @@ static int parse_node(json_object *node, json_object *ret)
         const char *driver = json_get_string(node, "driver"), *space = json_get_string(node, "namespace") ?: "";
         const char *pool = json_get_string(node, "pool"), *image = json_get_string(node, "image");
         const char *file = json_get_string(node, "filename");
-        json_object *child = json_get(node, "file") ?: json_get(node, "backing");
+        json_object *child = json_get(node, "file") ?: json_get(node, "next") ?: json_get(node, "backing");
         AUTO(freep) char *path = NULL;
         int r = 0;
 
@@ -165,7 +165,8 @@ static int parse_node(json_object *node, json_object *ret)
 int qemu_file_parse(const char *name, json_object **ret)
 {
         AUTO_JSON *file = json_object_new_object(), *node = NULL;
-        const char *json = str_skip(name, "json:"), *rbd = str_skip(name, "rbd:");
+        const char *inner = str_skip(name, "zeroinit:") ?: name; /* a filter in the QEMU of Proxmox VE */
+        const char *json = str_skip(inner, "json:"), *rbd = str_skip(inner, "rbd:");
         int r;
 
         if (!file)
@@ -180,7 +181,7 @@ int qemu_file_parse(const char *name, json_object **ret)
                 json_tokener_free(tokener);
                 r = parse_node(node, file);
         } else {
-                r = rbd ? parse_rbd(rbd, file) : json_add_text(file, "path", name);
+                r = rbd ? parse_rbd(rbd, file) : json_add_text(file, "path", inner);
         }
         if (r >= 0)
                 *ret = TAKE(file);

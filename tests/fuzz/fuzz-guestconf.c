@@ -13,6 +13,17 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static void replace(const char *text, size_t len, const char *from)
+{
+        GuestconfChange change = { from, "new:volume", "raw", true };
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        AUTO_JSON *conf = NULL;
+
+        (void) guestconf_read(text, len, &conf);
+        assert(guestconf_replace(text, len, &change, &b) == 0);
+        assert(guestconf_role(b.data, b.len, change.to) >= guestconf_role(text, len, from));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT, all = STRLIST_INIT;
@@ -38,5 +49,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         assert(!str_has_control(name));
         for (size_t i = 0; r == 0 && i < disks.n; i++)
                 assert(strlist_has(&all, disks.items[i]));
+        replace((const char *) data, size, all.n > 0 ? all.items[0] : "old:volume");
         return 0;
 }

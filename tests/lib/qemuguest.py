@@ -54,11 +54,26 @@ def damage(path):
 
 
 def write_conf(daemon, vmid, text, node=NODE, kind="qemu-server"):
-    path = f"{daemon.root}/etc/pve/nodes/{node}/{kind}/{vmid}.conf"
+    """`daemon` may also be a cluster directory."""
+    top = daemon if isinstance(daemon, str) else daemon.root + "/etc/pve"
+    path = f"{top}/nodes/{node}/{kind}/{vmid}.conf"
     os.makedirs(os.path.dirname(path), exist_ok=True)
     with open(path, "w", encoding="utf-8") as f:
         f.write(text)
     return path
+
+
+def small_storage(test, daemon, name, size="8m"):
+    """Adds a storage on a tmpfs. Returns a function that fills it, and returns the file to remove."""
+    path = os.path.join(test.tmp, name)
+    os.mkdir(path)
+    run("mount", "-t", "tmpfs", "-o", "size=" + size, "none", path)
+    daemon.add_dir(name, path)
+
+    def fill():
+        run("dd", "if=/dev/zero", f"of={path}/filler", "bs=4096", check=False)
+        return path + "/filler"
+    return fill
 
 
 class Monitor:
@@ -69,11 +84,12 @@ class Monitor:
         with socket.socket(socket.AF_UNIX) as s:
             s.connect(path)
             s.settimeout(PATIENCE)
-            self.file = s.makefile("rw")
+            self.file = s.makefile("rwb")  # in text mode, a write would drop the events that were read ahead
         self("qmp_capabilities")
 
     def __call__(self, command, **arguments):
-        self.file.write(json.dumps({"execute": command, "id": "test", "arguments": {k.replace("_", "-"): v for k, v in arguments.items()}}))
+        arguments = {k.replace("_", "-"): v for k, v in arguments.items()}
+        self.file.write(json.dumps({"execute": command, "id": "test", "arguments": arguments}).encode())
         self.file.flush()
         for line in self.file:
             reply = json.loads(line)

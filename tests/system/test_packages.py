@@ -44,6 +44,7 @@ class Release(unittest.TestCase):
 
     def test_only_the_ceph_package_needs_ceph(self):
         self.assertEqual([name for name, depends in field("Depends").items() if "librados" in depends], ["storaged-ceph"])
+        self.assertEqual([name for name, depends in field("Depends").items() if "libvirt" in depends], ["storaged-libvirt"])
 
     def test_no_package_displaces_another(self):
         for name in ("Conflicts", "Breaks", "Replaces"):

@@ -26,11 +26,33 @@ json_object *guest_get_disk(json_object *guest, const char *volid)
         for (size_t i = 0; volid && i < json_count_rows(disks); i++) {
                 json_object *disk = json_get_row(disks, i);
 
-                if (guestconf_is_same_volume(json_get_string(disk, "volume"), volid) ||
-                    guest_has_volume(json_get(disk, "aliases"), volid) || str_eq(json_get_string(disk, "path"), volid))
+                if (guestconf_disk_is(disk, volid) || str_eq(json_get_string(disk, "path"), volid))
                         return disk;
         }
         return NULL;
+}
+
+json_object *guest_get_by_id(json_object *guests, const char *id)
+{
+        static const char *const keys[] = { "id", "name" };
+        json_object *found = NULL;
+
+        for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]) && !found; k++)
+                for (size_t i = 0; i < json_count_rows(guests) && !json_get_bool(found, "running", false); i++)
+                        if (str_eq(json_get_string(json_get_row(guests, i), keys[k]), id))
+                                found = json_get_row(guests, i);
+        return found;
+}
+
+bool guest_is_named(json_object *guest, const char *id_or_name)
+{
+        return str_eq(json_get_string(guest, "id"), id_or_name) || str_eq(json_get_string(guest, "name"), id_or_name);
+}
+
+bool guest_disk_is_exclusive(json_object *disk)
+{
+        return !json_get_bool(disk, "readonly", false) && !json_get_bool(disk, "cdrom", false) &&
+               !json_get_bool(disk, "shareable", false);
 }
 
 static void ask_here(Core *c, void *data, reply_fn fn, void *userdata)
@@ -116,10 +138,11 @@ static int make_use(json_object *guest, const char *volid, json_object **ret, st
         bool is_open = guest_has_volume(json_get(guest, "open"), volid);
         /* swtpm has the TPM state open, and Proxmox VE attaches all other disks that are configured. */
         bool is_expected = disk && json_get_bool(guest, "running", false) && str_eq(text_of(guest, "owner"), "pve");
+        const char *problem = json_get_string(guest, "problem") ?: json_get_string(guest, "pinned") ?: json_get_string(disk, "pinned");
 
-        if (json_get(guest, "problem") && (disk || is_open))
+        if (problem && (disk || is_open))
                 return error_set(err, -EBUSY, "volume '%s' is in use by guest %s on node %s, but %s", volid,
-                                 text_of(guest, "id"), text_of(guest, "node"), text_of(guest, "problem"));
+                                 text_of(guest, "id"), text_of(guest, "node"), problem);
         if (!is_attached && (is_open || is_expected))
                 return error_set(
                         err, -EBUSY,

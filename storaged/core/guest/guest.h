@@ -8,11 +8,13 @@
  *   "id": its VMID as text, else its name, else "pid-N"; "name"?, "vmid"?, "uuid"?, "node", "type": "qemu" or "lxc",
  *   "owner": "qemu", "libvirt" or "pve"; "running": 0 or 1, also 1 if it is paused;
  *   "state"?: QEMU's run state; "pid"?, "started"?: the process; "qmp"?: its monitor's socket;
- *   "problem"?: why it can't be controlled; "lock"?: from <vmid>.conf;
+ *   "problem"?: why it can't be controlled; "pinned"?: why its disks can't move; "lock"?, "order"?: from
+ *   <vmid>.conf; "open"?: [the volumes that its process has open];
  *   "disks": [disk]; "volumes": [all that it has open or refers to, including unused disks and snapshots] }
  * A disk is {
  *   "key": "scsi0", "vda" or QEMU's device; "volume"?: absent if it is on none of our storages; "aliases"?: its ids on
  *   all storages that contain it; "path"?, "format"?, "readonly"?, "cdrom"?, "shareable"?, "attached"?: QEMU has it;
+ *   "configured"?: its configuration has it; "pinned"?;
  *   "io-status"?: "failed" or "nospace"; from query-block: "device"?, "qdev"?, "node-name"?, "size"? }
  */
 #include "core/job/job.h"
@@ -40,3 +42,8 @@ int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged
 bool guest_has_volume(json_object *volids, const char *volid);
 /* The disk with this volume id or path. Borrowed, or NULL. */
 json_object *guest_get_disk(json_object *guest, const char *volid);
+/* The guest with this id, else with this name; one that runs is preferred. Borrowed, or NULL. */
+json_object *guest_get_by_id(json_object *guests, const char *id);
+bool guest_is_named(json_object *guest, const char *id_or_name);
+/* Whether only this guest may use the disk, so that it needs a lease. */
+bool guest_disk_is_exclusive(json_object *disk);

@@ -5,13 +5,16 @@
  */
 #include "core/guest/guest.h"
 
+#include <glob.h>
 #include <inttypes.h>
 
 #include "base/parse.h"
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
+#include "core/volume/volume.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
+#include "wire/volname.h"
 
 typedef struct Inventory {
         json_object *places, *guests, *containers;
@@ -67,21 +70,15 @@ static int read_conf(Core *c, void *data, struct storaged_error *err)
 }
 
 /* A disk may be configured by the path of a volume. */
-static int locate_paths(Job *j, const Inventory *v, json_object *disks, struct storaged_error *err)
+static int locate_paths(Job *j, json_object *disks, struct storaged_error *err)
 {
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
                 json_object *disk = json_get_row(disks, i);
-                AUTO_JSON *found = NULL;
 
-                if (!json_get(disk, "path"))
-                        continue;
-                r = json_add_string(v->places, "path", json_get_string(disk, "path"));
-                if (r >= 0)
-                        r = job_agent(j, AGENT_QEMU, "locate", NULL, v->places, &found, err);
-                if (r >= 0)
-                        r = json_copy_members(disk, found, (const char *const[]) { "volume", "aliases", NULL });
+                if (json_get(disk, "path"))
+                        r = job_guest_locate(j, json_get_string(disk, "path"), disk, err);
         }
         return r;
 }
@@ -132,7 +129,8 @@ static int join_conf(json_object *process, json_object *conf)
                 json_object *live =
                         guest_get_disk(process, json_get_string(disk, "volume") ?: json_get_string(disk, "path"));
 
-                r = live ? json_copy_members(live, disk, (const char *const[]) { "key", "volume", "shared", NULL })
+                r = live ? json_copy_members(live, disk,
+                                             (const char *const[]) { "key", "volume", "configured", "shared", NULL })
                          : json_push(json_get(process, "disks"), json_object_get(disk));
         }
         return r;
@@ -172,14 +170,79 @@ static int add_confs(Job *j, const Inventory *v, const char *type, const char *d
                 json_object_put(TAKE(f.conf));
                 r = job_aside(j, read_conf, &f, err);
                 if (r >= 0)
-                        r = locate_paths(j, v, json_get(f.conf, "disks"), err);
+                        r = locate_paths(j, json_get(f.conf, "disks"), err);
                 if (r >= 0 && f.conf)
                         r = add_conf(c, v, &f, vmid);
         }
         return r;
 }
 
+/* --- libvirt */
+
+static bool has_definitions(const Core *c)
+{
+        AUTO(freep) char *pattern = NULL;
+        AUTO(globfree) glob_t found = { 0 };
+
+        return str_printf(&pattern, "%s/etc/libvirt/qemu/*.xml", c->paths.root) < 0 ||
+               glob(pattern, GLOB_NOSORT, NULL, &found) != GLOB_NOMATCH;
+}
+
+static int add_domain(json_object *guests, json_object *domain)
+{
+        for (size_t i = 0; json_get_bool(domain, "running", false) && i < json_count_rows(guests); i++) {
+                json_object *process = json_get_row(guests, i);
+
+                if (!str_eq(json_get_string(process, "uuid"), json_get_string(domain, "uuid")))
+                        continue;
+                if (json_copy_members(domain, process, (const char *const[]) { "pid", "started", "open", NULL }) < 0)
+                        return -ENOMEM;
+                (void) json_object_array_del_idx(guests, i, 1);
+                break;
+        }
+        return json_push(guests, json_object_get(domain));
+}
+
+/* Without libvirt's answer, a running guest is still seen as a process, but a stopped one would be overlooked. */
+static int add_domains(Job *j, const Inventory *v, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        bool is_needed = has_definitions(c);
+        AUTO_JSON *domains = NULL;
+        int r = 0;
+
+        if (is_needed || exists_below_root(c, "/run/libvirt/libvirt-sock") ||
+            exists_below_root(c, "/run/libvirt/virtqemud-sock"))
+                r = job_agent(j, AGENT_LIBVIRT, "list", NULL, v->places, &domains, err);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(domains); i++)
+                r = add_domain(v->guests, json_get_row(domains, i));
+        return !is_needed && (r == -ENOPKG || r == -ECONNREFUSED) ? 0 : r;
+}
+
 /* --- all together */
+
+/* An lvm and an lvmthin storage may share a volume group: only one of them has the volume. */
+static int choose_aliases(Job *j, json_object *disks)
+{
+        for (size_t i = 0; i < json_count_rows(disks); i++) {
+                json_object *disk = json_get_row(disks, i), *aliases = json_get(disk, "aliases");
+
+                for (size_t k = 0; k < json_count_rows(aliases); k++) {
+                        const char *volid = json_object_get_string(json_get_row(aliases, k));
+                        struct storaged_error ignored = STORAGED_ERROR_INIT;
+                        char storage[STORAGE_ID_MAX];
+                        VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
+
+                        if (volid_split(volid, storage, &call.volname, &ignored) < 0 ||
+                            job_volume(j, &call, NULL, &ignored) < 0)
+                                continue;
+                        if (json_add_string(disk, "volume", volid) < 0)
+                                return -ENOMEM;
+                        break;
+                }
+        }
+        return 0;
+}
 
 static int add_volumes(json_object *guest)
 {
@@ -229,7 +292,11 @@ static int take_inventory(Job *j, bool is_strict, json_object **ret, struct stor
         Inventory v = { places, json_get(found, "guests"), json_get(found, "containers") };
 
         if (r >= 0) {
-                r = add_confs(j, &v, "qemu", "qemu-server", err);
+                r = add_domains(j, &v, err);
+                for (size_t i = 0; r >= 0 && i < json_count_rows(v.guests); i++)
+                        r = choose_aliases(j, json_get(json_get_row(v.guests, i), "disks"));
+                if (r >= 0 || !is_strict)
+                        r = add_confs(j, &v, "qemu", "qemu-server", err);
                 if (r >= 0)
                         r = add_confs(j, &v, "lxc", "lxc", err);
                 if (!is_strict)

@@ -3,6 +3,7 @@
 #include "core/guest/places.h"
 
 #include "core/config/config.h"
+#include "core/guest/agent.h"
 #include "wire/json-rows.h"
 
 static json_object *add_place(json_object *places, const StorageConfig *s, const char *top, const char *below)
@@ -83,4 +84,16 @@ json_object *guest_places(const Core *c)
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
                 r = add_storage(c, places, c->config->storages[i]);
         return r < 0 ? NULL : TAKE(args);
+}
+
+int job_guest_locate(Job *j, const char *name, json_object *disk, struct storaged_error *err)
+{
+        AUTO_JSON *args = guest_places(job_get_core(j)), *found = NULL;
+        int r = json_add_string(args, "path", name);
+
+        if (r >= 0)
+                r = job_agent(j, AGENT_QEMU, "locate", NULL, args, &found, err);
+        if (r >= 0)
+                r = json_copy_members(disk, found, (const char *const[]) { "volume", "aliases", NULL });
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }

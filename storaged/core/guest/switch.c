@@ -6,6 +6,9 @@
 #include <sys/file.h>
 
 #include "base/clock.h"
+#include "core/guest/agent.h"
+#include "core/guest/guest.h"
+#include "core/guest/places.h"
 #include "core/volume/guests.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
@@ -127,6 +130,51 @@ int job_guest_lock(Job *j, json_object *use, int *ret_fd, struct storaged_error 
         return r;
 }
 
+/* --- libvirt */
+
+int job_guest_domain(Job *j, json_object *use, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = guest_places(job_get_core(j));
+        int r = args ? job_agent(j, AGENT_LIBVIRT, "describe", use, args, ret, err)
+                     : error_set(err, -ENOMEM, "out of memory");
+
+        return r == -ESRCH ? 0 : r;
+}
+
+static int switch_domain(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
+{
+        AUTO_JSON *args = guest_places(job_get_core(j));
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        int r;
+
+        for (size_t i = 0; i < n; i++) {
+                json_object *row = json_push_object(json_ensure(args, "pairs", json_object_new_array));
+
+                if (json_add_string(row, "from", pairs[i].from) < 0 || json_add_string(row, "to", pairs[i].to) < 0 ||
+                    json_add_string(row, "path", pairs[i].to_path) < 0 ||
+                    json_add_string(row, "format", pairs[i].format) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        /* libvirt only replaces whole definitions: two moves would undo each other's change. */
+        r = job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_USEC, &lock, err);
+        return r < 0 ? r : job_agent(j, AGENT_LIBVIRT, "switch", use, args, NULL, err);
+}
+
+static int which_in_domain(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
+                           struct storaged_error *err)
+{
+        AUTO_JSON *domain = NULL;
+        int r = job_guest_domain(j, use, &domain, err);
+
+        if (r >= 0)
+                *ret = json_get(guest_get_disk(domain, from), "configured") ? GUEST_NAMES_FROM
+                       : json_get(guest_get_disk(domain, to), "configured") ? GUEST_NAMES_TO
+                                                                            : GUEST_NAMES_NEITHER;
+        return r;
+}
+
+/* --- any owner */
+
 int job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
         AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) json_get_uint(use, "vmid", 0), .pairs = pairs, .n = n };
@@ -135,6 +183,8 @@ int job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t 
 
         if (!guest_has_config(use))
                 return 0;
+        if (e.vmid == 0)
+                return switch_domain(j, use, pairs, n, err);
         r = job_guest_lock(j, use, &lock, err);
         return r < 0 ? r : job_aside(j, rewrite, &e, err);
 }
@@ -145,6 +195,8 @@ int job_guest_which(Job *j, json_object *use, const char *from, const char *to, 
         AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) json_get_uint(use, "vmid", 0) };
         int r;
 
+        if (e.vmid == 0 && guest_has_config(use))
+                return which_in_domain(j, use, from, to, ret, err);
         r = guest_has_config(use) ? job_aside(j, read_conf, &e, err) : -ENOENT;
         if (r < 0 && r != -ENOENT)
                 return r;

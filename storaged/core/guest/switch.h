@@ -3,6 +3,8 @@
 /* A guest's configuration: its <vmid>.conf, or its persistent definition in libvirt. `use`: see guest.h. */
 #include "core/job/job.h"
 
+DEFINE_CLEANUP(ClusterLock *, cluster_lock_release)
+
 typedef struct GuestSwitch {
         const char *from, *to;        /* volume ids */
         const char *to_path, *format; /* as `pvesm path` prints it; raw or qcow2 */
@@ -25,3 +27,5 @@ int job_guest_which(Job *j, json_object *use, const char *from, const char *to, 
 
 /* Takes Proxmox VE's lock of the configuration until *ret_fd is closed. Without Proxmox VE, *ret_fd is untouched. */
 int job_guest_lock(Job *j, json_object *use, int *ret_fd, struct storaged_error *err);
+/* libvirt's view of its guest (guest/libvirt/domain.h). *ret is untouched if the domain no longer exists. */
+int job_guest_domain(Job *j, json_object *use, json_object **ret, struct storaged_error *err);

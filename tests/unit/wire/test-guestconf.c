@@ -126,9 +126,28 @@ static void overlong_name_is_skipped(void **state)
         assert_int_equal(disks.n, 1);
 }
 
+static void replacing_changes_only_that_volume(void **state)
+{
+        static const char text[] =
+                "#scsi0: aa:vm-1\r\nscsi0: format=raw,file=aa:base-2/vm-1,size=1G\r\nscsi1: aa:vm-10\n"
+                "[PENDING]\nscsi0: aa:vm-1\n[old]\nscsi0: aa:vm-1";
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT, all = STRBUF_INIT;
+        GuestconfChange change = { "aa:vm-1", "bb:new", "qcow2" };
+
+        (void) state;
+        assert_int_equal(guestconf_replace(text, strlen(text), &change, &b), 0);
+        assert_string_equal(b.data, "#scsi0: aa:vm-1\r\nscsi0: format=qcow2,file=bb:new,size=1G\r\nscsi1: aa:vm-10\n"
+                                    "[PENDING]\nscsi0: bb:new\n[old]\nscsi0: aa:vm-1");
+        assert_int_equal(guestconf_role(b.data, b.len, change.from), GUESTCONF_SNAPSHOT);
+        change.in_snapshots = true;
+        assert_int_equal(guestconf_replace(text, strlen(text), &change, &all), 0);
+        assert_int_equal(guestconf_role(all.data, all.len, change.from), GUESTCONF_ABSENT);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(replacing_changes_only_that_volume),
                 cmocka_unit_test(golden_files),
                 cmocka_unit_test(any_encoding),
                 cmocka_unit_test(disk_line_in_another_encoding),

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The <disk> elements of libvirt's domain XML. */
+#include <libvirt/libvirt.h>
+#include <libxml/tree.h>
+#include <storaged/error.h>
+
+#include "wire/json.h"
+
+DEFINE_CLEANUP(xmlDoc *, xmlFreeDoc)
+
+/* These take NULL, and return what is borrowed, or NULL. xml_next() looks at `node` and its later siblings. */
+xmlNode *xml_next(xmlNode *node, const char *name);
+xmlNode *xml_child(const xmlNode *parent, const char *name);
+const char *xml_get(const xmlNode *node, const char *attribute);
+/* The caller frees it; NULL: out of memory. */
+char *xml_to_text(xmlDoc *doc);
+
+#define DISK_EACH(disk, doc)                                                                           \
+        for (xmlNode *disk = xml_child(xml_child(xmlDocGetRootElement(doc), "devices"), "disk"); disk; \
+             disk = xml_next(disk->next, "disk"))
+
+/* place_describe() for the source of a <disk> or <mirror>. */
+int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *places, json_object *ret);
+/* Points the disk to `target`: {"to": volume id, "path", "format", "slice"?: use only this many bytes}. */
+int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);

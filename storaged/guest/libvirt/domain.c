@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "guest/libvirt/domain.h"
+
+#include <libvirt/virterror.h>
+#include <libxml/parser.h>
+
+#include "wire/guestconf.h"
+#include "wire/json-rows.h"
+
+int domain_fail(const char *action, struct storaged_error *err)
+{
+        return error_set(err, virGetLastErrorCode() == VIR_ERR_NO_DOMAIN ? -ESRCH : -EIO, "libvirt can't %s: %s",
+                         action, virGetLastErrorMessage());
+}
+
+static int read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = virDomainGetXMLDesc(domain, flags);
+
+        if (!text)
+                return domain_fail("read the definition", err);
+        *ret = xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET);
+        return *ret ? 0 : error_set(err, -EBADMSG, "libvirt's definition is not valid XML");
+}
+
+/* A copy would drop what these elements say. */
+static const char *why_disk_is_pinned(const xmlNode *disk)
+{
+        const xmlNode *source = xml_child(disk, "source"), *slice = xml_child(xml_child(source, "slices"), "slice");
+
+        if (xml_child(disk, "encryption") || xml_child(source, "encryption"))
+                return "libvirt encrypts the disk: move it with virsh blockcopy";
+        if (str_eq(xml_get(disk, "device"), "lun") || (slice && !str_eq(xml_get(slice, "offset"), "0")))
+                return "the disk is passed through or sliced: detach it first";
+        return NULL;
+}
+
+/* These keep a copy of the definition, which would still name the old volume. */
+static const char *why_domain_is_pinned(virDomain *domain)
+{
+        if (virDomainHasManagedSaveImage(domain, 0) > 0)
+                return "its saved state refers to the volume: start the guest first";
+        return virDomainSnapshotNum(domain, 0) > 0 ? "libvirt's snapshots refer to the volume: delete them first"
+                                                   : NULL;
+}
+
+static int describe_disk(virDomain *domain, const xmlNode *node, json_object *places, json_object *disk)
+{
+        const xmlNode *mirror = xml_child(node, "mirror");
+        json_object *copy = mirror ? json_ensure(disk, "mirror", json_object_new_object) : NULL;
+
+        if (json_add_string(disk, "key", xml_get(xml_child(node, "target"), "dev") ?: "") < 0 ||
+            json_add_string(disk, "format", xml_get(xml_child(node, "driver"), "type")) < 0 ||
+            json_add_bool01(disk, "readonly", xml_child(node, "readonly")) < 0 ||
+            json_add_bool01(disk, "shareable", xml_child(node, "shareable")) < 0 ||
+            json_add_bool01(disk, "cdrom", str_eq(xml_get(node, "device"), "cdrom")) < 0 ||
+            json_add_string(disk, "pinned", why_disk_is_pinned(node)) < 0)
+                return -ENOMEM;
+        if (mirror && (json_add_string(copy, "ready", xml_get(mirror, "ready")) < 0 ||
+                       disk_xml_locate(virDomainGetConnect(domain), mirror, places, copy) < 0))
+                return -ENOMEM;
+        return disk_xml_locate(virDomainGetConnect(domain), node, places, disk);
+}
+
+static json_object *find_row(json_object *rows, const char *key, const char *value)
+{
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                if (str_eq(json_get_string(json_get_row(rows, i), key), value))
+                        return json_get_row(rows, i);
+        return NULL;
+}
+
+static int add_disks(virDomain *domain, xmlDoc *doc, const char *flag, json_object *places, json_object *disks)
+{
+        DISK_EACH (node, doc) {
+                AUTO_JSON *disk = json_object_new_object();
+                int r = describe_disk(domain, node, places, disk);
+                const char *by = json_get(disk, "volume") ? "volume" : "path", *name = json_get_string(disk, by);
+                json_object *known = find_row(disks, by, name);
+
+                if (r >= 0 && name)
+                        r = json_add_bool01(known ?: disk, flag, true);
+                if (r >= 0 && name && !known)
+                        r = json_push(disks, TAKE(disk));
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+static int add_errors(virDomain *domain, json_object *disks)
+{
+        virDomainDiskError errors[GUESTCONF_DISKS_MAX];
+        int n = virDomainGetDiskErrors(domain, errors, GUESTCONF_DISKS_MAX, 0), r = 0;
+
+        for (int i = 0; i < n; i++) {
+                json_object *disk = find_row(disks, "key", errors[i].disk);
+
+                if (r >= 0 && disk)
+                        r = json_add_string(disk, "io-status",
+                                            errors[i].error == VIR_DOMAIN_DISK_ERROR_NO_SPACE ? "nospace" : "failed");
+                free(errors[i].disk);
+        }
+        return r;
+}
+
+static const char *state_to_string(int state, int reason)
+{
+        if (state == VIR_DOMAIN_PAUSED)
+                return reason == VIR_DOMAIN_PAUSED_IOERROR ? "io-error" : "paused";
+        return state == VIR_DOMAIN_RUNNING ? "running" : state == VIR_DOMAIN_PMSUSPENDED ? "suspended" : "shutdown";
+}
+
+int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *live = NULL, *stored = NULL;
+        AUTO_JSON *guest = json_object_new_object();
+        json_object *disks = json_ensure(guest, "disks", json_object_new_array);
+        int state, reason, r, is_persistent = virDomainIsPersistent(domain);
+        char uuid[VIR_UUID_STRING_BUFLEN];
+        bool is_running;
+
+        if (is_persistent < 0 || virDomainGetState(domain, &state, &reason, 0) < 0 ||
+            virDomainGetUUIDString(domain, uuid) < 0)
+                return domain_fail("read the state", err);
+        r = read_xml(domain, 0, &live, err);
+        if (r >= 0 && is_persistent)
+                r = read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err);
+        if (r < 0)
+                return r;
+        is_running = xml_get(xmlDocGetRootElement(live), "id"); /* from the same moment as the disks */
+        if (!disks || json_add_string(guest, "name", virDomainGetName(domain)) < 0 ||
+            json_add_string(guest, "uuid", uuid) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
+            json_add_bool01(guest, "running", is_running) < 0 ||
+            json_add_bool01(guest, "persistent", is_persistent) < 0 ||
+            json_add_string(guest, "state", is_running ? state_to_string(state, reason) : NULL) < 0 ||
+            json_add_string(guest, "pinned", why_domain_is_pinned(domain)) < 0 ||
+            (is_running && add_disks(domain, live, "attached", places, disks) < 0) ||
+            (stored && add_disks(domain, stored, "configured", places, disks) < 0) ||
+            (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0))
+                return -ENOMEM;
+        *ret = TAKE(guest);
+        return 0;
+}
+
+static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *places, json_object *pair,
+                         struct storaged_error *err)
+{
+        const char *from = json_get_string(pair, "from"), *to = json_get_string(pair, "to");
+        bool is_found = false;
+
+        DISK_EACH (node, doc) {
+                AUTO_JSON *disk = json_object_new_object();
+                int r = disk_xml_locate(connection, node, places, disk);
+                bool is_new = guestconf_disk_is(disk, to);
+
+                is_found |= is_new;
+                /* The slice that a copy needed would hide any later growth of the volume. */
+                if (r >= 0 &&
+                    (guestconf_disk_is(disk, from) || (is_new && xml_child(xml_child(node, "source"), "slices")))) {
+                        r = disk_xml_set_source(connection, node, pair, err);
+                        is_found = true;
+                }
+                if (r < 0)
+                        return r;
+        }
+        return is_found ? 0 : error_set(err, -ESTALE, "its definition names neither '%s' nor '%s'", from, to);
+}
+
+int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err)
+{
+        virConnect *connection = virDomainGetConnect(domain);
+        AUTO(virDomainFreep) virDomain *defined = NULL;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(freep) char *text = NULL;
+        /* Without SECURE, the new definition would lose the passwords of its consoles. */
+        int r = read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(pairs); i++) {
+                r = switch_volume(connection, doc, places, json_get_row(pairs, i), err);
+        }
+        if (r < 0)
+                return r;
+        /* Even if nothing has changed: after a pivot, libvirt ignores a failure to write its file. */
+        text = xml_to_text(doc);
+        if (!text)
+                return -ENOMEM;
+        defined = virDomainDefineXML(connection, text);
+        return defined ? 0 : domain_fail("store the definition", err);
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Reads and redefines libvirt's domains. `places`: see guest/place.h. */
+#include "guest/libvirt/disk-xml.h"
+
+DEFINE_CLEANUP(virDomain *, virDomainFree)
+
+/* Reports libvirt's last error. -ESRCH: there is no such domain. */
+int domain_fail(const char *action, struct storaged_error *err);
+/*
+ * The domain as a guest (core/guest/guest.h), with "persistent". Its disks also have "configured": the persistent
+ * definition has it, and "mirror"?: {"volume"?, "aliases"?, "ready"?: "yes", "pivot" or "abort"}.
+ */
+int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err);
+/* Replaces volumes in the persistent definition. `pairs`: [{"from", and a target of disk_xml_set_source()}]. */
+int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err);

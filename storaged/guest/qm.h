@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Runs `qm disk move` of Proxmox VE so that it outlives storaged. `args` has "log": the file for its output. */
+#include <storaged/error.h>
+
+#include "wire/json.h"
+
+/* `args` also has "argv". */
+int qm_start(const char *root, json_object *args, struct storaged_error *err);
+/* {"running", "last"?: the last line of its output} */
+int qm_get_status(json_object *args, json_object **ret, struct storaged_error *err);

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "wire/qemu-args.h"
+
+static void only_unix_sockets_that_serve_qmp_are_monitors(void **state)
+{
+        static const char cmdline[] =
+                "kvm\0-name\0guest=a,,b,debug-threads=on\0-mon\0chardev=qmp,mode=control\0"
+                "-chardev\0socket,id=qmp,path=/1.qmp,server=on,wait=off\0"
+                "-chardev\0socket,id=event,path=/event,reconnect-ms=5000\0-mon\0event,mode=control\0"
+                "-chardev\0socket,id=hmp,path=/hmp,server=on\0-mon\0hmp\0"
+                "-qmp\0tcp:localhost:1,server\0--qmp\0unix:/2,server,nowait\0-blockdev\0pool=p,image=i";
+        AUTO_JSON *args = NULL;
+
+        (void) state;
+        assert_int_equal(qemu_args_parse(cmdline, sizeof(cmdline), &args), 0);
+        assert_string_equal(json_text(args),
+                            "{\"monitors\":[\"/1.qmp\",\"/2\"],\"files\":[\"rbd:p/i\"],\"name\":\"a,b\"}");
+}
+
+static void file_names_lead_to_the_data(void **state)
+{
+        static const char *const cases[][2] = {
+                { "zeroinit:/dev/vg/lv", "/dev/vg/lv" },
+                { "rbd:p/n/i:mon_host=a\\:1:key=secret", "rbd:p/n/i" },
+                { "json:{\"file\":{\"driver\":\"rbd\",\"pool\":\"p\",\"namespace\":\"\",\"image\":\"i\"}}", "rbd:p/i" },
+                { "json:{\"backing\":{\"filename\":\"/base\"},\"file\":{\"filename\":\"/top\"}}", "/top" },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                AUTO_JSON *file = NULL;
+
+                assert_int_equal(qemu_file_parse(cases[i][0], &file), 0);
+                assert_string_equal(json_get_string(file, "path"), cases[i][1]);
+        }
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(only_unix_sockets_that_serve_qmp_are_monitors),
+                cmocka_unit_test(file_names_lead_to_the_data),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
