@@ -12,12 +12,17 @@ SIZE = 12 * MiB
 LOG = 4 * MiB  # the guest writes below this offset
 
 
+def writer_image(folder):
+    image = pathlib.Path(counter_image(folder))
+    image.write_bytes(image.read_bytes().replace(b"\x66\x83\xe0\x3f", b"\x66\x83\xe0\xff"))  # and eax, 63
+    return image
+
+
 class Writer(QemuGuest):
     """Writes the number n to block n, so that no lost write is ever covered by a later one."""
 
     def __init__(self, test, paths, **more):
-        image = pathlib.Path(counter_image(test.tmp))
-        image.write_bytes(image.read_bytes().replace(b"\x66\x83\xe0\x3f", b"\x66\x83\xe0\xff"))  # and eax, 63
+        writer_image(test.tmp)
         super().__init__(test, test.d, 100, paths, **more)
         self.memory = os.path.join(test.tmp, "memory")
         self.writes()

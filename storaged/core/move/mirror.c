@@ -15,6 +15,8 @@ static const MirrorDriver *find_driver(json_object *use)
                 const MirrorDriver *driver;
         } drivers[] = {
                 { "qemu", &mirror_qmp },
+                { "libvirt", &mirror_libvirt },
+                { "pve", &mirror_pve },
         };
 
         for (size_t i = 0; i < sizeof(drivers) / sizeof(drivers[0]); i++)

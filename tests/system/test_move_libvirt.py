@@ -1,0 +1,160 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Moves for the guests of a real libvirtd, while they write."""
+import os
+import signal
+import sys
+import unittest
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from harness import BUILD, DaemonTest, MiB, main, run, slow, wait_until
+from labcase import only_soak
+from libvirtd import has_libvirt
+from libvirtguest import WithLibvirt
+from qemuguest import PATIENCE, small_storage
+
+
+class Libraries(unittest.TestCase):
+    def test_only_one_program_needs_libvirt(self):
+        programs = ("storaged", "storaged-worker", "storaged-guest", "storaged-libvirt", "pvesm")
+        self.assertEqual([p for p in programs if "libvirt.so" in run("ldd", f"{BUILD}/{p}").out], ["storaged-libvirt"])
+
+
+@unittest.skipUnless(has_libvirt(), "needs root, libvirtd, virsh and qemu-system-x86_64")
+@slow()
+class Libvirt(WithLibvirt, DaemonTest):
+    def restart(self, faults=""):
+        if self.d.is_running():
+            self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": faults})
+
+    def crash_at(self, step, volid):
+        """Kills storaged in a move to the other storage; returns the target."""
+        storage = "two" if volid.startswith("one") else "one"
+        self.restart(f"guest.libvirt.done.{step}=kill")
+        self.begin(volid, storage)
+        self.d.wait_dead(PATIENCE)
+        return storage + volid[3:]
+
+    def only_copy_is(self, volid):
+        self.wait_settled()
+        for old, state in self.marks().items():
+            self.assertEqual(state, "moved")
+            self.d.pvesm("free", old)
+        self.assertEqual(self.d.volids("one") + self.d.volids("two"), [volid])
+        return volid
+
+    def test_running_paused_and_stopped_guests(self):
+        second = self.d.alloc("one")
+        self.boot(self.volid, second)
+        self.assertEqual([(g["id"], g["owner"], g["volumes"]) for g in self.d.get("/nodes/n1/guests")], [("web", "libvirt", [self.volid, second])])
+        volid, second = (r["to"] for r in self.d.done(self.begin(self.volid, "two", format="qcow2", delete=1, **{"with": second})))
+        self.domain_runs_on(volid, second)
+
+        self.virsh("suspend", "web")
+        volid = self.move(volid, "one", format="raw", delete=1)
+        self.assertEqual(self.virsh("domstate", "web"), "paused")
+        self.power_off(volid)
+
+        volid = self.move(volid, "two", format="qcow2", delete=1)
+        self.assertIn("passwd='secret'", self.virsh("dumpxml", "--security-info", "web"))
+        self.virsh("start", "web")
+        self.domain_runs_on(volid, second)
+
+        self.virsh("destroy", "web")
+        self.libvirtd.stop()
+        self.assertIn("can't connect to libvirt", self.fails(self.d.request("POST", self.route(volid), {"target-storage": "one"})))
+
+    def test_storaged_is_killed_at_each_step(self):
+        volid = self.boot(self.volid)
+        for step, has_moved in (("copy", False), ("suspend", False), ("pivot", True), ("resume", True)):
+            target = self.crash_at(step, volid)
+            self.restart()
+            volid = self.only_copy_is(target if has_moved else volid)
+            self.domain_runs_on(volid)
+        self.power_off(volid)
+
+    def test_cancel_full_target_and_io_error(self):
+        fill = small_storage(self, self.d, "small", "40m")
+        self.libvirtd.stop()
+        self.libvirtd.start()  # it sees only the mounts from before its start
+        self.boot(self.volid)
+        upid = self.begin_slowly(self.volid, "two")
+        self.d.delete(self.d.task(upid))
+        self.assertNotEqual(self.failure(upid), "OK")
+        self.domain_runs_on(self.only_copy_is(self.volid))
+
+        self.restart("move.activated=stop@1")
+        upid = self.begin(self.volid, "small")
+        wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), "the target exists", PATIENCE)
+        filler = fill()
+        os.kill(self.d.pid, signal.SIGCONT)
+        self.assertIn("has room", self.failure(upid))
+        self.domain_runs_on(self.only_copy_is(self.volid))
+
+        os.unlink(filler)
+        volid = self.move(self.volid, "small", format="raw")
+        self.virsh("suspend", "web")
+        run("fallocate", "--dig-holes", self.d.path(volid))
+        fill()
+        self.assertEqual(self.d.post("/nodes/n1/guests/resume"), [])
+        self.virsh("resume", "web")
+        wait_until(lambda: [r["reason"] for r in self.d.post("/nodes/n1/guests/resume")] == ["storage 'small' is full"], "it pauses", PATIENCE, 0.2)
+        os.unlink(filler)
+        self.d.pvesm("guest", "resume")
+        self.domain_runs_on(volid)
+        self.power_off(volid)
+
+    @only_soak("many restarts")
+    def test_the_agent_is_killed_at_each_step(self):
+        volid = self.boot(self.volid)
+        for step, has_moved in (("copy", False), ("speed", False), ("suspend", False), ("pivot", True), ("switch", True), ("resume", True)):
+            storage = "two" if volid.startswith("one") else "one"
+            self.restart(f"guest.libvirt.sent.{step}=kill")
+            self.d.wait_task(self.begin(volid, storage), PATIENCE)
+            self.restart()
+            volid = self.only_copy_is(storage + volid[3:] if has_moved else volid)
+            self.domain_runs_on(volid)
+        self.power_off(volid)
+
+    @only_soak("many restarts")
+    def test_libvirtd_is_killed_too(self):
+        volid = self.boot(self.volid)
+        for step, has_moved in (("copy", False), ("suspend", False), ("pivot", True)):
+            target = self.crash_at(step, volid)
+            self.libvirtd.kill()
+            self.restart()
+            self.libvirtd.start()
+            volid = self.only_copy_is(target if has_moved else volid)
+            self.domain_runs_on(volid)
+        self.power_off(volid)
+
+    @only_soak("many restarts")
+    def test_the_whole_node_crashes(self):
+        volid = self.volid
+        for verb in ("create", "define"):
+            for step, has_moved in (("copy", False), ("suspend", False), ("pivot", verb == "define"), ("resume", True)):
+                self.qemu("qemu-io", "-f", "raw", "-c", f"write -z 0 {MiB}", self.d.path(volid))  # the guest counts anew
+                self.boot(volid, verb=verb)
+                target = self.crash_at(step, volid)
+                confirmed = self.guest.confirmed()
+                self.crash_libvirt()
+                self.restart()
+                self.libvirtd.start()
+                volid = self.only_copy_is(target if has_moved else volid)
+                self.has_all(volid, confirmed, self.data)
+                if verb == "define":
+                    self.assertEqual(self.sources(self.stored()), self.expected([volid]))
+
+    @only_soak("a rare case")
+    def test_a_definition_that_libvirt_left_behind_is_repaired(self):
+        self.boot(self.volid)
+        target = self.crash_at("pivot", self.volid)
+        self.virsh("define", self.tmp + "/web.xml")
+        self.restart()
+        self.domain_runs_on(self.only_copy_is(target))
+        self.virsh("managedsave", "web")
+        self.assertIn("saved state", self.plan(target)["one"]["reason"])
+
+
+if __name__ == "__main__":
+    main(namespace=True)
