@@ -107,8 +107,13 @@ class Moving:
     def release(self, upid):
         self.d.put(self.d.task(upid), bwlimit=0)
 
+    def move_all(self, volume, storage, **params):
+        upid = self.begin(volume, storage, **params)
+        self.d.wait_task(upid, 5 * PATIENCE)  # a move starts dozens of processes
+        return [row["to"] for row in self.d.done(upid)]
+
     def move(self, volume, storage, **params):
-        return self.d.done(self.begin(volume, storage, **params))[0]["to"]
+        return self.move_all(volume, storage, **params)[0]
 
     def failure(self, upid):
         return self.d.wait_task(upid, PATIENCE)["exitstatus"]

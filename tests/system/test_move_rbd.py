@@ -34,7 +34,7 @@ class Pools(Moving, CephTest):
         self.write(clone, 0, 4096)
         data = self.read(clone)
         for storage in "one", "files":
-            base, clone = (row["to"] for row in self.d.done(self.begin(base, storage, delete=1, **{"with": clone})))
+            base, clone = self.move_all(base, storage, delete=1, **{"with": clone})
             self.assertTrue(clone.startswith(base + "/"), clone)
             self.same(self.read(clone), data)
         self.assertEqual(self.marks(), {})
