@@ -46,8 +46,15 @@ class LeavingTest(MachinesTest):
         self.assertEqual(sorted(os.listdir(nodes[0].path(OURS + "nodes"))), [f"{n.name}.crt" for n in nodes])
         self.wait_cluster(nodes)
 
+    @staticmethod
+    def halt(node):
+        """It may be dead, or reach its fault point while it stops."""
+        node.d.process.terminate()
+        assert node.d.process.wait(120) in (0, -9), node.d.log[-2000:]
+        node.d.kill()
+
     def restart(self, node, env=None):
-        node.d.stop()
+        self.halt(node)
         node.start(env=env)
 
     def keep_keys(self, node):
