@@ -34,7 +34,7 @@ class Removal(LeavingTest):
         n3.service("stop", "corosync")
         self.wait_cluster([n1, n2])
         with self.undisturbed([n1, n2]):
-            remove(n1, n3)
+            n1.pvecm("delnode", "n3")
             self.wait_renewed([n1, n2])
         for n in n1, n2:
             self.assertEqual(attempt(n.d, password=ticket).status, 401)
