@@ -132,8 +132,20 @@ static int forget_node(Job *j, const char *node, struct storaged_error *err)
         return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
 }
 
+/* Leases, and the marks of moves: they would apply to a new storage with that name. */
+static int drop_records_of(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList marks = STRLIST_INIT;
+        int r = job_member_list(j, DIR_OURS "/marks", &marks, err);
+
+        for (size_t i = 0; r >= 0 && i < marks.n; i++)
+                if (str_skip(str_skip(marks.items[i], storage) ?: "", "%3A"))
+                        r = remove_entry(j, DIR_OURS "/marks", marks.items[i], err);
+        return r < 0 ? r : remove_entry(j, DIR_OURS "/leases", storage, err);
+}
+
 /* A storage that is restricted to the node leaves with it; any other shared one stays. */
-static int drop_leases(Job *j, const char *node, struct storaged_error *err)
+static int drop_records(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         const Core *c = job_get_core(j);
@@ -149,7 +161,7 @@ static int drop_leases(Job *j, const char *node, struct storaged_error *err)
                         return out_of_memory(err);
         }
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = remove_entry(j, DIR_OURS "/leases", names.items[i], err);
+                r = drop_records_of(j, names.items[i], err);
         return r;
 }
 
@@ -220,7 +232,7 @@ int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
         if (r >= 0)
                 r = drop_cluster(j, node, err);
         if (r >= 0)
-                r = drop_leases(j, node, err);
+                r = drop_records(j, node, err);
         return r < 0 ? r : renew_identity(j, err);
 }
 
@@ -234,7 +246,7 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
         if (r >= 0 && coroconf_find_node(conf, node))
                 r = error_set(err, -EBUSY, "node '%s' is a member of the cluster: its files are not removed", node);
         if (r >= 0)
-                r = drop_leases(j, node, err);
+                r = drop_records(j, node, err);
         if (r >= 0)
                 r = forget_node(j, node, err);
         (void) fault_point("isolate.cluster-cleaned");
