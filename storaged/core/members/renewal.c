@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/cluster-id.h"
 #include "base/fault.h"
+#include "base/guard.h"
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/members/files.h"
@@ -33,6 +34,7 @@ typedef struct Renewal {
         sd_event_source *timer;
         uint64_t pause_usec;
         bool is_running;
+        bool has_failed; /* the last attempt left work to do */
 } Renewal;
 
 static int renew_node_keys(Job *j, struct storaged_error *err)
@@ -152,6 +154,8 @@ static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
         for (; r >= 0 && next && step < N_STEPS; step++)
                 r = run_step(j, step, lock, err);
         (void) cluster_lock_release(lock);
+        if (job_get_core(j)->renewal)
+                job_get_core(j)->renewal->has_failed = r < 0;
         return r;
 }
 
@@ -173,7 +177,7 @@ int job_renewal_run(Job *j, struct storaged_error *err)
 }
 
 /* 1, 0, or the error of the cluster directory. */
-static int has_work(const Core *c)
+static int has_work(const Core *c, bool is_patient)
 {
         AUTO(freep) char *dir = member_path(c, DIR_LEAVING), *next = member_path(c, FILE_NEXT);
         AUTO(strlist_deinit) StrList leaving = STRLIST_INIT;
@@ -185,16 +189,19 @@ static int has_work(const Core *c)
                 return 1;
         if (!membership_is_quorate(c->members))
                 return 0;
-        r = dir && next ? fs_glance_dir(dir, &leaving) : -ENOMEM;
+        r = dir && next ? (is_patient ? fs_list_dir : fs_glance_dir)(dir, &leaving) : -ENOMEM;
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
                 if (has_left(c, leaving.items[i]))
                         return 1;
-        return r < 0 && r != -ENOENT ? r : fs_glance_exists(next);
+        if (r >= 0 || r == -ENOENT)
+                r = (is_patient ? fs_exists : fs_glance_exists)(next);
+        /* On a busy node a moment is too short for an answer. */
+        return r < 0 && c->renewal && c->renewal->has_failed ? 1 : r;
 }
 
 int renewal_check_done(const Core *c, struct storaged_error *err)
 {
-        if (has_work(c) > 0)
+        if (has_work(c, false) > 0)
                 return error_set(err, -EBUSY, "a node has left the cluster, and not all keys have been replaced yet");
         return 0;
 }
@@ -230,9 +237,13 @@ static void on_resumed(void *userdata, const Reply *reply, const struct storaged
 static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
 {
         Core *c = userdata;
-        int r = c->renewal->is_running ? 0 : has_work(c);
+        /* After two looks without an answer, unless the file system hangs. */
+        bool is_patient = c->renewal->pause_usec > 4 * PAUSE_USEC && guard_get_silence_usec() == 0;
+        int r = c->renewal->is_running ? 0 : has_work(c, is_patient);
 
         (void) source, (void) usec;
+        if (r == 0 && !c->renewal->is_running)
+                c->renewal->has_failed = false;
         if (r < 0)
                 look_later(c->renewal);
         if (r > 0) {
