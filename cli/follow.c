@@ -50,9 +50,13 @@ static void follow_deinit(Follow *f)
 
 static int follow_init(Follow *f, const char *upid)
 {
+        const char *node = str_skip(upid, "UPID:"), *route = f->cli->verb->path;
         sigset_t mask;
 
-        cli_add_node(f->cli, &f->path);
+        if (node && route && str_skip(route, "/cluster/separate/")) /* the daemon has chosen the node */
+                strbuf_addf(&f->path, "/nodes/%.*s", (int) strcspn(node, ":"), node);
+        else
+                cli_add_node(f->cli, &f->path);
         strbuf_adds(&f->path, "/tasks/");
         client_add_encoded(&f->path, upid, ":@");
         if (strbuf_error(&f->path) < 0)

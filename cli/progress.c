@@ -16,7 +16,7 @@ void progress_init(Progress *p, FILE *file)
         *p = (Progress) { .file = isatty(fileno(file)) ? file : NULL };
 }
 
-static void format_bytes(char *buf, size_t size, uint64_t bytes)
+void progress_format_bytes(char *buf, size_t size, uint64_t bytes)
 {
         static const char *const units[] = { "B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB" };
         double v = (double) bytes;
@@ -35,8 +35,8 @@ size_t progress_format(char *buf, size_t size, unsigned columns, uint64_t done, 
         int n;
 
         part = part > 1 ? 1 : part;
-        format_bytes(a, sizeof(a), done);
-        format_bytes(b, sizeof(b), total);
+        progress_format_bytes(a, sizeof(a), done);
+        progress_format_bytes(b, sizeof(b), total);
         (void) snprintf(tail, sizeof(tail), "%s of %s", a, b);
         width = columns > strlen(tail) + 10 ? columns - (unsigned) strlen(tail) - 10 : 0;
         width = width > BAR_MAX ? BAR_MAX : width;
@@ -64,7 +64,7 @@ void progress_update(Progress *p, uint64_t done, uint64_t total)
                 return;
         if (ioctl(fileno(p->file), TIOCGWINSZ, &ws) < 0 || ws.ws_col == 0)
                 ws.ws_col = 80;
-        format_bytes(speed, sizeof(speed), p->speed);
+        progress_format_bytes(speed, sizeof(speed), p->speed);
         if (p->speed > 0 && ws.ws_col >= 72)
                 (void) snprintf(tail, sizeof(tail), ", %s/s, %u:%02u left", speed, (unsigned) (p->eta / 60),
                                 (unsigned) (p->eta % 60));

@@ -21,3 +21,5 @@ void progress_update(Progress *p, uint64_t done, uint64_t total);
 void progress_clear(Progress *p);
 /* Formats the bar with at most `columns` characters. Returns its length. */
 size_t progress_format(char *buf, size_t size, unsigned columns, uint64_t done, uint64_t total);
+/* "1.5 GiB" */
+void progress_format_bytes(char *buf, size_t size, uint64_t bytes);

@@ -233,7 +233,7 @@ static int run_trial(Cli *c)
         return r == CLI_OK && !json_get_bool(a.data, "ok", false) ? CLI_FOUND : r;
 }
 
-int run_add(Cli *c)
+int run_take_secrets(Cli *c)
 {
         int r = 0;
 
@@ -245,6 +245,13 @@ int run_add(Cli *c)
                 else if (arg->param && arg->param->type == PARAM_SECRET)
                         r = take_secret(c, arg);
         }
+        return r;
+}
+
+int run_add(Cli *c)
+{
+        int r = run_take_secrets(c);
+
         if (r != 0)
                 return r;
         return args_get_bool(&c->args, "dry-run") ? run_trial(c) : run_warned(c);

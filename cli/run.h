@@ -3,6 +3,9 @@
 /* Commands that need more than one API call, or prepare their arguments: `run` in the table of commands. */
 #include "cli/cli.h"
 
+/* Replaces the arguments that name a file by its content, and asks for passwords. 0 or an exit code. */
+int run_take_secrets(Cli *c);
+
 int run_add(Cli *c);
 int run_cluster_status(Cli *c);
 int run_config_check(Cli *c);

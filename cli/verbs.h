@@ -32,6 +32,7 @@ extern const Verb guest_verbs[];
 extern const Verb move_verbs[];
 extern const Verb drain_verbs[];
 extern const Verb san_verbs[];
+extern const Verb separate_verbs[];
 extern const Verb access_verbs[];
 extern const Verb ceph_verbs[];
 extern const Verb member_verbs[];

@@ -46,6 +46,8 @@ extern const Route guest_routes[];
 extern const Route move_routes[];
 extern const Route drain_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[], keys_routes[];
+extern const Route separate_routes[];
+extern const Route login_routes[], realm_routes[], tfa_routes[];
 extern const Route member_routes[];
 extern const Route events_routes[], metrics_routes[], alarms_routes[], fence_routes[];
 extern const Route resource_routes[], machine_routes[], transfer_routes[], download_routes[];

@@ -44,6 +44,7 @@
 #include "core/san/lun-job.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
+#include "core/separate/separate.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
 #include "core/volume/migrate.h"
@@ -485,6 +486,9 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = links_new(&c->links, c, o->listen, o->port, err);
         if (r < 0)
                 return r;
+        r = separate_resume(c);
+        if (r < 0)
+                return error_set(err, r, "can't resume the separation of this node: %s", strerror(-r));
         r = lun_jobs_resume(c);
         if (r < 0)
                 return error_set(err, r, "can't resume removals of LUNs: %s", strerror(-r));

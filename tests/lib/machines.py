@@ -165,9 +165,9 @@ class Machine(FsNode):
             self.check_sanitizers()
 
     # --- power
-    def start(self, *args, env=None, wrapper=(), deadline=DEADLINE):
+    def start(self, *args, env=None, wrapper=(), deadline=DEADLINE, ready=True):
         self.d = Daemon(self.root, args=("--https-listen", "8006", "--node-grace", "20", *args), wrapper=[*self.in_network(), *wrapper],
-                        node=self.name, env=env, deadline=deadline)
+                        node=self.name, env=env, deadline=deadline, ready=ready)
         return self.d
 
     def start_services(self):

@@ -244,7 +244,7 @@ class Faults(LabCase):
     # --- the command itself
     def test_every_fault_has_a_self_test(self):
         """Its name is in one of the files, as a word of a command or of labkit."""
-        files = [os.path.join(os.path.dirname(os.path.abspath(__file__)), f"lab_{name}.py") for name in ("faults", "nfs_servers", "ceph", "san")]
+        files = [os.path.join(os.path.dirname(os.path.abspath(__file__)), f"lab_{name}.py") for name in ("faults", "nfs_servers", "ceph", "san", "separate")]
         text = "".join(open(f, encoding="utf-8").read() for f in files)
         missing = [name for name in fault.FAULTS if f'"{name}"' not in text]
         self.assertEqual(missing, [])

@@ -12,6 +12,7 @@ typedef struct Separation {
         json_object *notes;   /* what steps have to remember; saved with the journal, and copied to the node */
         char found[512];      /* the running step may say here what it found, in one sentence */
         json_object *journal; /* owns the above; see journal.h */
+        json_object *request; /* the parameters of the running command, see separate.h; NULL on the node */
         bool is_alone;        /* this is the node, which is leaving: only its own copy of the journal is written */
 } Separation;
 

@@ -135,6 +135,7 @@ FAULTS = {
     "nfs-resume": ("SERVER", "and goes on", _number(nfs.resume)),
     "nfs-kill": ("SERVER", "an NFS server dies", _number(nfs.kill)),
     "nfs-start": ("SERVER", "and is started again", _number(nfs.up)),
+    "nfs-deny": ("SERVER NODE", "its export /vmN refuses the node, until the server is restarted", nfs.deny),
     "ceph-mon-stop": ("a|b|c", "a Ceph monitor hangs", ceph.mon_stop),
     "ceph-mon-resume": ("a|b|c", "and goes on", ceph.mon_resume),
     "ceph-mon-kill": ("a|b|c", "a Ceph monitor dies", ceph.mon_kill),

@@ -103,3 +103,18 @@ def resume(lab, n):
 def kill(lab, n):
     """The server is gone at once, its port refuses. Its portmapper goes on."""
     lab.kill(name(n))
+
+
+def hook(lab, n, *words):
+    """Runs storaged's export hook on server n; returns its completed process."""
+    pid_file = os.path.join(lab.share, "nfs", f"ganesha{n}.pid")
+    with open(pid_file, "w", encoding="ascii") as f:
+        f.write(str(lab.pid(name(n))))
+    return run([os.path.join(os.path.dirname(__file__), "../../../dist/storaged-export-ganesha"), "--pid-file", pid_file, *words], check=False)
+
+
+def deny(lab, n, node):
+    """The server's administrator takes a node out of its own export."""
+    result = hook(lab, int(n), "fence-export", f"n{node}", f"10.77.1.{node}", f"/vm{n}")
+    if result.returncode != 0:
+        raise LabError(f"NFS server {n}: {result.stderr.strip()}")

@@ -116,6 +116,19 @@ def resize_lun(lab, number, megabytes):
     add_lun(lab, number, serial)
 
 
+def add_private_lun(lab, n, serial, megabytes):
+    """A LUN that the array shows to one node only. tgtd has access lists for targets, so it gets one of its own."""
+    name = f"iqn.2026-01.lab:only-n{n}"
+    with open(backing(lab, serial), "wb") as f:
+        f.truncate(megabytes << 20)
+    _admin(lab, "--mode", "target", "--op", "new", "--tid", "2", "-T", name)
+    _admin(lab, "--mode", "target", "--op", "bind", "--tid", "2", "--initiator-name", f"iqn.2026-01.lab:n{n}")
+    _show(lab, 2, 1, f"lun{serial}", serial)
+    records = " && ".join(f"iscsiadm -m node -T {name} -p {portal} -o new" for portal in net.PORTALS)
+    node.must(lab, n, f"{records} && iscsiadm -m node -T {name} -l", timeout=120)
+    wait_paths(lab, n, PATHS, [serial])
+
+
 def late_port(lab, n, serial):
     """One more port of the array, which that node alone logs into: the same LUN, but what happens to it there comes when late_port_follows()."""
     path = backing(lab, f"{serial}-late")

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The plan and the status of a separation as text. */
+#include "cli/cli.h"
+
+void show_separate_plan(Cli *c, json_object *plan);
+void show_separate_proof(Cli *c, json_object *status);
+/* One status, or an array of them. */
+void show_separate_status(Cli *c, json_object *data);

@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Which side a storage ends up on. One that is restricted to the node leaves with it; any other shared one stays with
+ * the cluster; both sides keep those that are not shared.
+ */
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/separate/parts.h"
+#include "core/storage/definition.h"
+
+bool side_lists(const StorageConfig *s, const char *node)
+{
+        return s->nodes.n == 0 || strlist_has(&s->nodes, node);
+}
+
+bool side_is_node(const StorageConfig *s, const char *node)
+{
+        return s->nodes.n == 1 && side_lists(s, node);
+}
+
+bool side_is_cluster(const StorageConfig *s, const char *node)
+{
+        return s->is_shared && !side_is_node(s, node);
+}
+
+bool side_is_provable(const StorageConfig *s)
+{
+        return s && !s->is_disabled && !s->broken && s->type && s->type->has_plugin && s->type->has_identify;
+}
+
+int side_get_others(const Core *c, const StorageConfig *s, const char *node, StrList *ret, struct storaged_error *err)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (!str_eq(members[i].name, node) && (!s || side_lists(s, members[i].name)) &&
+                    strlist_adds(ret, members[i].name) < 0)
+                        return no_memory(err);
+        return 0;
+}
+
+int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *node), const char *node,
+                 json_object *rows, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = job_read_config(j, err);
+
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+                AUTO(freep) char *nodes = NULL;
+                json_object *row;
+
+                if ((is_wanted && !is_wanted(s, node)) || row_find(rows, "storage", s->id))
+                        continue;
+                row = json_push_object(rows);
+                nodes = strlist_join(&s->nodes, ",");
+                if (!nodes || json_add_string(row, "storage", s->id) < 0 ||
+                    json_add_string(row, "type", s->type_name) < 0 ||
+                    json_add_string(row, "vg", storage_config_get(s, "vgname")) < 0 ||
+                    json_add_string(row, "nodes", nodes) < 0 || json_add_bool01(row, "listed", side_lists(s, node)) < 0)
+                        r = no_memory(err);
+        }
+        return r;
+}
+
+/* --- changes of storage.cfg */
+
+int side_remove_storage(Job *j, const char *id, struct storaged_error *err)
+{
+        JobCall *call = job_call_new(j, err, "removing storage '%s'", id);
+
+        if (!call)
+                return err->code;
+        definition_remove(job_get_core(j), id, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+/* An empty list means all nodes. */
+static int set_nodes(Job *j, const char *id, const StrList *nodes, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList remove = STRLIST_INIT;
+        AUTO(freep) char *text = strlist_join(nodes, ",");
+        const struct storaged_pair pair = { "nodes", text };
+        DefinitionChange change = { .id = id,
+                                    .pairs = &pair,
+                                    .n_pairs = nodes->n > 0,
+                                    .remove = nodes->n > 0 ? NULL : &remove,
+                                    .is_forced = true };
+        JobCall *call;
+
+        if (!text || strlist_adds(&remove, "nodes") < 0)
+                return no_memory(err);
+        call = job_call_new(j, err, "changing the nodes of storage '%s'", id);
+        if (!call)
+                return err->code;
+        definition_update(job_get_core(j), &change, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+/* The nodes of the storage, with or without `node`. */
+static int list_nodes(const Core *c, const StorageConfig *s, const char *node, bool is_with, StrList *ret,
+                      struct storaged_error *err)
+{
+        int r = s->nodes.n == 0 ? side_get_others(c, NULL, node, ret, err) : 0;
+
+        for (size_t i = 0; r >= 0 && i < s->nodes.n; i++)
+                if (!str_eq(s->nodes.items[i], node))
+                        r = strlist_adds(ret, s->nodes.items[i]);
+        return r < 0 || (is_with && strlist_adds(ret, node) < 0) ? no_memory(err) : 0;
+}
+
+/* It had no list before the separation, and nobody has left a member out since. */
+static bool is_for_all(const Core *c, const Separation *s, const StorageConfig *storage)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (!str_eq(members[i].name, s->node) && !side_lists(storage, members[i].name))
+                        return false;
+        return row_is(row_find(json_get(s->journal, "storages"), "storage", storage->id), "nodes", "");
+}
+
+static int set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const StorageConfig *storage = config_find(c->config, id);
+        int r = 0;
+
+        if (!storage || side_lists(storage, s->node) == is_listed || side_is_node(storage, s->node))
+                return 0;
+        if (!is_listed || !is_for_all(c, s, storage))
+                r = list_nodes(c, storage, s->node, is_listed, &nodes, err);
+        return r < 0 ? r : set_nodes(j, id, &nodes, err);
+}
+
+int sides_split(Job *j, Separation *s, struct storaged_error *err)
+{
+        json_object *rows = json_get(s->journal, "storages"), *row;
+        int r = side_collect(j, side_is_cluster, s->node, rows, err);
+
+        for (size_t i = 0; r >= 0 && (row = json_get_row(rows, i)); i++)
+                r = luns_note(j, s->node, false, row, err);
+        if (r >= 0)
+                r = separation_save(j, s, err);
+        for (size_t i = 0; r >= 0 && (row = json_get_row(rows, i)); i++)
+                r = set_listed(j, s, row_text(row, "storage"), false, err);
+        return r < 0 ? r : separation_found(s, "no shared storage lists node %s any more", s->node);
+}
+
+int sides_join(Job *j, Separation *s, struct storaged_error *err)
+{
+        json_object *row;
+        int r = job_read_config(j, err);
+
+        for (size_t i = 0; r >= 0 && (row = json_get_row(json_get(s->journal, "storages"), i)); i++)
+                if (json_get_bool(row, "listed", false))
+                        r = set_listed(j, s, row_text(row, "storage"), true, err);
+        return r;
+}
+
+/* Returns 1 if it was removed. */
+static int clean_one(Job *j, const Separation *s, const char *id, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const StorageConfig *storage = config_find(c->config, id);
+
+        if (!storage)
+                return 0;
+        if (s->is_alone ? side_is_cluster(storage, s->node) || !side_lists(storage, s->node)
+                        : side_is_node(storage, s->node))
+                return side_remove_storage(j, id, err) < 0 ? err->code : 1;
+        if (storage->nodes.n == 0 || side_is_node(storage, s->node) || !storage->type || storage->broken)
+                return 0;
+        if (s->is_alone && strlist_adds(&nodes, s->node) < 0)
+                return no_memory(err);
+        return s->is_alone || is_for_all(c, s, storage) ? set_nodes(j, id, &nodes, err)
+                                                        : set_listed(j, s, id, false, err);
+}
+
+int sides_clean(Job *j, Separation *s, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf removed = STRBUF_INIT;
+        AUTO_JSON *rows = json_object_new_array();
+        json_object *row;
+        int r = side_collect(j, NULL, s->node, rows, err);
+
+        for (size_t i = 0; r >= 0 && (row = json_get_row(rows, i)); i++) {
+                r = clean_one(j, s, row_text(row, "storage"), err);
+                if (r > 0)
+                        strbuf_addf(&removed, " %s", row_text(row, "storage"));
+        }
+        return r < 0 ? r : separation_found(s, "removed from storage.cfg:%s", removed.data ? removed.data : " none");
+}
