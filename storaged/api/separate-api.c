@@ -7,6 +7,7 @@
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "core/san/lun.h"
+#include "core/separate/rejoin.h"
 #include "core/separate/separate.h"
 #include "wire/json-rows.h"
 
@@ -97,6 +98,8 @@ static void run_command(Request *r)
                 separate_begin(r->core, (enum separate_phase) r->route->op, request, request_on_reply, r);
         else if (r->route->op == SEPARATE_ISOLATE)
                 separate_leave(r->core, request_on_reply, r);
+        else if (r->route->op == SEPARATE_ABORT && rejoin_is_possible(r->core))
+                rejoin_begin(r->core, request_on_reply, r);
         else if (pass_on(r, &err) < 0)
                 request_fail(r, -ENOMEM, &err);
 }

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/separate/parts.h"
+#include "core/separate/rejoin.h"
 #include "core/separate/steps.h"
 
 #define LOCK_NAME "storaged-separate"
@@ -83,6 +84,8 @@ static int command_run(Job *j, void *request, json_object **ret, struct storaged
         (void) ret;
         if (phase == SEPARATE_PREPARE && (r == -ENOENT || separation_is_done(&s)))
                 r = create(j, &s, err);
+        if (r >= 0 && phase == SEPARATE_ABORT)
+                rejoin_notice(j, &s);
         if (r >= 0)
                 r = check_order(&s, phase, err);
         if (r < 0)
@@ -147,6 +150,7 @@ void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, vo
                 { "ready", ready_work },           { "survey", survey_work }, { "keep", keep_work },
                 { "probe", probe_work },           { "media", media_work },   { "delete", delete_work },
                 { "deactivate", deactivate_work }, { "step", step_work },     { "leave", leave_work },
+                { "rejoined", rejoin_work },
         };
         struct storaged_error err = STORAGED_ERROR_INIT;
 
