@@ -20,12 +20,13 @@
 static const struct {
         const char *name, *commands;
 } subjects[] = {
-        { "Storages", "status, add, set, remove, health, repair" },
+        { "Storages", "status, add, set, remove, health, repair, drain, undrain" },
         { "Volumes", "list, info, path, alloc, free, resize, rename" },
         { "Copies", "copy, clone, template, snapshot, snapshots, rollback, delsnapshot" },
-        { "Transfer", "export, import, upload" },
+        { "Transfer", "move, moves, unmark, export, import, upload" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
-        { "Access", "activate, deactivate, holders" },
+        { "Access", "activate, deactivate, holders, guest" },
+        { "Nodes", "separate, fence, fence-status, unfence" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Alarms", "alarm, notify, monitor" },
         { "General", "doctor, config, cert, schema, apiinfo, version, help" },
