@@ -153,12 +153,12 @@ class PowerCut(Crashes):
     """All processes of all nodes die at once; after the point of no return, those of one node."""
     cuts_power = True
 
-    def test_continue_after_each_step(self):
+    def test_continue_after_each_power_cut(self):
         self.begin()
         self.continue_then_abort()
         self.continue_to_the_end()
 
-    def test_abort_after_each_step(self):
+    def test_abort_after_each_power_cut(self):
         self.begin()
         self.abort_at_each_step()
 
