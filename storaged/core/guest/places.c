@@ -53,7 +53,8 @@ static int add_directory(const Core *c, json_object *places, const StorageConfig
         if (r < 0)
                 return r;
         for (size_t i = 0; i < overrides.n; i++)
-                dir = str_skip(overrides.items[i], key) ?: dir;
+                if (str_skip(overrides.items[i], key))
+                        dir = overrides.items[i] + strlen(key);
         place = add_place(places, s, top, dir);
         r = json_add_bool01(place, "remote", !str_eq(s->type_name, "dir"));
         return r < 0 ? r : json_add_string(place, "prefix", prefix);
