@@ -20,7 +20,7 @@
 #define ATTENTIONS_MAX 64
 #define STATUS_CONFLICT 0x18
 
-enum { WRITE_10 = 0x2a, RESERVE_IN = 0x5e, RESERVE_OUT = 0x5f };
+enum { WRITE_10 = 0x2a, MODE_SELECT_10 = 0x55, RESERVE_IN = 0x5e, RESERVE_OUT = 0x5f };
 enum { READ_KEYS, READ_RESERVATION, REPORT_CAPABILITIES };
 enum { REGISTER, RESERVE, RELEASE, CLEAR, PREEMPT, PREEMPT_AND_ABORT };
 enum { SENSE_NOT_READY = 2, SENSE_ILLEGAL_REQUEST = 5, SENSE_UNIT_ATTENTION = 6 };
@@ -275,13 +275,24 @@ int reservation_preempt(const Reservation *r, uint64_t key, uint64_t victim)
         return e == -EOPNOTSUPP ? change_once(r, PREEMPT, key, victim) : e;
 }
 
+/* LIO tells a write by the data that comes with it. A MODE SELECT without pages has data, and changes nothing either.
+ */
+static int try_path(const Reservation *r, const char *disk)
+{
+        uint8_t header[8] = { 0 }, writing[10] = { WRITE_10 }, selecting[10] = { MODE_SELECT_10, [8] = sizeof(header) };
+        int e = command(disk, writing, SG_DXFER_NONE, NULL, 0);
+
+        if (e == 0 && r->type != 0 && command(disk, selecting, SG_DXFER_TO_DEV, header, sizeof(header)) == -EBADE)
+                return -EBADE;
+        return e;
+}
+
 int reservation_try_write(const Reservation *r, unsigned *ret_refused)
 {
-        uint8_t cdb[10] = { WRITE_10 };
         unsigned accepted = 0, refused = 0;
 
         for (size_t i = 0; i < r->paths.n; i++) {
-                int e = command(r->paths.items[i], cdb, SG_DXFER_NONE, NULL, 0);
+                int e = try_path(r, r->paths.items[i]);
 
                 if (e < 0 && e != -EBADE && e != -ENOLINK)
                         return e;

@@ -39,6 +39,6 @@ int reservation_release(const Reservation *r, uint64_t key);
 int reservation_clear(const Reservation *r, uint64_t key);
 /* Removes another host's key from all its paths, and aborts its commands if the LUN supports that. */
 int reservation_preempt(const Reservation *r, uint64_t key, uint64_t victim);
-/* Sends a WRITE of no blocks over every path. Returns how many accepted it. */
+/* Sends an empty write over every path. Returns how many accepted it. */
 int reservation_try_write(const Reservation *r, unsigned *ret_refused);
 const char *reservation_strerror(int r);
