@@ -64,6 +64,7 @@ class Pool(Base):
         self.n1.pvesm("unfence", "n2", "--force")
         wait_until(lambda: self.trial(self.n2) == "accepted", "n2 writes")
 
+    @only_soak("six restarts")
     def test_a_crash_leaves_no_false_proof_and_can_be_undone(self):
         self.add_rbd(pool="rbd")
         self.wait_recorded()
