@@ -11,7 +11,7 @@
  * blockdev-add, accepts Ceph's options as `pvesm path` prints them, inherits the cache mode, and closes its target.
  *
  * Notes: "nodes" (of the source, top down); on the first disk "committed", "paused" (by us), "spoiled", "first" (bytes
- * of the first pass), "close" (since when little is left after that).
+ * of the first pass), "close" (since when little is left after that), "done" (bytes at the last poll).
  */
 #include "core/move/driver.h"
 
@@ -257,8 +257,12 @@ static int qmp_poll(Job *j, Mirror *m, MirrorProgress *ret, struct storaged_erro
         }
         if (first == 0 || p.done < first || p.total - p.done > CLOSE_BYTES)
                 since = now_usec();
-        p.is_ready = ((size_t) n == m->n_disks && p.total - p.done <= CLOSE_BYTES) || now_usec() - since > CLOSE_USEC;
+        /* If the mirror does not advance, its target may hang, and pausing the guest would block QEMU on it. */
+        p.is_ready = ((size_t) n == m->n_disks && p.total - p.done <= CLOSE_BYTES) ||
+                     (now_usec() - since > CLOSE_USEC && p.done > json_get_uint(m->disks[0].notes, "done", 0));
         *ret = p;
+        if (json_add_uint(m->disks[0].notes, "done", p.done) < 0)
+                return move_check_memory(-ENOMEM, err);
         if (first == 0 && json_add_uint(m->disks[0].notes, "first", p.total) < 0)
                 return move_check_memory(-ENOMEM, err);
         return move_check_memory(json_add_uint(m->disks[0].notes, "close", since), err);
