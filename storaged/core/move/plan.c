@@ -213,6 +213,11 @@ static bool check_space(Plan *p)
 
         p->needed = is_thin ? json_get_uint(p->stat, "used", get_size(p))
                             : get_size(p) * (p->loss ? 1 : 1 + p->n_snapshots);
+        /* A thin LV can't unmap the zeroes that a mirror writes, and a full pool stops all its guests. */
+        if (p->is_running && str_eq(p->to->type_name, "lvmthin")) {
+                p->needed = get_size(p);
+                is_known = true;
+        }
         if (is_known && p->needed > avail && json_get_bool(p->status, "active", false))
                 return refuse(p, "space", "free some space, or choose another storage",
                               "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free",
