@@ -28,7 +28,8 @@ static uint64_t position_in(json_object *policy, const char *key, json_object *g
         for (uint64_t i = 0; *(at += strspn(at, ", ")); i++, at += strcspn(at, ",")) {
                 char name[256];
 
-                (void) snprintf(name, sizeof(name), "%.*s", (int) strcspn(at, ","), at);
+                (void) snprintf(name, sizeof(name), "%s", at);
+                name[strcspn(name, ",")] = '\0';
                 if (guest_is_named(guest, name))
                         return i;
         }

@@ -5,6 +5,7 @@
 
 #include "base/proc.h"
 #include "nfs/nfs-exports.c"
+#include "nfs/nfs-fencing.c"
 #include "nfs/nfs-link.c"
 #include "nfs/nfs-mount.c"
 #include "nfs/nfs-portmap.c"
