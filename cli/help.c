@@ -112,11 +112,15 @@ static void print_summary(FILE *f, const Verb *v)
         AUTO(freep) char *usage = verb_usage(v);
         char *options = usage ? strstr(usage, " [OPTIONS]") : NULL;
         const char *end = strstr(v->text, ". ");
+        const char *left = usage ? usage + strlen(verb_program()) + 1 : v->name;
+        size_t len = end ? (size_t) (end - v->text) : strlen(v->text) - 1;
 
         if (options)
                 *options = '\0';
-        print_row(f, usage ? usage + strlen(verb_program()) + 1 : v->name, v->text,
-                  end ? (size_t) (end - v->text) : strlen(v->text) - 1);
+        if (strlen(left) + 2 >= TEXT_COLUMN && strlen(left) + 4 + len <= WIDTH) /* so that large groups fit a screen */
+                (void) fprintf(f, "  %s  %.*s\n", left, (int) len, v->text);
+        else
+                print_row(f, left, v->text, len);
 }
 
 /* The commands whose names begin with the words of `group`. */
