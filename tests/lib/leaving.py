@@ -129,7 +129,7 @@ class LeavingTest(MachinesTest):
             node.boot()
             wait_until(lambda: datagrams() > sent + 15, "its Corosync has called the members", 90, 0.3)
             self.assertFalse(node.is_writable())
-            self.assertEqual(node.online(), [node.name])
+            wait_until(lambda: node.online() == [node.name], "it sees only itself")
             for pair in ((f"{kept}/{node.name}.crt", f"{kept}/node.key"), self.sign(kept, members[-1].name)):
                 self.assertEqual(self.ask(node, members[0], pair), "000")
                 self.assertEqual(self.ask(members[-1], members[0], pair), "403", "also from a member's address")
