@@ -92,6 +92,15 @@ class Machine(FsNode):
         self.path("etc/pam.d/storaged").write_text(f"auth required pam_exec.so expose_authtok quiet /bin/grep -qzxF {password}\n"
                                                    "account required pam_permit.so\n")
 
+    @contextlib.contextmanager
+    def lockspace(self, *members):
+        """What configfs shows of a DLM lockspace: these machines have no DLM."""
+        space = self.path("sys/kernel/config/dlm/cluster/spaces/lvm_san")
+        for n in members:
+            (space / f"nodes/{n.id}").mkdir(parents=True)
+        yield
+        run("rm", "-r", space)
+
     def as_ssh_server(self):
         """An environment whose `ssh` is a stand-in that runs its command on this machine."""
         ssh = self.path("bin/ssh")

@@ -69,6 +69,7 @@ class WithoutServices(DaemonTest):
         self.refused(self.d.request("GET", "/cluster/config/join"), 424)
         run("install", "-D", "/dev/null", f"{self.root}/usr/bin/pmxcfs")
         self.cli_refused(self.pvecm("token"), 255, "Proxmox VE manages")
+        self.assertIn("Proxmox VE manages", self.fails(self.d.request("POST", "/nodes/n1/keys", {"action": "install", "key": "a" * 256})))
 
     def test_keygen_never_replaces_a_key(self):
         path = f"{self.tmp}/new/key"
@@ -89,6 +90,10 @@ class Growing(MachinesTest):
     def test_one_to_three_nodes(self):
         n1, n2, n3 = self.nodes
         self.pvecm_refused(n1, "create depot --link0 10.77.0.2", "not a network address of node 'n1'")
+        with n1.lockspace(n1):
+            self.pvecm_refused(n1, "create depot", "DLM lockspace 'lvm_san'")
+        former_key = n2.path("var/lib/storaged/corosync-key.new")  # of a renewal in a former cluster
+        former_key.write_text("a" * 256)
         n1.pvecm("create", "depot")
         self.assertEqual(n1.path("etc/pve/corosync.conf").read_text(), CREATED)
         self.pvecm_refused(n1, "create depot", "already in a cluster")
@@ -99,10 +104,12 @@ class Growing(MachinesTest):
         n1.set_password("right")
         with writing(n1):
             n2.d.pvesm("cluster", "join", "--token", token, timeout=400)
+            self.assertFalse(former_key.exists())
+            self.assertNotEqual(n1.path(n1.authkey).read_bytes(), b"a" * 256)
             self.pvecm_refused(n3, f"add --token {token}", "unknown, used or expired")
             self.assertIn(fingerprint, n3.pvecm("add", "n1", stdin=b"right\nyes\n").err)
         for n in self.nodes:
-            self.assertEqual(n.storages(), ["local", "of-n1"])
+            wait_until(lambda n=n: n.storages() == ["local", "of-n1"], f"{n.name} has the cluster's storages")
             self.assertEqual(n.enabled, {"corosync", "clusterfs"})
             self.assertEqual(n.path(n.authkey).read_bytes(), n1.path(n1.authkey).read_bytes())
             self.assertEqual(n.d.get("/cluster/conflicts"), [])
@@ -112,6 +119,8 @@ class Growing(MachinesTest):
         self.assertEqual([(r["node"], r["quorum_votes"]) for r in n3.d.get("/cluster/config/nodes")], [(n.name, "1") for n in self.nodes])
         self.assertEqual(n3.d.get("/cluster/config/totem")["interface"], {"0": {"linknumber": "0"}})
         self.assertEqual(n3.d.get("/cluster/config/join")["config_digest"], hashlib.sha1(n3.path(n3.conf).read_bytes()).hexdigest())
+        with n1.lockspace(n1, n3):
+            self.pvecm_refused(n1, "delnode n3", "node 'n3' is in the DLM lockspace")
         n3.d.add_dir("late")
         wait_until(lambda: "late" in n1.storages(), "n1 follows the cluster's changes")
 

@@ -246,6 +246,8 @@ class Story(SeparateTest):
         self.refuses("isolate", "storage 'sh' failed the check")
         self.assertEqual((self.status()["can_isolate"], self.status()["can_abort"]), (0, 1))
         self.revoke()
+        with self.first.lockspace(*self.nodes):
+            self.refuses("isolate", "DLM lockspace")
 
 
 if __name__ == "__main__":

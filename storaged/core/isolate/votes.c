@@ -13,6 +13,7 @@
 #include "core/isolate/tree.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"
+#include "core/members/lockspaces.h"
 #include "core/members/qdevice.h"
 #include "core/members/renewal.h"
 #include "core/members/runtime.h"
@@ -144,6 +145,8 @@ int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err)
         /* A node that misses this change would still count its own vote. */
         if (r >= 0)
                 r = conf_check_online(job_get_core(j), before, err);
+        if (r >= 0)
+                r = job_lockspaces_check_left(j, node, err);
         if (r >= 0)
                 r = job_conf_set_votes(j, node, 0, err);
         if (r >= 0)

@@ -15,6 +15,7 @@
 #include "core/members/entry.h"
 #include "core/members/files.h"
 #include "core/members/ready.h"
+#include "core/members/ring-key.h"
 #include "core/members/runtime.h"
 #include "core/members/services.h"
 #include "wire/join.h"
@@ -75,8 +76,12 @@ static int put_bytes(Job *j, const char *file, json_object *content, mode_t mode
 static int install(Job *j, void *plan, struct storaged_error *err)
 {
         const char *conf = json_get_string(plan, "corosync_conf");
-        int r = put_bytes(j, FILE_AUTHKEY, json_get(plan, "corosync_authkey"), 0400, err);
+        int r = job_service(j, "stop", SERVICE_COROSYNC, err); /* after a reboot, dlm.service may have started it */
 
+        if (r >= 0)
+                r = job_ring_key_forget(j, err); /* or a former cluster's key would be passed on to this one */
+        if (r >= 0)
+                r = put_bytes(j, FILE_AUTHKEY, json_get(plan, "corosync_authkey"), 0400, err);
         return r < 0 ? r : job_member_write(j, FILE_OWN_CONF, conf, strlen(conf), 0644, NULL, err);
 }
 

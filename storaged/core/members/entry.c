@@ -13,6 +13,7 @@
 #include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/files.h"
+#include "core/members/lockspaces.h"
 #include "core/members/runtime.h"
 #include "wire/coroconf.h"
 #include "wire/join.h"
@@ -43,6 +44,8 @@ int job_entry_check(Job *j, struct storaged_error *err)
         r = job_run(j, (const char *[]) { "corosync", "-v", NULL }, RUNTIME_TIMEOUT_S, NULL, err);
         if (r == -ENOENT)
                 return error_set(err, r, "Corosync is missing: install the package storaged-clusterfs");
+        if (r >= 0)
+                r = job_lockspaces_check_left(j, c->node, err);
         if (r >= 0 && is_plain(c))
                 r = job_member_find(j, unfit, &found, err);
         if (found)

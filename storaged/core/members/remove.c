@@ -9,6 +9,7 @@
 #include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"
+#include "core/members/lockspaces.h"
 #include "core/members/renewal.h"
 #include "core/members/runtime.h"
 
@@ -27,8 +28,10 @@ static int check_offline(Job *j, void *node, struct storaged_error *err)
 static int expel(Job *j, json_object *node, struct storaged_error *err)
 {
         const char *argv[] = { "corosync-cfgtool", "-k", json_get_string(node, "nodeid"), NULL };
-        int r = job_conf_set_votes(j, coroconf_get_name(node), 0, err);
+        int r = job_lockspaces_check_left(j, coroconf_get_name(node), err);
 
+        if (r >= 0)
+                r = job_conf_set_votes(j, coroconf_get_name(node), 0, err);
         if (r < 0)
                 return r;
         job_log(j, "stopping Corosync on %s. It can still reach the shared storages: switch it off",

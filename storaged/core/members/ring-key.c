@@ -21,6 +21,7 @@
 #include "core/members/key-action.h"
 #include "core/members/renewal.h"
 #include "core/members/runtime.h"
+#include "core/members/services.h"
 
 #define FILE_PENDING "/var/lib/storaged/corosync-key.new"
 #define LOCK_NAME "corosync-key" /* local: held while this node passes a key on */
@@ -72,8 +73,10 @@ int job_ring_key_install(Job *j, const char *key, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
         Core *c = job_get_core(j);
-        int r = job_member_read_conf(j, FILE_OWN_CONF, &conf, err);
+        int r = services_check_not_pve(c, err);
 
+        if (r >= 0)
+                r = job_member_read_conf(j, FILE_OWN_CONF, &conf, err);
         if (r >= 0 && !ring_key_get_file(c, conf))
                 r = error_set(err, -EINVAL, "Corosync uses no key file on node '%s': check its corosync.conf", c->node);
         if (r >= 0)
@@ -95,7 +98,12 @@ int job_ring_key_finish(Job *j, const char *key, struct storaged_error *err)
 {
         int r = check_pending(j, key, err);
 
-        return r < 0 ? r : job_member_write(j, FILE_PENDING, NULL, 0, 0, NULL, err);
+        return r < 0 ? r : job_ring_key_forget(j, err);
+}
+
+int job_ring_key_forget(Job *j, struct storaged_error *err)
+{
+        return job_member_write(j, FILE_PENDING, NULL, 0, 0, NULL, err);
 }
 
 /* --- passing it on */

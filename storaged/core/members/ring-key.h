@@ -21,3 +21,5 @@ int job_ring_key_resume(Job *j, struct storaged_error *err);
 int job_ring_key_check(Job *j, struct storaged_error *err);
 int job_ring_key_install(Job *j, const char *key, struct storaged_error *err);
 int job_ring_key_finish(Job *j, const char *key, struct storaged_error *err);
+/* Drops the pending key, whichever it is. */
+int job_ring_key_forget(Job *j, struct storaged_error *err);

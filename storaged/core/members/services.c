@@ -13,11 +13,20 @@
 #define CONTROL "/etc/storaged/service-control"
 #define TIMEOUT_S 200 /* longer than systemd's own limits */
 
-int services_check(const Core *c, struct storaged_error *err)
+int services_check_not_pve(const Core *c, struct storaged_error *err)
 {
         if (member_file_exists(c, "/usr/bin/pmxcfs"))
                 return error_set(err, -EOPNOTSUPP, "Proxmox VE manages the cluster of node '%s': use its pvecm",
                                  c->node);
+        return 0;
+}
+
+int services_check(const Core *c, struct storaged_error *err)
+{
+        int r = services_check_not_pve(c, err);
+
+        if (r < 0)
+                return r;
         if (c->is_passive)
                 return error_set(err, -EOPNOTSUPP, "storaged is not running: start it first");
         if (member_file_exists(c, CONTROL) || (!c->paths.root[0] && sd_booted() > 0))
@@ -25,6 +34,26 @@ int services_check(const Core *c, struct storaged_error *err)
         return error_set(err, -EOPNOTSUPP,
                          "can't control Corosync and clusterfs on node '%s' %s: provide %s" CONTROL ", see pvecm(1)",
                          c->node, c->paths.root[0] ? "with --root" : "without systemd", c->paths.root);
+}
+
+static int systemctl(Job *j, const char *verb, const char *unit, struct storaged_error *err)
+{
+        return job_run(j, (const char *[]) { "systemctl", verb, unit, NULL }, TIMEOUT_S, NULL, err);
+}
+
+static int start_unit(Job *j, const char *unit, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        /* Several starts in a row would hit the unit's rate limit. This fails if the unit is not loaded. */
+        (void) systemctl(j, "reset-failed", unit, &why);
+        r = systemctl(j, "start", unit, err);
+        /* dlm.service requires Corosync: systemd stops it with Corosync, but does not start it again. */
+        if (r >= 0 && str_eq(unit, SERVICE_COROSYNC) && systemctl(j, "is-enabled", "dlm", &why) >= 0 &&
+            systemctl(j, "start", "dlm", &why) < 0)
+                job_log(j, "warning: can't start dlm.service: %s", why.text);
+        return r;
 }
 
 static int control(Job *j, const char *verb, const char *service, struct storaged_error *err)
@@ -36,11 +65,7 @@ static int control(Job *j, const char *verb, const char *service, struct storage
                 return out_of_memory(err);
         if (c->paths.root[0] || member_file_exists(c, CONTROL))
                 return job_run(j, (const char *[]) { own, verb, service, NULL }, TIMEOUT_S, NULL, err);
-        /* Several starts in a row would hit the unit's rate limit. This fails if the unit is not loaded. */
-        if (str_eq(verb, "start"))
-                (void) job_run(j, (const char *[]) { "systemctl", "reset-failed", service, NULL }, TIMEOUT_S, NULL,
-                               err);
-        return job_run(j, (const char *[]) { "systemctl", verb, service, NULL }, TIMEOUT_S, NULL, err);
+        return str_eq(verb, "start") ? start_unit(j, service, err) : systemctl(j, verb, service, err);
 }
 
 int job_service(Job *j, const char *verb, const char *service, struct storaged_error *err)

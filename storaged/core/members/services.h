@@ -10,6 +10,8 @@
 #define SERVICE_CLUSTERFS "clusterfs"
 #define SERVICE_QDEVICE "corosync-qdevice"
 
+/* -EOPNOTSUPP if Corosync and its files belong to Proxmox VE. */
+int services_check_not_pve(const Core *c, struct storaged_error *err);
 /* -EOPNOTSUPP if storaged can't control the services here, or must leave them to Proxmox VE. */
 int services_check(const Core *c, struct storaged_error *err);
 /*

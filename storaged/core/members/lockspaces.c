@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dlm_controld lists the members of each lockspace in configfs. */
+#include "core/members/lockspaces.h"
+
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "core/members/files.h"
+
+#define DIR_SPACES "/sys/kernel/config/dlm/cluster/spaces"
+
+int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList spaces = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = job_member_list(j, DIR_SPACES, &spaces, err);
+        const Member *m = membership_find(c->members, node);
+
+        for (size_t i = 0; r >= 0 && i < spaces.n; i++) {
+                AUTO(freep) char *entry = NULL;
+
+                if (str_printf(&entry, DIR_SPACES "/%s/nodes/%u", spaces.items[i], m ? m->id : 0) < 0)
+                        return out_of_memory(err);
+                if (str_eq(node, c->node) || member_file_exists(c, entry))
+                        return error_set(err, -EBUSY,
+                                         "node '%s' is in the DLM lockspace '%s', which needs Corosync: stop its locks "
+                                         "there first (for LVM: vgchange --lock-stop)",
+                                         node, spaces.items[i]);
+        }
+        return r;
+}

@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* If Corosync stops on a member of a DLM lockspace, the other members get no locks until that node is fenced. */
+#include "core/job/job.h"
+
+/* -EBUSY if that node is in one of this node's lockspaces. */
+int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *err);
