@@ -188,6 +188,7 @@ test('from the login to a snapshot and back with the keyboard alone', async ({ v
 
 test('the chosen language stays, and covers the sentences of the daemon', async ({ page }) => {
   await page.goto('/storage/add/dir');
+  await field(page, 'ID').fill('typed');
   for (const [name, title] of [
     ['中文', '添加存储'],
     ['Українська', 'Додати сховище'],
@@ -197,6 +198,7 @@ test('the chosen language stays, and covers the sentences of the daemon', async 
     await page.getByRole('menuitem', { name }).click();
     await page.getByRole('heading', { name: title }).waitFor();
   }
+  expect(await field(page, 'ID').inputValue()).toBe('typed');
   await page.reload();
   await field(page, 'Pfad').fill('/srv/fast/other');
   await field(page, 'ID').fill('fast');

@@ -25,7 +25,8 @@ function KeepAlive() {
 
 export function App() {
   const current = useStore(session);
-  const tag = useStore(language);
+  // A new language renders all views again, and they keep their state.
+  useStore(language);
   const [path] = useLocation();
 
   if (path === '/login') {
@@ -42,7 +43,7 @@ export function App() {
     return <Redirect to={`/login?next=${encodeURIComponent(location.pathname + location.search)}`} replace />;
   return (
     <>
-      <Shell key={tag} />
+      <Shell />
       <Suspense>{current.isExpired ? <LoginAgain user={current.user} /> : <KeepAlive />}</Suspense>
     </>
   );

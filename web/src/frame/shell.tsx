@@ -1,5 +1,6 @@
 import { Suspense, useEffect, useRef } from 'react';
 import { useLocation } from 'wouter';
+import { language } from '../i18n';
 import { LiveRegion } from '../parts/announce';
 import { Loading } from '../parts/feedback';
 import { MAIN_ID } from '../parts/virtual';
@@ -58,7 +59,7 @@ export function Shell() {
       </Page>
       <TaskBar />
       <LiveRegion />
-      <StorageAnnouncer />
+      <StorageAnnouncer key={language.get()} />
     </div>
   );
 }
