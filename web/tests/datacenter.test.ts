@@ -153,6 +153,7 @@ test('a dead node keeps its last figures and blocks nothing', async ({ page }) =
   await see(page, 'offline nodes are missing: n3');
   await link(page, /^Cluster/).click();
   await see(page, 'Quorate: 2 of 3 nodes');
+  await see(page, 'Votes online: 2 of 3');
   await control('power_off', 2);
   await see(problems(page), 'No quorum: 1 of 3 nodes');
   await expectFitsPhone(page);

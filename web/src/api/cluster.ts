@@ -9,12 +9,15 @@ export interface ClusterNode {
   local: boolean;
   ip?: string;
   since?: number;
+  votes?: number;
 }
 
 export interface Cluster {
   /** Absent on a single node. */
   name?: string;
   quorate: boolean;
+  /** As configured, with those of a quorum device. */
+  expectedVotes?: number;
   /** The node that serves this page. */
   local: string;
   nodes: ClusterNode[];
@@ -30,6 +33,7 @@ function clusterOf(status: ClusterStatusRow[] = [], plain?: NodeRow[]): Cluster 
   return {
     name: cluster?.name,
     quorate: !cluster || !!cluster.quorate,
+    expectedVotes: cluster?.expected_votes,
     local: nodes.find((node) => node.local)?.name ?? 'localhost',
     nodes: nodes.sort((a, b) => compareNames(a.name, b.name)),
   };

@@ -11,7 +11,7 @@ import { PageSection } from '../../pf';
 import { Findings } from './findings';
 import { Locks } from './locks';
 import { Migrations } from './migrations';
-import { tellQuorum } from './model';
+import { tellQuorum, tellVotes } from './model';
 import { NodeTable } from './node-table';
 import { t } from './texts';
 import type { Conflict } from './types';
@@ -56,6 +56,7 @@ export function ClusterPage() {
     <>
       <Head title={word('cluster')} actions={check}>
         {cluster.nodes.some(({ local }) => local) && <StateText state={state}>{quorum}</StateText>}
+        <span>{tellVotes(cluster)}</span>
       </Head>
       <PageSection>
         {!cluster.quorate && (

@@ -52,6 +52,7 @@ export function NodeTable({ findings = [] }: { findings?: Finding[] }) {
   const columns: Column<ClusterNode>[] = [
     { title: word('node'), cell: ({ name }) => <Named to={path`/nodes/${name}`} name={name} /> },
     { title: word('state'), cell: (node) => <NodeState node={node} rows={rowsOf(node)} /> },
+    { title: t('votes'), width: 8, wideOnly: true, cell: ({ votes }) => votes },
     { title: t('address'), wideOnly: true, cell: ({ ip }) => ip },
     { title: t('storages'), cell: (node) => tellActive(rowsOf(node)) },
     { title: t('hanging'), wideOnly: true, cell: ({ name, online }) => online && <Hanging node={name} /> },

@@ -14,10 +14,23 @@ export const t = catalogue({
     'Є кворум: вузлів {n} з {all}',
   ],
   canLose: [
-    '{quorum}; with one vote each it can lose {n}',
-    '{quorum}; Reserve bei je einer Stimme: {n}',
-    '{quorum}；按每节点一票计，还可失去 {n} 个',
-    '{quorum}; за одного голосу на вузол можна втратити {n}',
+    '{quorum}; can lose {n}',
+    '{quorum}; Reserve: {n}',
+    '{quorum}；还可失去 {n} 个',
+    '{quorum}; можна втратити {n}',
+  ],
+  votes: ['Votes', 'Stimmen', '票数', 'Голоси'],
+  votesOnline: [
+    'Votes online: {n} of {all}',
+    'Stimmen online: {n} von {all}',
+    '在线票数：{n}/{all}',
+    'Голосів у мережі: {n} з {all}',
+  ],
+  withDevice: [
+    '{votes}; a quorum device can add {n}',
+    '{votes}; ein Quorum-Gerät kann {n} beisteuern',
+    '{votes}；仲裁设备可再提供 {n} 票',
+    '{votes}; пристрій кворуму може додати {n}',
   ],
   noQuorum: [
     'No quorum: {n} of {all} nodes',
