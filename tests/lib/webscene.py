@@ -30,13 +30,16 @@ class Scene:
         """Its path and size are the same on every machine, so that screenshots are."""
         return self.enterContext(tmpfs(os.path.join(DISKS, name), size))
 
-    def play(self, scenario, wrapper=()):
+    def play(self, scenario, wrapper=(), url=None):
         self.do_set_rights()
         controls = {name[3:]: getattr(self, name) for name in dir(self) if name.startswith("do_")}
-        run_scenario(scenario, Https(self.d).url, "admin@pve", PASSWORD, controls, wrapper)
+        run_scenario(scenario, url or Https(self.d).url, "admin@pve", PASSWORD, controls, wrapper)
 
     def do_set_rights(self, more=""):
         write_users(self.d, "admin@pve", "tfa@pve", "tenant@pve", "nobody@pve", more=RIGHTS + more)
+
+    def do_pvesm(self, *words):
+        return self.d.pvesm(*words).out
 
     def do_api(self, method, path, params=None):
         """As root, on the Unix socket."""

@@ -10,6 +10,7 @@ test('a guest is found, with its snapshots and the forecast of its storage', asy
   await page.getByRole('option', { name: 'vm-101-disk-0' }).click();
   await page.reload();
   await button(page, 'Roll back: before-upgrade').waitFor();
+  await see(page.getByRole('list', { name: 'Snapshots of' }).getByRole('listitem').last(), /^now$/);
   await see(page, /Grows by [56](\.\d)? MiB a day: full in \d\d days/);
   await see(page, /Answers in .* ms/);
   await see(row(page, 'vm-101-disk-0.qcow2'), /^2$/);
@@ -70,6 +71,43 @@ test('a volume is created, resized, renamed, cloned and removed', async ({ page 
   await page.getByRole('dialog').waitFor();
   await control('api', 'DELETE', '/nodes/n1/storage/fast/content/201/base-201-disk-0.raw');
   await gone(page.getByRole('dialog'));
+});
+
+test('a dialog closes when its volume is replaced before the list is read again', async ({ page }) => {
+  const content = '/nodes/n1/storage/fast/content';
+  const create = (vmid: number) =>
+    control('api', 'POST', content, { vmid, filename: `vm-${vmid}-disk-0.raw`, size: '1M' });
+  await Promise.all([page.waitForResponse('**/events'), page.goto('/storage/fast?q=300')]);
+  await create(300);
+  await choose(page, 'vm-300-disk-0.raw', 'Remove');
+  await see(page.getByRole('dialog'), 'Last backup');
+  await page.route('**/content?*', () => undefined);
+  await control('pvesm', 'free', 'fast:300/vm-300-disk-0.raw');
+  await create(300);
+  await gone(page.getByRole('dialog'));
+});
+
+test('closing the dialog cancels an upload that has not begun', async ({ page }) => {
+  const asked: (string | null)[] = [];
+  let release = () => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  await page.route('**/partial?*', async (route) => {
+    asked.push(new URL(route.request().url()).searchParams.get('filename'));
+    await released;
+    await route.continue();
+  });
+  async function upload(name: string) {
+    await button(page, 'Upload').click();
+    await page.getByLabel('File').setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(name) });
+    await button(page.getByRole('dialog'), 'Upload').click();
+  }
+  await page.goto('/storage/fast');
+  await upload('unwanted.iso');
+  await button(page, 'Close').click();
+  release();
+  await upload('wanted.iso');
+  await row(page, 'wanted.iso').waitFor();
+  expect(asked.filter((name) => name === 'unwanted.iso')).toHaveLength(1);
 });
 
 test('an upload resumes after the storage was full, and downloads unchanged', async ({ page }) => {

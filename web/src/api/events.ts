@@ -1,9 +1,15 @@
 // Applies events to the cache in batches, so that a burst costs one rendering and one request for each path.
+import { createStore } from '../store';
 import { type EventType, isStale } from './invalidation';
 import { queryClient, refresh } from './queries';
 import type { StorageStatus } from './types';
 
 const BATCH_MS = 200;
+
+type EventData = Partial<Record<'storage' | 'type' | 'status' | 'action' | 'volid' | 'node', string>>;
+
+/** Its subscribers see each event, without batching. */
+export const lastVolumeEvent = createStore<EventData>({});
 
 const changes = new Map<string, { type: EventType; storage?: string }>();
 const statuses = new Map<string, StorageStatus>();
@@ -36,12 +42,14 @@ function applyBatch() {
   setTimeout(applyBatch, BATCH_MS);
 }
 
-export function applyEvent(type: EventType, data: { storage?: string; type?: string; status?: string }) {
+export function applyEvent(type: EventType, data: EventData) {
+  if (type === 'volume') lastVolumeEvent.set(data);
   if (type === 'status') statuses.set(keyOf(data as StorageStatus), data as StorageStatus);
   noteChange(type, data.storage);
-  // No other event tells that a LUN's journal or a Ceph pool has changed.
+  // No other event tells that a LUN's journal, a Ceph pool or the mark of a move has changed.
   if (type === 'task' && data.status === 'stopped') {
     if (data.type?.startsWith('lun')) noteChange('lun');
+    if (['imgmove', 'drain', 'separate'].includes(data.type ?? '')) noteChange('volume');
     if (data.type?.startsWith('ceph')) noteChange('health');
   }
   if (!isPausing) applyBatch();

@@ -1,4 +1,4 @@
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import { navigate } from 'wouter/use-browser-location';
 import { isWithin } from '../../frame/address';
 import { size } from '../../i18n/format';
@@ -38,6 +38,7 @@ export function UploadDialog({
   const kinds = uploadKinds(site);
   const [file, setFile] = useState(dropped);
   const [chosen, setChosen] = useState<string>();
+  const isClosed = useRef(false);
   const content = chosen ?? kinds.find((kind) => file && EXTENSIONS[kind]?.test(file.name)) ?? kinds[0] ?? '';
   const volumes = useVolumes(site);
   // Without the list, a file could be replaced without a warning.
@@ -51,6 +52,7 @@ export function UploadDialog({
     const upload = { storage: site.storage.id, route: site.route, file, content };
     // A refusal of the name is better shown here than in the list.
     await askOffset(upload);
+    if (isClosed.current) return;
     startUpload(upload);
     if (isWithin(site.address)) navigate(`${site.address}/volumes`);
   }
@@ -60,7 +62,10 @@ export function UploadDialog({
       title={t('uploadTo', { id: site.storage.id })}
       verb={t('upload')}
       run={start}
-      onClose={onClose}
+      onClose={() => {
+        isClosed.current = true;
+        onClose();
+      }}
       obstacle={site.obstacle('Datastore.AllocateTemplate') ?? unlisted}
     >
       {dropped ? (

@@ -3,6 +3,7 @@ import { urlOf } from '../../api/client';
 import type { Volume } from '../../api/types';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
+import { useOnRemoval } from './removal';
 import { RemoveVolume } from './remove-volume';
 import { isDiskContent, type Site, supports } from './site';
 import { TakeSnapshot } from './snapshot-dialogs';
@@ -37,7 +38,7 @@ function download({ route }: Site, { volid }: Volume) {
 export function useVolumeActions(site: Site, volumes?: Volume[]) {
   const [open, setOpen] = useState<{ Form: ComponentType<DialogProps>; volume: Volume }>();
   const denied = site.obstacle('Datastore.Allocate');
-  // The name of a removed volume is given to the next new one.
+  useOnRemoval(site, open?.volume.volid, () => setOpen(undefined));
   if (open && volumes?.every(({ volid }) => volid !== open.volume.volid)) setOpen(undefined);
 
   const actionsOf = (volume: Volume): Action[] => [

@@ -7,6 +7,7 @@ import { ActionButton } from '../../parts/actions';
 import { QueryError } from '../../parts/feedback';
 import { shortName } from '../storages/names';
 import { Holders } from './holders';
+import { useOnRemoval } from './removal';
 import { isDiskContent, type Site, supports } from './site';
 import { RemoveSnapshot, RollBack } from './snapshot-dialogs';
 import { t } from './texts';
@@ -21,10 +22,18 @@ interface Props {
 
 const MAX_INDENT = 6;
 
+const indent = (depth: number) => ({
+  className: depth > 0 ? 'is-child' : undefined,
+  style: { marginInlineStart: `${Math.min(depth, MAX_INDENT) * 1.2}rem` },
+});
+
 function SnapshotTree({ site, volume }: Props) {
   const { data = [], error } = useApi<Snapshot[]>(`${site.route}/snapshot`, { volume: volume.volid });
   const [open, setOpen] = useState<{ Form: typeof RollBack; snapshot: Snapshot }>();
   const denied = site.obstacle('Datastore.Allocate');
+  const tree = flattenTree(data);
+  const last = tree.at(-1);
+  useOnRemoval(site, volume.volid, () => setOpen(undefined));
   const actions = [
     { label: t('rollBack'), Form: RollBack, obstacle: inUse(volume) },
     {
@@ -40,14 +49,9 @@ function SnapshotTree({ site, volume }: Props) {
     <>
       <QueryError error={error} />
       <ol className="tree" aria-label={t('snapshotsOf', { name: shortName(volume) })}>
-        {flattenTree(data).map(({ snapshot, depth }) => (
+        {tree.map(({ snapshot, depth }) => (
           <li key={snapshot.name}>
-            <b
-              className={depth > 0 ? 'is-child' : undefined}
-              style={{ marginInlineStart: `${Math.min(depth, MAX_INDENT) * 1.2}rem` }}
-            >
-              {snapshot.name}
-            </b>
+            <b {...indent(depth)}>{snapshot.name}</b>
             <time className="dim">{!!snapshot.ctime && dateTime(snapshot.ctime)}</time>
             <span className="inline">
               {actions.map(({ label, Form, obstacle }) => (
@@ -65,6 +69,11 @@ function SnapshotTree({ site, volume }: Props) {
             </span>
           </li>
         ))}
+        {last && (
+          <li>
+            <span {...indent(last.depth === tree.length - 1 ? tree.length : 0)}>{t('now')}</span>
+          </li>
+        )}
       </ol>
       {open && (
         <open.Form site={site} volume={volume} snapshot={open.snapshot} onClose={() => setOpen(undefined)} />
