@@ -8,8 +8,9 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from browser import needs_browser
-from harness import REPO, DaemonTest, MiB, main, needs_root, qemu_reads, qemu_write, run
+from harness import REPO, DaemonTest, MiB, main, needs_program, needs_root, qemu_reads, qemu_write, run
 from logins import KEY, totp, write
+from qemuguest import QemuGuest, counts, damage, write_conf
 from webscene import DISKS, WEB_ARGS, Scene, fill
 
 PERIOD = 600  # of the second factor: its codes outlast a slow test
@@ -46,6 +47,16 @@ class OneNode(Scene, DaemonTest):
     def do_resize_disk(self, name, size):
         run("mount", "-o", f"remount,size={size}", f"{DISKS}/{name}")
 
+    def do_start_guest(self, volid):
+        self.d.pvesm("activate", volid)
+        self.guest = QemuGuest(self, self.d, 100, [self.d.path(volid)])
+        counts(self.d.path(volid))
+
+    def do_check_guest(self, volid):
+        counts(self.d.path(volid))
+        self.guest.qmp("stop")
+        self.assertEqual(damage(self.d.path(volid)), [])
+
     def grow_for_days(self, days):
         """Gives `fast` a history, with a daemon whose clock runs through the past."""
         shim, offset = Path(self.tmp, "clock.so"), Path(self.tmp, "clock")
@@ -79,6 +90,18 @@ class OneNode(Scene, DaemonTest):
         self.grow_for_days(6)
         self.d.add_dir("tiny", self.disk("tiny", "1M"), content="iso")
         self.play("volumes")
+
+    @needs_program("qemu-system-x86_64")
+    def test_move(self):
+        for name, size, content in (("large", "500M", "images"), ("small", "1M", "images"), ("media", "80M", "iso")):
+            self.d.add_dir(name, self.disk(name, size), content=content)
+            self.d.get(self.d.at(name, "/status"), fresh=1)
+        for vmid in (100, 101, 102):
+            volid = self.d.alloc("fast", vmid, size="16M", format="qcow2")
+            self.do_write_pattern(volid, int(vmid != 100), 8 * MiB)
+            write_conf(self.d, vmid, f"virtio0: {volid}\n")
+            self.d.pvesm("snapshot", volid, "installed")
+        self.play("move")
 
     def test_long_lists(self):
         for vmid in range(100, 1100):

@@ -2,7 +2,7 @@ import axe from 'axe-core';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pixelmatch from 'pixelmatch';
-import type { Page } from 'playwright-core';
+import type { Locator, Page } from 'playwright-core';
 import { PNG } from 'pngjs';
 import { expect } from 'vitest';
 import { setting } from './control';
@@ -54,28 +54,29 @@ async function mask(page: Page, actual: PNG, reference: PNG) {
   }
 }
 
-const capture = async (page: Page) => PNG.sync.read(await page.screenshot({ animations: 'disabled' }));
+const capture = async (part: Page | Locator) =>
+  PNG.sync.read(await part.screenshot({ animations: 'disabled' }));
 const save = (file: string | URL, image: PNG) =>
   writeFileSync(file, PNG.sync.write(image, { colorType: 2, filterType: 0, deflateStrategy: 0 }));
 
-async function difference(page: Page, reference: PNG, name: string): Promise<number> {
-  const actual = await capture(page);
+async function difference(page: Page, reference: PNG, name: string, part?: Locator): Promise<number> {
+  const actual = await capture(part ?? page);
   const { width, height } = reference;
-  await mask(page, actual, reference);
+  if (!part) await mask(page, actual, reference);
   const pixels = pixelmatch(actual.data, reference.data, undefined, width, height, { threshold: 0.15 });
   if (pixels > TOLERANCE) save(join(setting('FAILURES'), `${name}.png`), actual);
   return pixels;
 }
 
-/** Compares the page with docs/web/NAME.png, which UPDATE_SCREENSHOTS=1 rewrites, and checks it with axe. */
-export async function checkView(page: Page, name: string) {
+/** Compares the page, or a part, with docs/web/NAME.png, which UPDATE_SCREENSHOTS=1 rewrites. Runs axe. */
+export async function checkView(page: Page, name: string, part?: Locator) {
   const file = new URL(`../../docs/web/${name}.png`, import.meta.url);
   await page.mouse.move(0, 0);
   await page.locator('.loading').first().waitFor({ state: 'detached' });
   await checkAccessibility(page);
-  if (process.env.UPDATE_SCREENSHOTS) return save(file, await capture(page));
+  if (process.env.UPDATE_SCREENSHOTS) return save(file, await capture(part ?? page));
   const reference = PNG.sync.read(readFileSync(file));
   await expect
-    .poll(() => difference(page, reference, name), { message: `${name}.png`, interval: 1000 })
+    .poll(() => difference(page, reference, name, part), { message: `${name}.png`, interval: 1000 })
     .toBeLessThanOrEqual(TOLERANCE);
 }

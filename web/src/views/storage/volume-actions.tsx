@@ -3,6 +3,9 @@ import { urlOf } from '../../api/client';
 import type { Volume } from '../../api/types';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
+import { useMoveMarks } from '../move/marks';
+import { Move } from '../move/move';
+import { t as moveText } from '../move/texts';
 import { useOnRemoval } from './removal';
 import { RemoveVolume } from './remove-volume';
 import { isDiskContent, type Site, supports } from './site';
@@ -38,6 +41,7 @@ function download({ route }: Site, { volid }: Volume) {
 export function useVolumeActions(site: Site, volumes?: Volume[]) {
   const [open, setOpen] = useState<{ Form: ComponentType<DialogProps>; volume: Volume }>();
   const denied = site.obstacle('Datastore.Allocate');
+  const markOf = useMoveMarks(site);
   useOnRemoval(site, open?.volume.volid, () => setOpen(undefined));
   if (open && volumes?.every(({ volid }) => volid !== open.volume.volid)) setOpen(undefined);
 
@@ -47,6 +51,11 @@ export function useVolumeActions(site: Site, volumes?: Volume[]) {
       obstacle: denied ?? unsupported(site, volume, feature) ?? (mustBeClosed ? inUse(volume) : undefined),
       run: () => setOpen({ Form, volume }),
     })),
+    {
+      label: `${moveText('move')}…`,
+      obstacle: denied ?? markOf(volume),
+      run: () => setOpen({ Form: Move, volume }),
+    },
     {
       label: t('download'),
       obstacle: site.obstacle('Datastore.Allocate', true),
@@ -61,6 +70,7 @@ export function useVolumeActions(site: Site, volumes?: Volume[]) {
   ];
   return {
     actionsOf,
+    markOf,
     dialog: open && <open.Form site={site} volume={open.volume} onClose={() => setOpen(undefined)} />,
   };
 }

@@ -28,12 +28,16 @@ const ownerOf = (volume: Volume) => guestLabel(volume.guest ?? volume);
 const byGuest = (a: Volume, b: Volume) =>
   (a.vmid ?? Infinity) - (b.vmid ?? Infinity) || compareNames(a.volid, b.volid);
 
-const columns = (site: Site, addressOf: (name: string) => string): Column<Row>[] => [
+const columns = (
+  site: Site,
+  addressOf: (name: string) => string,
+  markOf: (row: Row) => ReactNode,
+): Column<Row>[] => [
   {
     title: word('volume'),
     width: 30,
     sortBy: shortName,
-    cell: (row) => <Named to={addressOf(volumeName(row))} name={shortName(row)} />,
+    cell: (row) => <Named to={addressOf(volumeName(row))} name={shortName(row)} what={markOf(row)} />,
   },
   { title: t('guest'), width: 16, cell: (row) => ownerOf(row) || dim(contentLabel(row.content)) },
   { title: word('size'), isNumber: true, sortBy: (row) => row.size ?? 0, cell: (row) => sizeCell(row.size) },
@@ -81,7 +85,7 @@ function VolumeTable({ site, tab, query: { data, error }, empty }: TableProps) {
   const base = `${site.address}/${tab}`;
   const addressOf = (name?: string) => `${base}${name ? `/${encodeURIComponent(name)}` : ''}${search}`;
   const open = decodeURIComponent(usePathname().slice(base.length + 1));
-  const { actionsOf, dialog } = useVolumeActions(site, data);
+  const { actionsOf, markOf, dialog } = useVolumeActions(site, data);
   const sorted = useMemo(
     () => data?.map((volume, position) => ({ ...volume, position })).sort(byGuest),
     [data],
@@ -106,7 +110,7 @@ function VolumeTable({ site, tab, query: { data, error }, empty }: TableProps) {
         rows={rows}
         rowKey={volumeName}
         rowName={shortName}
-        columns={columns(site, addressOf)}
+        columns={columns(site, addressOf, markOf)}
         actions={actionsOf}
         rowClass={() => (site.isWorking ? undefined : 'is-away')}
         details={(volume) => <VolumeDetails site={site} volume={volume} />}

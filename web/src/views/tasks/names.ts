@@ -21,6 +21,11 @@ export const taskWord = catalogue({
 export const taskName = catalogue({
   imgdel: ['Remove volume', 'Volume entfernen', '移除卷', 'Вилучення тому'],
   imgcopy: ['Copy volume', 'Volume kopieren', '复制卷', 'Копіювання тому'],
+  imgmove: ['Move volume', 'Volume verschieben', '移动卷', 'Переміщення тому'],
+  drain: ['Drain storage', 'Speicher räumen', '迁空存储', 'Звільнення сховища'],
+  separate: ['Separate node', 'Knoten herauslösen', '分离节点', 'Відокремлення вузла'],
+  fence: ['Fence node', 'Knoten aussperren', '屏蔽节点', 'Блокування вузла'],
+  unfence: ['Unfence node', 'Knoten wieder zulassen', '解除节点屏蔽', 'Розблокування вузла'],
   imgupload: ['Upload', 'Hochladen', '上传', 'Завантаження на сервер'],
   download: ['Download', 'Herunterladen', '下载', 'Завантаження'],
   resize: ['Resize volume', 'Volume-Größe ändern', '调整卷大小', 'Зміна розміру тому'],

@@ -1,6 +1,7 @@
 import { catalogue } from '../../i18n';
 
 export const t = catalogue({
+  showTask: ['Show task', 'Aufgabe anzeigen', '查看任务', 'Показати завдання'],
   task: ['Task', 'Aufgabe', '任务', 'Завдання'],
   took: ['Took', 'Dauer', '耗时', 'Тривалість'],
   started: ['Started', 'Gestartet', '开始时间', 'Початок'],

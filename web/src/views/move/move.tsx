@@ -1,0 +1,131 @@
+import { useState } from 'react';
+import { finished, path, request, useApi, useCluster } from '../../api';
+import { list } from '../../i18n/format';
+import { Dialog } from '../../parts/dialog';
+import { Loaded } from '../../parts/feedback';
+import { TextField } from '../../parts/field';
+import { Checkbox } from '../../pf';
+import { filled } from '../add/values';
+import type { DialogProps } from '../storage/volume-dialogs';
+import { shortName } from '../storages/names';
+import { RunningTask } from '../tasks/running-task';
+import { type Target, Targets } from './targets';
+import { t } from './texts';
+
+/** Targets that lose snapshots are offered too: the dialog asks for consent. */
+const useDryRun = (route: string) => useApi<Target[]>(route, { 'drop-snapshots': true }, { gcTime: 0 });
+
+/** A shared volume moves on the node that uses it. The daemon corrects our guess of that node. */
+function usePlan({ site: { storage, status }, volume }: DialogProps) {
+  const routeOn = (node: string) => path`/nodes/${node}/storage/${storage.id}/content/${volume.volid}/move`;
+  const guess = (storage.isShared && (volume.holders?.[0]?.node ?? volume.guest?.node)) || status.node;
+  const elsewhere = useDryRun(routeOn(guess)).data?.find(({ code }) => code === 'elsewhere');
+  const node = (storage.isShared && elsewhere?.node) || guess;
+  return { node, route: routeOn(node), plan: useDryRun(routeOn(node)) };
+}
+
+function useChoices(rows?: Target[]) {
+  const [storage, setStorage] = useState<string>();
+  const [dropsFor, setDropsFor] = useState<string>();
+  const [deletes, setDeletes] = useState(false);
+  const [bwlimit, setBwlimit] = useState('');
+  const target = rows?.find((row) => row.possible && row.storage === storage);
+  const losesSnapshots = target?.snapshots.fate === 'lost';
+  const drops = losesSnapshots && dropsFor === storage;
+  const fields = (
+    <>
+      {losesSnapshots && (
+        <Checkbox
+          id="move-drop"
+          label={t('drop', { names: list(target.snapshots.names) })}
+          description={target.snapshots.reason}
+          isChecked={drops}
+          onChange={(_, isOn) => setDropsFor(isOn ? storage : undefined)}
+        />
+      )}
+      <Checkbox
+        id="move-delete"
+        label={t('delete')}
+        isChecked={deletes}
+        onChange={(_, isOn) => setDeletes(isOn)}
+      />
+      <TextField
+        name="bwlimit"
+        label={t('limit')}
+        inputMode="numeric"
+        placeholder={t('defaultLimit')}
+        value={bwlimit}
+        onChange={setBwlimit}
+      />
+    </>
+  );
+  return {
+    target,
+    setStorage,
+    fields,
+    options: filled({ 'drop-snapshots': drops ? '1' : '', delete: deletes ? '1' : '', bwlimit }),
+    destroys: drops && deletes,
+    obstacle: !target ? t('choose') : losesSnapshots && !drops ? t('mustDrop') : undefined,
+  };
+}
+
+const Outcome = ({
+  node,
+  target: { method, format, snapshots, linked },
+}: {
+  node: string;
+  target: Target;
+}) => (
+  <p>
+    {t(method, { node, format })} {snapshots.fate === 'moved' && t('snapshotsMove')}{' '}
+    {linked === 'flattened' && t('flattened')}
+  </p>
+);
+
+export function Move(props: DialogProps) {
+  const { site, volume, onClose } = props;
+  const { node, route, plan } = usePlan(props);
+  const { target, setStorage, fields, options, destroys, obstacle } = useChoices(plan.data);
+  const [upid, setUpid] = useState<string>();
+  const storage = target?.storage;
+  const flags = Object.entries(useCluster().nodes.length > 1 ? { ...options, node } : options);
+
+  async function run() {
+    const started = await request<string>('POST', route, { 'target-storage': storage, ...options });
+    setUpid(started);
+    await finished(started).finally(() => setUpid(undefined));
+  }
+
+  return (
+    <Dialog
+      title={`${t('move')}: ${shortName(volume)}`}
+      verb={t(storage ? 'moveTo' : 'move', { storage })}
+      run={run}
+      onClose={onClose}
+      obstacle={site.obstacle('Datastore.Allocate') ?? obstacle}
+      typeToConfirm={destroys && !upid ? shortName(volume) : undefined}
+      command={[
+        'pvesm',
+        'move',
+        volume.volid,
+        storage ?? 'STORAGE',
+        ...flags.flatMap(([name, value]) => [`--${name}`, value]),
+      ]}
+    >
+      {upid ? (
+        <>
+          <p role="status">{t('continues')}</p>
+          <RunningTask upid={upid} />
+        </>
+      ) : (
+        <>
+          <Loaded query={plan}>
+            {(rows) => <Targets node={node} rows={rows} chosen={storage} onChoose={setStorage} />}
+          </Loaded>
+          {target && <Outcome node={node} target={target} />}
+          {fields}
+        </>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,100 @@
+import { catalogue } from '../../i18n';
+
+export const t = catalogue({
+  move: ['Move', 'Verschieben', '移动', 'Перемістити'],
+  moveTo: ['Move to {storage}', 'Nach {storage} verschieben', '移动到 {storage}', 'Перемістити до {storage}'],
+  target: ['Target storage', 'Zielspeicher', '目标存储', 'Цільове сховище'],
+  choose: ['Choose a target storage', 'Zielspeicher wählen', '请选择目标存储', 'Виберіть цільове сховище'],
+  noTarget: [
+    '{node} has no other storage that you may use.',
+    '{node} hat keinen anderen Speicher, den Sie nutzen dürfen.',
+    '{node} 上没有您可以使用的其他存储。',
+    'На {node} немає іншого сховища, яке вам дозволено використовувати.',
+  ],
+  free: ['{size} free', '{size} frei', '可用 {size}', 'вільно {size}'],
+  content: [
+    'Does not hold this content type',
+    'Nimmt diesen Inhaltstyp nicht auf',
+    '不存放此内容类型',
+    'Не зберігає цей тип вмісту',
+  ],
+  space: [
+    'Not enough space: {size} needed',
+    'Zu wenig Platz: {size} nötig',
+    '空间不足：需要 {size}',
+    'Бракує місця: потрібно {size}',
+  ],
+  exists: [
+    'Already has a file of this name',
+    'Enthält schon eine Datei dieses Namens',
+    '已有同名文件',
+    'Уже містить файл із такою назвою',
+  ],
+  copy: [
+    '{node} copies the volume as {format} and verifies the copy.',
+    '{node} kopiert das Volume als {format} und prüft die Kopie.',
+    '{node} 将卷复制为 {format} 并校验副本。',
+    '{node} копіює том як {format} і перевіряє копію.',
+  ],
+  mirror: [
+    'The guest keeps running while {node} mirrors its disk as {format}.',
+    'Der Gast läuft weiter, während {node} seine Disk als {format} spiegelt.',
+    '{node} 将磁盘镜像为 {format}，期间客户机继续运行。',
+    'Гостьова машина працює далі, поки {node} віддзеркалює її диск як {format}.',
+  ],
+  snapshotsMove: [
+    'Its snapshots move with it.',
+    'Die Snapshots werden mit verschoben.',
+    '其快照将一并移动。',
+    'Знімки переміщуються разом із ним.',
+  ],
+  flattened: [
+    'The linked clone becomes a full volume.',
+    'Der verknüpfte Klon wird ein vollständiges Volume.',
+    '链接克隆将变为完整卷。',
+    'Зв’язаний клон стане повним томом.',
+  ],
+  drop: [
+    'Move without the snapshots: {names}',
+    'Ohne die Snapshots verschieben: {names}',
+    '不带以下快照移动：{names}',
+    'Перемістити без знімків: {names}',
+  ],
+  mustDrop: [
+    'The snapshots cannot move to this storage',
+    'Die Snapshots lassen sich nicht auf diesen Speicher verschieben',
+    '快照无法移动到此存储',
+    'Знімки неможливо перемістити до цього сховища',
+  ],
+  delete: [
+    'Remove the old volume afterwards',
+    'Altes Volume danach entfernen',
+    '完成后移除旧卷',
+    'Потім вилучити старий том',
+  ],
+  limit: [
+    'Bandwidth limit (KiB/s)',
+    'Bandbreitenlimit (KiB/s)',
+    '带宽限制 (KiB/s)',
+    'Обмеження швидкості (KiB/s)',
+  ],
+  defaultLimit: ['As configured', 'Wie konfiguriert', '按现有配置', 'Як налаштовано'],
+  continues: [
+    'The move continues if you close this dialog.',
+    'Das Verschieben läuft weiter, wenn Sie diesen Dialog schließen.',
+    '关闭此对话框后，移动仍会继续。',
+    'Переміщення триватиме, якщо закрити це вікно.',
+  ],
+  moved: [
+    'Old copy: moved to {storage}',
+    'Alte Kopie: nach {storage} verschoben',
+    '旧副本：已移动到 {storage}',
+    'Стара копія: переміщено до {storage}',
+  ],
+  unfinished: [
+    'Part of an unfinished move',
+    'Teil einer nicht abgeschlossenen Verschiebung',
+    '属于未完成的移动',
+    'Частина незавершеного переміщення',
+  ],
+});

@@ -1,0 +1,16 @@
+import { Link } from 'wouter';
+import { taskPage } from './model';
+import { useTask } from './queries';
+import { TaskProgress } from './task-progress';
+import { t } from './texts';
+
+/** A task's progress where it was started, and the way to its log and Stop button. */
+export function RunningTask({ upid }: { upid: string }) {
+  const { data } = useTask(upid);
+  return (
+    <div>
+      {data && <TaskProgress task={data} />}
+      <Link href={taskPage(upid)}>{t('showTask')}</Link>
+    </div>
+  );
+}
