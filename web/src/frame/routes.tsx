@@ -15,6 +15,9 @@ const CephPage = lazy(async () => ({ default: (await import('../views/ceph/ceph'
 const PoolsPage = lazy(async () => ({ default: (await import('../views/ceph/pools')).PoolsPage }));
 const Tasks = lazy(async () => ({ default: (await import('../views/tasks/tasks')).Tasks }));
 const ClusterPage = lazy(async () => ({ default: (await import('../views/cluster/cluster')).ClusterPage }));
+const SeparatePage = lazy(async () => ({
+  default: (await import('../views/separate/separate')).SeparatePage,
+}));
 const NodePage = lazy(async () => ({ default: (await import('../views/node/node')).NodePage }));
 
 /** The first route that matches wins. */
@@ -36,6 +39,7 @@ export const Routes = () => (
     <Route path="/ceph/pools" component={PoolsPage} />
     <Route path="/tasks/:upid?" component={Tasks} />
     <Route path="/cluster" component={ClusterPage} />
+    <Route path="/cluster/separate/:node" component={SeparatePage} />
     <Route>
       <Head title={t('notFound')}>
         <Link href="/storage">{word('storage')}</Link>

@@ -42,10 +42,10 @@ export function suggestId(values: Values, taken: string[]): string {
 }
 
 /** The options of pvesm. Secrets are not shown: it reads them from a file or asks for them. */
-export const commandOptions = (type: StorageType, values: Values): string[] =>
+export const commandOptions = (type: StorageType | undefined, values: Values): string[] =>
   Object.entries(values).flatMap(([name, value]) => [
     `--${name}`,
-    propertyOf(type, name)?.secret ? (name === 'keyring' ? 'FILE' : 'SECRET') : value,
+    type && propertyOf(type, name)?.secret ? (name === 'keyring' ? 'FILE' : 'SECRET') : value,
   ]);
 
 export const changedNames = (before: Values, after: Values) =>

@@ -8,6 +8,7 @@ import { Issues } from '../../parts/issues';
 import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
 import { PageSection } from '../../pf';
+import { OpenSeparations } from '../separate/entries';
 import { Findings } from './findings';
 import { Locks } from './locks';
 import { Migrations } from './migrations';
@@ -62,6 +63,7 @@ export function ClusterPage() {
         {!cluster.quorate && (
           <Issues issues={[{ key: 'quorum', state, title: quorum, detail: t('noQuorumHelp') }]} />
         )}
+        <OpenSeparations />
         <QueryError error={doctor.error} />
         <Findings findings={doctor.data?.filter(({ code }) => cluster.quorate || code !== 'NO_QUORUM')} />
         <Section title={word('nodes')}>

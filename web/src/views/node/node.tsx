@@ -15,6 +15,7 @@ import type { Workers } from '../cluster/types';
 import { useDoctor } from '../cluster/use-doctor';
 import { PortTable } from '../san/ports';
 import { t as sanText } from '../san/texts';
+import { SeparateButton } from '../separate/entries';
 import { NodeStorages } from './node-storages';
 import { t } from './texts';
 
@@ -68,14 +69,17 @@ function Node({
       <Head
         title={name}
         actions={
-          <ActionButton
-            variant="secondary"
-            obstacle={obstacle}
-            isLoading={doctor.isFetching || undefined}
-            onClick={() => check.mutate()}
-          >
-            {t('check')}
-          </ActionButton>
+          <>
+            <SeparateButton node={name} />
+            <ActionButton
+              variant="secondary"
+              obstacle={obstacle}
+              isLoading={doctor.isFetching || undefined}
+              onClick={() => check.mutate()}
+            >
+              {t('check')}
+            </ActionButton>
+          </>
         }
       >
         {ip && <span>{ip}</span>}

@@ -51,6 +51,7 @@ export function originOf(task: Task): string | undefined {
   const storage = storageOf(task);
   if (task.type.startsWith('lunsetup')) return '/storage/add/lun';
   if (task.type.startsWith('ceph')) return task.type.includes('pool') ? '/ceph/pools' : '/ceph';
+  if (task.type === 'separate') return path`/cluster/separate/${task.id}`;
   if (task.type === 'lunscan') return '/san';
   if (task.object?.type === 'lun') return path`/san/${task.object.id}`;
   return storage && path`/storage/${storage}/volumes`;

@@ -1,0 +1,32 @@
+// The ways into a separation from the pages of the cluster and of a node.
+import { useCluster } from '../../api';
+import { word } from '../../i18n/words';
+import { ActionButton } from '../../parts/actions';
+import { Issues } from '../../parts/issues';
+import { separationPath, useSeparateObstacle, useSeparations } from './queries';
+import { t } from './texts';
+
+export function SeparateButton({ node }: { node: string }) {
+  const obstacle = useSeparateObstacle();
+  const isAlone = useCluster().nodes.length < 2;
+  return (
+    <ActionButton variant="secondary" to={separationPath(node)} obstacle={isAlone ? t('onlyNode') : obstacle}>
+      {t('separate')}…
+    </ActionButton>
+  );
+}
+
+export function OpenSeparations() {
+  const open = useSeparations().data?.filter(({ state }) => state !== 'done') ?? [];
+  return (
+    <Issues
+      issues={open.map(({ node, state, error }) => ({
+        key: node,
+        state: state === 'running' ? 'running' : 'warning',
+        title: t('unfinished', { node }),
+        detail: error,
+        action: { label: word('show'), to: separationPath(node) },
+      }))}
+    />
+  );
+}

@@ -1,0 +1,44 @@
+import { size } from '../../i18n/format';
+import { StateIcon } from '../../parts/state';
+import { type Separation, type Stage, stagesOf } from './model';
+import { stageHelp, stageState, stageTitle, t } from './texts';
+
+/** What a stage has found, or else what it will do. */
+function describe({ name, state, steps }: Stage, separation: Separation): string[] {
+  const { node, storage, guests, bytes } = separation;
+  const volumes = separation.volumes.filter(({ action }) => action !== 'stay');
+  const values = { node, storage, guests, size: size(bytes), all: volumes.length };
+  if (name === 'plan' || state === 'pending') return [stageHelp(name, values)];
+  if (name === 'move') return [t('moved', { ...values, n: volumes.filter(({ target }) => target).length })];
+  if (state === 'ok' && name === 'prepare') return [t('exclusive', values)];
+  if (state === 'ok' && name === 'verify') return [t('proven')];
+  const lines = steps.flatMap((step) =>
+    step.state === 'pending' ? [] : ((step.state === 'done' ? step.found : step.title) ?? []),
+  );
+  return lines.length > 0 ? lines : [stageHelp(name, values)];
+}
+
+export function Stages({ separation }: { separation: Separation }) {
+  const stages = stagesOf(separation);
+  const current = stages.find(({ state }) => state !== 'ok');
+  return (
+    <ol className="stages" aria-label={t('steps')}>
+      {stages.map((stage, index) => (
+        <li key={stage.name} aria-current={stage === current ? 'step' : undefined}>
+          <StateIcon state={stage.state} />
+          <div>
+            <b>
+              {index + 1}. {stageTitle(stage.name)}
+            </b>{' '}
+            <small>{stageState(stage.state)}</small>
+            {describe(stage, separation).map((line, position) => (
+              <p key={position} className="dim">
+                {line}
+              </p>
+            ))}
+          </div>
+        </li>
+      ))}
+    </ol>
+  );
+}
