@@ -208,12 +208,24 @@ static bool can_last(const Reservation *r)
         return ask(r, REPORT_CAPABILITIES, capabilities, sizeof(capabilities)) == 0 && (capabilities[2] & 1);
 }
 
+/* A conflict means a new path, or that this node has been fenced since it read the keys. */
+static int check_not_preempted(const Reservation *r, uint64_t key)
+{
+        Reservation now = { .paths = r->paths }; /* borrowed */
+        int e = reservation_read(&now);
+
+        return e >= 0 && now.type != 0 && !reservation_has_key(&now, key) ? -EBADE : e;
+}
+
 /* REGISTER needs the path's present key. The variant that ignores it would replace the keys of other software. */
 static int register_path(const Reservation *r, const char *disk, uint64_t key, bool is_lasting)
 {
         uint64_t likely = reservation_has_key(r, key) ? key : 0;
         int e = change(disk, REGISTER, likely, key, is_lasting);
+        int refusal = e == -EBADE && likely ? check_not_preempted(r, key) : 0;
 
+        if (refusal < 0)
+                return refusal;
         if (e == -EBADE)
                 e = change(disk, REGISTER, likely ? 0 : key, key, is_lasting);
         for (size_t i = 0; e == -EBADE && i < r->n_keys; i++)
