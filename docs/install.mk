@@ -33,6 +33,7 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	   sed 's|@sbindir@|$(prefix)/sbin|' dist/$$u.service > $(DESTDIR)$(unitdir)/$$u.service && \
 	   chmod 0644 $(DESTDIR)$(unitdir)/$$u.service || exit 1; done
 	install -m 0644 dist/storaged.socket $(DESTDIR)$(unitdir)
+	install -D -m 0644 dist/corosync-configured.conf $(DESTDIR)$(unitdir)/corosync.service.d/storaged.conf
 	install -D -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/storagectl.1
 # Not over the pvesm of Proxmox VE.
 ifeq ($(wildcard $(DESTDIR)$(prefix)/share/perl5/PVE/Storage.pm),)
