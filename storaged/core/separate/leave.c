@@ -62,7 +62,7 @@ static bool has_missed_order(const Core *c, const Separation *s)
         StepPlace p;
 
         for (size_t i = 0; step_at(i, &p) && !p.is_final; i++)
-                if (!separation_get_state(s, p.step->name))
+                if (!separation_get_state(s, p.step->name) || str_eq(separation_get_state(s, p.step->name), "failed"))
                         return false;
         return row_is(s->journal, "phase", "isolate") && str_eq(separation_get_state(s, "reverify"), "done") &&
                !membership_is_quorate(c->members) && !separate_find_runner(c);

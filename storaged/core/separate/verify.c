@@ -240,5 +240,5 @@ int verify_all(Job *j, Separation *s, struct storaged_error *err)
 
         if (r >= 0)
                 r = verify(j, s, true, err);
-        return r < 0 ? r : separation_found(s, "neither side can write to the other's storages");
+        return r < 0 ? r : separation_found(s, "neither side can write to the other's enabled storages");
 }
