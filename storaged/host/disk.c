@@ -16,11 +16,13 @@
 #include "base/str.h"
 
 #define EXTENT_MAX (1ull << 30)
+#define QEMU_LOCK_WRITER 101     /* QEMU and its tools lock this byte while they may write */
 #define QEMU_LOCK_NO_WRITERS 201 /* QEMU does not open an image for writing while this byte is locked */
 
 static int open_raw(Disk *d, bool is_writable, struct storaged_error *err)
 {
         struct flock lock = { .l_type = F_RDLCK, .l_start = QEMU_LOCK_NO_WRITERS, .l_len = 1 };
+        struct flock writer = { .l_type = F_WRLCK, .l_start = QEMU_LOCK_WRITER, .l_len = 1 };
         int flags = (is_writable ? O_RDWR : O_RDONLY) | O_CLOEXEC | (str_skip(d->path, "/dev/") ? 0 : O_NOFOLLOW);
         struct stat st;
         off_t end;
@@ -33,6 +35,9 @@ static int open_raw(Disk *d, bool is_writable, struct storaged_error *err)
         /* Not every file system supports these two. */
         d->direct_fd = open(d->path, flags | O_DIRECT);
         (void) fcntl(d->fd, F_OFD_SETLK, &lock);
+        if (fcntl(d->fd, F_OFD_GETLK, &writer) == 0 && writer.l_type != F_UNLCK)
+                return error_set(err, -EBUSY, "another process, such as qemu-nbd, has %s open for writing: stop it",
+                                 d->path);
         return 0;
 }
 

@@ -5,6 +5,7 @@ import concurrent.futures
 import os
 import pathlib
 import signal
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -138,6 +139,29 @@ class Stopped(Case):
         self.release(upid)
         self.assertIn("was used", self.failure(upid))
         self.is_undone()
+
+    def test_source_that_is_open_for_writing_is_refused(self):
+        volume = self.disk("aa")
+        with subprocess.Popen(["qemu-io", "-f", "raw", self.d.path(volume)], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as writer:
+            self.assertEqual(writer.stdout.read(8), b"qemu-io>")
+            self.assertIn("open for writing", self.failure(self.begin(volume, "bb", delete=1)))
+        self.is_undone()
+
+    def test_recovery_keeps_both_copies_of_a_disk_that_was_detached(self):
+        old, new = self.disk("aa"), "bb:100/vm-100-disk-0.raw"
+        self.configure(old)
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "move.committed=kill"})
+        self.d.pvesm("move", old, "bb", check=False)
+        self.d.wait_dead()
+        switched = self.conf.rename(self.conf.with_suffix(".saved"))
+        self.conf.write_text("memory: 16\n")
+        self.start_daemon()
+        wait_until(lambda: "names neither" in self.d.log or "is settled" in self.d.log, "recovery has run", pause=0.05)
+        self.assertEqual(self.d.volids("bb"), [new])
+        switched.replace(self.conf)
+        self.wait_settled()
+        self.assertEqual(self.marks(), {old: "moved"})
 
     def test_damaged_copy_is_detected(self):
         volume = self.disk("aa")

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Moves for guests of Proxmox VE: a real QEMU with its block graph, and a stand-in for qm (tests/lib/qm)."""
+import fcntl
 import json
 import os
 import pathlib
@@ -70,6 +71,19 @@ class Pve(Moving, DaemonTest):
         self.d.delete(self.d.task(upid))
         self.assertNotEqual(self.failure(upid), "OK")
         self.ends_on(self.old)
+
+    def test_a_stopped_guest_is_locked_while_its_disk_is_copied(self):
+        confirmed = self.guest.pull_plug()
+        upid = self.begin_slowly(self.old, "two")
+        with open(self.root + "/run/lock/qemu-server/lock-100.conf", "ab") as lock:  # as `qm start` does
+            self.assertRaises(BlockingIOError, fcntl.flock, lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            other = self.begin(self.second, "two")
+            self.release(upid)
+            self.d.done(upid)
+            self.second = self.d.done(other)[0]["to"]
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        self.assertEqual(self.conf.read_text(), self.text(self.new))
+        self.has_all(self.new, confirmed, self.data)
 
     def test_qm_outlives_storaged(self):
         _, hold = self.hold_at("ready")

@@ -175,18 +175,21 @@ static int which_in_domain(Job *j, json_object *use, const char *from, const cha
 
 /* --- any owner */
 
-int job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
+int job_guest_switch_locked(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
         AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) json_get_uint(use, "vmid", 0), .pairs = pairs, .n = n };
-        AUTO(closep) int lock = -EBADF;
-        int r;
 
         if (!guest_has_config(use))
                 return 0;
-        if (e.vmid == 0)
-                return switch_domain(j, use, pairs, n, err);
-        r = job_guest_lock(j, use, &lock, err);
-        return r < 0 ? r : job_aside(j, rewrite, &e, err);
+        return e.vmid == 0 ? switch_domain(j, use, pairs, n, err) : job_aside(j, rewrite, &e, err);
+}
+
+int job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
+{
+        AUTO(closep) int lock = -EBADF;
+        int r = json_get_uint(use, "vmid", 0) > 0 ? job_guest_lock(j, use, &lock, err) : 0;
+
+        return r < 0 ? r : job_guest_switch_locked(j, use, pairs, n, err);
 }
 
 int job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,

@@ -18,6 +18,8 @@ bool guest_has_config(json_object *use);
  * -ESTALE: it names neither volume of a pair; -EBUSY: it is locked. After other errors it may have been written.
  */
 int job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
+/* The same for a caller that has the lock of job_guest_lock(). */
+int job_guest_switch_locked(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
 
 enum guest_names { GUEST_NAMES_NEITHER, GUEST_NAMES_FROM, GUEST_NAMES_TO };
 

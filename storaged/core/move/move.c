@@ -152,10 +152,7 @@ static int transfer(Job *j, Move *m, struct storaged_error *err)
                 r = move_check_fault(fault_point("move.recorded"), err);
         if (r < 0)
                 return r;
-        if (is_live(first))
-                return mirror_run(j, m, err);
-        r = copy_volume(j, m, first, err);
-        return r < 0 ? r : move_switch_stopped(j, m, err);
+        return is_live(first) ? mirror_run(j, m, err) : move_run_stopped(j, m, err);
 }
 
 /* What counts is where the disks are in the end, not whether each step was confirmed. */

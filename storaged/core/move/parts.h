@@ -114,8 +114,8 @@ int mirror_settle(Job *j, Move *m, struct storaged_error *err);
 /* --- settle.c */
 /* Writes the intent to switch. */
 int move_announce_switch(Job *j, Move *m, struct storaged_error *err);
-/* The switch of a volume that no guest has attached. */
-int move_switch_stopped(Job *j, Move *m, struct storaged_error *err);
+/* Copies and switches a volume that no guest has attached. */
+int move_run_stopped(Job *j, Move *m, struct storaged_error *err);
 /* Like job_guest_which(), but fails without quorum, when the answer could be outdated. */
 int move_read_config(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
                      struct storaged_error *err);

@@ -64,7 +64,7 @@ static int check_untouched(Job *j, json_object *disk, struct storaged_error *err
         return 0;
 }
 
-int move_switch_stopped(Job *j, Move *m, struct storaged_error *err)
+static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error *err)
 {
         json_object *d = json_get_row(m->disks, 0);
         GuestSwitch pair = { .from = json_get_string(d, "from"),
@@ -79,10 +79,40 @@ int move_switch_stopped(Job *j, Move *m, struct storaged_error *err)
         if (r < 0)
                 return r;
         job_undo(j);
-        r = job_guest_switch(j, json_get(d, "use"), &pair, 1, err);
+        r = (is_locked ? job_guest_switch_locked : job_guest_switch)(j, json_get(d, "use"), &pair, 1, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.committed"), err);
         return r < 0 ? r : move_check_memory(json_add_string(d, "side", "to"), err);
+}
+
+/*
+ * Proxmox VE ignores marks, and a block volume does not show that it was written. But it starts a guest only under the
+ * lock of its configuration, so we hold that from before the copy until after the switch, as its own move does.
+ */
+static int lock_guest(Job *j, json_object *disk, int *ret_fd, struct storaged_error *err)
+{
+        json_object *use = json_get(disk, "use");
+        int r;
+
+        if (!str_eq(json_get_string(use, "owner"), "pve") || !source_needs_lease(json_get(disk, "source")))
+                return 0;
+        for (bool is_first = true; (r = job_guest_lock(j, use, ret_fd, err)) == -EBUSY; is_first = false)
+                if (is_first)
+                        job_log(j, "waiting for another task of guest %s", json_get_string(use, "id"));
+        if (r >= 0) /* that task may have started the guest, or taken a snapshot */
+                r = check_untouched(j, disk, err);
+        return r < 0 ? r : source_check_unchanged(j, json_get(disk, "source"), err);
+}
+
+int move_run_stopped(Job *j, Move *m, struct storaged_error *err)
+{
+        json_object *d = json_get_row(m->disks, 0);
+        AUTO(closep) int lock = -EBADF;
+        int r = lock_guest(j, d, &lock, err);
+
+        if (r >= 0)
+                r = copy_volume(j, m, d, err);
+        return r < 0 ? r : switch_stopped(j, m, lock >= 0, err);
 }
 
 /* --- which copy is live */
@@ -106,6 +136,11 @@ static int settle_stopped(Job *j, Move *m, struct storaged_error *err)
         if (str_eq(json_get_string(m->journal, "state"), "switching"))
                 r = move_read_config(j, json_get(d, "use"), json_get_string(d, "from"), json_get_string(d, "to"),
                                      &names, err);
+        /* The guest may have been switched, and have written to the target, while storaged was down. */
+        if (r >= 0 && names == GUEST_NAMES_NEITHER && !m->spec && guest_has_config(json_get(d, "use")))
+                return error_set(err, -ESTALE,
+                                 "the guest's configuration names neither '%s' nor '%s': add the one to keep",
+                                 json_get_string(d, "from"), json_get_string(d, "to"));
         return r < 0 ? r : move_check_memory(json_add_string(d, "side", names == GUEST_NAMES_TO ? "to" : "from"), err);
 }
 
