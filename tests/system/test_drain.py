@@ -232,6 +232,12 @@ class TwoNodes(ClusterTest):
         wait_known(self.nodes, "old")
         sums = [checksums(disk) for disk in disks]
         self.assertEqual([b["reason"] for b in d.get(d.at("old", "/drain"), to="one")["blocked"]], ["storage 'one' is not enabled on node 'n2'"])
+        self.assertIn("not empty", d.wait_task(drain(d, "one", partial=1), PATIENCE)["exitstatus"])
+        far, kept = self.nodes[1].d, "old:102/vm-102-disk-0.raw"
+        far.pvesm("move", kept, "two")
+        conf = write_conf(self.shared, 102, f"scsi0: {kept}\n", "n2")
+        self.assertIn("guest 102 still refers", d.wait_task(drain(d), PATIENCE)["exitstatus"])
+        os.unlink(conf)
         d.done(drain(d))
         self.assertEqual(([checksums(t) for t in targets], checksums(*disks)), (sums, []))
 
