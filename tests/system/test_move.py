@@ -85,6 +85,14 @@ class Stopped(Case):
         self.same(self.read(new), data)
         self.assertLess(os.stat(self.d.path(new)).st_blocks * 512, 2 * MiB)
 
+    def test_repeated_move_keeps_what_may_be_the_last_copy(self):
+        volume = self.d.alloc("aa")
+        copy = self.move(volume, "bb")
+        self.d.pvesm("free", copy)
+        self.assertEqual(self.d.alloc("bb"), copy)
+        self.assertIn("pvesm free", self.d.pvesm("move", volume, "bb", "--delete", "1").out)
+        self.assertEqual(self.d.volids("aa"), [volume])
+
     def test_files_keep_name_notes_and_protection(self):
         names = ["backup/vzdump-qemu-100-2026_01_01-10_00_00.vma", "iso/x.iso", "snippets/move"]
         for name in names:

@@ -251,6 +251,19 @@ static int move_all(Job *j, const MoveSpec *spec, json_object *disks, struct sto
         return r;
 }
 
+/*
+ * The copy of an earlier move is known only by its name, which may have been freed and reused since. A template is the
+ * exception when it is named with its clones, which kept it from being deleted the first time.
+ */
+static int check_copy_is_known(json_object *disk, size_t n_disks, struct storaged_error *err)
+{
+        if (!str_eq(json_get_string(disk, "code"), "moved") ||
+            (n_disks > 1 && source_is_template(json_get(disk, "source"))))
+                return 0;
+        return error_set(err, -ESTALE, "it was moved earlier; check that '%s' is still its copy, then use `pvesm free`",
+                         json_get_string(disk, "to"));
+}
+
 /* Templates go last, after their clones. */
 static void delete_sources(Job *j, json_object *disks)
 {
@@ -262,7 +275,7 @@ static void delete_sources(Job *j, json_object *disks)
 
                 if (source_is_template(json_get(d, "source")) != (i >= n))
                         continue;
-                if (job_move_delete_old(j, json_get_string(d, "from"), &why) < 0)
+                if (check_copy_is_known(d, n, &why) < 0 || job_move_delete_old(j, json_get_string(d, "from"), &why) < 0)
                         job_log(j, "the old volume '%s' was not deleted: %s", json_get_string(d, "from"), why.text);
                 else
                         (void) json_add_bool01(d, "is_deleted", true);
