@@ -165,8 +165,7 @@ static const Param help_params[] = {
 };
 
 #define COMMANDS(ROW)                                                                                                  \
-        ROW("create", "create",                                                                                        \
-            "Create a cluster on this node. The files in /etc/pve are kept.", create_params,     \
+        ROW("create", "create", "Create a cluster on this node. The files in /etc/pve are kept.", create_params,       \
             .method = "POST", .path = CONFIG, .run = run_task)                                                         \
         ROW("token", "token", "Print a token with which one node can join. It is valid for 15 minutes.", no_params,    \
             .method = "POST", .path = CONFIG "/token", .show = show_token)                                             \
