@@ -6,6 +6,7 @@ import ctypes
 import json
 import os
 import pwd
+import signal
 import socket
 import subprocess
 import sys
@@ -81,8 +82,12 @@ def a_server_with_two_addresses():
     daemon.restart()
     wait_for(lambda: state("second")["active"], f"second is active: {state('second')}")
     # Another directory of the same server is still foreign, although the kernel gives its mount the id of the last one.
-    run("umount", "/mnt/second")
-    run("mount", "-t", "nfs", "127.0.0.3:/tmp/a", "/mnt/second")
+    daemon.process.send_signal(signal.SIGSTOP)  # or it would mount its own export in between
+    try:
+        run("umount", "/mnt/second")
+        run("mount", "-t", "nfs", "127.0.0.3:/tmp/a", "/mnt/second")
+    finally:
+        daemon.process.send_signal(signal.SIGCONT)
     wait_for(lambda: state("second")["active"] == 0, "another export is noticed")
     run("umount", "/mnt/second")
 

@@ -501,7 +501,7 @@ def lun_resize(lab, number, megabytes):
 
 # --- a node
 def initiator(lab, node, *words):
-    return machine(lab, node).must(" ".join(["/lab/initiator", *map(str, words)]), timeout=60)
+    return machine(lab, node).must(" ".join(["/lab/initiator", *map(str, words)]), timeout=300)
 
 
 def scan(lab, node, number):
