@@ -183,12 +183,11 @@ static void every_route_is_complete_and_reachable(void **state)
                 assert_non_null(route->handler);
                 assert_int_equal(permission_verify(&route->permission, route->path), 0);
                 assert_non_null(route->description);
-                for (char *p = path; (p = strchr(p, '{'));) { /* "1" is valid as a name and as a number */
-                        const char *rest = strchr(p, '}') + 1;
-
-                        *p = '1';
-                        memmove(p + 1, rest, strlen(rest) + 1);
-                }
+                if (str_ends_with(path, "{link}")) /* the only number */
+                        memcpy(strrchr(path, '{'), "1", 2);
+                for (char *p = path; *p; p++) /* "{storage}" becomes "xstoragex" */
+                        if (*p == '{' || *p == '}')
+                                *p = 'x';
                 assert_int_equal(find(route->method, path, &params, &match, &err), 0);
                 if (match.route != route)
                         fail_msg("%s %s is hidden by %s", route->method, route->path, match.route->path);
