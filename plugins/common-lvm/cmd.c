@@ -32,7 +32,7 @@
 #include <storaged/cleanup.h>
 
 #include "common-lvm/lockd.h"
-#include "common-lvm/quorum.h"
+#include "common-lvm/lockspace.h"
 
 #define SAID_MAX 512
 #define MAPPER "/dev/mapper/"

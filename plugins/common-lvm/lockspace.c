@@ -4,7 +4,7 @@
  * group of that name. dlm_controld can't merge the two: the node waits for start messages until it is rebooted.
  * libdlmcontrol only prints the quorum, so we ask Corosync.
  */
-#include "common-lvm/quorum.h"
+#include "common-lvm/lockspace.h"
 
 #include <limits.h>
 #include <stdio.h>
