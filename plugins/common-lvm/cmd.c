@@ -226,6 +226,8 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, struct storaged_error *err)
         const char *restarted = c->vg;
         int r = -EIO;
 
+        if (c->uses_dlm)
+                lockspace_wait_for_udev(vg);
         if (c->uses_dlm && lockspace_lacks_quorum(vg))
                 return error_set(err, -EHOSTDOWN,
                                  "%s: cannot start the locks of volume group '%s' without quorum; they start when this "

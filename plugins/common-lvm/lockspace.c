@@ -7,24 +7,44 @@
 #include "common-lvm/lockspace.h"
 
 #include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include <corosync/quorum.h>
 
-bool lockspace_lacks_quorum(const char *vg)
+#define UDEV_TRIES 150
+#define UDEV_PAUSE_MSEC 100
+
+static bool is_started(const char *vg)
 {
         char path[PATH_MAX];
+
+        (void) snprintf(path, sizeof(path), "/sys/kernel/dlm/lvm_%s", vg);
+        return access(path, F_OK) == 0;
+}
+
+bool lockspace_lacks_quorum(const char *vg)
+{
         quorum_handle_t handle;
         uint32_t type;
         int is_quorate = 0;
 
-        (void) snprintf(path, sizeof(path), "/sys/kernel/dlm/lvm_%s", vg);
-        if (access(path, F_OK) == 0)
+        if (is_started(vg))
                 return false;
         if (quorum_initialize(&handle, NULL, &type) != CS_OK)
                 return false; /* without Corosync there is no dlm_controld either, which LVM reports */
         (void) quorum_getquorate(handle, &is_quorate);
         (void) quorum_finalize(handle);
         return !is_quorate;
+}
+
+/*
+ * libdlm gives udev about 10 s to create the lockspace's device. Then it fails but leaves the lockspace in the kernel,
+ * and lvmlockd can't start it again. udev is that slow just when the paths to a SAN have come back.
+ */
+void lockspace_wait_for_udev(const char *vg)
+{
+        for (int i = 0; i < UDEV_TRIES && !is_started(vg) && access("/run/udev/queue", F_OK) == 0; i++)
+                (void) poll(NULL, 0, UDEV_PAUSE_MSEC);
 }
