@@ -236,7 +236,7 @@ class Story(SeparateTest):
         self.refuses("detach", self.add_guest(102))
         self.separate("move")
         self.separate("detach")
-        self.assertRegex(self.refuses("verify", "unmount it on this node").out, r"sh +node +n3 +FAILED")
+        self.assertRegex(self.refuses("verify", "unmount it on that node").out, r"sh +node +n3 +FAILED")
         self.refuses("isolate", "separate verify n3 first")
         self.revoke()
         self.assertRegex(self.separate("verify").out, r"sh +node +n3 +refused")

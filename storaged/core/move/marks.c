@@ -163,7 +163,6 @@ static int list_directory(Core *c, bool is_local, json_object *rows, struct stor
                         r = mark_load(path, &mark, err);
                 if (!mark)
                         continue;
-                json_object_object_del(mark, "identity");
                 r = move_check_memory(json_push(rows, TAKE(mark)), err);
         }
         return r;

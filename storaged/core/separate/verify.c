@@ -19,14 +19,14 @@ typedef struct Trial {
 static const char *remedy_of(const Trial *t, bool is_owner)
 {
         if (is_owner)
-                return "restore this node's access to the storage";
+                return "restore that node's access to the storage";
         if (json_get(t->storage, "vg"))
-                return "unmap the LUNs from this node on the array";
+                return "unmap the LUNs from that node on the array";
         if (row_is(t->storage, "type", "nfs"))
-                return "remove all addresses of this node from the export on the server";
+                return "remove all addresses of that node from the export on the server";
         if (row_is(t->storage, "type", "rbd") || row_is(t->storage, "type", "cephfs"))
                 return "limit the storage's Ceph user to the other side's addresses, with 'network' in its osd caps";
-        return "unmount it on this node, for good, and revoke the node's access on the server";
+        return "unmount it on that node, for good, and revoke the node's access on the server";
 }
 
 /* remedy NULL: the usual one. */
@@ -52,7 +52,7 @@ static int note(const Trial *t, const char *node, const char *tried, const char 
 static int note_doubt(const Trial *t, const char *node, const char *tried, const char *reason,
                       struct storaged_error *err)
 {
-        return note(t, node, tried, reason, false, "this proves nothing: make the storage answer this node", err);
+        return note(t, node, tried, reason, false, "this proves nothing: make the storage answer that node", err);
 }
 
 static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, struct storaged_error *err)

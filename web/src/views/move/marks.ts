@@ -10,8 +10,8 @@ export function useMoveMarks({ status, isWorking }: Site) {
     {},
     { enabled: isWorking },
   );
-  return ({ volid }: Volume) => {
-    const mark = data?.find(({ volume }) => volume === volid);
+  return ({ volid, ctime = 0 }: Volume) => {
+    const mark = data?.find(({ volume, identity = ctime }) => volume === volid && identity === ctime);
     return mark && t(mark.state === 'moved' ? 'moved' : 'unfinished', { storage: mark.to?.split(':')[0] });
   };
 }

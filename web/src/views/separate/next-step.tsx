@@ -71,6 +71,7 @@ export function NextStep({ separation }: { separation: Separation }) {
       </div>
       {state === 'running' && <RunningTask upid={upid} />}
       {!isBusy && run.error?.message !== separation.error && <ErrorNote error={run.error} />}
+      {isRetry && next === 'prepare' && <p>{t('reenter')}</p>}
       {next && (
         <>
           <div className="ways">

@@ -9,7 +9,8 @@ function describe({ name, state, steps }: Stage, separation: Separation): string
   const volumes = separation.volumes.filter(({ action }) => action !== 'stay');
   const values = { node, storage, guests, size: size(bytes), all: volumes.length };
   if (name === 'plan' || state === 'pending') return [stageHelp(name, values)];
-  if (name === 'move') return [t('moved', { ...values, n: volumes.filter(({ target }) => target).length })];
+  const moved = volumes.filter((v) => v.target && !v.returned && (v.action !== 'copy' || state === 'ok'));
+  if (name === 'move') return [t('moved', { ...values, n: moved.length })];
   if (state === 'ok' && name === 'prepare') return [t('exclusive', values)];
   if (state === 'ok' && name === 'verify') return [t('proven')];
   const lines = steps.flatMap((step) =>

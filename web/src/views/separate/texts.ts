@@ -171,12 +171,18 @@ export const t = catalogue({
     'До {storage} переміщено {n} з {all}.',
   ],
   proven: [
-    "Neither side can write to the other's storages.",
-    'Keine Seite kann auf die Speicher der anderen schreiben.',
-    '双方都无法写入对方的存储。',
-    'Жодна сторона не може писати до сховищ іншої.',
+    "Neither side can write to the other's storages. Disabled storages and types without a plugin were not tried.",
+    'Keine Seite kann auf die Speicher der anderen schreiben. Deaktivierte Speicher und Typen ohne Plugin wurden nicht geprüft.',
+    '双方都无法写入对方的存储。未测试已禁用的存储和没有插件的类型。',
+    'Жодна сторона не може писати до сховищ іншої. Вимкнені сховища й типи без плагіна не перевірялися.',
   ],
   next: ['Next: {command}', 'Als Nächstes: {command}', '下一步：{command}', 'Далі: {command}'],
+  reenter: [
+    'To enter options or keys again, take all back.',
+    'Um Optionen oder Schlüssel neu einzugeben, nehmen Sie alles zurück.',
+    '要重新输入选项或密钥，请全部撤回。',
+    'Щоб знову ввести параметри чи ключі, скасуйте все.',
+  ],
   tryAgain: ['Try again', 'Erneut versuchen', '重试', 'Спробувати ще раз'],
   repeat: [
     'Repeat an earlier step',
@@ -222,10 +228,10 @@ export const t = catalogue({
     '{node} назавжди виходить із кластера разом із гостьовими машинами. Кластер видалить їхні старі томи й замінить ключі, тож усім доведеться увійти знову.',
   ],
   abortWarning: [
-    '{node} gets the shared storages back, and moved disks are copied back. First restore any access that you revoked by hand.',
-    '{node} erhält die gemeinsamen Speicher zurück, und verschobene Disks werden zurückkopiert. Stellen Sie zuerst von Hand entzogene Zugriffe wieder her.',
-    '{node} 将重新获得共享存储，已移动的磁盘会被复制回去。请先恢复您手动撤销的访问权限。',
-    '{node} знову отримає спільні сховища, а переміщені диски буде скопійовано назад. Спершу відновіть доступ, який ви відкликали вручну.',
+    '{node} gets the shared storages back, and moved disks are copied back. First restore any access that you revoked by hand. If the node was removed meanwhile, only the journal is deleted.',
+    '{node} erhält die gemeinsamen Speicher zurück, und verschobene Disks werden zurückkopiert. Stellen Sie zuerst von Hand entzogene Zugriffe wieder her. Wurde der Knoten inzwischen entfernt, wird nur das Journal gelöscht.',
+    '{node} 将重新获得共享存储，已移动的磁盘会被复制回去。请先恢复您手动撤销的访问权限。如果该节点已被移除，则只删除日志。',
+    '{node} знову отримає спільні сховища, а переміщені диски буде скопійовано назад. Спершу відновіть доступ, який ви відкликали вручну. Якщо вузол уже вилучено, буде видалено лише журнал.',
   ],
   done: [
     '{node} has left the cluster',

@@ -71,7 +71,7 @@ function SnapshotTree({ site, volume }: Props) {
         ))}
         {last && (
           <li>
-            <span {...indent(last.depth === tree.length - 1 ? tree.length : 0)}>{t('now')}</span>
+            <span>{t('now')}</span>
           </li>
         )}
       </ol>
