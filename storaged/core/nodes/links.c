@@ -440,6 +440,11 @@ bool links_has_other_key(const Links *l, const char *key)
         return links_address(l) && l->certs && !str_eq(l->certs->key, key);
 }
 
+bool links_lack_certificate(const Links *l)
+{
+        return l && links_address(l) && !l->certs;
+}
+
 int links_get_certificate_end(const Links *l, int64_t *ret)
 {
         return l && l->certs ? certs_get_end(l->certs, ret) : -ENOENT;

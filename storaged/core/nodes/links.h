@@ -44,6 +44,8 @@ bool links_is_foreign(const Links *l, const char *cluster);
 /* True while this node identifies itself by another key than this one (PEM). */
 bool links_has_other_key(const Links *l, const char *key);
 
+/* True while this node needs a certificate to reach the others, and has not loaded or made it yet. */
+bool links_lack_certificate(const Links *l);
 /* Expiry of this node's certificate, in seconds since 1970; -ENOENT: it has none. */
 int links_get_certificate_end(const Links *l, int64_t *ret);
 

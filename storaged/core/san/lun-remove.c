@@ -21,6 +21,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/nodes/links.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-journal.h"
 #include "wire/json.h"
@@ -501,7 +502,8 @@ static int on_resume(sd_event_source *source, uint64_t usec, void *userdata)
         Core *c = userdata;
 
         (void) usec;
-        if (!membership_is_settled(c->members) || !membership_is_quorate(c->members)) {
+        if (!membership_is_settled(c->members) || !membership_is_quorate(c->members) ||
+            links_lack_certificate(c->links)) {
                 (void) sd_event_source_set_time_relative(source, RESUME_PAUSE_USEC);
                 return sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
         }
