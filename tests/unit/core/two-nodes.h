@@ -108,6 +108,13 @@ int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userd
         return 0;
 }
 
+bool __wrap_links_lack_certificate(const Links *l);
+bool __wrap_links_lack_certificate(const Links *l)
+{
+        (void) l;
+        return false;
+}
+
 int __wrap_oneshot_run(Core *c, const Type *type, const StorageConfig *s, const StorageCall *call, OneShot **ret,
                        struct storaged_error *err);
 int __wrap_oneshot_run(Core *c, const Type *type, const StorageConfig *s, const StorageCall *call, OneShot **ret,
