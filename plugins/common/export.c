@@ -177,8 +177,13 @@ static int export_chain(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t f
 {
         AUTO(nbd_image_close) NbdImage image = { 0 };
         AUTO(freep) char *graph = NULL;
+        ImageInfo info;
         int r = graph_open_chain(fs, vol, rel, format, &graph, err);
 
+        if (r == 0 && image_read(fs->data, rel, format, &info) == 0 && info.is_encrypted)
+                return error_set(err, -EOPNOTSUPP,
+                                 "volume \"%s\" is encrypted, and storaged has no key: copy its file instead",
+                                 vol->volname);
         if (r == 0)
                 r = nbd_image_open_graph(fs, rel, graph, snap, &image, err);
         return r < 0 ? r : send_view(&image, s, err);

@@ -143,6 +143,8 @@ int place_describe(json_object *places, const char *name, json_object *disk)
                 r = place_find(places, name, volids);
         if (r >= 0)
                 r = json_copy_members(disk, file, (const char *const[]) { "path", "format", NULL });
+        if (r >= 0 && json_get(file, "has_offset"))
+                r = json_add_string(disk, "pinned", "it sees only a part of the volume: stop the guest first");
         if (r >= 0)
                 r = json_add_string(disk, "volume", json_object_get_string(json_get_row(volids, 0)));
         return r >= 0 && json_count_rows(volids) > 1 ? json_add(disk, "aliases", TAKE(volids)) : r;

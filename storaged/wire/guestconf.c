@@ -326,6 +326,16 @@ enum guestconf_role guestconf_role(const char *text, size_t len, const char *vol
         return highest;
 }
 
+bool guestconf_is_in_snapshot(const char *text, size_t len, const char *volid)
+{
+        Entry e = { 0 };
+
+        for (Text rest = { text, len }; next_entry(&rest, &e);)
+                if (role_of(&e, volid) == GUESTCONF_SNAPSHOT)
+                        return true;
+        return false;
+}
+
 static void replace_in_line(const Entry *e, const GuestconfChange *change, StrBuf *ret)
 {
         Text volume = volume_of(e->value), format = option_of(e->value, "format=");

@@ -37,6 +37,7 @@ enum guestconf_role { GUESTCONF_ABSENT, GUESTCONF_SNAPSHOT, GUESTCONF_UNUSED, GU
 
 /* The highest role that the volume has in the file. */
 enum guestconf_role guestconf_role(const char *text, size_t len, const char *volid);
+bool guestconf_is_in_snapshot(const char *text, size_t len, const char *volid);
 
 typedef struct GuestconfChange {
         const char *from, *to; /* `to` NULL: removes the line */

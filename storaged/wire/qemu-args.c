@@ -153,6 +153,8 @@ static int parse_node(json_object *node, json_object *ret)
 
         if (str_eq(driver, "raw") || str_eq(driver, "qcow2") || str_eq(driver, "vmdk"))
                 r = json_add_string(ret, "format", driver);
+        if (r >= 0 && json_object_get_int64(json_get(node, "offset")) != 0)
+                r = json_add_bool01(ret, "has_offset", true);
         if (r < 0 || child)
                 return r < 0 ? r : parse_node(child, ret);
         if (file && str_skip(file, "rbd:"))

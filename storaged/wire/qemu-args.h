@@ -13,6 +13,7 @@ int qemu_args_parse(const char *cmdline, size_t len, json_object **ret);
 
 /*
  * Parses a file name (a path, rbd:… or json:…) into {"path": "/…" or "rbd:POOL[/NAMESPACE]/IMAGE", "format"?,
- * "options"?: {KEY: value} of an rbd: name}. Other protocols stay as they are, or have no "path". 0 or -ENOMEM.
+ * "has_offset"?, "options"?: {KEY: value} of an rbd: name}. Other protocols stay as they are, or have no "path".
+ * 0 or -ENOMEM.
  */
 int qemu_file_parse(const char *name, json_object **ret);

@@ -14,7 +14,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
 from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import DaemonTest, KiB, main, needs_program, needs_root, qemu_reads, qemu_write, tmpfs, wait_until
+from harness import DaemonTest, KiB, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
 from labcase import only_soak
 from qemuguest import QemuGuest, counts, damage, write_conf
 
@@ -119,6 +119,20 @@ class OneNode(DaemonTest):
         self.assertEqual((self.plan()["state"], self.d.volids("old")), ("stopped", ["old:iso/a.iso"]))
         self.d.put("/storage/one", content="images,iso")
         self.assertEqual(self.d.done(drain(self.d)), {"moved": 1})
+
+    def test_snapshots_that_a_guest_refers_to_cannot_be_dropped(self):
+        volume = self.d.alloc("old", 100, format="qcow2")
+        run("qemu-img", "snapshot", "-c", "1", self.d.path(volume))  # a name that can't be recreated
+        self.d.add_dir("chain", snapshot_as_volume_chain=1)
+        write_conf(self.d, 100, f"scsi0: {volume}\n\n[before]\nscsi0: {volume}\n")
+        self.assertEqual([b["remedy"] for b in self.plan(to="chain", drop_snapshots=1)["blocked"]], ["delete the guest's snapshots first"])
+        write_conf(self.d, 100, f"scsi0: {volume}\n")
+        self.assertEqual(self.d.done(drain(self.d, "chain", drop_snapshots=1)), {"moved": 1})
+
+    @needs_program("qemu-system-x86_64")
+    def test_guest_without_a_configuration_is_told_its_new_path(self):
+        QemuGuest(self, self.d, "web", [self.d.path(fill(self.d, 100))])
+        self.assertIn(f"start it with {self.targets[0]}/images/100/", self.d.pvesm("drain", "old", "--to", "one", timeout=PATIENCE).out)
 
     def test_invalid_requests_change_nothing(self):
         self.d.pvesm("move", fill(self.d, 100), "one")

@@ -7,6 +7,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from accounts import AccessTest
@@ -93,6 +94,16 @@ class Stopped(Case):
         self.assertIn("pvesm free", self.d.pvesm("move", volume, "bb", "--delete", "1").out)
         self.assertEqual(self.d.volids("aa"), [volume])
 
+    def test_repeated_move_keeps_a_template_whose_copy_was_replaced(self):
+        base = self.d.pvesm("template", self.disk("aa")).out.strip()
+        copy = self.move(base, "bb")
+        made = os.stat(self.d.path(copy)).st_ctime
+        self.d.pvesm("free", copy)
+        wait_until(lambda: time.time() > made + 1.1, "the next second")  # the resolution of a volume's ctime
+        self.assertEqual(self.d.pvesm("template", self.d.alloc("bb")).out.strip(), copy)
+        self.assertIn("pvesm free", self.d.pvesm("move", self.d.alloc("aa", 101), "bb", "--with", base, "--delete", "1").out)
+        self.assertEqual(self.d.volids("aa"), [base])
+
     def test_files_keep_name_notes_and_protection(self):
         names = ["backup/vzdump-qemu-100-2026_01_01-10_00_00.vma", "iso/x.iso", "snippets/move"]
         for name in names:
@@ -105,6 +116,44 @@ class Stopped(Case):
         self.assertIn("path", self.d.get(self.d.at("bb", "/content/snippets/move")))
         pathlib.Path(self.d.path("aa:iso/x.iso")).write_text("another")
         self.assertIn("exists already", self.failure(self.begin("aa:iso/x.iso", "bb")))
+
+    def test_overlay_and_its_backing_file_stay(self):
+        below = self.disk("aa", "qcow2")
+        above = below.replace("disk-0", "disk-1")
+        self.qemu("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", "vm-100-disk-0.qcow2", self.d.path(above))
+        self.assertEqual([self.plan(volume)["bb"].get("code") for volume in (below, above)], ["backing"] * 2)
+        self.qemu("qemu-img", "rebase", "-b", "", self.d.path(above))
+        self.same(self.read(self.move(above, "bb")), self.read(self.move(below, "bb")))
+
+    def test_guest_that_has_another_name_for_the_volume(self):
+        volume = self.disk("aa")
+        self.d.add_dir("alias", self.d.get("/storage/aa")["path"])
+        for name, reason in (self.d.path(volume), "has the path"), ("alias" + volume[2:], "knows it as 'alias:"):
+            self.configure(name)
+            self.assertIn(reason, self.plan(volume)["bb"].get("reason", ""))
+        self.assertEqual([self.move(name, "bb")], self.configured())
+
+    def test_snapshot_with_a_name_that_only_qemu_accepts(self):
+        volume = self.disk("aa", "qcow2")
+        self.qemu("qemu-img", "snapshot", "-c", "before update", self.d.path(volume))
+        self.assertEqual(self.plan(volume)["bb"].get("code"), "snapshots")
+
+    def test_old_volume_that_was_touched_is_not_taken_for_a_live_one(self):
+        volume = self.disk("aa")
+        path = pathlib.Path(self.d.path(volume))
+        self.move(volume, "bb")
+        second = int(path.stat().st_ctime)
+        wait_until(lambda: path.chmod(0o600) or int(path.stat().st_ctime) != second, "the file has a new time", pause=0.1)
+        self.assertEqual(self.plan(volume)["bb"].get("code"), "changed")
+        self.d.pvesm("unmark", volume)
+        self.assertEqual(self.move(volume, "bb"), "bb:100/vm-100-disk-1.raw")
+
+    def test_encrypted_volume_is_refused_with_the_reason(self):
+        volume = self.d.alloc("aa", format="qcow2")
+        self.qemu("qemu-img", "create", "-f", "qcow2", "--object", "secret,id=s,data=x", "-o", "encrypt.format=aes,encrypt.key-secret=s",
+                  self.d.path(volume), "1M")
+        self.assertIn("is encrypted", self.failure(self.begin(volume, "bb")))
+        self.is_undone()
 
     def test_directory_of_a_container(self):
         volume = self.d.alloc("aa", size="0", format="subvol")
@@ -283,6 +332,25 @@ class Running(Case):
         upid = self.begin_slowly(volume, "bb")
         guest.qmp("block-job-cancel", device=guest.qmp("query-jobs")[0]["id"])
         self.assertIn("cancel", self.failure(upid))
+        self.is_undone()
+        self.runs_on(guest, volume, data)
+
+    def test_guest_that_sees_only_a_part_of_the_volume(self):
+        for window in "offset=512", "size=4194304":
+            volume = self.disk("aa")
+            guest = Writer(self, [], more=["-device", "virtio-blk,drive=d0", "-blockdev",
+                                           f"raw,node-name=d0,{window},file.driver=file,file.filename={self.d.path(volume)}"])
+            self.assertIn("sees only", self.plan(volume)["bb"].get("reason", ""))
+            guest.kill()
+
+    def test_snapshot_that_is_taken_meanwhile_keeps_the_source_live(self):
+        volume = self.disk("aa", "qcow2")
+        data = self.read(volume)
+        guest = self.start_guest(volume)
+        upid = self.begin_slowly(volume, "bb")
+        self.assertEqual(guest.qmp("human-monitor-command", command_line="savevm keep"), "")
+        self.release(upid)
+        self.assertIn("has changed", self.failure(upid))
         self.is_undone()
         self.runs_on(guest, volume, data)
 

@@ -94,7 +94,8 @@ static int start(Job *j, Round *round, Entry *e, struct storaged_error *err)
 static void note_result(Job *j, Round *round, Entry *e, json_object *status)
 {
         const char *outcome = json_get_string(status, "exitstatus");
-        const char *to = json_get_string(json_get_row(json_get(status, "result"), 0), "to");
+        json_object *result = json_get_row(json_get(status, "result"), 0);
+        const char *to = json_get_string(result, "to"), *todo = json_get_string(result, "todo");
 
         if (!str_eq(outcome, "OK")) {
                 end(j, round, e, outcome ? outcome : "its task ended without a status");
@@ -102,6 +103,8 @@ static void note_result(Job *j, Round *round, Entry *e, json_object *status)
         }
         job_log(j, "moved '%s' to '%s'", json_get_string(e->item, "volid"),
                 to ? to : json_get_string(e->item, "target"));
+        if (todo)
+                job_log(j, "%s", todo);
         end(j, round, e, NULL);
 }
 

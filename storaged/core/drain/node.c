@@ -105,7 +105,7 @@ int drain_start_move(Job *j, const Drain *d, json_object *item, uint64_t kib, st
         MoveSpec spec = { .volumes = volumes,
                           .storage = json_get_string(item, "target"),
                           .user = d->user,
-                          .has_bwlimit = true,
+                          .has_bwlimit = kib > 0 || limit_get_requested(d->limit) == 0, /* 0 means: do not yield */
                           .bwlimit = kib,
                           .delete_source = true,
                           .drop_snapshots = drain_wants(d, "drop_snapshots") };
@@ -114,7 +114,9 @@ int drain_start_move(Job *j, const Drain *d, json_object *item, uint64_t kib, st
         int r;
 
         add_move_path(&path, d, item, &spec);
-        strbuf_addf(&path, "&delete=1&bwlimit=%" PRIu64, kib);
+        strbuf_adds(&path, "&delete=1");
+        if (spec.has_bwlimit)
+                strbuf_addf(&path, "&bwlimit=%" PRIu64, kib);
         r = is_here(j, item) ? start_here(j, &spec, &upid, err) : ask(j, node, d->user, "POST", &path, &upid, err);
         if (r < 0)
                 return r;

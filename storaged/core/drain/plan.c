@@ -196,6 +196,11 @@ static void consider(const Core *c, const Plan *p, json_object *item, json_objec
         const char *reason;
         char text[KEY_MAX];
 
+        if (is_possible && json_get(json_get(row, "snapshots"), "referenced")) {
+                (void) explain(row, "snapshots", "its snapshots can't go along, and its guest still refers to them",
+                               "delete the guest's snapshots first");
+                is_possible = false;
+        }
         if (is_possible && needed <= left) {
                 if (is_better(c, p, item, row, choice->best)) {
                         json_object_put(choice->best);

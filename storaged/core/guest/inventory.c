@@ -69,7 +69,7 @@ static int read_conf(Core *c, void *data, struct storaged_error *err)
         return r >= 0 || r == -ENOENT ? 0 : error_set(err, r, "can't read %s/%s: %s", f->dir, f->name, fs_strerror(r));
 }
 
-/* A disk may be configured by the path of a volume. */
+/* A disk may be configured by the path of a volume. A move replaces only volume ids. */
 static int locate_paths(Job *j, json_object *disks, struct storaged_error *err)
 {
         int r = 0;
@@ -77,8 +77,12 @@ static int locate_paths(Job *j, json_object *disks, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
                 json_object *disk = json_get_row(disks, i);
 
-                if (json_get(disk, "path"))
-                        r = job_guest_locate(j, json_get_string(disk, "path"), disk, err);
+                if (!json_get(disk, "path"))
+                        continue;
+                r = job_guest_locate(j, json_get_string(disk, "path"), disk, err);
+                if (r >= 0 && json_get(disk, "volume") &&
+                    json_add_string(disk, "pinned", "its configuration has the path: change that to the volume id") < 0)
+                        r = error_set(err, -ENOMEM, "out of memory");
         }
         return r;
 }
@@ -121,6 +125,7 @@ static bool is_process_of(json_object *process, json_object *conf, bool is_pve)
 static int join_conf(json_object *process, json_object *conf)
 {
         static const char *const members[] = { "vmid", "name", "owner", "lock", "order", "volumes", NULL };
+        static const char *const of_disk[] = { "key", "volume", "configured", "shared", "pinned", NULL };
         json_object *disks = json_get(conf, "disks");
         int r = json_copy_members(process, conf, members);
 
@@ -129,8 +134,7 @@ static int join_conf(json_object *process, json_object *conf)
                 json_object *live =
                         guest_get_disk(process, json_get_string(disk, "volume") ?: json_get_string(disk, "path"));
 
-                r = live ? json_copy_members(live, disk,
-                                             (const char *const[]) { "key", "volume", "configured", "shared", NULL })
+                r = live ? json_copy_members(live, disk, of_disk)
                          : json_push(json_get(process, "disks"), json_object_get(disk));
         }
         return r;

@@ -206,3 +206,13 @@ int job_guest_which(Job *j, json_object *use, const char *from, const char *to, 
         *ret = r < 0 ? GUEST_NAMES_NEITHER : names_of(&e, from, to);
         return 0;
 }
+
+int job_guest_has_snapshot_of(Job *j, json_object *use, const char *volid, struct storaged_error *err)
+{
+        AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) json_get_uint(use, "vmid", 0) };
+        int r = e.vmid > 0 ? job_aside(j, read_conf, &e, err) : -ENOENT;
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        return guestconf_is_in_snapshot(e.text, e.len, volid);
+}

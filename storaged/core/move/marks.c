@@ -76,10 +76,9 @@ static int file_replace(Job *j, MarkFile *f, json_object *mark, struct storaged_
         return r < 0 ? r : job_aside(j, store, f, err);
 }
 
-/* Other tools may delete an old volume, and reuse its name. */
-static bool is_stale(json_object *mark, json_object *row)
+bool marks_is_stale(json_object *mark, json_object *row)
 {
-        return row && json_get(mark, "identity") && json_get_int(mark, "identity", 0) != json_get_int(row, "ctime", 0);
+        return json_get(mark, "identity") && json_get_int(mark, "identity", 0) != json_get_int(row, "ctime", 0);
 }
 
 static bool is_ours(const Move *m, json_object *mark)
@@ -92,12 +91,12 @@ static bool is_moved(json_object *mark)
         return str_eq(json_get_string(mark, "state"), "moved");
 }
 
-int marks_read(Job *j, const char *volid, json_object *row, json_object **ret, struct storaged_error *err)
+int marks_read(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
 {
         AUTO(file_deinit) MarkFile f = { 0 };
         int r = file_open(j, volid, false, &f, err);
 
-        if (r >= 0 && !is_stale(f.mark, row))
+        if (r >= 0)
                 *ret = TAKE(f.mark);
         return r;
 }
@@ -105,9 +104,26 @@ int marks_read(Job *j, const char *volid, json_object *row, json_object **ret, s
 int marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err)
 {
         AUTO_JSON *mark = NULL;
-        int r = marks_read(j, volid, NULL, &mark, err);
+        int r = marks_read(j, volid, &mark, err);
 
         return r < 0 ? r : is_ours(m, mark);
+}
+
+/* A template never changes, so its ctime tells it from a later volume of the same name. 0: unknown. */
+static int64_t identify_template(Job *j, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *row = NULL;
+
+        (void) move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, &ignored);
+        return json_get_int(row, "ctime", 0);
+}
+
+bool marks_knows_copy(Job *j, json_object *mark)
+{
+        int64_t identity = json_get_int(mark, "copy_identity", 0);
+
+        return identity != 0 && identity == identify_template(j, json_get_string(mark, "to"));
 }
 
 int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const char *state, struct storaged_error *err)
@@ -116,7 +132,10 @@ int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const 
         AUTO(file_deinit) MarkFile f = { 0 };
         AUTO_JSON *mark = NULL, *row = NULL;
         int r = str_eq(state, "moved") ? move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err) : 0;
+        int64_t copy = 0;
 
+        if (row && source_is_template(json_get(disk, "source")))
+                copy = identify_template(j, json_get_string(disk, "to"));
         if (r == -ENOENT)
                 state = NULL;
         if (r >= 0 || r == -ENOENT)
@@ -126,8 +145,7 @@ int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const 
         if (!state)
                 return is_ours(m, f.mark) ? file_replace(j, &f, NULL, err) : 0;
         /* A target is new, so any mark with its name is stale. */
-        if (str_eq(side, "from") && f.mark && !is_ours(m, f.mark) &&
-            !is_stale(f.mark, json_get(json_get(disk, "source"), "row")))
+        if (str_eq(side, "from") && f.mark && !is_ours(m, f.mark))
                 return error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", volid,
                                  json_get_string(f.mark, "node"));
         if (str_eq(state, "switching") && !is_ours(m, f.mark))
@@ -138,6 +156,8 @@ int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const 
         mark = move_with(mark, "since", json_object_new_uint64(clock_usec(CLOCK_REALTIME) / USEC_PER_SEC));
         if (row)
                 mark = move_with(mark, "identity", json_object_new_int64(json_get_int(row, "ctime", 0)));
+        if (copy != 0)
+                mark = move_with(mark, "copy_identity", json_object_new_int64(copy));
         return mark ? file_replace(j, &f, mark, err) : move_check_memory(-ENOMEM, err);
 }
 
@@ -206,8 +226,8 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
         r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
-        r = marks_read(j, volid, row, &mark, err);
-        if (r >= 0 && !is_moved(mark))
+        r = marks_read(j, volid, &mark, err);
+        if (r >= 0 && (!is_moved(mark) || marks_is_stale(mark, row)))
                 return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
                                  volid);
         if (r >= 0)

@@ -62,12 +62,12 @@ static Mirror describe(Move *m, MirrorDisk disks[static MOVE_DISKS_MAX])
         return mirror;
 }
 
-/* A speed that the user has asked for is not reduced. */
+/* A limit is only an upper bound. Whoever lifts it explicitly wants full speed, whatever that costs the guest. */
 static uint64_t get_speed(const Move *m, const Pace *pace)
 {
         uint64_t rate = limit_get_rate(m->limit);
 
-        if (limit_get_requested(m->limit) == LIMIT_UNSET && pace->speed > 0 && (rate == 0 || pace->speed < rate))
+        if (limit_get_requested(m->limit) != 0 && pace->speed > 0 && (rate == 0 || pace->speed < rate))
                 rate = pace->speed;
         return rate / json_count_rows(m->disks);
 }
@@ -122,6 +122,18 @@ static int prepare_targets(Job *j, Move *m, struct storaged_error *err)
         return 0;
 }
 
+/* QEMU's savevm is not blocked by a mirror. It also takes a snapshot of the unfinished target. */
+static int announce_if_unchanged(Job *j, Move *m, struct storaged_error *err)
+{
+        int r = move_announce_switch(j, m, err);
+        json_object *d;
+
+        MOVE_EACH_DISK (d, m)
+                if (r >= 0)
+                        r = source_check_unchanged(j, json_get(d, "source"), err);
+        return r;
+}
+
 int mirror_run(Job *j, Move *m, struct storaged_error *err)
 {
         const MirrorDriver *driver = find_driver(json_get(json_get_row(m->disks, 0), "use"));
@@ -142,11 +154,11 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
                 return error_set(err, r, "guest %s stopped during the move: repeat it",
                                  json_get_string(disks[0].use, "id"));
         if (r >= 0 && !driver->allocates)
-                r = move_announce_switch(j, m, err);
+                r = announce_if_unchanged(j, m, err);
         if (r < 0)
                 return r;
         job_undo(j);
-        mirror.is_switching = true;
+        mirror = describe(m, disks); /* the journal has changed */
         return driver->complete(j, &mirror, err);
 }
 

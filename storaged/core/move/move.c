@@ -47,8 +47,7 @@ static int accept_moved(Job *j, json_object *disk, struct storaged_error *err)
         const char *rest = to ? str_skip(to, json_get_string(disk, "storage")) : NULL;
         AUTO_JSON *mark = NULL;
 
-        if (!rest || *rest != ':' || move_do(j, VOLUME_STAT, to, err) < 0 || marks_read(j, to, NULL, &mark, err) < 0 ||
-            mark)
+        if (!rest || *rest != ':' || move_do(j, VOLUME_STAT, to, err) < 0 || marks_read(j, to, &mark, err) < 0 || mark)
                 return refuse(disk, err);
         if (json_add_string(disk, "to", to) < 0 || json_add_string(disk, "side", "to") < 0)
                 return move_check_memory(-ENOMEM, err);
@@ -252,13 +251,13 @@ static int move_all(Job *j, const MoveSpec *spec, json_object *disks, struct sto
 }
 
 /*
- * The copy of an earlier move is known only by its name, which may have been freed and reused since. A template is the
- * exception when it is named with its clones, which kept it from being deleted the first time.
+ * The name of an earlier move's copy may have been freed and reused since. Only the copy of a template can be
+ * recognized; its clones may have kept the old one from being deleted the first time.
  */
-static int check_copy_is_known(json_object *disk, size_t n_disks, struct storaged_error *err)
+static int check_copy_is_known(Job *j, json_object *disk, struct storaged_error *err)
 {
         if (!str_eq(json_get_string(disk, "code"), "moved") ||
-            (n_disks > 1 && source_is_template(json_get(disk, "source"))))
+            marks_knows_copy(j, json_get(json_get(disk, "source"), "mark")))
                 return 0;
         return error_set(err, -ESTALE, "it was moved earlier; check that '%s' is still its copy, then use `pvesm free`",
                          json_get_string(disk, "to"));
@@ -275,7 +274,7 @@ static void delete_sources(Job *j, json_object *disks)
 
                 if (source_is_template(json_get(d, "source")) != (i >= n))
                         continue;
-                if (check_copy_is_known(d, n, &why) < 0 || job_move_delete_old(j, json_get_string(d, "from"), &why) < 0)
+                if (check_copy_is_known(j, d, &why) < 0 || job_move_delete_old(j, json_get_string(d, "from"), &why) < 0)
                         job_log(j, "the old volume '%s' was not deleted: %s", json_get_string(d, "from"), why.text);
                 else
                         (void) json_add_bool01(d, "is_deleted", true);
@@ -299,14 +298,16 @@ int job_move(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_er
                 const char *from = json_get_string(d, "from"), *to = json_get_string(d, "to");
                 const char *path = json_get_string(d, "to_path"),
                            *fate = json_get(d, "is_deleted") ? "deleted" : "kept";
+                AUTO(freep) char *todo = NULL;
 
                 job_log(j, "moved '%s' to '%s'; the old volume is %s", from, to, fate);
-                if (is_live(d) && !guest_has_config(json_get(d, "use")))
-                        job_log(j, "the guest has no configuration: from now on, start it with %s as %s", path,
-                                json_get_string(d, "format"));
+                if (is_live(d) && !guest_has_config(json_get(d, "use")) &&
+                    str_printf(&todo, "the guest has no configuration: from now on, start it with %s as %s", path,
+                               json_get_string(d, "format")) >= 0)
+                        job_log(j, "%s", todo);
                 r = move_check_memory(
                         json_push(rows, TEXTS("from", from, "to", to, "method", json_get_string(d, "method"), "source",
-                                              fate, "path", path)),
+                                              fate, "path", path, "todo", todo)),
                         err);
         }
         if (r >= 0 && ret)

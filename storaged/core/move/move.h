@@ -22,12 +22,14 @@ typedef struct MoveSpec {
 /*
  * Whether and how volumes[0] could move; changes nothing. An array with a row for spec->storage, or for each storage if
  * that is NULL: {"storage", "type", "possible", "code"?, "reason"?, "remedy"?, "node"?, "format"?, "method"?, "size",
- * "needed"?, "avail"?, "snapshots": {"names", "fate", "reason"?}, "linked"?}. Fails only if the source can't be read.
+ * "needed"?, "avail"?, "snapshots": {"names", "fate", "reason"?, "referenced"?: the guest's configuration has them, so
+ * the old volume can't be deleted}, "linked"?}. Fails only if the source can't be read.
  */
 int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
 /*
- * Moves them within the job's task: [{"from", "to", "method", "source": "kept" or "deleted", "path"}]. A volume that
- * has moved to that storage before, and was kept, is only reported. An interrupted move of it is settled first.
+ * Moves them within the job's task: [{"from", "to", "method", "source": "kept" or "deleted", "path", "todo"?}]. A
+ * volume that has moved to that storage before, and was kept, is only reported. An interrupted move of it is settled
+ * first.
  */
 int job_move(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
 /* Unfinished moves and kept old volumes, as this node sees them: [{"from", "to"?, "state", "node", "since"}]. */

@@ -62,10 +62,14 @@ int move_remove_journal(Job *j, Move *m, struct storaged_error *err);
 const Move *move_find(const char *volid);
 
 /* --- marks.c */
-/* *ret stays NULL if there is none, or if it is that of an earlier volume of this name. `row`: its stat, or NULL. */
-int marks_read(Job *j, const char *volid, json_object *row, json_object **ret, struct storaged_error *err);
+/* *ret stays NULL if there is none. */
+int marks_read(Job *j, const char *volid, json_object **ret, struct storaged_error *err);
+/* Whether an old volume, whose stat is `row`, has changed. Other tools may have deleted it and reused its name. */
+bool marks_is_stale(json_object *mark, json_object *row);
 /* 1 if the volume has the mark of this move, 0 if not. */
 int marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err);
+/* Whether the volume that the mark of an old template names as its copy is still that copy. */
+bool marks_knows_copy(Job *j, json_object *mark);
 /* Marks disk[side], "from" or "to". state NULL removes the mark, if it is ours. -EBUSY: another move has one. */
 int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const char *state,
               struct storaged_error *err);
@@ -73,7 +77,8 @@ int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const 
 /* --- source.c */
 /*
  * {"volid", "row": its stat, "name": see volume_info(); "snapshots": [name], "has_vmstate"?, "holder"?: of its lease,
- * "mark"?, "use" or "problem", "base"?: where its template has moved to}
+ * "mark"?, "use" or "problem", "is_in_guest_snapshot"?, "base"?: where its template has moved to; "overlay"?: a volume
+ * that is backed by it}
  */
 int source_read(Job *j, const char *volid, json_object **ret, struct storaged_error *err);
 /* Sets source["holder"] anew. */

@@ -8,7 +8,12 @@
 #include "core/nodes/nodes.h"
 #include "core/storage/closed.h"
 #include "core/storage/status.h"
+#include "host/args.h"
 #include "wire/volname.h"
+
+/* After a mirror, the guest sees the disk's size and not what the target has rounded it up to. */
+#define ROUNDING_BYTES (UINT64_C(1) << 20)
+#define LVM_ROUNDING_BYTES (UINT64_C(64) << 20)
 
 typedef struct Plan {
         Core *core;
@@ -62,12 +67,29 @@ static bool check_mark(Plan *p)
 {
         json_object *mark = json_get(p->source, "mark");
 
+        if (marks_is_stale(mark, p->stat))
+                return refuse(p, "changed", "delete it with `pvesm free`, or keep it with `pvesm unmark`",
+                              "it has moved to '%s', but was changed or replaced since", json_get_string(mark, "to"));
         if (str_eq(json_get_string(mark, "state"), "moved"))
                 return refuse(p, "moved", "delete it with `pvesm free`", "it is the old copy of '%s'",
                               json_get_string(mark, "to"));
         if (mark)
                 return refuse(p, "moving", "wait for that move, or stop its task",
                               "it is part of an unfinished move on node '%s'", json_get_string(mark, "node"));
+        return true;
+}
+
+static bool check_backing(Plan *p)
+{
+        const char *parent = json_get_string(p->stat, "parent"), *overlay = json_get_string(p->source, "overlay");
+
+        if (overlay)
+                return refuse(p, "backing", "detach that one with `qemu-img rebase -b ''`",
+                              "it is the backing file of '%s'", overlay);
+        if (parent && !p->is_running && p->from->type->naming == STORAGED_NAMING_FILE && !strstr(parent, "base-") &&
+            !str_skip(parent, "snap-"))
+                return refuse(p, "backing", "detach it with `qemu-img rebase -b ''`",
+                              "its backing file '%s' is not a template", parent);
         return true;
 }
 
@@ -139,6 +161,15 @@ static void choose_link(Plan *p)
                 p->format = format;
 }
 
+/* QEMU accepts any name. A snapshot that is recreated has to follow stricter rules than one that is only read. */
+static bool has_valid_names(const Plan *p, bool (*is_valid)(const char *name))
+{
+        for (size_t i = 0; i < p->n_snapshots; i++)
+                if (!is_valid(json_object_get_string(json_get_row(json_get(p->source, "snapshots"), i))))
+                        return false;
+        return true;
+}
+
 static void choose_snapshots(Plan *p)
 {
         const Feature *from = type_find_feature(p->from->type, p->old_format, false);
@@ -156,9 +187,11 @@ static void choose_snapshots(Plan *p)
         else if (p->is_running && is_file && !has_chains(p->from))
                 p->loss = "snapshots inside a qcow2 file can't be read while the guest runs";
         else if (!p->is_running && !p->is_linked && !json_get(p->stat, "parent") && !has_chains(p->from) &&
-                 !has_chains(p->to) && *to->exports_with_snapshots &&
+                 has_valid_names(p, args_is_snapshot) && !has_chains(p->to) && *to->exports_with_snapshots &&
                  str_eq(from->exports_with_snapshots, to->exports_with_snapshots))
                 p->stream = to->exports_with_snapshots;
+        else if (!has_valid_names(p, snapshot_name_is_valid))
+                p->loss = "one has a name that is not 2 to 40 letters, digits, - or _, beginning with a letter";
         else if (json_get(p->source, "has_vmstate"))
                 p->loss = "they contain the guest's memory, which only a copy of the whole qcow2 file keeps";
 }
@@ -203,6 +236,19 @@ static uint64_t get_size(const Plan *p)
         return json_get_uint(p->stat, "size", json_get_uint(p->stat, "approximate-size", 0));
 }
 
+/* A mirror copies only what the guest sees. */
+static bool check_visible(Plan *p)
+{
+        uint64_t size = get_size(p), seen = json_get_uint(json_get(p->use, "disk"), "size", size);
+        uint64_t rounding = p->from->type->naming == STORAGED_NAMING_LVM ? LVM_ROUNDING_BYTES : ROUNDING_BYTES;
+
+        if (p->is_running && seen + rounding <= size)
+                return refuse(p, "in-use", "stop the guest, or tell it the volume's size",
+                              "guest %s sees only %" PRIu64 " of its %" PRIu64 " MiB", json_get_string(p->use, "id"),
+                              seen >> 20, size >> 20);
+        return true;
+}
+
 /* If it is not known how much of a thin volume is used, the move is tried. */
 static bool check_space(Plan *p)
 {
@@ -227,11 +273,11 @@ static bool check_space(Plan *p)
 
 static void decide(Plan *p)
 {
-        if (!check_mark(p) || !check_storage(p) || !choose_format(p))
+        if (!check_mark(p) || !check_storage(p) || !check_backing(p) || !choose_format(p))
                 return;
         choose_link(p);
         choose_snapshots(p);
-        if (check_guest(p) && check_space(p) && p->loss && !p->spec->drop_snapshots)
+        if (check_guest(p) && check_visible(p) && check_space(p) && p->loss && !p->spec->drop_snapshots)
                 (void) refuse(p, "snapshots", "use --drop-snapshots to move it without them",
                               "its snapshots can't go along: %s", p->loss);
 }
@@ -247,6 +293,8 @@ static json_object *plan_to_json(const Plan *p)
         json_object *row =
                 TEXTS("storage", json_get_string(p->status, "storage"), "type", json_get_string(p->status, "type"));
 
+        if (p->loss && json_get(p->source, "is_in_guest_snapshot"))
+                snapshots = move_with(snapshots, "referenced", json_object_new_int(1));
         if (json_add_bool01(row, "possible", !p->code) < 0 || json_add_string(row, "code", p->code) < 0 ||
             json_add_text(row, "reason", p->why.text) < 0 || json_add_string(row, "remedy", p->remedy) < 0 ||
             json_add_string(row, "node", p->node) < 0 || json_add_string(row, "format", p->format) < 0 ||

@@ -4,6 +4,8 @@
 
 #include "core/config/config.h"
 #include "core/guest/guest.h"
+#include "core/guest/places.h"
+#include "wire/guestconf.h"
 
 bool source_is_image(json_object *source)
 {
@@ -80,14 +82,68 @@ int source_check_unchanged(Job *j, json_object *source, struct storaged_error *e
         return move_check_memory(json_add(source, "row", TAKE(row)), err);
 }
 
+/* Two storages may contain the same volume. A configuration that has its other id would not be switched. */
+static int check_aliases(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO_JSON *place = json_object_new_object();
+        int r = move_note_path(j, volid, place, "path", err);
+
+        if (r >= 0)
+                r = job_guest_locate(j, json_get_string(place, "path"), place, err);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(json_get(place, "aliases")); i++) {
+                const char *alias = json_object_get_string(json_get_row(json_get(place, "aliases"), i));
+                AUTO_JSON *use = NULL;
+
+                if (guestconf_is_same_volume(alias, volid))
+                        continue;
+                r = job_guest_find(j, alias, &use, err);
+                if (json_get(use, "vmid") &&
+                    !guestconf_is_same_volume(json_get_string(json_get(use, "disk"), "volume"), volid))
+                        return error_set(err, -EBUSY, "guest %s knows it as '%s'", json_get_string(use, "id"), alias);
+        }
+        return r;
+}
+
 static int read_use(Job *j, const char *volid, json_object *source, struct storaged_error *err)
 {
-        json_object *use = NULL;
+        AUTO_JSON *use = NULL;
         int r = job_guest_find(j, volid, &use, err);
 
+        if (r >= 0)
+                r = check_aliases(j, volid, err);
         if (r == -EBUSY)
                 return move_check_memory(json_add_string(source, "problem", err->text), err);
-        return r < 0 ? r : move_check_memory(json_add(source, "use", use), err);
+        if (r >= 0 && json_count_rows(json_get(source, "snapshots")) > 0)
+                r = job_guest_has_snapshot_of(j, use, volid, err);
+        if (r > 0)
+                r = move_check_memory(json_add_bool01(source, "is_in_guest_snapshot", true), err);
+        return r < 0 ? r : move_check_memory(json_add(source, "use", TAKE(use)), err);
+}
+
+static const char *skip_directory(const char *path)
+{
+        return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+}
+
+/* Storages protect only templates from being deleted under their clones, but qemu-img can build on any file. */
+static int read_overlay(Job *j, const char *volid, json_object *source, struct storaged_error *err)
+{
+        const StorageConfig *s = move_find_storage(j, volid, err);
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO_JSON *rows = NULL;
+        int r = s ? move_check_memory(storage ? 0 : -ENOMEM, err) : err->code;
+
+        if (r >= 0 && s->type->naming == STORAGED_NAMING_FILE)
+                r = job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = storage }, &rows, err);
+        for (size_t i = 0; i < json_count_rows(rows); i++) {
+                json_object *row = json_get_row(rows, i);
+                const char *parent = json_get_string(row, "parent");
+
+                if (parent && str_eq(skip_directory(parent), skip_directory(volid)))
+                        return move_check_memory(json_add_string(source, "overlay", json_get_string(row, "volid")),
+                                                 err);
+        }
+        return r;
 }
 
 static int read_base(Job *j, const char *volid, json_object *source, struct storaged_error *err)
@@ -96,7 +152,7 @@ static int read_base(Job *j, const char *volid, json_object *source, struct stor
         const char *at = name ? strstr(strchr(volid, ':'), name) : NULL;
         AUTO(freep) char *base = at ? strndup(volid, (size_t) (at - volid) + strlen(name)) : NULL;
         AUTO_JSON *mark = NULL;
-        int r = base ? marks_read(j, base, NULL, &mark, err) : 0;
+        int r = base ? marks_read(j, base, &mark, err) : 0;
         const char *to = json_get_string(mark, "to");
 
         if (r < 0 || !to || !str_eq(json_get_string(mark, "state"), "moved") || move_do(j, VOLUME_STAT, to, err) < 0)
@@ -112,7 +168,7 @@ int source_read(Job *j, const char *volid, json_object **ret, struct storaged_er
         if (r >= 0)
                 r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
         if (r >= 0)
-                r = marks_read(j, volid, row, &mark, err);
+                r = marks_read(j, volid, &mark, err);
         if (r < 0)
                 return r;
         source = move_with(move_with(TEXTS("volid", volid), "name", TAKE(name)), "row", TAKE(row));
@@ -121,6 +177,8 @@ int source_read(Job *j, const char *volid, json_object **ret, struct storaged_er
                 r = read_snapshots(j, volid, source, err);
         if (r >= 0 && source_needs_lease(source))
                 r = source_read_holder(j, source, err);
+        if (r >= 0 && source_needs_lease(source))
+                r = read_overlay(j, volid, source, err);
         if (r >= 0 && !json_get(source, "mark"))
                 r = read_use(j, volid, source, err);
         if (r >= 0)

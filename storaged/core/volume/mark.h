@@ -4,8 +4,9 @@
  * A mark says that a volume is part of a move, or was left behind by one. It is kept like the volume's lease, so all
  * nodes that can reach the volume see it, and it keeps them from using a copy that is not the live one.
  *
- * {"volume", "state", "from", "to"?, "node", "id", "since", "identity"?}. States: "moving" (the source, still live),
- * "incomplete" (the target), "switching" (the source, which may be outdated), "moved" (the source, outdated).
+ * {"volume", "state", "from", "to"?, "node", "id", "since", "identity"?, "copy_identity"?}. States: "moving" (the
+ * source, still live), "incomplete" (the target), "switching" (the source, which may be outdated), "moved" (the source,
+ * outdated).
  */
 #include "core/volume/lease.h"
 #include "wire/json.h"
