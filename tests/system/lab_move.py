@@ -78,6 +78,12 @@ class Disk:
         """Waits until the guest has written more; returns how many numbers."""
         return int(self.run(f"{GUEST} writes {self.guest}"))
 
+    def state(self):
+        return json.loads(self.run(f"{GUEST} qmp {self.guest} query-status"))["status"]
+
+    def wait_state(self, state):
+        wait_until(lambda: self.state() == state, f"{self.guest} is in the state {state}", PATIENCE, 1)
+
     def locate(self):
         """The storage that the guest's configuration names."""
         self.volume = self.run(f"cat {self.conf}").split()[1].split(",")[0]
@@ -227,7 +233,7 @@ class Moves(Tasks, LabCase):
         self.assert_nothing_is_left()
 
     def lose_server(self, is_running, is_cancelled):
-        disk, task = self.begin_slowly("file", "nfs", is_running)
+        disk, task = self.begin_slowly("lv", "nfs", is_running)
         self.fault("nfs-kill", 1)
         try:
             self.must(1, f"pvesm task limit {task} 0")
@@ -235,17 +241,17 @@ class Moves(Tasks, LabCase):
             if is_running:
                 said = wait_until(lambda: re.search("not catching up|pausing it", self.must(1, "cat /run/task.log")), "a warning", PATIENCE, 2)
                 self.assertEqual(said[0], "not catching up")
-                self.assertTrue(json.loads(disk.run(f"{GUEST} qmp {disk.guest} query-status"))["running"])
+                disk.writes()
             if is_cancelled:
                 self.must(1, f"pvesm task stop {task}")
-            self.assertEqual(disk.locate(), "file")
+            self.assertEqual(disk.locate(), "lv")
         finally:
             self.fault("nfs-start", 1)
         outcome = self.outcome(task)
         self.tell("after", f"the server is back; the task: {outcome}")
         self.wait_active("nfs")
         self.assertFalse(is_cancelled and outcome == "OK")
-        self.finish(disk, "nfs" if outcome == "OK" else "file", is_running)
+        self.finish(disk, "nfs" if outcome == "OK" else "lv", is_running)
 
     @only_soak("the NFS client takes long to reconnect")
     def test_server_of_the_target_is_gone(self):
@@ -273,13 +279,29 @@ class Moves(Tasks, LabCase):
         self.wait_active("lv")
         wait_until(lambda: not self.pvesm("moves"), "the move is rolled back", PATIENCE, 1)
         if is_running:
-            disk.run(f"{GUEST} qmp {disk.guest} cont")
+            disk.wait_state("running")
         self.finish(disk, "lv", is_running)
 
     @only_soak("multipath queues for long before it fails")
     def test_source_loses_all_paths(self):
         self.lose_paths(False)
         self.lose_paths(True)
+
+    @only_soak("multipath queues for long before it fails")
+    def test_guests_resume_when_the_san_is_back(self):
+        stopped, paused = Disk(self, "lv", 32), Disk(self, "lv", 32)
+        for disk in stopped, paused:
+            disk.start_guest()
+        paused.run(f"{GUEST} qmp {paused.guest} stop")
+        self.lose_san(1)
+        stopped.wait_state("io-error")
+        self.find_san(1)
+        stopped.wait_state("running")
+        self.assertEqual(paused.state(), "paused")
+        paused.run(f"{GUEST} qmp {paused.guest} cont")
+        self.tell("after", f"storaged resumed only the guest that the outage had paused; all {stopped.stop_and_check()} numbers are there")
+        stopped.remove()
+        self.finish(paused, "lv", True)
 
 
 if __name__ == "__main__":
