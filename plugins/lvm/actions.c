@@ -487,6 +487,7 @@ const struct storaged_action lvm_actions[] = {
         FENCING_ACTIONS,
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),
         FENCING_ACTION("fence-withdraw", "Remove this node's reservation key."),
+        FENCING_ACTION("fence-lockspaces", "Check that DLM locks nothing here but the fenced groups."),
         FENCING_ACTION("fence-unlock", "Release the locks of a fenced node."),
         { NULL, NULL, 0, p_none },
 };

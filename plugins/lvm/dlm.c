@@ -54,17 +54,16 @@ bool dlm_each_stopped(dlm_fn fn, void *userdata)
         return is_any;
 }
 
-int dlm_report_fenced(const char *node_id, const char *groups, struct storaged_error *err)
+int dlm_check_lockspaces(const char *groups, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList fenced = STRLIST_INIT;
         AUTO(freep) struct dlmc_lockspace *all = NULL;
-        char id[16];
         int n = 0;
 
         if (strlist_split(&fenced, groups, ",") < 0 || strlist_adds(&fenced, "global") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        if (dlmc_lockspaces(&n, &all) < 0)
-                return error_set(err, -EHOSTDOWN, "dlm_controld does not answer");
+        if (dlmc_lockspaces(&n, &all) < 0) /* then it does not get the word either */
+                return 0;
         for (int i = 0; i < n; i++) {
                 const char *vg = str_skip(all[i].name, "lvm_");
 
@@ -73,6 +72,13 @@ int dlm_report_fenced(const char *node_id, const char *groups, struct storaged_e
                                          "DLM also has the lockspace %s, from which the node is not fenced",
                                          all[i].name);
         }
+        return 0;
+}
+
+int dlm_report_fenced(const char *node_id, struct storaged_error *err)
+{
+        char id[16];
+
         (void) snprintf(id, sizeof(id), "%s", node_id);
         return dlmc_fence_ack(id) < 0 ? error_set(err, -EHOSTDOWN, "dlm_controld does not answer") : 0;
 }

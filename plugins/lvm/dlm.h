@@ -15,5 +15,7 @@
  */
 typedef void (*dlm_fn)(void *userdata, const char *lockspace, const char *why);
 bool dlm_each_stopped(dlm_fn fn, void *userdata);
-/* Ends DLM's wait for the fencing of a node. That affects all lockspaces, so each must be of one of these groups. */
-int dlm_report_fenced(const char *node_id, const char *groups, struct storaged_error *err);
+/* -EBUSY if this node has a lockspace that belongs to none of these volume groups. */
+int dlm_check_lockspaces(const char *groups, struct storaged_error *err);
+/* Ends DLM's wait for the fencing of a node, in all lockspaces of all nodes. */
+int dlm_report_fenced(const char *node_id, struct storaged_error *err);

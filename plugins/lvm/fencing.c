@@ -274,7 +274,7 @@ static int act_unlock(Lvm *l, Walk *w, STORAGED_ERR)
         if (r >= 0 && str_eq(w->vg->lock_type, "sanlock"))
                 return free_host_id(l, fencing_get(w->call, "host-id"), err);
         if (r >= 0 && str_eq(w->vg->lock_type, "dlm") && *fencing_get(w->call, "node-id"))
-                return dlm_report_fenced(fencing_get(w->call, "node-id"), fencing_get(w->call, "groups"), err);
+                return dlm_report_fenced(fencing_get(w->call, "node-id"), err);
         return r;
 }
 
@@ -287,8 +287,11 @@ static int ignore_unsupported(int r)
 int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
 {
         Walk w = { .call = f, .vg = &l->state, .key = strtoull(fencing_get(f, "key"), NULL, 16) };
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        int r;
 
+        if (str_eq(f->action, "fence-lockspaces"))
+                return dlm_check_lockspaces(fencing_get(f, "groups"), err);
+        r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r == -ENOENT && str_eq(f->action, "fence-try"))
                 return fencing_answer(f, true, "search for the volume group", "no LUN of volume group %s is visible",
                                       l->vg);

@@ -159,6 +159,9 @@ class Dlm(Words, LabCase):
         self.assertEqual(self.must(1, "cat /etc/exports; ls /etc/exports.d"), exports)
         wait_until(lambda: writers("four") == writers("three") == [2, 3], "n3 writes", 120, 1)
         self.must(1, "pvesm deactivate four:100/vm-100-disk-0.raw && pvesm remove four && pvesm remove three", timeout=120)
+        self.must(1, "mkdir /srv/a/sub && echo '/srv/a/sub 10.77.0.0/16(ro,no_subtree_check,fsid=3)' >> /etc/exports && exportfs -r")
+        self.must(3, "mount -t nfs4 10.77.2.1:/sub /media && touch /media/file && umount /media", timeout=120)
+        self.refused(1, "/etc/storaged/export-hooks/default check-export n3 10.77.2.3 /srv/a/sub", "as client 10.77.0.0/16 of /srv/a")
 
     def test_2_keys_are_registered(self):
         for n in ALL:
@@ -184,10 +187,15 @@ class Dlm(Words, LabCase):
         cluster.restart_storaged(self.lab, 2)
         volume, oracle, _ = self.start_writer(3, 103)
         _, _, bystander = self.start_writer(2, 102)
+        self.must(2, "dlm_tool join other", timeout=120)
         begun = time.monotonic()
         self.fault("path-down", 3, 1)
         wait_until(lambda: self.fencing()["n3"]["state"] == "fenced", "n3 is fenced", 180, 1)
         self.tell("during", f"n3 was fenced {time.monotonic() - begun:.0f} s after its cable was pulled")
+        cluster.restart_storaged(self.lab, 3)  # disarms the watchdog, and must arm it again without quorum
+        self.assertIn("wait fencing", self.must(1, "dlm_tool ls"), "n3 is not fenced from the lockspace of n2")
+        self.must(2, "dlm_tool leave other", timeout=120)
+        self.must(1, "pvesm fence n3", timeout=240)
         self.take_over(volume, oracle)
         wait_until(lambda: not self.lab.is_running("node3"), "the watchdog resets n3", 180, 0.5)
         self.tell("during", f"and reset after {time.monotonic() - begun:.0f} s")

@@ -110,6 +110,9 @@ class Fence(ClusterfsTest):
         self.assertEqual(self.writers(), ["n1", "n2"], "the other storages are fenced all the same")
         self.denied("is an online member", "activate", volume, "--force")
         self.denied("node 'n3' is fenced", "activate", volume, on=self.n3)
+        self.n1.d.pvesm("set", "plain", "--nodes", "n1,n2")
+        self.denied("plain: NOT FENCED", "fence", "n3")  # n3 still holds the volume
+        self.denied("sy: skipped, because no other node has it", "fence", "n3")
 
         for line in ("fencing: yes", "fence-delay: 0", "watchdog-timeout: 1x", "watchdog: /dev/null"):
             Path(self.n1.pve, "cluster.cfg").write_text(f"fencing: auto\n{line}\n")

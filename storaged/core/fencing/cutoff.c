@@ -284,6 +284,25 @@ int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
         return r;
 }
 
+/* DLM's word that a node is fenced reaches all nodes, but each knows only its own lockspaces. */
+static bool may_tell_dlm(const Cutoff *x, const char *groups)
+{
+        for (size_t i = 0; i < x->roster->nodes.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO_JSON *params = json_object_new_object();
+                const char *node = x->roster->nodes.items[i];
+
+                if (str_eq(node, x->node) || !roster_is_online(job_get_core(x->job), node))
+                        continue;
+                if (json_add_text(params, "groups", groups) < 0 ||
+                    act(x, node, "fence-lockspaces", params, NULL, &why) < 0) {
+                        job_log(x->job, "%s: DLM is not told, because of node %s: %s", x->storage, node, why.text);
+                        return false;
+                }
+        }
+        return true;
+}
+
 int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *err)
 {
         const Member *m = membership_find(job_get_core(x->job)->members, x->node);
@@ -295,6 +314,8 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
                 return 0;
         if (m && !m->is_online)
                 (void) snprintf(id, sizeof(id), "%u", m->id);
+        if (id[0] && fencing_step_is_offered(find_storage(x), "fence-lockspaces") && !may_tell_dlm(x, groups))
+                id[0] = '\0';
         r = make_params(x, &params, err);
         if (r < 0)
                 return r;

@@ -13,6 +13,7 @@
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/step.h"
 #include "core/storage/action.h"
+#include "core/volume/held.h"
 
 typedef struct FenceNode {
         enum fence_node_work work;
@@ -21,19 +22,37 @@ typedef struct FenceNode {
 
 /* --- fence */
 
-/* Also disabled ones, which the node may still have open; but none that only it has. */
-static int list_storages(const Config *config, const char *node, StrList *ret, struct storaged_error *err)
+static bool has_volume_on(const StrList *volumes, const char *storage)
 {
-        for (size_t i = 0; i < config->n_storages; i++) {
-                const StorageConfig *s = config->storages[i];
+        for (size_t i = 0; i < volumes->n; i++)
+                if (str_skip(str_skip(volumes->items[i], storage) ?: "", ":"))
+                        return true;
+        return false;
+}
 
-                if (!s->is_shared || s->contents == STORAGED_CONTENT_NONE || s->nodes.n == 1 ||
-                    (s->nodes.n > 0 && !strlist_has(&s->nodes, node)))
+/* Also storages that are disabled or no longer list the node: it may still have their volumes open. */
+static int list_storages(Job *j, const char *node, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        int r = job_held_volumes(j, node, &held, err);
+        const Config *config = job_get_core(j)->config;
+
+        for (size_t i = 0; r >= 0 && i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+                bool is_listed = s->nodes.n == 0 || strlist_has(&s->nodes, node);
+
+                if (!s->is_shared || s->contents == STORAGED_CONTENT_NONE)
                         continue;
-                if (strlist_adds(ret, s->id) < 0)
+                if (is_listed && s->nodes.n == 1)
+                        job_log(j, "%s: skipped, because no other node has it", s->id);
+                else if (!is_listed && !has_volume_on(&held, s->id))
+                        job_log(j, "%s: skipped, because node %s does not have it", s->id, node);
+                else if (strlist_adds(ret, s->id) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         }
-        return 0;
+        if (r >= 0 && ret->n == 0)
+                job_log(j, "node %s shares no storage with other nodes", node);
+        return r;
 }
 
 /* The fence holds without this, so a failure only delays the takeover. */
@@ -75,7 +94,7 @@ static int set_state(Job *j, Roster *roster, const char *node, const char *state
 static int fence(Job *j, Roster *roster, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, done = STRLIST_INIT;
-        int r = list_storages(job_get_core(j)->config, node, &storages, err);
+        int r = list_storages(j, node, &storages, err);
 
         if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);

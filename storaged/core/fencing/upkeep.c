@@ -236,12 +236,17 @@ static int watch_addresses(Fencing *f)
         return sd_event_source_set_io_fd_own(f->addresses, true);
 }
 
-/* It is armed only with quorum, so that a node that boots alone is not reset again and again. */
+/*
+ * It is first armed with quorum, so that a node that boots alone is not reset again and again. A storaged that restarts
+ * without quorum arms it all the same if the node's record says so, because the others rely on that record.
+ */
 static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, struct storaged_error *err)
 {
         json_object *entry = json_get(roster->fenced, f->core->node);
         const FencingOptions *o = &roster->options;
         bool is_wanted = o->is_automatic && roster->is_cluster;
+        bool is_promised = roster_has_watchdog(roster, f->core->node) &&
+                           str_eq(roster_get_text(roster, f->core->node, "boot"), boot);
         int r = 0;
 
         if (o->error[0] && !str_eq(o->error, f->options.error))
@@ -249,7 +254,7 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
         if (!is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s)
                 f->watchdog = watchdog_free(f->watchdog);
         f->options = *o;
-        if (is_wanted && !f->watchdog && membership_is_quorate(f->core->members))
+        if (is_wanted && !f->watchdog && (is_promised || membership_is_quorate(f->core->members)))
                 r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
         if (f->watchdog)
                 watchdog_set_fenced(f->watchdog, fenced_has(roster->fenced, f->core->node) &&
