@@ -105,6 +105,9 @@ static const Param addnode_params[] = {
 
 static const Param leave_params[] = {
         { .name = "member", .flags = POS, .complete = "node", .text = "Name of the node, or its address on a link." },
+        { .name = "force",
+          .type = PARAM_BOOLEAN,
+          .text = "Remove a node that holds volumes; or a lost one, even with a quorum device or other lost nodes." },
         P_END,
 };
 
@@ -174,8 +177,8 @@ static const Param help_params[] = {
             "is asked for.",                                                                                           \
             join_params, .method = "POST", .path = CONFIG "/join", .run = run_join)                                    \
         ROW("delnode", "leave",                                                                                        \
-            "Remove another node and renew the cluster's keys. The node keeps its access to shared storage: switch "   \
-            "it off first.",                                                                                           \
+            "Remove another node and renew the cluster's keys. The node keeps its access to shared storage: "          \
+            "reinstall it before you use it again.",                                                                   \
             leave_params, .method = "DELETE", .path = CONFIG "/nodes/{member}", .run = run_leave)                      \
         ROW("status", "quorum",                                                                                        \
             "Show the votes and the quorum. Without quorum, it says what to do and the exit code is 2.", no_params,    \

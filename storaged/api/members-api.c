@@ -109,6 +109,9 @@ static const ParamSpec votes_params[] = {
 };
 
 static const ParamSpec remove_params[] = {
+        { "force", PARAM_BOOLEAN,
+          .description =
+                  "Remove a node that holds volumes; or a lost one, even with a quorum device or other lost nodes." },
         { "sync", PARAM_BOOLEAN, .description = "Answer when it is done (the default), instead of with a task." },
         { 0 },
 };
@@ -161,6 +164,7 @@ static const ParamSpec link_params[] = {
 static const ParamSpec link_check_params[] = {
         { "address", .description = "An address that this node must have." },
         { "links", .max_length = 15, .description = "Each node must be connected on one of these links." },
+        { "no-dlm", PARAM_BOOLEAN, .description = "DLM must not be running." },
         { 0 },
 };
 

@@ -48,6 +48,21 @@ class Votes(MachinesTest):
         n1.service("stop", "corosync")
         self.pvecm_refused(n1, "status", "Corosync does not answer", rc=1)
 
+    @only_soak("waits for timeouts")
+    def test_lost_node_is_removed_with_the_quorum_device(self):
+        n1, n2 = self.form_cluster(device=True)
+        wait_until(lambda: n1.d.get("/cluster/status")[0].get("qdevice") == 1, "the device counts")
+        n1.wait_unlocked()
+        n2.power_off()
+        self.wait_cluster([n1])
+        self.pvecm_refused(n1, "qdevice remove", "pvecm delnode --force")
+        self.assertIn("reinstall that", n1.pvecm("delnode", "n2", "--force").out)
+        self.assertFalse(n1.is_active("corosync-qdevice"))
+        self.wait_cluster([n1])
+        self.assertRegex(n1.pvecm("status").out, r"Expected votes: +1\n")
+        self.pvecm_refused(n1, f"addnode n2 --link0 {n2.ip}", "run pvecm add there")
+        self.assertTrue(n1.is_writable())
+
     @only_soak("makes RSA keys")
     def test_quorum_device_with_certificates(self):
         n1, n2 = self.form_cluster()
@@ -110,6 +125,21 @@ class Changes(MachinesTest):
         n3.power_off()
         n3.boot()
         self.wait_cluster(self.nodes)
+
+    def test_two_of_three_nodes_are_lost(self):
+        n1, n2, n3 = self.form_cluster()
+        n1.wait_unlocked()
+        n2.power_off()
+        n3.power_off()
+        wait_until(lambda: n1.online() == ["n1"], "n1 is alone", 60)
+        n1.pvecm("expected", "1")
+        self.wait_cluster([n1])
+        self.pvecm_refused(n1, "delnode n2", "pvecm delnode --force")
+        self.assertIn("n3 is offline, too", n1.pvecm("delnode", "n2", "--force").out)
+        n1.pvecm("delnode", "n3")
+        n1.power_off()
+        n1.boot()
+        self.wait_cluster([n1])
 
     def test_node_that_missed_a_change_is_named(self):
         n1, _, n3 = self.form_cluster()

@@ -121,7 +121,9 @@ class Growing(MachinesTest):
         self.assertEqual(n3.d.get("/cluster/config/join")["config_digest"], hashlib.sha1(n3.path(n3.conf).read_bytes()).hexdigest())
         with n1.lockspace(n1, n3):
             self.pvecm_refused(n1, "delnode n3", "node 'n3' is in the DLM lockspace")
-        n3.d.add_dir("late")
+        n3.d.add_dir("late", shared=1)
+        n3.d.pvesm("activate", n3.d.alloc("late"))
+        self.pvecm_refused(n1, "delnode n3", "is active there")
         wait_until(lambda: "late" in n1.storages(), "n1 follows the cluster's changes")
 
     @only_soak("waits for timeouts")

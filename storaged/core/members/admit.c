@@ -148,9 +148,16 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                 r = check_no_guests(j, a->name, err);
         if (r < 0)
                 return r;
-        if (link_set_add_node(&a->links, conf, a->name, a->id, a->votes) < 0 || conf_drop_overrides(conf) < 0)
+        if (link_set_add_node(&a->links, conf, a->name, a->id, a->votes) < 0)
                 return out_of_memory(err);
         r = coroconf_verify(conf, err);
+        if (r >= 0)
+                r = conf_recount(job_get_core(j), conf, err);
+        if (r == -EBUSY && a->votes > 0)
+                return error_set(err, r,
+                                 "the cluster would lose its quorum until node '%s' has joined: run pvecm add there, "
+                                 "which gives it its vote last",
+                                 a->name);
         return r >= 0 && secret ? job_token_spend(j, secret, err) : r;
 }
 

@@ -178,8 +178,8 @@ int conf_check_online(const Core *c, json_object *conf, struct storaged_error *e
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
                 if (!is_online(c, node))
                         return error_set(err, -EHOSTDOWN,
-                                         "node '%s' is offline: start it, or remove it with pvecm delnode",
-                                         coroconf_get_name(node));
+                                         "node '%s' is offline: start it, or remove it with pvecm delnode%s",
+                                         coroconf_get_name(node), coroconf_get_device(conf) ? " --force" : "");
         return 0;
 }
 
@@ -209,21 +209,27 @@ int conf_drop_overrides(json_object *conf)
         return json_get(section, "two_node") ? coroconf_set_number(section, "two_node", 0) : 0;
 }
 
-static int recount(const Core *c, json_object *conf, struct storaged_error *err)
+static uint64_t count_votes(const Core *c, json_object *conf, bool only_online)
 {
         json_object *node;
-        uint64_t all = 0, online = 0;
+        uint64_t n = 0;
+
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
+                n += !only_online || is_online(c, node) ? coroconf_get_votes(node) : 0;
+        return n;
+}
+
+int conf_recount(const Core *c, json_object *conf, struct storaged_error *err)
+{
+        uint64_t all = count_votes(c, conf, false), online = count_votes(c, conf, true);
 
         if (conf_drop_overrides(conf) < 0)
                 return out_of_memory(err);
-        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
-                all += coroconf_get_votes(node);
-                online += is_online(c, node) ? coroconf_get_votes(node) : 0;
-        }
         if (online <= all / 2)
                 return error_set(err, -EBUSY,
                                  "the online nodes would have %" PRIu64 " of %" PRIu64
-                                 " votes and lose their quorum: start the other nodes first",
+                                 " votes and lose their quorum: start the other nodes first, or remove lost ones "
+                                 "with pvecm delnode --force",
                                  online, all);
         return conf_check_no_device(conf, err);
 }
@@ -239,7 +245,7 @@ static int edit_votes(Job *j, json_object *conf, void *data, struct storaged_err
                 return CONF_E_UNCHANGED;
         if (coroconf_set_number(node, "quorum_votes", v->votes) < 0)
                 return out_of_memory(err);
-        return recount(job_get_core(j), conf, err);
+        return conf_recount(job_get_core(j), conf, err);
 }
 
 int job_conf_set_votes(Job *j, const char *node, unsigned votes, struct storaged_error *err)
@@ -254,10 +260,35 @@ static int edit_remove(Job *j, json_object *conf, void *name, struct storaged_er
         if (!node)
                 return CONF_E_UNCHANGED;
         coroconf_remove(json_get(conf, "nodelist"), "node", node);
-        return recount(job_get_core(j), conf, err);
+        return conf_recount(job_get_core(j), conf, err);
 }
 
 int job_conf_remove_node(Job *j, const char *node, struct storaged_error *err)
 {
         return job_conf_change(j, edit_remove, (void *) node, err);
+}
+
+static int edit_remove_lost(Job *j, json_object *conf, void *name, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        json_object *node;
+
+        coroconf_remove(json_get(conf, "nodelist"), "node", coroconf_find_node(conf, name));
+        if (coroconf_get_device(conf))
+                json_object_object_del(json_get(conf, "quorum"), "device");
+        if (count_votes(c, conf, true) > count_votes(c, conf, false) / 2)
+                return conf_recount(c, conf, err);
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
+                if (is_online(c, node))
+                        continue;
+                job_log(j, "node %s is offline, too, and loses its vote", coroconf_get_name(node));
+                if (coroconf_set_number(node, "quorum_votes", 0) < 0)
+                        return out_of_memory(err);
+        }
+        return conf_recount(c, conf, err);
+}
+
+int job_conf_remove_lost_node(Job *j, const char *node, struct storaged_error *err)
+{
+        return job_conf_change(j, edit_remove_lost, (void *) node, err);
 }

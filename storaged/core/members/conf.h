@@ -22,7 +22,11 @@ int job_conf_change(Job *j, conf_edit_fn edit, void *data, struct storaged_error
 /* Both are idempotent, and refuse if there is a quorum device or if the online nodes would lose their quorum. */
 int job_conf_set_votes(Job *j, const char *node, unsigned votes, struct storaged_error *err);
 int job_conf_remove_node(Job *j, const char *node, struct storaged_error *err);
+/* Instead of refusing, this also removes the device, and if necessary takes the votes of the other offline nodes. */
+int job_conf_remove_lost_node(Job *j, const char *node, struct storaged_error *err);
 
+/* After a change of members or votes. -EBUSY if there is a quorum device, or the online nodes lose their quorum. */
+int conf_recount(const Core *c, json_object *conf, struct storaged_error *err);
 /* -EHOSTDOWN, with its name, if a node of `conf` is offline. */
 int conf_check_online(const Core *c, json_object *conf, struct storaged_error *err);
 /* -EBUSY if there is a quorum device: members and votes can only change without one. */

@@ -132,6 +132,15 @@ static int prepare(Job *j, json_object *args, unsigned link, json_object *before
         return r;
 }
 
+/* Whether it is, or would become, the link with the lowest number. */
+static bool is_first(json_object *conf, unsigned link)
+{
+        for (unsigned i = 0; i < link; i++)
+                if (coroconf_has_link(conf, i))
+                        return false;
+        return true;
+}
+
 enum operation { LINK_ADD, LINK_SET, LINK_REMOVE };
 
 static int change(Job *j, json_object *args, enum operation op, struct storaged_error *err)
@@ -139,6 +148,7 @@ static int change(Job *j, json_object *args, enum operation op, struct storaged_
         unsigned link = (unsigned) coroconf_get_number(args, "link", 0);
         AUTO_JSON *before = NULL, *wanted = NULL;
         int r = job_conf_read(j, &before, err);
+        bool keeps_addresses;
 
         if (r < 0)
                 return r;
@@ -148,10 +158,13 @@ static int change(Job *j, json_object *args, enum operation op, struct storaged_
         r = conf_check_online(job_get_core(j), before, err);
         if (r >= 0 && op != LINK_REMOVE)
                 r = prepare(j, args, link, before, &wanted, err);
+        keeps_addresses = json_object_equal(json_get(before, "nodelist"), json_get(wanted, "nodelist"));
+        if (r >= 0 && !keeps_addresses && is_first(before, link))
+                r = ask(j, NULL, "no-dlm", "1", err);
         if (r < 0)
                 return r;
         job_undo(j);
-        if (json_object_equal(json_get(before, "nodelist"), json_get(wanted, "nodelist")))
+        if (keeps_addresses)
                 return put(j, link, wanted, err);
         r = op == LINK_ADD ? 0 : drop(j, link, before, err);
         return r >= 0 && wanted ? bring_up(j, link, wanted, before, err) : r;

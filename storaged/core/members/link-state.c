@@ -6,6 +6,7 @@
 #include "core/members/command.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"
+#include "core/members/lockspaces.h"
 #include "core/members/runtime.h"
 
 static bool is_connected(const Core *c, json_object *stats, json_object *node, unsigned link)
@@ -44,6 +45,8 @@ static int check(Job *j, json_object *args, json_object **ret, struct storaged_e
         int r = links ? check_connected(j, links, err) : 0;
 
         (void) ret;
+        if (r >= 0 && member_get_flag(args, "no-dlm"))
+                r = job_lockspaces_check_stopped(j, err);
         if (r >= 0 && address)
                 r = coroconf_parse_link("address", address, &link, err);
         return r >= 0 && address ? job_address_resolve(j, &link, err) : r;

@@ -8,6 +8,7 @@
 #include "core/members/files.h"
 
 #define DIR_SPACES "/sys/kernel/config/dlm/cluster/spaces"
+#define DIR_ADDRESSES "/sys/kernel/config/dlm/cluster/comms"
 
 int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *err)
 {
@@ -27,5 +28,17 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
                                          "there first (for LVM: vgchange --lock-stop)",
                                          node, spaces.items[i]);
         }
+        return r;
+}
+
+int job_lockspaces_check_stopped(Job *j, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        int r = job_member_list(j, DIR_ADDRESSES, &nodes, err);
+
+        if (r >= 0 && nodes.n > 0)
+                return error_set(err, -EBUSY,
+                                 "DLM uses the link with the lowest number, and can't change its addresses: stop it on "
+                                 "all nodes first (vgchange --lock-stop; systemctl stop lvmlockd dlm)");
         return r;
 }

@@ -5,3 +5,5 @@
 
 /* -EBUSY if that node is in one of this node's lockspaces. */
 int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *err);
+/* -EBUSY if DLM runs on this node. It keeps the addresses that Corosync's first link had when it started. */
+int job_lockspaces_check_stopped(Job *j, struct storaged_error *err);

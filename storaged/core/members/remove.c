@@ -10,8 +10,10 @@
 #include "core/members/command.h"
 #include "core/members/conf.h"
 #include "core/members/lockspaces.h"
+#include "core/members/qdevice.h"
 #include "core/members/renewal.h"
 #include "core/members/runtime.h"
+#include "core/volume/held.h"
 
 #define LEAVE_TIMEOUT_S 60
 
@@ -40,6 +42,31 @@ static int expel(Job *j, json_object *node, struct storaged_error *err)
         return job_retry(j, LEAVE_TIMEOUT_S, check_offline, node, err);
 }
 
+/* Its guests would go on writing, and a node that is no longer a member can't be fenced. */
+static int check_idle(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        int r = job_held_volumes(j, name, &held, err);
+
+        if (r >= 0 && held.n > 0)
+                return error_set(err, -EBUSY,
+                                 "node '%s' is running, and volume '%s' is active there: move its guests away, use "
+                                 "pvesm separate, or fence it and add --force",
+                                 name, held.items[0]);
+        return r;
+}
+
+/* The removed node still has the device's certificate, and its old corosync.conf. */
+static int stop_device(Job *j, const char *name, struct storaged_error *err)
+{
+        int r;
+
+        job_log(j, "the quorum device was removed. It would give node %s a quorum: reinstall that before you start it",
+                name);
+        r = job_qdevice_control(j, "stopped", err);
+        return r < 0 ? r : job_qdevice_control(j, "removed", err);
+}
+
 static int remove_node(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
@@ -48,6 +75,8 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         json_object *node = coroconf_find_node(conf, json_get_string(args, "member"));
         const char *name = coroconf_get_name(node);
         const Member *m = membership_find(c->members, name);
+        bool is_online = m && m->is_online, is_forced = member_get_flag(args, "force");
+        bool is_lost = is_forced && !is_online;
 
         (void) ret;
         if (r < 0)
@@ -58,15 +87,19 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         if (m && m->is_local)
                 return error_set(err, -EBUSY, "node '%s' can't remove itself: run this on a node that stays", name);
         r = membership_check_quorum(c->members, err);
-        if (r >= 0)
+        if (r >= 0 && !is_lost)
                 r = conf_check_no_device(conf, err);
+        if (r >= 0 && is_online && !is_forced)
+                r = check_idle(j, name, err);
         job_undo(j);
-        if (r >= 0 && m && m->is_online)
+        if (r >= 0 && is_online)
                 r = expel(j, node, err);
         if (r >= 0)
                 r = job_renewal_announce(j, name, (uint32_t) coroconf_get_number(node, "nodeid", 0), err);
         if (r >= 0)
-                r = job_conf_remove_node(j, name, err);
+                r = (is_lost ? job_conf_remove_lost_node : job_conf_remove_node)(j, name, err);
+        if (r >= 0 && coroconf_get_device(conf))
+                r = stop_device(j, name, err);
         if (r >= 0)
                 r = job_renewal_run(j, err);
         return r < 0 ? r : 0;
