@@ -274,6 +274,28 @@ int ceph_unfence_self(CephCluster *c, STORAGED_ERR)
 
 /* --- a whole node, until the administrator unfences it */
 
+int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR)
+{
+        static const char *const dirs[] = { "/etc/pve/priv", "/etc/ceph" };
+
+        for (size_t i = 0; i < 2; i++) {
+                AUTO(freep) char *path = NULL;
+                int r = str_printf(&path, "%s%s/ceph.client.admin.keyring", c->host->root, dirs[i]);
+                const struct storaged_pair pairs[] = { { "keyring", path }, { "monhost", c->monhost } };
+                const struct storaged_config config = {
+                        .size = sizeof(config), .storage = c->storage, .pairs = pairs, .n_pairs = c->monhost ? 2 : 1
+                };
+
+                if (r < 0 || access(path, R_OK) < 0)
+                        continue;
+                return ceph_cluster_init(ret, c->host, &config, err);
+        }
+        return error_set(err, -EOPNOTSUPP,
+                         "to change the caps of client.%s, node '%s' needs "
+                         "/etc/ceph/ceph.client.admin.keyring",
+                         c->user, c->host->node);
+}
+
 static int change_all(CephCluster *c, const StrList *addresses, bool is_fence, STORAGED_ERR)
 {
         AUTO_JSON *list = NULL;
@@ -315,6 +337,18 @@ static int confirm_all(CephCluster *c, const StrList *addresses, STORAGED_ERR)
         return r < 0 ? ceph_fail(c, r, err, "wait for the map in which the node is fenced") : 0;
 }
 
+/* `profile rbd` may add entries, but not remove them. If this fails too, the first error says what to do. */
+static bool unfence_as_admin(const CephCluster *c, const StrList *addresses)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(ceph_cluster_deinit) CephCluster admin = { 0 };
+
+        if (ceph_fence_find_admin(c, &admin, &ignored) < 0)
+                return false;
+        CEPH_WATCH(&admin.watch, CEPH_LONG_MS, "use the blocklist");
+        return ceph_cluster_connect(&admin, &ignored) >= 0 && change_all(&admin, addresses, false, &ignored) >= 0;
+}
+
 int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
@@ -325,6 +359,8 @@ int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR)
                 r = ceph_cluster_connect(c, err);
         if (r >= 0 && !str_eq(f->action, "fence-check"))
                 r = change_all(c, &addresses, str_eq(f->action, "fence"), err);
+        if ((r == -EACCES || r == -EPERM) && str_eq(f->action, "unfence") && unfence_as_admin(c, &addresses))
+                return 0;
         if (r < 0 || str_eq(f->action, "unfence"))
                 return r;
         r = confirm_all(c, &addresses, err);

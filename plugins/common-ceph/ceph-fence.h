@@ -35,6 +35,8 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
  */
 int ceph_fence_time(const char *until, int64_t *ret);
 
+/* Prepares a connection to the same cluster as client.admin. -EOPNOTSUPP: this node does not have that keyring. */
+int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR);
 /* The actions fence, fence-check and unfence. Connects, and sets its own watch. */
 int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR);
 /* Answers fence-try by the result of a write. Returns `code` if that proves nothing. */

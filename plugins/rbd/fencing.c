@@ -14,28 +14,6 @@
 
 #define NETWORK " network "
 
-static int find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR)
-{
-        static const char *const dirs[] = { "/etc/pve/priv", "/etc/ceph" };
-
-        for (size_t i = 0; i < 2; i++) {
-                AUTO(freep) char *path = NULL;
-                int r = str_printf(&path, "%s%s/ceph.client.admin.keyring", c->host->root, dirs[i]);
-                const struct storaged_pair pairs[] = { { "keyring", path }, { "monhost", c->monhost } };
-                const struct storaged_config config = {
-                        .size = sizeof(config), .storage = c->storage, .pairs = pairs, .n_pairs = c->monhost ? 2 : 1
-                };
-
-                if (r < 0 || access(path, R_OK) < 0)
-                        continue;
-                return ceph_cluster_init(ret, c->host, &config, err);
-        }
-        return error_set(err, -EOPNOTSUPP,
-                         "to change the caps of client.%s, node '%s' needs "
-                         "/etc/ceph/ceph.client.admin.keyring",
-                         c->user, c->host->node);
-}
-
 /* The distinct grants without their networks. -EINVAL: one has a network that is not a single address. */
 static int split_grants(const char *caps, StrList *ret)
 {
@@ -130,7 +108,7 @@ static int act_on_caps(RbdStore *s, const FencingCall *f, STORAGED_ERR)
                         r = fencing_get_addresses(f, "addresses", &addresses, err);
         }
         if (r >= 0)
-                r = find_admin(&s->cluster, &admin, err);
+                r = ceph_fence_find_admin(&s->cluster, &admin, err);
         if (r >= 0)
                 r = limit_user(&admin, s->cluster.user, &addresses, err);
         return r < 0 || is_undo ? r

@@ -85,7 +85,8 @@ class Pool(Base):
         self.add_rbd("own", pool="rbd", nodes="n1")
         self.add_rbd(pool="rbd", username="kube", keyring=self.new_key("kube", **caps))
         self.wait_recorded()
-        Path(self.n1.root, "etc/pve/priv/ceph.client.admin.keyring").write_text(self.admin_keyring())
+        admin = Path(self.n1.root, "etc/pve/priv/ceph.client.admin.keyring")
+        admin.write_text(self.admin_keyring())
         params = {"keep-ceph": "1", "addresses": "10.77.1.2", "other-addresses": "10.77.1.1,fd00::1"}
         for _ in range(2):
             self.assertEqual(self.step(self.n1, "fence", **params)["method"], "Ceph caps")
@@ -93,6 +94,10 @@ class Pool(Base):
         self.step(self.n1, "unfence", last="1", **params)
         self.assertEqual(self.mon("auth get", entity="client.kube")[0]["caps"], caps)
 
+        self.n1.pvesm("fence", "n2")
+        self.n1.pvesm("unfence", "n2", "--force")
+        self.assertNotIn(ENTRY, self.mon("osd dump")["blocklist"])
+        admin.unlink()
         self.n1.pvesm("fence", "n2")
         self.denied(f"run `ceph osd blocklist rm {ENTRY}`", "unfence", "n2", "--force")
         self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
