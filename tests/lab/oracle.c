@@ -20,20 +20,22 @@
  * nothing (zeroes)
  *
  * `write` reads each block back after each write; `verify` looks at all logged blocks, with --seconds again and again
- * (by the side of a writer, on another node), and a last time at the end. All I/O on block devices is O_DIRECT. The
- * result is one JSON object on stdout; each find is told on stderr at once. Exit status: 0 clean, 1 finds or I/O
+ * (by the side of a writer, on another node), and a last time at the end. I/O on block devices and NFS is O_DIRECT.
+ * The result is one JSON object on stdout; each find is told on stderr at once. Exit status: 0 clean, 1 finds or I/O
  * errors, 2 usage or a file that can't be opened. SIGTERM and SIGINT end it early, with its result.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
 #include <inttypes.h>
+#include <linux/magic.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -383,13 +385,15 @@ static int parse(Oracle *o, int argc, char **argv)
 
 static int oracle_open(Oracle *o)
 {
+        struct statfs fs;
         struct stat st;
         struct timespec t;
 
         (void) clock_gettime(CLOCK_REALTIME, &t);
         o->run = (uint64_t) t.tv_sec * 1000 + (uint64_t) t.tv_nsec / 1000000;
         o->fd = open(o->device, (o->is_writer ? O_RDWR : O_RDONLY) | O_CLOEXEC);
-        if (o->fd < 0 || fstat(o->fd, &st) < 0 || (S_ISBLK(st.st_mode) && fcntl(o->fd, F_SETFL, O_DIRECT) < 0)) {
+        if (o->fd < 0 || fstat(o->fd, &st) < 0 || fstatfs(o->fd, &fs) < 0 ||
+            ((S_ISBLK(st.st_mode) || fs.f_type == NFS_SUPER_MAGIC) && fcntl(o->fd, F_SETFL, O_DIRECT) < 0)) {
                 (void) fprintf(stderr, "oracle: %s: %s\n", o->device, strerror(errno));
                 return -EIO;
         }

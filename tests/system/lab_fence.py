@@ -157,6 +157,7 @@ class Dlm(Words, LabCase):
         self.take_over("four:100/vm-100-disk-0.raw", oracle)
         self.must(1, "pvesm unfence n3 --force", timeout=240)
         self.assertEqual(self.must(1, "cat /etc/exports; ls /etc/exports.d"), exports)
+        self.must(3, "echo 2 > /proc/sys/vm/drop_caches")  # without a reboot, the NFS client remembers that access was denied
         wait_until(lambda: writers("four") == writers("three") == [2, 3], "n3 writes", 120, 1)
         self.must(1, "pvesm deactivate four:100/vm-100-disk-0.raw && pvesm remove four && pvesm remove three", timeout=120)
         self.must(1, "mkdir /srv/a/sub && echo '/srv/a/sub 10.77.0.0/16(ro,no_subtree_check,fsid=3)' >> /etc/exports && exportfs -r")
