@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "base/str.h"
+
 size_t json_count_rows(json_object *rows)
 {
         return json_object_is_type(rows, json_type_array) ? json_object_array_length(rows) : 0;
@@ -12,6 +14,14 @@ size_t json_count_rows(json_object *rows)
 json_object *json_get_row(json_object *rows, size_t i)
 {
         return i < json_count_rows(rows) ? json_object_array_get_idx(rows, i) : NULL;
+}
+
+json_object *json_find_row(json_object *rows, const char *key, const char *value)
+{
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                if (str_eq(json_get_string(json_get_row(rows, i), key), value))
+                        return json_get_row(rows, i);
+        return NULL;
 }
 
 json_object *json_push_object(json_object *rows)

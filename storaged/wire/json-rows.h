@@ -7,6 +7,8 @@
 size_t json_count_rows(json_object *rows);
 /* Borrowed; NULL after the last one. */
 json_object *json_get_row(json_object *rows, size_t i);
+/* The first row whose member `key` is that text; borrowed, or NULL. */
+json_object *json_find_row(json_object *rows, const char *key, const char *value);
 /* Appends an empty object and returns it, borrowed. NULL: out of memory, which json_add() reports in turn. */
 json_object *json_push_object(json_object *rows);
 /* Appends a string unless the array has it. 0 or -ENOMEM. */

@@ -68,14 +68,6 @@ static const char *get_name(const MirrorDisk *d, char buf[static NAME_SIZE])
 }
 #define NAME(d) get_name(d, (char[NAME_SIZE]) { 0 })
 
-static json_object *find_row(json_object *rows, const char *key, const char *value)
-{
-        for (size_t i = 0; i < json_count_rows(rows); i++)
-                if (str_eq(json_get_string(json_get_row(rows, i), key), value))
-                        return json_get_row(rows, i);
-        return NULL;
-}
-
 static int read_jobs(Session *s)
 {
         json_object_put(TAKE(s->jobs));
@@ -85,7 +77,7 @@ static int read_jobs(Session *s)
 /* NULL: there is no job. */
 static const char *get_status(const Session *s, const MirrorDisk *d)
 {
-        return json_get_string(find_row(s->jobs, "id", NAME(d)), "status");
+        return json_get_string(json_find_row(s->jobs, "id", NAME(d)), "status");
 }
 
 static bool has_note(const Mirror *m, const char *key)
@@ -198,7 +190,7 @@ static int qmp_start(Job *j, Mirror *m, uint64_t speed, struct storaged_error *e
                 r = query(&s, "query-blockstats", &stats);
         for (const MirrorDisk *d = m->disks; r >= 0 && d < m->disks + m->n_disks; d++)
                 if (json_add_new(d->notes, "nodes", json_object_new_array()) < 0 ||
-                    collect_nodes(find_row(stats, "node-name", get_root(d)), json_get(d->notes, "nodes")) < 0)
+                    collect_nodes(json_find_row(stats, "node-name", get_root(d)), json_get(d->notes, "nodes")) < 0)
                         r = move_check_memory(-ENOMEM, err);
         if (r >= 0)
                 r = m->save(j, m, err);
@@ -214,7 +206,7 @@ static int count_jobs(Session *s, const char *wanted)
 
         for (const MirrorDisk *d = s->mirror->disks; r >= 0 && d < s->mirror->disks + s->mirror->n_disks; d++) {
                 const char *status = get_status(s, d),
-                           *why = json_get_string(find_row(s->jobs, "id", NAME(d)), "error");
+                           *why = json_get_string(json_find_row(s->jobs, "id", NAME(d)), "error");
 
                 /* Pending without our job-complete: block-job-cancel has turned it into a copy that won't switch. */
                 if (!status || str_eq(status, "concluded") || (str_eq(status, "pending") && !str_eq(wanted, "pending")))
@@ -250,7 +242,7 @@ static int qmp_poll(Job *j, Mirror *m, MirrorProgress *ret, struct storaged_erro
         if (r < 0)
                 return r;
         for (const MirrorDisk *d = m->disks; d < m->disks + m->n_disks; d++) {
-                json_object *job = find_row(s.jobs, "id", NAME(d));
+                json_object *job = json_find_row(s.jobs, "id", NAME(d));
 
                 p.done += json_get_uint(job, "current-progress", 0);
                 p.total += json_get_uint(job, "total-progress", 0);
@@ -370,7 +362,7 @@ static int commit(Session *s)
 static bool has_failed(const Session *s)
 {
         for (const MirrorDisk *d = s->mirror->disks; d < s->mirror->disks + s->mirror->n_disks; d++)
-                if (json_get(find_row(s->jobs, "id", NAME(d)), "error"))
+                if (json_get(json_find_row(s->jobs, "id", NAME(d)), "error"))
                         return true;
         return false;
 }
@@ -489,8 +481,8 @@ static int settle_disk(Session *s, const MirrorDisk *d, json_object *nodes, json
         enum guest_names names = GUEST_NAMES_NEITHER;
         GuestSwitch pair;
         int r = read_commit(s, d, &names);
-        bool is_switched =
-                find_row(nodes, "node-name", NAME(d)) || (names == GUEST_NAMES_TO && !find_image(devices, get_root(d)));
+        bool is_switched = json_find_row(nodes, "node-name", NAME(d)) ||
+                           (names == GUEST_NAMES_TO && !find_image(devices, get_root(d)));
 
         if (r < 0)
                 return r;

@@ -13,16 +13,6 @@ bool row_is(json_object *row, const char *key, const char *value)
         return str_eq(json_get_string(row, key), value);
 }
 
-json_object *row_find(json_object *rows, const char *key, const char *value)
-{
-        json_object *row;
-
-        EACH_ROW (row, rows)
-                if (row_is(row, key, value))
-                        return row;
-        return NULL;
-}
-
 json_object *row_list(json_object *row, const char *key)
 {
         return json_ensure(row, key, json_object_new_array);

@@ -19,7 +19,6 @@ static inline int no_memory(struct storaged_error *err)
 /* "" if it is missing. */
 const char *row_text(json_object *row, const char *key);
 bool row_is(json_object *row, const char *key, const char *value);
-json_object *row_find(json_object *rows, const char *key, const char *value);
 /* That member, made an empty array if it is missing. */
 json_object *row_list(json_object *row, const char *key);
 /* Replaces bytes that are not UTF-8, as at the end of a truncated message: they would make the journal unreadable. */

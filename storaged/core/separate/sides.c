@@ -51,7 +51,7 @@ int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *n
                 AUTO(freep) char *nodes = NULL;
                 json_object *row;
 
-                if ((is_wanted && !is_wanted(s, node)) || row_find(rows, "storage", s->id))
+                if ((is_wanted && !is_wanted(s, node)) || json_find_row(rows, "storage", s->id))
                         continue;
                 row = json_push_object(rows);
                 nodes = strlist_join(&s->nodes, ",");
@@ -119,7 +119,7 @@ static bool is_for_all(const Core *c, const Separation *s, const StorageConfig *
         for (size_t i = 0; i < n; i++)
                 if (!str_eq(members[i].name, s->node) && !side_lists(storage, members[i].name))
                         return false;
-        return row_is(row_find(json_get(s->journal, "storages"), "storage", storage->id), "nodes", "");
+        return row_is(json_find_row(json_get(s->journal, "storages"), "storage", storage->id), "nodes", "");
 }
 
 static int set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err)

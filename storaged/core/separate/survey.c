@@ -161,7 +161,7 @@ static int add_volume(Job *j, const Survey *v, json_object *volume, json_object 
                             : is_disk(volume) ? "move"
                                               : "copy") < 0 ||
             json_add_uint(row, "snapshots",
-                          json_count_rows(snapshots) - (row_find(snapshots, "name", "current") ? 1 : 0)) < 0 ||
+                          json_count_rows(snapshots) - (json_find_row(snapshots, "name", "current") ? 1 : 0)) < 0 ||
             json_add_bool01(row, "live", check_users(v, row)) < 0 || add_relatives(v, row) < 0 ||
             json_increase(v->plan, "bytes", guest ? json_get_uint(row, "size", 0) : 0) < 0)
                 return no_memory(err);

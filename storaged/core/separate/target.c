@@ -188,7 +188,7 @@ static int try_storage(Job *j, json_object *request, json_object *plan, struct s
                 json_object_object_foreach (json_get(answer, "errors"), field, text)
                         finding_add(plan, "TARGET_INVALID", "%s: %s", field, json_object_get_string(text));
         }
-        row = json_get(request, "type") ? row_find(json_get(answer, "nodes"), "node", node) : answer;
+        row = json_get(request, "type") ? json_find_row(json_get(answer, "nodes"), "node", node) : answer;
         if (json_get(row, "reason"))
                 finding_add(plan, "TARGET_UNREACHABLE", "node '%s' can't use storage '%s': %s", node, id,
                             row_text(row, "reason"));

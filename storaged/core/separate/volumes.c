@@ -120,7 +120,7 @@ static int note_moves(const Separation *s, json_object *moves, const char **ret_
 
         EACH_ROW (row, json_get(s->journal, "volumes")) {
                 bool is_back = json_get(row, "target") != NULL;
-                json_object *move = row_find(moves, "volume", row_text(row, is_back ? "target" : "volid"));
+                json_object *move = json_find_row(moves, "volume", row_text(row, is_back ? "target" : "volid"));
 
                 if (!move || !row_is(row, "action", "move") || !row_is(move, "node", s->node))
                         continue;
@@ -236,7 +236,7 @@ static int update_list(const Separation *s, json_object *plan)
                 if (!json_get(json_get_row(rows, i), "target"))
                         (void) json_object_array_del_idx(rows, i, 1);
         EACH_ROW (row, json_get(plan, "volumes"))
-                if (!row_is(row, "action", "stay") && !row_find(rows, "volid", row_text(row, "volid")) &&
+                if (!row_is(row, "action", "stay") && !json_find_row(rows, "volid", row_text(row, "volid")) &&
                     json_push(rows, json_object_get(row)) < 0)
                         return -ENOMEM;
         return json_add_uint(s->journal, "bytes", share_of(s, NULL).total);

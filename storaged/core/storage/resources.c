@@ -12,21 +12,13 @@
 #include "core/nodes/gather.h"
 #include "core/nodes/machine.h"
 #include "core/storage/overview.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 static int copy_member(json_object *to, const char *key, json_object *from, const char *from_key)
 {
         json_object *value = json_get(from, from_key);
 
         return value ? json_add(to, key, json_object_get(value)) : 0;
-}
-
-static json_object *find_row(json_object *rows, const char *key, const char *value)
-{
-        for (size_t i = 0; rows && i < json_object_array_length(rows); i++)
-                if (str_eq(json_get_string(json_object_array_get_idx(rows, i), key), value))
-                        return json_object_array_get_idx(rows, i);
-        return NULL;
 }
 
 static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
@@ -168,7 +160,7 @@ static int add_running(json_object *rows, const Core *c, const Member *m, const 
              i++) {
                 json_object *task = json_object_array_get_idx(answer->data, i);
 
-                if (!find_row(rows, "upid", json_get_string(task, "upid")))
+                if (!json_find_row(rows, "upid", json_get_string(task, "upid")))
                         r = json_push(rows, json_object_get(task));
         }
         return r;

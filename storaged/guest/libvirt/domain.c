@@ -62,21 +62,13 @@ static int describe_disk(virDomain *domain, const xmlNode *node, json_object *pl
         return disk_xml_locate(virDomainGetConnect(domain), node, places, disk);
 }
 
-static json_object *find_row(json_object *rows, const char *key, const char *value)
-{
-        for (size_t i = 0; i < json_count_rows(rows); i++)
-                if (str_eq(json_get_string(json_get_row(rows, i), key), value))
-                        return json_get_row(rows, i);
-        return NULL;
-}
-
 static int add_disks(virDomain *domain, xmlDoc *doc, const char *flag, json_object *places, json_object *disks)
 {
         DISK_EACH (node, doc) {
                 AUTO_JSON *disk = json_object_new_object();
                 int r = describe_disk(domain, node, places, disk);
                 const char *by = json_get(disk, "volume") ? "volume" : "path", *name = json_get_string(disk, by);
-                json_object *known = find_row(disks, by, name);
+                json_object *known = json_find_row(disks, by, name);
 
                 if (r >= 0 && name)
                         r = json_add_bool01(known ?: disk, flag, true);
@@ -94,7 +86,7 @@ static int add_errors(virDomain *domain, json_object *disks)
         int n = virDomainGetDiskErrors(domain, errors, GUESTCONF_DISKS_MAX, 0), r = 0;
 
         for (int i = 0; i < n; i++) {
-                json_object *disk = find_row(disks, "key", errors[i].disk);
+                json_object *disk = json_find_row(disks, "key", errors[i].disk);
 
                 if (r >= 0 && disk)
                         r = json_add_string(disk, "io-status",
