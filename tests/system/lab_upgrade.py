@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The upgrade of docs/operate.md on three nodes with systemd: from the packages of the first release to today's, node by node, and back. All the
-while, each node writes to a volume of a shared volume group, and a LUN is half removed."""
+while, each node writes to a volume of a shared volume group and to one on NFS, and a LUN is half removed."""
 import json
 import os
 import sys
@@ -10,10 +10,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import debs
 from harness import BUILD, main, run, wait_until
 from labcase import LabCase, Writer, only_soak, wrong_blocks
-from labkit import cluster, net, node, san, systemd
+from labkit import cluster, net, nfs, node, san, systemd
 
 NODES = 1, 2, 3
-PACKAGES = "storaged", "storaged-pvesm", "storaged-lvm", "storaged-clusterfs"
+PACKAGES = "storaged", "storaged-pvesm", "storaged-lvm", "storaged-nfs", "storaged-clusterfs"
 USED, REMOVED = san.wwid(1), san.wwid(2)
 DEADLINE = 600
 RESTART = "systemctl restart storaged clusterfs"
@@ -25,7 +25,7 @@ IMPORT = r"""{ printf '\0\0\20\0\0\0\0\0'; until [ -e /run/send ]; do sleep 1; d
 
 @only_soak("installs packages ten times")
 class Upgrade(LabCase):
-    UP = ("--systemd", "full", "--nodes", "3", "--luns", "2")
+    UP = ("--systemd", "full", "--nodes", "3", "--luns", "2", "--nfs")
     KIND = "up"
 
     @classmethod
@@ -58,6 +58,7 @@ class Upgrade(LabCase):
         self.must(n, "cat > /etc/corosync/corosync.conf; mkdir -p /etc/dlm; echo enable_fencing=0 > /etc/dlm/dlm.conf", stdin=COROSYNC.encode())
         self.sh(n, f"systemctl stop iscsid.socket multipathd.socket; /share/node/san-up {' '.join(net.PORTALS)}")
         san.wait_paths(self.lab, n, san.PATHS)
+        self.sh(n, f"{systemd.APT} install --no-install-recommends nfs-common")
         systemd.install(self.lab, n, self.old, *PACKAGES)
         self.sh(n, "systemctl start corosync dlm && systemctl start lvmlockd && systemctl enable --now clusterfs && systemctl restart storaged")
 
@@ -75,15 +76,18 @@ class Upgrade(LabCase):
     def set_up_storage(self):
         """On a busy host, a node can take longer to answer than the others wait: these commands can be repeated."""
         self.until(1, "pvesm add lvm san --vgname san --shared 1 --content images")
+        self.until(1, f"pvesm add nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=3,nolock --content images")
         self.until(1, f"pvesm lun remove {REMOVED}; grep -q unmap /etc/pve/priv/storaged/luns/{REMOVED}")
 
     def start_writers(self):
-        self.writers, self.lvmlockd = {}, {}
+        self.writers, self.file_writers, self.lvmlockd = {}, {}, {}
         for n in NODES:
             self.sh(n, f"pvesm alloc san 10{n} vm-10{n}-disk-0 8M && pvesm activate san:vm-10{n}-disk-0")
+            self.until(n, f"pvesm alloc filer 10{n} '' 8M")
             self.lvmlockd[n] = self.pid(n, "lvmlockd")
         for n in NODES:
             self.writers[n] = Writer(self.lab, n, f"/dev/san/vm-10{n}-disk-0", pause=0.2)
+            self.file_writers[n] = Writer(self.lab, n, f"/mnt/pve/filer/images/10{n}/vm-10{n}-disk-0.raw", pause=0.2)
 
     def pid(self, n, unit):
         return self.sh(n, f"systemctl show -P MainPID {unit}")
@@ -104,7 +108,8 @@ class Upgrade(LabCase):
         self.assertIn(f"'n{n}'", out)
         self.sh(n, "pvesm alloc san 200 vm-200-disk-0 4M")
         self.sh(other, "pvesm free san:vm-200-disk-0")
-        for writer in self.writers.values():
+        self.sh(n, "mountpoint /mnt/pve/filer")
+        for writer in *self.writers.values(), *self.file_writers.values():
             writer.moves(f"n{n} has {version}", DEADLINE)
         self.tell("after", f"n{n} runs {version}; its writer is at block {self.writers[n].count()}")
 
@@ -159,6 +164,9 @@ class Upgrade(LabCase):
             self.sh(n, f"pvesm deactivate san:vm-10{n}-disk-0")
             self.sh(other, f"pvesm activate san:vm-10{n}-disk-0")
             self.assertEqual(wrong_blocks(node.execute(self.lab, other, f"head -c 256K {writer.path}")[1], last), [])
+        for n, writer in self.file_writers.items():
+            last = writer.end()
+            self.assertEqual(wrong_blocks(node.execute(self.lab, n % 3 + 1, f"head -c 256K {writer.path}")[1], last), [])
 
 
 if __name__ == "__main__":
