@@ -25,7 +25,7 @@ def stream(vmid):
 @only_soak("30 moves on three nodes")
 class Drain(LabCase):
     KIND = "dr"
-    UP = ("--nodes", "3", "--cluster", "--memory", "768M", "--nfs", "--ceph", "--storaged")
+    UP = ("--nodes", "3", "--luns", "0", "--lock", "none", "--cluster", "--memory", "768M", "--nfs", "--ceph", "--storaged")
 
     def sh(self, n, script):
         return self.must(n, "set -e; " + script, timeout=PATIENCE)
@@ -34,9 +34,10 @@ class Drain(LabCase):
         return sorted(row["volid"] for s in storages for row in json.loads(self.sh(1, f"pvesm list {s} --output-format json")))
 
     def add_storages(self):
+        """The target has no locks: NFSv4 would take those of n3 while it is cut off, and its guest could never write again."""
         ceph.make_pools(self.lab, ["kube"])
-        self.sh(1, f"pvesm add nfs old --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=4.2 --content images;"
-                   f"pvesm add nfs new --server {nfs.ADDRESSES[2]} --export /vm2 --options vers=4.2 --content images;"
+        self.sh(1, f"pvesm add nfs old --server {nfs.ADDRESSES[2]} --export /vm2 --options vers=4.2 --content images;"
+                   f"pvesm add nfs new --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=3,nolock --content images;"
                    f"pvesm add rbd kube --pool kube --monhost {ceph.NETWORK[0]} --keyring /share/ceph/keyring")
         for n in ALL:
             wait_until(lambda n=n: self.on(n, "pvesm list old && pvesm list new && pvesm list kube")[0] == 0, f"n{n} has all storages", PATIENCE, 1)

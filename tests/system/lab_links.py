@@ -54,7 +54,7 @@ class Links(LvmWords, LabCase):
         cluster.on_all(ALL, lambda n: self.must(n, START_DLM, timeout=PATIENCE))
         wait_until(lambda: all(self.state(n)[0] == "active" for n in ALL), "all nodes have the storage", PATIENCE, 1)
         self.free(1, self.alloc(3, 500))
-        self.assertIn("10.77.3.2:21064", self.must(1, "ss -Htn; true") + self.must(2, "ss -Htn; true"))
+        self.assertRegex(self.must(1, "ss -Htn"), r"10\.77\.3\.\d:21064", "DLM uses the new link")
 
 
 if __name__ == "__main__":
