@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Node 3 leaves a cluster with a LUN, an NFS export and a Ceph pool, while guests on both sides write."""
+import itertools
 import json
 import os
 import pathlib
@@ -10,7 +11,7 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
 from labcase import LabCase, only_soak
-from labguest import Guest
+from labguest import MISSED_DEADLINE, Guest, repeat_on_timeout
 from lablvm import LvmWords
 from labkit import ceph, cluster, nfs, san
 
@@ -43,7 +44,7 @@ class Story(LvmWords):
         return json.loads(self.must(n, f"pvesm {words} --output-format json", timeout=PATIENCE))
 
     def separate(self, words, n=1):
-        return self.must(n, f"pvesm separate {words}", timeout=PATIENCE)
+        return repeat_on_timeout(self, n, f"pvesm separate {words}")
 
     def refuses(self, words, text):
         status, out = self.on(1, f"pvesm separate {words} 2>&1", timeout=PATIENCE)
@@ -128,6 +129,28 @@ class Story(LvmWords):
         self.isolate()
         self.both_sides_write()
 
+    def runs_until_stopped(self, words):
+        """False if the command has missed a deadline before the daemon stopped itself."""
+        stopped = "grep -q '^State:.T' /proc/$(cat /run/storaged.pid)/status"
+        self.must(1, f"rm -f /run/ended; setsid sh -c 'pvesm separate {words}; touch /run/ended' > /run/separate.log 2>&1 < /dev/null &")
+        wait_until(lambda: self.on(1, f"{stopped} || test -e /run/ended")[0] == 0, f"separate {words} stops or ends", PATIENCE, 2)
+        if self.on(1, stopped)[0] == 0:
+            return True
+        self.assertRegex(self.must(1, "tail -n 1 /run/separate.log"), MISSED_DEADLINE)
+        return False
+
+    def cut_power_at(self, point, words):
+        """n1 runs the command, loses its power at that point, and boots again."""
+        cluster.restart_storaged(self.lab, 1, faults=f"separate.{point}=stop")
+        wait_until(lambda: self.on(1, "pvesm status --node n3")[0] == 0, "n1 reaches n3", 300, 1)
+        wait_until(lambda: self.runs_until_stopped(words), f"n1 reaches {point}", PATIENCE)
+        self.fault("power-cut", 1)
+        cluster.wait_quorum(self.lab, 2, True, (2, 3))
+        self.assertEqual(self.pvesm(2, "separate status n3")["state"], "interrupted")
+        self.fault("boot", 1)
+        self.set_up_node(1)
+        self.wait_shared(1)
+
     def old_files_are_put_back(self):
         """Returns the longest time that a write to the cluster file system took meanwhile."""
         control = "/etc/storaged/service-control"
@@ -149,7 +172,6 @@ class Story(LvmWords):
         return longest
 
 
-@only_soak("takes minutes")
 class OntoExport(Story, LabCase):
     KIND = "se"
 
@@ -179,18 +201,6 @@ class OntoPool(Story, LabCase):
 class OntoLun(Story, LabCase):
     KIND = "sl"
 
-    def cut_power_at(self, point, words):
-        cluster.restart_storaged(self.lab, 1, faults=f"separate.{point}=kill")
-        wait_until(lambda: self.on(1, "pvesm status --node n3")[0] == 0, "n1 reaches n3", 300, 1)
-        self.must(1, f"setsid pvesm separate {words} > /run/separate.log 2>&1 < /dev/null &")
-        wait_until(lambda: self.on(1, "test -e /proc/$(cat /run/storaged.pid)/exe")[0] != 0, f"n1 reaches {point}", PATIENCE, 1)
-        self.fault("power-cut", 1)
-        cluster.wait_quorum(self.lab, 2, True, (2, 3))
-        self.assertEqual(self.pvesm(2, "separate status n3")["state"], "interrupted")
-        self.fault("boot", 1)
-        self.set_up_node(1)
-        self.wait_shared(1)
-
     def test_onto_a_lun_after_a_power_cut_and_an_abort(self):
         self.begin()
         self.refuses(f"plan n3 --storage solo --type lvm --wwid {san.wwid(1)}", "node 'n1' sees LUN")
@@ -205,6 +215,34 @@ class OntoLun(Story, LabCase):
         self.assertEqual(tuple(g.volume().split(":")[0] for g in self.leaving), SHARED)
         self.detach(target)
         self.finish()
+
+
+@only_soak("18 reboots")
+class PowerCuts(Story, LabCase):
+    """Up to the change of corosync.conf, which a lab node would lose with its power. test_separate_crash.py goes on from there."""
+    KIND = "sc"
+
+    def interrupt(self, point, words):
+        self.cut_power_at(point, words)
+        self.must(2, "rm -rf /etc/pve/priv/lock/storaged-separate")  # OntoLun waits the two minutes until it expires
+        self.tell("during", f"n1 lost its power at {point}")
+
+    def test_power_cut_at_each_step_then_abort(self):
+        self.begin()
+        options = f"n3 --storage solo {self.own_export()}"
+        arguments = {"prepare": options, "isolate": "n3 --confirm n3"}
+        steps = list(itertools.takewhile(lambda step: step["name"] != "vote", self.pvesm(1, f"separate plan {options}")["steps"]))
+        for phase, group in itertools.groupby(steps, lambda step: step["phase"]):
+            words = f"{phase} {arguments.get(phase, 'n3')}"
+            for step in group:
+                self.interrupt(step["name"] + ".after", words)
+            if phase != "isolate":
+                self.separate(words, n=2)
+        for name in ("qdevice", "cut-off", "release", "nodes", "move", "storage"):
+            self.interrupt(name + ".undo", "abort n3")
+        self.separate("abort n3")
+        self.assertEqual(tuple(g.volume().split(":")[0] for g in self.leaving), SHARED)
+        self.tell("after", f"every byte is right, after {[guest.stop_and_check() for guest in (*self.leaving, *self.staying)]} writes")
 
 
 if __name__ == "__main__":
