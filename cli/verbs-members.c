@@ -107,7 +107,7 @@ static const Param leave_params[] = {
         { .name = "member", .flags = POS, .complete = "node", .text = "Name of the node, or its address on a link." },
         { .name = "force",
           .type = PARAM_BOOLEAN,
-          .text = "Remove a node that holds volumes; or a lost one, even with a quorum device or other lost nodes." },
+          .text = "Remove it despite active volumes, a quorum device or other lost nodes. Switch those off first." },
         P_END,
 };
 

@@ -111,7 +111,7 @@ static const ParamSpec votes_params[] = {
 static const ParamSpec remove_params[] = {
         { "force", PARAM_BOOLEAN,
           .description =
-                  "Remove a node that holds volumes; or a lost one, even with a quorum device or other lost nodes." },
+                  "Remove it despite active volumes, a quorum device or other lost nodes. Switch those off first." },
         { "sync", PARAM_BOOLEAN, .description = "Answer when it is done (the default), instead of with a task." },
         { 0 },
 };

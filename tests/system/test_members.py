@@ -56,7 +56,7 @@ class Votes(MachinesTest):
         n2.power_off()
         self.wait_cluster([n1])
         self.pvecm_refused(n1, "qdevice remove", "pvecm delnode --force")
-        self.assertIn("reinstall that", n1.pvecm("delnode", "n2", "--force").out)
+        self.assertIn("reinstall them", n1.pvecm("delnode", "n2", "--force").out)
         self.assertFalse(n1.is_active("corosync-qdevice"))
         self.wait_cluster([n1])
         self.assertRegex(n1.pvecm("status").out, r"Expected votes: +1\n")

@@ -4,6 +4,7 @@
 import concurrent.futures
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -120,8 +121,11 @@ class Stopped(Case):
     def test_overlay_and_its_backing_file_stay(self):
         below = self.disk("aa", "qcow2")
         above = below.replace("disk-0", "disk-1")
-        self.qemu("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", "vm-100-disk-0.qcow2", self.d.path(above))
-        self.assertEqual([self.plan(volume)["bb"].get("code") for volume in (below, above)], ["backing"] * 2)
+        namesake = self.d.alloc("aa", 101, format="qcow2").replace("vm-101", "vm-100")
+        shutil.copy(self.d.path(below), self.d.path(namesake))
+        for backing in "vm-100-disk-0.qcow2", "../100/vm-100-disk-0.qcow2", self.d.path(below):
+            self.qemu("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", backing, self.d.path(above))
+            self.assertEqual([self.plan(volume)["bb"].get("code") for volume in (below, above, namesake)], ["backing", "backing", None])
         self.qemu("qemu-img", "rebase", "-b", "", self.d.path(above))
         self.same(self.read(self.move(above, "bb")), self.read(self.move(below, "bb")))
 

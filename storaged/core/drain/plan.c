@@ -196,7 +196,8 @@ static void consider(const Core *c, const Plan *p, json_object *item, json_objec
         const char *reason;
         char text[KEY_MAX];
 
-        if (is_possible && json_get(json_get(row, "snapshots"), "referenced")) {
+        if ((is_possible || str_eq(json_get_string(row, "code"), "snapshots")) &&
+            json_get(json_get(row, "snapshots"), "referenced")) {
                 (void) explain(row, "snapshots", "its snapshots can't go along, and its guest still refers to them",
                                "delete the guest's snapshots first");
                 is_possible = false;

@@ -34,10 +34,11 @@ static bool has_volume_on(const StrList *volumes, const char *storage)
 static int list_storages(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
-        int r = job_held_volumes(j, node, &held, err);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        bool is_known = job_held_volumes(j, node, &held, &why) >= 0; /* if not, it may hold any volume */
         const Config *config = job_get_core(j)->config;
 
-        for (size_t i = 0; r >= 0 && i < config->n_storages; i++) {
+        for (size_t i = 0; i < config->n_storages; i++) {
                 const StorageConfig *s = config->storages[i];
                 bool is_listed = s->nodes.n == 0 || strlist_has(&s->nodes, node);
 
@@ -45,14 +46,14 @@ static int list_storages(Job *j, const char *node, StrList *ret, struct storaged
                         continue;
                 if (is_listed && s->nodes.n == 1)
                         job_log(j, "%s: skipped, because no other node has it", s->id);
-                else if (!is_listed && !has_volume_on(&held, s->id))
+                else if (!is_listed && is_known && !has_volume_on(&held, s->id))
                         job_log(j, "%s: skipped, because node %s does not have it", s->id, node);
                 else if (strlist_adds(ret, s->id) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         }
-        if (r >= 0 && ret->n == 0)
+        if (ret->n == 0)
                 job_log(j, "node %s shares no storage with other nodes", node);
-        return r;
+        return 0;
 }
 
 /* The fence holds without this, so a failure only delays the takeover. */

@@ -178,7 +178,8 @@ int conf_check_online(const Core *c, json_object *conf, struct storaged_error *e
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
                 if (!is_online(c, node))
                         return error_set(err, -EHOSTDOWN,
-                                         "node '%s' is offline: start it, or remove it with pvecm delnode%s",
+                                         "node '%s' is offline: start it, or switch it off for good and remove it with "
+                                         "pvecm delnode%s",
                                          coroconf_get_name(node), coroconf_get_device(conf) ? " --force" : "");
         return 0;
 }
@@ -281,7 +282,8 @@ static int edit_remove_lost(Job *j, json_object *conf, void *name, struct storag
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
                 if (is_online(c, node))
                         continue;
-                job_log(j, "node %s is offline, too, and loses its vote", coroconf_get_name(node));
+                job_log(j, "node %s is offline, too, and loses its vote: restore it with pvecm votes",
+                        coroconf_get_name(node));
                 if (coroconf_set_number(node, "quorum_votes", 0) < 0)
                         return out_of_memory(err);
         }

@@ -56,15 +56,17 @@ static int check_idle(Job *j, const char *name, struct storaged_error *err)
         return r;
 }
 
-/* The removed node still has the device's certificate, and its old corosync.conf. */
-static int stop_device(Job *j, const char *name, struct storaged_error *err)
+/* corosync.conf has changed already, so a node that can't be reached must not keep the keys from being renewed. */
+static void stop_device(Job *j)
 {
-        int r;
+        struct storaged_error why = STORAGED_ERROR_INIT;
 
-        job_log(j, "the quorum device was removed. It would give node %s a quorum: reinstall that before you start it",
-                name);
-        r = job_qdevice_control(j, "stopped", err);
-        return r < 0 ? r : job_qdevice_control(j, "removed", err);
+        job_log(j, "the quorum device was removed. Its server would give the offline nodes a quorum of their own: "
+                   "reinstall them before you start them");
+        (void) job_qdevice_control(j, "stopped", &why);
+        (void) job_qdevice_control(j, "removed", &why);
+        if (why.code < 0)
+                job_log(j, "warning: corosync-qdevice was not disabled on %s", why.text);
 }
 
 static int remove_node(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
@@ -99,7 +101,7 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         if (r >= 0)
                 r = (is_lost ? job_conf_remove_lost_node : job_conf_remove_node)(j, name, err);
         if (r >= 0 && coroconf_get_device(conf))
-                r = stop_device(j, name, err);
+                stop_device(j);
         if (r >= 0)
                 r = job_renewal_run(j, err);
         return r < 0 ? r : 0;

@@ -208,7 +208,7 @@ static bool check_guest(Plan *p)
         if (p->node)
                 return refuse(p, "elsewhere", "move it there, with --node", "it is used on node '%s'", p->node);
         if (json_get(p->source, "problem"))
-                return refuse(p, "in-use", "stop what uses it", "%s", json_get_string(p->source, "problem"));
+                return refuse(p, "in-use", "see `pvesm guest list`", "%s", json_get_string(p->source, "problem"));
         if (json_get(p->use, "lock"))
                 return refuse(p, "in-use", "wait until it is unlocked", "guest %s is locked (%s)", id,
                               json_get_string(p->use, "lock"));
@@ -236,13 +236,14 @@ static uint64_t get_size(const Plan *p)
         return json_get_uint(p->stat, "size", json_get_uint(p->stat, "approximate-size", 0));
 }
 
-/* A mirror copies only what the guest sees. */
+/* A mirror copies only what the guest sees. Proxmox VE shows only the used part of an EFI disk. */
 static bool check_visible(Plan *p)
 {
         uint64_t size = get_size(p), seen = json_get_uint(json_get(p->use, "disk"), "size", size);
         uint64_t rounding = p->from->type->naming == STORAGED_NAMING_LVM ? LVM_ROUNDING_BYTES : ROUNDING_BYTES;
 
-        if (p->is_running && seen + rounding <= size)
+        if (p->is_running && seen + rounding <= size &&
+            !str_eq(json_get_string(json_get(p->use, "disk"), "key"), "efidisk0"))
                 return refuse(p, "in-use", "stop the guest, or tell it the volume's size",
                               "guest %s sees only %" PRIu64 " of its %" PRIu64 " MiB", json_get_string(p->use, "id"),
                               seen >> 20, size >> 20);

@@ -2,6 +2,8 @@
 /* Collects the facts about a volume that its plan is made from. */
 #include "core/move/parts.h"
 
+#include <inttypes.h>
+
 #include "core/config/config.h"
 #include "core/guest/guest.h"
 #include "core/guest/places.h"
@@ -120,9 +122,20 @@ static int read_use(Job *j, const char *volid, json_object *source, struct stora
         return r < 0 ? r : move_check_memory(json_add(source, "use", TAKE(use)), err);
 }
 
-static const char *skip_directory(const char *path)
+/* A header names its backing file by a path that is absolute, or relative to the image's directory. */
+static bool is_backed_by(json_object *row, json_object *source)
 {
-        return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+        const char *parent = json_get_string(row, "parent") ?: "", *volid = json_get_string(source, "volid");
+        const char *name = strrchr(volid, '/') ?: volid;
+        uint64_t vmid = json_get_uint(json_get(source, "name"), "vmid", 0);
+        char tail[STORAGED_VOLNAME_MAX + 24];
+
+        if (guestconf_is_same_volume(json_get_string(row, "volid"), volid))
+                return false;
+        if (str_eq(str_skip(parent, "./") ?: parent, name + 1))
+                return json_get_uint(row, "vmid", 0) == vmid;
+        (void) snprintf(tail, sizeof(tail), "/%" PRIu64 "%s", vmid, name);
+        return str_ends_with(parent, tail);
 }
 
 /* Storages protect only templates from being deleted under their clones, but qemu-img can build on any file. */
@@ -137,9 +150,8 @@ static int read_overlay(Job *j, const char *volid, json_object *source, struct s
                 r = job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = storage }, &rows, err);
         for (size_t i = 0; i < json_count_rows(rows); i++) {
                 json_object *row = json_get_row(rows, i);
-                const char *parent = json_get_string(row, "parent");
 
-                if (parent && str_eq(skip_directory(parent), skip_directory(volid)))
+                if (is_backed_by(row, source))
                         return move_check_memory(json_add_string(source, "overlay", json_get_string(row, "volid")),
                                                  err);
         }
