@@ -31,7 +31,7 @@ class ThreeNodes(Scene, ClusterTest):
             node.start_corosync()
             self.disk(node.root + "/var/lib/vz", "100M")
             fill(node.root + "/var/lib/vz/data", 10 * node.id * MiB)
-        shared = {name: self.disk(name, "40M") for name in ("backup", "images", "spare", "filer")}
+        shared = {name: self.disk(name, "40M") for name in ("backup", "images", "spare")}
         for node in self.nodes:
             node.start(*WEB_ARGS, mounts=f"mount -o remount,bind,ro {shared['spare']}" if node.name == "n3" else "")
         wait_until(lambda: all(len(node.online()) == 3 and node.quorate() for node in self.nodes), "the cluster is complete", 120)
@@ -42,7 +42,7 @@ class ThreeNodes(Scene, ClusterTest):
         for name, used in (("backup", 35), ("images", 16)):
             fill(shared[name] + "/data", used * MiB)
             self.d.add_dir(name, shared[name], shared=1, content=name)
-        self.nfs_dir = shared["filer"]
+        self.nfs_dir = self.tmp + "/filer"  # Ganesha 6 does not export a tmpfs
         self.do_nfs("start", "--port", "2049", "--exports", "vm iso")
         self.addCleanup(self.do_nfs, "stop")
 
