@@ -4,7 +4,6 @@ import json
 import os
 import pathlib
 import random
-import re
 import struct
 
 from labkit import node
@@ -12,18 +11,6 @@ from labkit import node
 GUEST = "/share/node/guest"
 SIZE, BLOCK = 32 << 20, 512
 PATIENCE = 900
-MISSED_DEADLINE = r"(not ready after|within) [\d.]+ s"
-
-
-def repeat_on_timeout(test, n, command):
-    """Guests keep a node so busy that a worker or Ceph may miss its deadline. The command must be one that can be repeated."""
-    for attempts_left in (2, 1, 0):
-        status, out = test.on(n, f"{command} 2>&1", timeout=PATIENCE)
-        if status == 0 or not attempts_left or not re.search(MISSED_DEADLINE, out.splitlines()[-1]):
-            break
-        test.tell("during", f"{command} is repeated: {out.splitlines()[-1]}")
-    test.assertEqual(status, 0, f"n{n}: {command}: {out}")
-    return out
 
 
 class Counter:
@@ -82,9 +69,8 @@ class Guest:
         self.stream.write_bytes(struct.pack("<Q", SIZE) + self.contents(0))
         self.conf = f"/etc/pve/nodes/n{n}/qemu-server/{vmid}.conf"
         volume = f"{storage}:{vmid}/vm-{vmid}-disk-0.raw" if is_file else f"{storage}:vm-{vmid}-disk-0"
-        for command in f"pvesm import {volume} raw+size /share/{self.stream.name}", f"pvesm activate {volume}":
-            repeat_on_timeout(test, n, command)
-        self.run(f"mkdir -p {os.path.dirname(self.conf)}; echo virtio0: {volume} > {self.conf};"
+        self.run(f"pvesm import {volume} raw+size /share/{self.stream.name};"
+                 f"mkdir -p {os.path.dirname(self.conf)}; echo virtio0: {volume} > {self.conf}; pvesm activate {volume};"
                  f"GUEST_PACED=1 GUEST_UNWRAPPED=1 GUEST_BUS=virtio {GUEST} start {self.name} \"$(pvesm path {volume})\"; {GUEST} writes {self.name}")
 
     def contents(self, last):

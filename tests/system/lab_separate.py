@@ -11,7 +11,7 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
 from labcase import LabCase, only_soak
-from labguest import MISSED_DEADLINE, Guest, repeat_on_timeout
+from labguest import Guest
 from lablvm import LvmWords
 from labkit import ceph, cluster, nfs, san
 
@@ -44,7 +44,7 @@ class Story(LvmWords):
         return json.loads(self.must(n, f"pvesm {words} --output-format json", timeout=PATIENCE))
 
     def separate(self, words, n=1):
-        return repeat_on_timeout(self, n, f"pvesm separate {words}")
+        return self.must(n, f"pvesm separate {words}", timeout=PATIENCE)
 
     def refuses(self, words, text):
         status, out = self.on(1, f"pvesm separate {words} 2>&1", timeout=PATIENCE)
@@ -129,21 +129,17 @@ class Story(LvmWords):
         self.isolate()
         self.both_sides_write()
 
-    def runs_until_stopped(self, words):
-        """False if the command has missed a deadline before the daemon stopped itself."""
+    def run_until_stopped(self, words):
         stopped = "grep -q '^State:.T' /proc/$(cat /run/storaged.pid)/status"
         self.must(1, f"rm -f /run/ended; setsid sh -c 'pvesm separate {words}; touch /run/ended' > /run/separate.log 2>&1 < /dev/null &")
         wait_until(lambda: self.on(1, f"{stopped} || test -e /run/ended")[0] == 0, f"separate {words} stops or ends", PATIENCE, 2)
-        if self.on(1, stopped)[0] == 0:
-            return True
-        self.assertRegex(self.must(1, "tail -n 1 /run/separate.log"), MISSED_DEADLINE)
-        return False
+        self.assertEqual(self.on(1, stopped)[0], 0, self.must(1, "cat /run/separate.log"))
 
     def cut_power_at(self, point, words):
         """n1 runs the command, loses its power at that point, and boots again."""
         cluster.restart_storaged(self.lab, 1, faults=f"separate.{point}=stop")
         wait_until(lambda: self.on(1, "pvesm status --node n3")[0] == 0, "n1 reaches n3", 300, 1)
-        wait_until(lambda: self.runs_until_stopped(words), f"n1 reaches {point}", PATIENCE)
+        self.run_until_stopped(words)
         self.fault("power-cut", 1)
         cluster.wait_quorum(self.lab, 2, True, (2, 3))
         self.assertEqual(self.pvesm(2, "separate status n3")["state"], "interrupted")
