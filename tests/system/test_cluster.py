@@ -90,7 +90,7 @@ class Members(ClusterTest):
         n1.d.post("/storage", type="dir", storage="pool", path=shared, shared=1)
         n1.d.post("/storage", type="dir", storage="own", path=own, nodes="n1")
         self.check_rows(n1)
-        self.assertLess(n1.rss(), 14 if not IS_ASAN else 10000)
+        self.assertLess(n1.rss(), 12 if not IS_ASAN else 10000)
         wait_until(lambda: "pool" in [r["storage"] for r in n3.d.get("/storage")], "n3 sees the new storage")
 
         with self.subTest("one node lost: the others go on"):
@@ -193,7 +193,7 @@ class NodeToNode(ClusterTest):
         path = "/nodes/n2/tasks/" + upid.replace(":", "%3A")
         wait_until(lambda: n1.d.get(path + "/status", wait=5)["status"] == "stopped", "the task on n2 ends")
         self.assertEqual(n1.d.get(path + "/status")["exitstatus"], "OK")
-        self.assertLess(n1.rss(), 14 if not IS_ASAN else 10000)
+        self.assertLess(n1.rss(), 12 if not IS_ASAN else 10000)
 
     def test_node_grace_outlasts_a_pause(self):
         n1, n2, n3 = self.nodes
