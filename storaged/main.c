@@ -6,6 +6,7 @@
 #include <getopt.h>
 #include <libgen.h>
 #include <limits.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -460,5 +461,11 @@ int main(int argc, char **argv)
                 return 2;
         log_open("storaged", a.log_level);
         (void) umask(0022);
+        /*
+         * Fixed, because the allocator would raise them after the first large block is freed. The megabyte of each
+         * later connection to Corosync would then come from the heap, and stay there.
+         */
+        (void) mallopt(M_MMAP_THRESHOLD, 1 << 20);
+        (void) mallopt(M_TRIM_THRESHOLD, 2 << 20);
         return run(&a) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -3,13 +3,11 @@
  * Server-sent events. A stream is a position in the event log: nothing is queued for it, and rights are checked when an
  * event is sent, not when it happens.
  */
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include "access/access.h"
 #include "access/file.h"
 #include "api/caller.h"
 #include "api/request.h"
+#include "base/pages.h"
 #include "core/job/upid.h"
 #include "core/monitor/monitor.h"
 #include "wire/json.h"
@@ -103,16 +101,6 @@ static void fill(EventStream *s, size_t size)
         l->is_ping_due = false;
 }
 
-/* The connection's write buffer is nearly half of what an idle stream costs. It is ours to overwrite, here with zeros.
- */
-static void release_pages(char *buf, size_t size)
-{
-        size_t page = (size_t) getpagesize(), before = -(uintptr_t) buf % page;
-
-        if (size >= before + page)
-                (void) madvise(buf + before, (size - before) / page * page, MADV_DONTNEED);
-}
-
 static ssize_t on_read(void *userdata, char *buf, size_t size)
 {
         EventStream *s = userdata;
@@ -122,7 +110,8 @@ static ssize_t on_read(void *userdata, char *buf, size_t size)
         if (strbuf_error(&s->unsent) < 0)
                 return -ENOMEM;
         if (s->unsent.len == 0) {
-                release_pages(buf, size);
+                pages_release(buf,
+                              size); /* the connection's write buffer is nearly half of what an idle stream costs */
                 return s->is_over ? 0 : -EAGAIN;
         }
         if (size > s->unsent.len)

@@ -25,11 +25,13 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/pages.h"
 #include "base/str.h"
 #include "cluster/member-source.h"
 
 #define RECONNECT_USEC (USEC_PER_SEC / 2)
 #define LOOK_STACK (256u << 10)
+#define DISPATCH_STACK (1u << 20) /* the buffer of quorum_dispatch() and cmap_dispatch() */
 #define MEMBERS_MAX 256u
 
 typedef struct Look {
@@ -313,12 +315,27 @@ static void source_lose(MemberSource *s)
         s->events.lost(s->events.userdata);
 }
 
-static void source_dispatch(MemberSource *s)
+/*
+ * Debian 13 builds the libraries with -fstack-clash-protection, which touches every page of their buffer. It would stay
+ * resident for the daemon's life. This frame lies where theirs did.
+ */
+__attribute__((noinline)) static void release_dispatch_stack(void)
 {
-        cs_error_t r = quorum_dispatch(s->quorum, CS_DISPATCH_ALL);
+        char frame[DISPATCH_STACK];
 
+        pages_release(frame, sizeof(frame));
+}
+
+static void source_dispatched(MemberSource *s, cs_error_t r)
+{
+        release_dispatch_stack();
         if (r != CS_OK && r != CS_ERR_TRY_AGAIN)
                 source_lose(s);
+}
+
+static void source_dispatch(MemberSource *s)
+{
+        source_dispatched(s, quorum_dispatch(s->quorum, CS_DISPATCH_ALL));
 }
 
 static int on_quorum_io(sd_event_source *source, int fd, uint32_t events, void *userdata)
@@ -342,10 +359,7 @@ static void on_config(cmap_handle_t h, cmap_track_handle_t track, int32_t event,
 
 static void source_dispatch_config(MemberSource *s)
 {
-        cs_error_t r = cmap_dispatch(s->cmap, CS_DISPATCH_ALL);
-
-        if (r != CS_OK && r != CS_ERR_TRY_AGAIN)
-                source_lose(s);
+        source_dispatched(s, cmap_dispatch(s->cmap, CS_DISPATCH_ALL));
 }
 
 static int on_cmap_io(sd_event_source *source, int fd, uint32_t events, void *userdata)
