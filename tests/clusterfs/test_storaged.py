@@ -40,7 +40,7 @@ class Storaged:
 
 
 def broken(name):
-    return f"dir: {name}\n\tpath /{name}\n\tno-such-property-of-{name} 1\n"
+    return f"dir: {name}\n\tdisable\n\tpath /{name}\n\tno-such-property-of-{name} 1\n"
 
 
 class OnClusterfs(ClusterCase):

@@ -59,8 +59,8 @@ class Reading(DaemonTest):
                     "nfs: broken\n\texport /x\n\n",
                     "nonsense: broken\n\tfoo bar\n\n", "dir: 1bad\n\tpath /x\n\n", "dir:\n\tpath /x\n\n",
                     "dir: broken x\n\tpath /y\n\n", "garbage without a colon\n\n", "\tpath /x\n\n", "dir: broken\n\tpath\n\n",
-                    "dir: broken\n\tpath /x\n\tcontent none,iso\n\n", "\xff\xfe\x00\x01\n\n", ": :\n\n",
-                    "dir: broken\n\tpath /x\n\tpath /y\n\tnonsense 1\n\tmaxfiles x\n\n"):
+                    f"dir: broken\n\tpath {self.tmp}/x\n\tcontent none,iso\n\n", "\xff\xfe\x00\x01\n\n", ": :\n\n",
+                    f"dir: broken\n\tpath {self.tmp}/x\n\tpath {self.tmp}/y\n\tnonsense 1\n\tmaxfiles x\n\n"):
             for text in (bad + good, good + bad):
                 with self.subTest(text):
                     self.write_config(text)
@@ -130,7 +130,7 @@ class Reading(DaemonTest):
 
     def test_another_file_by_mistake_is_not_written(self):
         for data, cause in ((b"defaults {\n\tfind_multipaths strict\n}\n", "line 1 is 'defaults {'"),
-                            (b"dir: one\n\tpath /x\n\n" + b"\0" * 4096, "line 4 has a NUL byte")):
+                            (f"dir: one\n\tpath {self.tmp}/x\n\n".encode() + b"\0" * 4096, "line 4 has a NUL byte")):
             with self.subTest(cause):
                 with open(self.d.config, "wb") as f:
                     f.write(data)
@@ -153,7 +153,7 @@ class Reading(DaemonTest):
         self.assertTrue(text.endswith("\n\n"))
 
     def test_config_check(self):
-        self.write_config("# a comment\ndir: one\n\tpath /x\n\tcontent iso,images\n\tshared\n\tnonsense 1\n\n")
+        self.write_config(f"# a comment\ndir: one\n\tpath {self.tmp}/x\n\tcontent iso,images\n\tshared\n\tnonsense 1\n\n")
         file = os.path.join(self.tmp, "other.cfg")
         with open(file, "w", encoding="utf-8") as f:
             f.write("nfs: filer\n\tserver 10.0.0.1\n\texport /x\n\tpath /mnt/pve/filer\n\nlvm: san\n\tbroken\n\tvgname ibm\n\n")
@@ -164,7 +164,7 @@ class Reading(DaemonTest):
         self.assertEqual(set(r) >= {"digest", "ids", "order", "warnings", "rewritten"}, True, str(r))
         self.assertEqual(r["digest"], hashlib.sha1(text).hexdigest())
         one = r["ids"]["one"]
-        self.assertEqual((one["type"], one["path"], one["content"], one["shared"]), ("dir", "/x", ["images", "iso"], 1))
+        self.assertEqual((one["type"], one["path"], one["content"], one["shared"]), ("dir", f"{self.tmp}/x", ["images", "iso"], 1))
         self.assertEqual([w["line"] for w in r["warnings"]], [6])
         r = self.d.pvesm("config", "check", file, "--output-format", "json", check=False).json
         self.assertEqual(r["order"][-2:], ["filer", "san"])
