@@ -5,7 +5,7 @@ import shlex
 import shutil
 import signal
 
-from . import agent, net
+from . import agent, cpus, net
 from .state import HERE, LabError, run, wait_for
 
 MEMORY = "512M"
@@ -72,7 +72,7 @@ def boot(lab, n):
     for b in net.BRIDGES:
         # gro=1: without it bulk TCP from the host stalls and readers hang in D state.
         argv.append(f"vec{b}:transport=tap,ifname={net.tap(n, b)},depth=128,gro=1,mac=02:77:00:00:0{b}:{n:02x}")
-    lab.start(name(n), argv)
+    lab.start(name(n), argv, cpu=cpus.choose(n))
 
 
 def answers(lab, n, seconds=3):

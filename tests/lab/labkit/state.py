@@ -195,7 +195,7 @@ class Lab:
     def forget(self, name):
         self._with_processes(lambda t: t.pop(name, None))
 
-    def start(self, name, argv, log=None, in_netns=True, **kwargs):
+    def start(self, name, argv, log=None, in_netns=True, cpu=None, **kwargs):
         """Starts a program in a process group of its own and records it. Refuses a name that runs."""
         if self.is_running(name):
             raise LabError(f"'{name}' runs already")
@@ -206,6 +206,8 @@ class Lab:
             p = subprocess.Popen(["sh", "-c", GATE, "lab-gate", *argv], stdin=subprocess.PIPE, stdout=out,
                                  stderr=subprocess.STDOUT, start_new_session=True, **kwargs)
         self.record(name, p.pid)
+        if cpu is not None:
+            os.sched_setaffinity(p.pid, {cpu})
         with contextlib.suppress(BrokenPipeError), p.stdin:
             p.stdin.write(b"go\n")
         return p.pid
