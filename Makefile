@@ -13,7 +13,8 @@ WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointe
 HARDEN := -fstack-protector-strong -D_FORTIFY_SOURCE=2 -fPIC
 comma := ,
 SAN := $(if $(filter 1,$(ASAN)),-fsanitize=address$(comma)undefined -fno-omit-frame-pointer -U_FORTIFY_SOURCE)
-OPT ?= -O2
+# With sanitizers, -O2 takes more than twice as long to compile, and removes accesses that they would have checked.
+OPT ?= $(if $(SAN),-Og,-O2)
 # The one place of the version is the first line of debian/changelog.
 VERSION := $(shell sed -n '1s/^storaged .\([0-9.]*\).*/\1/p' debian/changelog)
 CPPFLAGS_OURS := -D_GNU_SOURCE -DSTORAGED_VERSION='"$(VERSION)"' -Istoraged/include

@@ -80,7 +80,7 @@ int chain_read(FileStore *fs, STORAGED_VOL, Chain *ret, struct storaged_error *e
                 ChainLink *link = &c.links[c.n];
                 TreeAttr attr;
 
-                (void) snprintf(file, sizeof(file), "%s", info.backing);
+                (void) snprintf(file, sizeof(file), "%.*s", TREE_NAME_MAX - 1, info.backing);
                 memcpy(link->file, file, sizeof(file));
                 r = layout_image_path(fs, vol->vmid, file, rel, err);
                 if (r == 0)
