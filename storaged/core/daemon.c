@@ -557,6 +557,7 @@ Core *daemon_free(Core *c)
         c->watch = watch_free(c->watch);
         (void) sd_event_source_disable_unref(c->config_watch);
         c->is_stopping = true;
+        task_store_begin_close(c->tasks);
         config_file_end(c);
         is_hanging = !aside_end(c);
         jobs_end(c);

@@ -295,6 +295,13 @@ class Running(Case):
         self.is_undone()
         self.runs_on(guest, volume, data)
 
+    def test_restart_is_not_reported_as_a_stop_by_the_user(self):
+        upid = self.begin_slowly(self.disk("aa"), "bb")
+        self.d.stop()
+        self.start_daemon()
+        self.assertEqual(self.failure(upid), "interrupted: storaged was stopped while the task ran")
+        self.assertNotIn("stopped", self.d.get(self.d.task(upid) + "/status"))
+
     def test_guest_is_switched_off_midway(self):
         volume = self.disk("aa")
         data = self.read(volume)

@@ -108,6 +108,12 @@ static void task_end(Task *t, const char *exit_status)
         task_news(t);
 }
 
+void task_store_begin_close(TaskStore *s)
+{
+        if (s)
+                s->is_closing = true;
+}
+
 TaskStore *task_store_free(TaskStore *s)
 {
         if (!s)
@@ -304,12 +310,12 @@ void task_on_cancel(Task *t, void (*fn)(void *userdata), void *userdata)
         task_tell_cancel(t);
 }
 
-static const char *exit_status_of(const struct storaged_error *err)
+static const char *exit_status_of(const Task *t, const struct storaged_error *err)
 {
         if (!err)
                 return "OK";
         if (err->code == -ECANCELED)
-                return TASK_STOPPED;
+                return t->store->is_closing && !t->is_stopping ? TASK_INTERRUPTED : TASK_STOPPED;
         return err->text[0] ? err->text : strerror(err->code < 0 ? -err->code : EIO);
 }
 
@@ -320,7 +326,7 @@ void task_finish(Task *t, const struct storaged_error *err)
         if (!t->is_running)
                 return;
         (void) fault_point("task.before-end");
-        task_end(t, exit_status_of(err));
+        task_end(t, exit_status_of(t, err));
         s->n_ok += !err;
         s->n_failed += !!err;
         log_full(err ? LOG_WARNING : LOG_INFO, 0, &(LogContext) { .task = t->upid }, "task ends: %s",
