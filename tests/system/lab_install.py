@@ -176,6 +176,49 @@ class OverMakeInstall(InstallCase):
         self.assertEqual(wrong_blocks(node.execute(self.lab, 1, f"cat {IMAGE}")[1], last), [])
 
 
+@only_soak("boots another node")
+class OneNodeCluster(InstallCase):
+    UP = OverMakeInstall.UP
+
+    def test_clusterfs_comes_and_goes(self):
+        self.steps(self.cluster_of_one, self.upgrade_names_the_tasks, self.purge_and_installation, self.back_to_a_plain_directory)
+
+    def names(self):
+        return {s["storage"] for s in self.data("status")}, {u["userid"] for u in self.data("user list")}
+
+    def cluster_of_one(self):
+        self.sh("apt-get install -y --no-install-recommends ./storaged{,-pvesm,-clusterfs}_*.deb")
+        self.sh("""pvesm user add early@pve; pvesm add dir early --path /srv/early
+                   pvecm create storage --link0 10.77.1.1
+                   pvesm user delete early@pve; pvesm remove early
+                   pvesm user add late@pve; pvesm add dir fast --path /srv/fast --content images
+                   pvesm alloc fast 100 '' 1M""")
+        self.current = {"local", "fast"}, {"root@pam", "late@pve"}
+        self.assertEqual(self.names(), self.current)
+
+    def upgrade_names_the_tasks(self):
+        """The import gets its size, but never its data."""
+        self.sh(r"""printf '\0\0\20\0\0\0\0\0' > /run/size
+                    systemd-run --unit import sh -c 'tail -f /run/size | pvesm import fast:101/vm-101-disk-0.raw raw+size -'""")
+        upid = wait_until(lambda: self.data("task list --source active"), "the import runs", 300, 0.5)[0]["upid"]
+        self.assertRegex(self.sh("dpkg --install storaged_*.deb"), "(?s)the restart interrupts those.*vm-101-disk-0")
+        self.assertIn("interrupted", self.data(f"task status {shlex.quote(upid)}")["exitstatus"])
+
+    def purge_and_installation(self):
+        self.assertIn("stay in /var/lib/storaged/clusterfs", self.sh(blocks("Upgrade and removal")[0]))
+        self.sh("apt-get install -y --no-install-recommends ./storaged{,-pvesm}_*.deb")
+        self.assertIn("install storaged-clusterfs again", self.refused("pvesm status"))
+        self.sh(re.search(r"^  (systemctl .*)", self.sh("apt-get install -y ./storaged-clusterfs_*.deb"), re.M)[1])
+        self.assertEqual(self.volumes("fast"), [VOLUME])
+
+    def back_to_a_plain_directory(self):
+        self.sh(blocks("Without clusterfs")[0])
+        self.refused("mountpoint /etc/pve")
+        self.assertEqual(self.volumes("fast"), [VOLUME])
+        self.assertEqual(self.names(), self.current)
+        self.sh("pvesm add dir plain --path /srv/plain; pvesm doctor")
+
+
 @only_soak("installs Ceph's libraries")
 class BesideProxmox(InstallCase):
     """Debian does not have Proxmox VE. Three stand-ins have the names, relations and files of its packages that ours could collide with."""

@@ -151,7 +151,8 @@ int config_check_known(const Core *c, struct storaged_error *err)
                 return 0;
         return error_set(err, -ETIMEDOUT,
                          "the cluster file system at %s has not answered since storaged started on node '%s', so the "
-                         "storages are not known yet: see systemctl status clusterfs (or pve-cluster)",
+                         "storages are not known yet: see systemctl status clusterfs (or pve-cluster); if its package "
+                         "was removed, install storaged-clusterfs again",
                          c->paths.cluster, c->node);
 }
 
