@@ -15,8 +15,12 @@ $(B)/pvesm.bash-completion: $(B)/pvesm
 $(B)/storagectl.bash-completion: $(B)/pvesm.bash-completion
 	$(Q)sed s/pvesm/storagectl/g $< > $@
 
+$(B)/pvecm.bash-completion: $(B)/pvecm $(B)/pvesm
+	$(Q)$< --dump-completion > $@
+	$(Q)sed -i s/pvesm/pvecm/g $@
+
 .PHONY: cli-docs
-cli-docs: $(B)/pvesm.1 $(B)/pvecm.1 $(B)/pvesm.bash-completion $(B)/storagectl.bash-completion ## manual page and bash completion of pvesm
+cli-docs: $(B)/pvesm.1 $(B)/pvecm.1 $(patsubst %,$(B)/%.bash-completion,pvesm pvecm storagectl) ## manual pages and bash completion
 
 # More specific than the Makefile's rule for tests/unit, so it wins.
 $(B)/tests/unit/cli/%: tests/unit/cli/%.c $(B)/libcli.a $(B)/libstoraged.a

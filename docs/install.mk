@@ -42,6 +42,7 @@ ifeq ($(wildcard $(DESTDIR)$(prefix)/share/perl5/PVE/Storage.pm),)
 	install -m 0644 $(B)/pvecm.1 $(DESTDIR)$(mandir)/man1/pvecm.1
 	install -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/pvesm.1
 	install -D -m 0644 $(B)/pvesm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvesm
+	install -m 0644 $(B)/pvecm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvecm
 endif
 	install -D -m 0644 $(B)/storagectl.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/storagectl
 	$(if $(MAN5),install -D -m 0644 -t $(DESTDIR)$(mandir)/man5 $(MAN5))

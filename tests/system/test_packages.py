@@ -3,6 +3,7 @@
 """What a release consists of: packages, apt repository, tarball, bill of materials. lab_install.py installs the packages."""
 import glob
 import hashlib
+import json
 import os
 import shutil
 import sys
@@ -62,6 +63,11 @@ class Release(unittest.TestCase):
             self.assertIn("storagectl ", r.out + r.err)
             self.assertNotIn("pvesm", r.out + r.err)
 
+    def test_pvecm_has_its_own_completion(self):
+        run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged-pvesm_*.deb"), self.dir)
+        script = '. ./pvecm; . ./pvesm; COMP_WORDS=(pvecm del) COMP_CWORD=1 COMP_LINE="pvecm del" COMP_POINT=9; _pvecm; echo ${COMPREPLY[*]}'
+        self.assertEqual(run("bash", "-c", script, cwd=self.dir / "usr/share/bash-completion/completions").out, "delnode\n")
+
     @needs_web
     def test_package_has_the_web_interface(self):
         run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged_*.deb"), self.dir)
@@ -110,6 +116,9 @@ class Release(unittest.TestCase):
         self.assertIn(hashlib.sha1(run("git", "show", "HEAD:storaged/main.c", cwd=REPO).out.encode()).hexdigest(), entry)
         self.assertEqual(text.count("\nLicenseInfoInFile: GPL-2.0-or-later\n"), text.count("\nFileName: "))
         self.assertIn("LicenseInfoInFile: MIT\n", text.split("FileName: ./web/prebuilt/index.html\n")[1].split("\n\n")[0])
+        locked = json.loads(Path(REPO, "web/package-lock.json").read_text(encoding="utf-8"))["packages"]
+        for name in "react", "scheduler", "@patternfly/react-core":
+            self.assertIn(f"purl pkg:npm/{name.replace('@', '%40')}@{locked['node_modules/' + name]['version']}\n", text)
 
     @needs_clone
     @needs_root()
