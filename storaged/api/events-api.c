@@ -110,8 +110,8 @@ static ssize_t on_read(void *userdata, char *buf, size_t size)
         if (strbuf_error(&s->unsent) < 0)
                 return -ENOMEM;
         if (s->unsent.len == 0) {
-                pages_release(buf,
-                              size); /* the connection's write buffer is nearly half of what an idle stream costs */
+                /* The connection's write buffer is nearly half of what an idle stream costs. */
+                pages_release(buf, size);
                 return s->is_over ? 0 : -EAGAIN;
         }
         if (size > s->unsent.len)
