@@ -27,5 +27,6 @@ sbom: dist ## SPDX bill of materials of that tarball, in build/
 	$(Q)command -v reuse > /dev/null || { echo "make sbom needs the package reuse" >&2; exit 1; }
 	$(Q)set -e; work=$$(mktemp -d); trap 'rm -rf $$work' EXIT; tar -C $$work -xf $(TARBALL); cd $$work/storaged-$(VERSION); \
 	   install -D -m 0644 debian/copyright .reuse/dep5; reuse spdx -o "$(abspath $(SBOM))"
+	$(Q)sed -i '1s/SPDX-2.1/SPDX-2.2/' $(SBOM) # the first version with package URLs
 	$(Q)awk -f dist/bundled-packages.awk $(WEB)/licenses.txt >> $(SBOM)
 	$(Q)echo $(SBOM)
