@@ -208,11 +208,16 @@ class OneNodeCluster(InstallCase):
         self.assertIn("stay in /var/lib/storaged/clusterfs", self.sh(blocks("Upgrade and removal")[0]))
         self.sh("apt-get install -y --no-install-recommends ./storaged{,-pvesm}_*.deb")
         self.assertIn("install storaged-clusterfs again", self.refused("pvesm status"))
-        self.sh(re.search(r"^  (systemctl .*)", self.sh("apt-get install -y ./storaged-clusterfs_*.deb"), re.M)[1])
+        self.sh(re.search(r"^  (systemctl [\w -]+)", self.sh("apt-get install -y ./storaged-clusterfs_*.deb"), re.M)[1])
         self.assertEqual(self.volumes("fast"), [VOLUME])
 
     def back_to_a_plain_directory(self):
-        self.sh(blocks("Without clusterfs")[0])
+        (commands,) = blocks("Without clusterfs")
+        self.sh("systemctl stop clusterfs")
+        self.assertIn("not a mountpoint", self.refused(f"bash -c {shlex.quote(commands)}"))
+        self.sh("systemctl start clusterfs\n" + commands)
+        self.sh("apt-get autoremove -y storaged-clusterfs; rm -r /etc/pve.old /var/lib/storaged/clusterfs.old")
+        self.assertEqual(self.unit("corosync", "ActiveState"), "inactive")
         self.refused("mountpoint /etc/pve")
         self.assertEqual(self.volumes("fast"), [VOLUME])
         self.assertEqual(self.names(), self.current)
