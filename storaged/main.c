@@ -462,8 +462,8 @@ int main(int argc, char **argv)
         log_open("storaged", a.log_level);
         (void) umask(0022);
         /*
-         * Fixed, because the allocator would raise them after the first large block is freed. The megabyte of each
-         * later connection to Corosync would then come from the heap, and stay there.
+         * glibc raises these thresholds when a large block is freed, unless they are set. The 1 MiB buffer of each
+         * later connection to Corosync would then come from the heap and stay resident.
          */
         (void) mallopt(M_MMAP_THRESHOLD, 1 << 20);
         (void) mallopt(M_TRIM_THRESHOLD, 2 << 20);

@@ -65,7 +65,7 @@ struct TaskStore {
         VEC(Task *) tasks; /* by start time, the oldest first */
         TAILQ_HEAD(, TaskWait) waits;
         uint64_t n_ok, n_failed;
-        bool is_closing; /* storaged ends */
+        bool is_closing; /* storaged is shutting down */
         void (*on_news)(void *userdata, const char *upid);
         void *userdata;
 };

@@ -21,7 +21,7 @@ typedef struct TaskStore TaskStore;
 #define TASK_KEEP 1000 /* how many finished tasks are kept */
 
 int task_store_new(TaskStore **ret, const Paths *paths, const char *node, sd_event *event, struct storaged_error *err);
-/* storaged ends: from now on a cancelled task counts as interrupted, unless a user had stopped it. */
+/* Call at shutdown: from now on a cancelled task counts as interrupted, unless a user had stopped it. */
 void task_store_begin_close(TaskStore *s);
 /* Closes running tasks as interrupted. Calls everyone who waits; they may still ask for the status. */
 TaskStore *task_store_free(TaskStore *s);

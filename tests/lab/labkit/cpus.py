@@ -22,7 +22,7 @@ def _pinned_nodes():
 
 
 def choose(n):
-    """The processor with the fewest nodes. Nodes of one number avoid each other, since node 1 does most of a test's work."""
+    """The processor with the fewest nodes. On a tie, avoid another lab's node with the same number: node 1 is usually the busiest."""
     nodes = list(_pinned_nodes())
 
     def load(cpu):
