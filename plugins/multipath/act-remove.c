@@ -505,23 +505,29 @@ static size_t parse_places(const char *text, int sys, ScanWrite *ret)
         return n;
 }
 
-int act_prove(Act *a)
+/* If the map had lost all its paths, nobody knows where the LUN was, so all hosts are scanned. */
+static int scan_places(Act *a)
 {
+        const char *places = storaged_config_get(a->args, "places");
         AUTO(closep) int sys = act_open_sys(a->host);
         AUTO(freep) ScanWrite *writes = calloc(HCTLS_MAX, sizeof(*writes));
+
+        if (!writes)
+                return -ENOMEM;
+        return places ? act_scan_write(a, writes, parse_places(places, sys, writes)) : act_scan_hosts(a);
+}
+
+int act_prove(Act *a)
+{
         AUTO_JSON *all = NULL;
         json_object *lun = NULL, *paths = NULL, *failed = NULL, *seen = json_object_new_array();
         const char *wwid = NULL;
-        size_t n;
         int r = act_wwid(a, &wwid);
 
         json_add_new(a->reply, "seen", seen);
-        if (r >= 0 && !writes)
-                r = -ENOMEM;
         if (r < 0)
                 return r;
-        n = parse_places(storaged_config_get(a->args, "places"), sys, writes);
-        r = act_scan_write(a, writes, n);
+        r = scan_places(a);
         failed = json_get(a->reply, "failed");
         if (r >= 0 && json_object_array_length(failed) > 0)
                 r = error_set(a->err, -EAGAIN, "node %s can't check whether LUN %s is gone: %s", a->host->node, wwid,

@@ -17,6 +17,7 @@
 
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
+#include "multipath/empty-maps.h"
 #include "multipath/scsi.h"
 #include "multipath/sysfs.h"
 #include "multipath/work.h"
@@ -246,6 +247,19 @@ static int find_places(Act *a, int sys, ScanList *list)
         return 0;
 }
 
+int act_scan_hosts(Act *a)
+{
+        AUTO(closep) int sys = act_open_sys(a->host);
+        ScanList list = { 0 };
+        int r = find_places(a, sys, &list);
+
+        if (r >= 0)
+                r = act_scan_write(a, list.items, list.n);
+        json_add_int(a->reply, "scans", (int64_t) list.n);
+        free(list.items);
+        return r;
+}
+
 /*
  * Reports progress after each stage, because the daemon gives up after half a minute without any. Each stage is shorter
  * than that, but if a host hangs, all of them together are not.
@@ -304,8 +318,9 @@ static size_t list_paths(json_object *luns, Asked *asked, LiveDisk *disks)
         return n;
 }
 
-/* Asks all paths of the SAN for their identity at once. */
-static int find_reused(Act *a, json_object *luns)
+/* Asks all paths of the SAN for their identity at once. For each path that it replaces, adds the old WWID to `wwids`.
+ */
+static int find_reused(Act *a, json_object *luns, json_object *wwids)
 {
         size_t n = list_paths(luns, NULL, NULL);
         AUTO(freep) Asked *asked = calloc(n ? n : 1, sizeof(*asked));
@@ -320,12 +335,14 @@ static int find_reused(Act *a, json_object *luns)
         (void) list_paths(luns, asked, disks);
         scsi_ask(disks, n);
         for (size_t i = 0; r >= 0 && i < n; i++) {
-                const char *hctl = act_text(asked[i].path, "hctl");
+                const char *hctl = act_text(asked[i].path, "hctl"), *wwid = act_text(asked[i].lun, "wwid");
 
-                if (disks[i].result == -ENODEV)
+                if (disks[i].result == -ENODEV) {
                         json_push(gone, json_object_new_string(hctl));
-                else if (scsi_is_other(&disks[i], act_text(asked[i].lun, "wwid")))
+                } else if (scsi_is_other(&disks[i], wwid)) {
+                        json_push(wwids, json_object_new_string(wwid));
                         r = stage_done(a, replace_path(a, disks[i].dev, hctl, replaced));
+                }
         }
         return r;
 }
@@ -379,25 +396,19 @@ static json_object *difference(json_object *a, json_object *b)
 
 int act_scan(Act *a)
 {
-        AUTO_JSON *before = NULL, *after = NULL;
+        AUTO_JSON *before = NULL, *after = NULL, *reassigned = json_object_new_array();
         json_object *old = NULL, *new = NULL;
-        AUTO(closep) int sys = act_open_sys(a->host);
-        ScanList list = { 0 };
         int r = act_collect(a, NULL, false, &before);
 
         if (r >= 0)
-                r = find_places(a, sys, &list);
-        if (r >= 0)
-                r = stage_done(a, act_scan_write(a, list.items, list.n));
-        json_add_int(a->reply, "scans", (int64_t) list.n);
-        free(list.items);
+                r = stage_done(a, act_scan_hosts(a));
         old = json_get(before, "luns");
         if (r >= 0 && old)
-                r = stage_done(a, find_reused(a, old));
+                r = stage_done(a, find_reused(a, old, reassigned));
         if (r >= 0)
                 r = stage_done(a, act_settle(a));
         if (r >= 0)
-                r = act_collect(a, NULL, false, &after);
+                r = empty_maps_remove(a, reassigned, &after);
         if (r < 0)
                 return r;
         new = json_get(after, "luns");

@@ -15,6 +15,7 @@ from labcase import LabCase, only_soak
 from labkit import cluster, net, node, san
 
 NODES = (1, 2)
+UNTIL_EMPTY = "until dmsetup deps {wwid} | grep -q '^0 dep'; do sleep 0.1; done"  # multipathd has failed to remove the map with its last path
 
 # Over the Unix socket, in the node: what the API says, and how long it took.
 ASK = r"""
@@ -421,9 +422,24 @@ while usable() != 4:
         for n in NODES:
             self.assertNotIn(wwid, self.must(n, "multipathd show maps; dmsetup ls"))
 
+    def test_removal_of_a_map_without_paths_scans_all_hosts(self):
+        """Fibre Channel deletes a path after dev_loss_tmo. A map that is open then stays, and no longer says where its LUN was."""
+        number, wwid = self.new_lun()
+        for n in NODES:
+            self.must(n, f"exec 3< {san.device(number)}; for d in /sys/class/scsi_device/*:{number}; do echo 1 > $d/device/delete; done; "
+                         + UNTIL_EMPTY.format(wwid=wwid))
+        self.assertEqual({n["n_paths"] for n in self.row(wwid, "--fresh")["nodes"].values()}, {0})
+        status, said = self.on(1, f"pvesm lun remove {wwid} 2>&1", timeout=180)
+        self.assertNotEqual(status, 0)
+        self.assertRegex(said, r"the array still shows LUN \S+ to n1, n2")
+        self.fault("lun-remove", number)
+        self.assertIn("gone from all nodes", self.must(1, f"pvesm lun remove {wwid}"))
+        self.assertEqual(self.held(), [])
+
     def test_killed_before_each_step_removal_resumes(self):
         """kill -9 of the daemon before each step of one removal: the next one goes on from the journal by itself."""
         number, wwid = self.new_lun()
+        self.addCleanup(lambda: self.on(1, "pgrep -x storaged")[0] == 0 or self.restart(1))  # so that a failure spares the later tests
         self.restart(1, "lun.remove.checked=kill")
         self.assertNotEqual(self.on(1, f"pvesm lun remove {wwid} 2>&1", timeout=120)[0], 0)
         self.assertEqual(self.held(), [])  # nothing had begun
@@ -475,6 +491,25 @@ while usable() != 4:
         row = self.row(san.wwid(other))
         self.assertEqual((row["state"], row["size"]), ("ok", 96 << 20))
         self.assertEqual({n["n_active"] for n in row["nodes"].values()}, {4})
+        self.fault("lun-remove", number)
+        self.must(1, f"pvesm lun remove {san.wwid(other)}", timeout=180)
+
+    def test_the_old_map_of_a_reused_number_goes_once_it_is_closed(self):
+        """On node 1 it is open just when it loses its last path, as by udev. On node 2 it is in use."""
+        number, wwid = self.new_lun()
+        other = number + 500
+        self.must(1, f'setsid sh -c "{UNTIL_EMPTY.format(wwid=wwid)}" 3< {san.device(number)} > /dev/null 2>&1 &')
+        self.must(2, f"dmsetup create user --table '0 1000 linear {san.device(number)} 0'")
+        self.addCleanup(self.on, 2, "dmsetup remove user")
+        self.fault("lun-renumber", number, other, 96)
+        said = self.must(1, "pvesm lun scan")
+        self.assertIn(f"n1: disappeared: LUN {wwid}", said)
+        self.assertIn(f"n2: a map without paths remains; when nothing uses it, run pvesm lun remove {wwid}", said)
+        self.assertEqual(list(self.row(wwid)["nodes"]), ["n2"])
+        self.must(2, "dmsetup remove --retry user")
+        self.assertIn("gone from all nodes", self.must(1, f"pvesm lun remove {wwid}", timeout=180))
+        self.assertIsNone(self.row(wwid, "--fresh"))
+        self.assertEqual(self.row(san.wwid(other))["state"], "ok")
         self.fault("lun-remove", number)
         self.must(1, f"pvesm lun remove {san.wwid(other)}", timeout=180)
 

@@ -246,7 +246,6 @@ static int add_all_places(const LunJob *l, StrBuf *b)
 {
         json_object *places = json_get(l->journal, "places");
 
-        strbuf_adds(b, "");
         if (json_object_is_type(places, json_type_object)) {
                 json_object_object_foreach (places, node, list) {
                         (void) node;
@@ -271,7 +270,8 @@ static int do_step(Job *j, LunJob *l, enum step step, Answers *ret, struct stora
         if (step == PROVE) {
                 if (add_all_places(l, &places) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-                a.args[2] = (struct storaged_pair) { "places", places.data };
+                /* A map without paths has no places, and a parameter must not be empty. */
+                a.args[2] = (struct storaged_pair) { "places", places.len > 0 ? places.data : NULL };
         }
         for (unsigned n = 1;; n++) {
                 const NodeAnswer *failed;

@@ -31,6 +31,7 @@ static const char *refuses; /* this action always fails on n2 */
 static const char *dies_at; /* n2 dies at this action */
 static bool is_noticed;     /* by the cluster at once; else during the next pause */
 static bool is_quorate;
+static bool has_no_paths;  /* the maps have lost them all */
 static const char *broken; /* the rule that the job has broken */
 
 #define RULE(x) (broken = broken || (x) ? broken : #x)
@@ -53,7 +54,8 @@ static char *perform(unsigned n, const char *request)
                 RULE(!nodes[1].has_map && !nodes[2].has_map);
                 node->has_disks = false;
         } else if (str_skip(action, "lun-prove")) {
-                RULE(strstr(request, "places=1:0:0:5,2:0:0:5") || strstr(request, "places=2:0:0:5,1:0:0:5"));
+                RULE(has_no_paths || strstr(request, "places=1:0:0:5,2:0:0:5") ||
+                     strstr(request, "places=2:0:0:5,1:0:0:5"));
                 node->has_disks = is_mapped;
                 (void) str_printf(&text, "{\"seen\":[%s]}", is_mapped ? "\"1:0:0:5\"" : "");
         } else if (str_skip(action, "lun-unblock")) {
@@ -74,14 +76,16 @@ static char *perform(unsigned n, const char *request)
 static char *inventory(unsigned n)
 {
         const Node *node = &nodes[n];
-        char *text = NULL;
+        char *text = NULL, path[32] = "";
 
+        if (!has_no_paths)
+                (void) snprintf(path, sizeof(path), "{\"hctl\":\"%u:0:0:5\"}", n);
         (void) str_printf(&text,
                           "{\"multipathd\":{\"running\":1,\"kernel\":1},\"luns\":[{\"wwid\":\"%s\",\"size\":%u,"
                           "\"transport\":\"fc\",\"state\":\"ok\",\"n_paths\":1,\"n_active\":%d%s,"
-                          "\"device\":\"/dev/" WWID "\",\"paths\":[{\"hctl\":\"%u:0:0:5\"}]%s}]}",
+                          "\"device\":\"/dev/" WWID "\",\"paths\":[%s]%s}]}",
                           node->has_disks ? WWID : "3600other", node->map_size, is_mapped,
-                          node->has_map ? ",\"dm\":\"dm-1\"" : "", n, node->extra ? node->extra : "");
+                          node->has_map ? ",\"dm\":\"dm-1\"" : "", path, node->extra ? node->extra : "");
         return text;
 }
 
@@ -139,7 +143,7 @@ static void new_cluster(void)
         for (unsigned i = 1; i < 3; i++)
                 nodes[i] = (Node) { .has_map = true, .has_disks = true, .size = 2048, .map_size = 1024 };
         is_mapped = is_quorate = true;
-        is_noticed = false;
+        is_noticed = has_no_paths = false;
         pv_size = 1024;
         refuses = dies_at = broken = NULL;
         n_requests = fail_at = 0;
@@ -244,6 +248,16 @@ static void remove_already_unmapped(void **state)
         assert_string_equal(run(lun_remove), "OK");
         assert_string_equal(play->calls.data, LOOK TAKEN PROVE UNBLOCK("1"));
         assert_string_equal(result("step"), "gone");
+}
+
+static void remove_an_empty_map(void **state)
+{
+        (void) state;
+        is_mapped = false;
+        has_no_paths = true;
+        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(play->calls.data, LOOK TAKEN BOTH("lun-prove") UNBLOCK("1"));
+        assert_string_equal(journal_step(), "");
 }
 
 static void remove_still_mapped(void **state)
@@ -542,6 +556,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(remove_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_already_unmapped, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(remove_an_empty_map, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_still_mapped, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_refused_by_checks, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_forced_or_without_paths, setup, nodes_teardown),

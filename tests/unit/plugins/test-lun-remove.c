@@ -52,6 +52,11 @@ int act_scan_write(Act *a, ScanWrite *writes, size_t n)
         return 0;
 }
 
+int act_scan_hosts(Act *a)
+{
+        return act_scan_write(a, NULL, 0);
+}
+
 int act_open_sys(const struct storaged_host *host)
 {
         (void) host;

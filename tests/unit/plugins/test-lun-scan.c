@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "multipath/act-scan.c"
+#include "multipath/empty-maps.c"
 #include "multipath/sysfs.c"
 #include "multipath/vpd.c"
 
@@ -45,6 +46,12 @@ int daemon_settle(unsigned timeout_ms, struct storaged_error *err)
         (void) timeout_ms;
         (void) err;
         return -EIO;
+}
+
+int daemon_tell(const char *command, unsigned timeout_ms, struct storaged_error *err)
+{
+        (void) command;
+        return daemon_settle(timeout_ms, err);
 }
 
 static const char *names_now, *names_before;
@@ -274,14 +281,15 @@ static void only_a_changed_disk_is_replaced(void **state)
         (void) state;
         for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
                 struct storaged_error err = STORAGED_ERROR_INIT;
-                AUTO_JSON *reply = json_object_new_object();
+                AUTO_JSON *reply = json_object_new_object(), *wwids = json_object_new_array();
                 AUTO_JSON *luns = json_tokener_parse("[{\"wwid\":\"0QEMU_QEMU_HARDDISK_1\",\"dm\":\"dm-0\","
                                                      "\"paths\":[{\"dev\":\"sda\",\"hctl\":\"2:0:0:1\"}]}]");
 
                 names_now = table[i].now;
                 names_before = table[i].before;
                 deleted[0] = '\0';
-                (void) find_reused(&(Act) { .host = &host, .reply = reply, .err = &err }, luns);
+                (void) find_reused(&(Act) { .host = &host, .reply = reply, .err = &err }, luns, wwids);
+                assert_int_equal(json_object_array_length(wwids), table[i].is_deleted);
                 assert_string_equal(deleted,
                                     table[i].is_deleted ? "/sys/class/scsi_device/2:0:0:1/device/delete <- 1" : "");
         }

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * multipathd removes a map when its last path is deleted, but tries only once. If the map is open at that moment, it
+ * stays for good, and udev opens it after every change of its paths. So we try again when it is closed. Queueing is
+ * left as it is: a guest that has the map open can continue if the array maps the LUN again.
+ */
+#include "multipath/empty-maps.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "multipath/daemon.h"
+#include "multipath/work.h"
+
+#define CLOSE_WAIT_MS 15000
+#define ASK_MS 4000
+#define POLL_USEC 250000
+
+static size_t length_of(json_object *lun, const char *key)
+{
+        json_object *list = json_get(lun, key);
+
+        return list ? json_object_array_length(list) : 0;
+}
+
+static bool is_empty_map(json_object *lun, json_object *wwids)
+{
+        if (!*act_text(lun, "dm") || length_of(lun, "paths") > 0)
+                return false;
+        for (size_t i = 0; i < json_object_array_length(wwids); i++)
+                if (strcmp(json_object_get_string(json_object_array_get_idx(wwids, i)), act_text(lun, "wwid")) == 0)
+                        return true;
+        return false;
+}
+
+/* False if waiting is pointless. */
+static bool try_to_remove(json_object *lun)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        char command[320];
+        int r;
+
+        if (length_of(lun, "holders") > 0 || length_of(lun, "mounts") > 0)
+                return false;
+        if (json_get_int(lun, "n_open", 0) > 0)
+                return true;
+        (void) snprintf(command, sizeof(command), "del map %.255s", act_text(lun, "name"));
+        r = daemon_tell(command, ASK_MS, &why);
+        return r != -ENOPKG && r != -ECONNREFUSED;
+}
+
+int empty_maps_remove(Act *a, json_object *wwids, json_object **ret)
+{
+        uint64_t end = work_now_ms() + CLOSE_WAIT_MS;
+
+        for (;;) {
+                AUTO_JSON *all = NULL, *kept = json_object_new_array();
+                bool is_pending = false;
+                json_object *luns;
+                int r = act_collect(a, NULL, false, &all);
+
+                if (r < 0)
+                        return r;
+                luns = json_get(all, "luns");
+                for (size_t i = 0; i < json_object_array_length(luns); i++) {
+                        json_object *lun = json_object_array_get_idx(luns, i);
+
+                        if (!is_empty_map(lun, wwids))
+                                continue;
+                        json_push(kept, json_object_new_string(act_text(lun, "wwid")));
+                        if (work_now_ms() < end && try_to_remove(lun))
+                                is_pending = true;
+                }
+                if (!is_pending) {
+                        json_add_new(a->reply, "kept", TAKE(kept));
+                        *ret = TAKE(all);
+                        return 0;
+                }
+                if (a->host->progress(a->host->handle, 0, 0) != 0)
+                        return error_set(a->err, -ECANCELED, "stopped");
+                (void) usleep(POLL_USEC);
+        }
+}

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* After a scan, a map that it left without paths is removed as soon as it is closed, and no other map is. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "multipath/empty-maps.c"
+
+#define MAP(wwid, more) "{\"wwid\":\"" wwid "\",\"dm\":\"dm-1\",\"name\":\"ibm\"," more "}"
+#define CLOSED MAP("3600a", "\"n_open\":0,\"paths\":[]")
+#define OPEN MAP("3600a", "\"n_open\":1,\"paths\":[]")
+
+/* --- a node with one map; each look at it takes six seconds */
+
+static const char *const *looks; /* what the map is like at each look; the last one stays */
+static unsigned n_looks, n_told;
+static int answer; /* of multipathd */
+
+int act_collect(Act *a, const char *changed, bool with_content, json_object **ret)
+{
+        char text[512];
+
+        (void) a;
+        (void) changed;
+        (void) with_content;
+        (void) snprintf(text, sizeof(text), "{\"luns\":[%s]}", n_told > 0 && answer == 0 ? "" : *looks);
+        looks += looks[1] != NULL;
+        n_looks++;
+        *ret = json_tokener_parse(text);
+        assert_non_null(*ret);
+        return 0;
+}
+
+int daemon_tell(const char *command, unsigned timeout_ms, struct storaged_error *err)
+{
+        (void) timeout_ms;
+        (void) err;
+        assert_string_equal(command, "del map ibm");
+        n_told++;
+        return answer;
+}
+
+uint64_t work_now_ms(void)
+{
+        return (uint64_t) n_looks * 6000;
+}
+
+static int progress(void *handle, uint64_t done, uint64_t total)
+{
+        (void) handle;
+        (void) done;
+        (void) total;
+        return 0;
+}
+
+/* --- tests */
+
+static void only_an_unused_empty_map_is_removed(void **state)
+{
+        static const struct {
+                const char *looks[3];
+                int answer;
+                unsigned n_looks, n_told;
+                size_t n_kept, n_left;
+        } table[] = {
+                { { CLOSED }, 0, 2, 1, 0, 0 },
+                { { OPEN, CLOSED }, 0, 3, 1, 0, 0 },
+                { { OPEN }, 0, 3, 0, 1, 1 },
+                { { CLOSED }, -EBUSY, 3, 2, 1, 1 },
+                /* nothing to wait for */
+                { { CLOSED }, -ECONNREFUSED, 1, 1, 1, 1 },
+                { { MAP("3600a", "\"n_open\":1,\"holders\":[\"vg-lv\"]") }, 0, 1, 0, 1, 1 },
+                { { MAP("3600a", "\"n_open\":1,\"mounts\":[\"/srv\"]") }, 0, 1, 0, 1, 1 },
+                /* it still has a path; it lost its paths in another way */
+                { { MAP("3600a", "\"n_open\":0,\"paths\":[{\"dev\":\"sda\"}]") }, 0, 1, 0, 0, 1 },
+                { { MAP("3600b", "\"n_open\":0,\"paths\":[]") }, 0, 1, 0, 0, 1 },
+        };
+        const struct storaged_host host = { .size = sizeof(host), .progress = progress };
+        AUTO_JSON *wwids = json_tokener_parse("[\"3600a\",\"3600a\"]");
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+                struct storaged_error err = STORAGED_ERROR_INIT;
+                AUTO_JSON *reply = json_object_new_object(), *after = NULL;
+
+                looks = table[i].looks;
+                answer = table[i].answer;
+                n_looks = n_told = 0;
+                assert_int_equal(
+                        empty_maps_remove(&(Act) { .host = &host, .reply = reply, .err = &err }, wwids, &after), 0);
+                assert_int_equal(n_looks, table[i].n_looks);
+                assert_int_equal(n_told, table[i].n_told);
+                assert_int_equal(length_of(reply, "kept"), table[i].n_kept);
+                assert_int_equal(length_of(after, "luns"), table[i].n_left);
+        }
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(only_an_unused_empty_map_is_removed),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
