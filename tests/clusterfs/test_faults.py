@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from cluster import is_errno, run, wait_until
 from clustercase import SCALE, ClusterCase, Writer, get, members, put, scaled
-from harness import main, slow
+from harness import is_stopped, main, slow
 
 WRITER, VICTIM, HELPER = 1, 0, 2  # the victim has the lowest id: it answers for all where one has to
 BY_JOINING = ("state", "index", "data")  # types that who comes in gets
@@ -65,8 +65,7 @@ class Faults(ClusterCase):
                 os.utime(writer.path("priv/lock/asked"), (0, 0))
 
     def is_stopped(self, node):
-        with open(f"/proc/{node.clusterfs.pid}/stat") as f:
-            return f.read().rpartition(")")[2].split()[0] == "T"
+        return is_stopped(node.clusterfs.pid)
 
     def strike(self, kind, action):
         victim = self.c[VICTIM]

@@ -8,16 +8,11 @@ import signal
 import sys
 import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import main, tree, wait_until
+from harness import is_stopped, main, tree, wait_until
 from nodes import VOLUME, Nodes
 
 LIFE = 2
 NAME = VOLUME.split(":")[1]
-
-
-def is_stopped(pid):
-    with open(f"/proc/{pid}/stat", encoding="ascii") as f:
-        return f.read().rsplit(")", 1)[1].split()[0] == "T"
 
 
 class Stalled(Nodes):

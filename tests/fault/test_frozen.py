@@ -11,9 +11,8 @@ import sys
 import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from harness import main, wait_until
+from harness import is_stopped, main, wait_until
 from nodes import Nodes
-from test_fencing import is_stopped
 from test_migrate import Kill, named_steps
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # `make soak` has 1

@@ -15,7 +15,7 @@ import struct
 import sys
 import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import FAST, DaemonTest, MiB, REPO, main, qemu_write, run, start_time, wait_until
+from harness import FAST, DaemonTest, MiB, REPO, is_stopped, main, qemu_write, run, start_time, wait_until
 
 
 def named_steps():
@@ -193,7 +193,7 @@ class Kill(DaemonTest):
             frozen = []
 
             def frozen_or_done():
-                frozen[:] = [p for p in [d.pid, *d.workers()] if self.is_frozen(p)]
+                frozen[:] = [p for p in [d.pid, *d.workers()] if is_stopped(p)]
                 return frozen or not asker.is_alive()
             wait_until(frozen_or_done, f"{op} at {step}: passed or done")
             workers = [(p, start_time(p)) for p in d.workers()]
@@ -219,14 +219,6 @@ class Kill(DaemonTest):
             return "well"
         except (OSError, http.client.HTTPException):
             return "died"
-
-    @staticmethod
-    def is_frozen(pid):
-        try:
-            with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as f:
-                return f.read().rpartition(")")[2].split()[0] == "T"
-        except OSError:
-            return False
 
     def check_after(self, op, step):
         """What must hold after any death: the operation happened or did not; nothing in between; nothing else changed."""

@@ -18,7 +18,7 @@ import time
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from harness import REPO, main, wait_until
+from harness import REPO, is_stopped, main, wait_until
 from yardstick import Yardstick
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # `make soak` has 1
@@ -32,11 +32,6 @@ def named_kinds():
     with open(f"{REPO}/storaged/cluster/message.c", encoding="utf-8") as f:
         table = f.read().split("kinds[] = {")[1].split("};")[0]
     return sorted(re.findall(r'"(\w+)" \}', table)) + ["ping"]
-
-
-def is_stopped(pid):
-    with open(f"/proc/{pid}/stat", encoding="ascii") as f:
-        return f.read().rsplit(")", 1)[1].split()[0] == "T"
 
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
@@ -113,10 +108,7 @@ class Messages(ClusterTest):
         return t, answers
 
     def is_struck(self, victim):
-        try:
-            return not victim.d.is_running() or is_stopped(victim.d.pid)
-        except FileNotFoundError:  # just now
-            return True
+        return not victim.d.is_running() or is_stopped(victim.d.pid)
 
     # --- what holds
     def nobody_else_waits(self, others):

@@ -2,14 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A separation is interrupted before and after each step of its journal; then it is continued, or aborted."""
 import os
-import pathlib
 import sys
 import unittest
 import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import clusterfs_is_possible
-from harness import main, needs_program, wait_until
+from harness import is_stopped, main, needs_program, wait_until
 from labcase import only_soak
 from separating import PATIENCE, PHASES, SeparateTest
 
@@ -55,8 +54,7 @@ class Crashes(SeparateTest):
                            {"Content-Type": "application/x-www-form-urlencoded"})
 
     def crash(self, n, point):
-        stat = pathlib.Path(f"/proc/{n.d.pid}/stat")
-        wait_until(lambda: stat.read_text().rpartition(")")[2].split()[0] == "T", f"{n.name} reaches {point}", PATIENCE)
+        wait_until(lambda: is_stopped(n.d.pid), f"{n.name} reaches {point}", PATIENCE)
         n.power_off() if self.cuts_power else n.d.kill()
         self.count += 1
 

@@ -102,14 +102,24 @@ def tree(top):
     return found
 
 
-def start_time(pid):
-    """With the pid the identity of a process; None once it is gone or a zombie."""
+def process_fields(pid):
+    """The fields of /proc/PID/stat from the state on; None once the process is gone, which may happen between open and read."""
     try:
         with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as f:
-            fields = f.read().rpartition(")")[2].split()
+            return f.read().rpartition(")")[2].split()
     except OSError:
         return None
-    return None if fields[0] in "ZX" else int(fields[19])
+
+
+def start_time(pid):
+    """With the pid the identity of a process; None once it is gone or a zombie."""
+    fields = process_fields(pid)
+    return int(fields[19]) if fields and fields[0] not in "ZX" else None
+
+
+def is_stopped(pid):
+    fields = process_fields(pid)
+    return bool(fields) and fields[0] == "T"
 
 
 def children_of(pid):

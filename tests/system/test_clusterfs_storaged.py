@@ -13,7 +13,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import Witness, timed
 from clusterfs import ClusterfsTest, FsNode, clusterfs_is_possible
-from harness import IS_ASAN, main, run, trace_idle, wait_until
+from harness import IS_ASAN, is_stopped, main, run, trace_idle, wait_until
 
 MEASURES = 6  # windows of silence that are tried for: what joining nodes tell each other comes to an end
 SOON = 10.0  # a second is promised, on a machine without other work; what it took is told
@@ -176,19 +176,15 @@ class OnClusterfs(Stories):
         wait_until(lambda: n3.d.request("PUT", "/storage/pool", {"content": "images,iso"}).status == 200, "n3 can change things again", 60, 0.2)
         wait_until(lambda: n1.d.get("/storage/pool")["content"].replace(" ", "") in ("images,iso", "iso,images"), "n1 sees it", SOON)
 
-    def is_stopped(self, pid):
-        with open(f"/proc/{pid}/stat", encoding="utf-8") as f:
-            return f.read().rsplit(")", 1)[1].split()[0] == "T"
-
     def frozen_before_the_write(self, node, method, path, params):
         """The daemon stops itself between the lock and the write; when it goes on, clusterfs stands still. What the call got, and
         the seconds that others took meanwhile."""
         yard = self.yard()
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             call = pool.submit(lambda: timed(lambda: node.d.request(method, path, params)))
-            wait_until(lambda: self.is_stopped(node.d.pid), "storaged has the lock and is about to write", 60, 0.01)
+            wait_until(lambda: is_stopped(node.d.pid), "storaged has the lock and is about to write", 60, 0.01)
             node.fs.send_signal(signal.SIGSTOP)
-            wait_until(lambda: self.is_stopped(node.fs.pid), "clusterfs stands still", 30, 0.01)
+            wait_until(lambda: is_stopped(node.fs.pid), "clusterfs stands still", 30, 0.01)
             os.kill(node.d.pid, signal.SIGCONT)
             seconds = []
             while not call.done() or len(seconds) < 40:
@@ -245,7 +241,7 @@ class OnClusterfs(Stories):
         wait_until(lambda: node.quorate() and self.has(node, "pool"), f"{node.name} is back", 60)
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             answer = pool.submit(call)
-            wait_until(lambda: self.is_stopped(node.d.pid), "storaged is about to replace the file", 60, 0.01)
+            wait_until(lambda: is_stopped(node.d.pid), "storaged is about to replace the file", 60, 0.01)
             wait_until(lambda: os.path.isdir(os.path.join(other.pve, "priv/lock", lock)), "its lock is seen", 30, 0.01)
             os.rmdir(os.path.join(other.pve, "priv/lock", lock))
             self.assertEqual(meanwhile().status, 200)
@@ -280,7 +276,7 @@ class OnClusterfs(Stories):
         if SCALE >= 1:
             reading.append(("GET", f"/nodes/{node.name}/doctor", None))
         node.fs.send_signal(signal.SIGSTOP)
-        wait_until(lambda: self.is_stopped(node.fs.pid), "clusterfs stands still", 30, 0.01)
+        wait_until(lambda: is_stopped(node.fs.pid), "clusterfs stands still", 30, 0.01)
         yard, seconds, begun = self.yard(), [], time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(len(reading)) as pool:
             calls = [pool.submit(lambda words=words: timed(lambda: node.d.request(*words))) for words in reading]

@@ -14,7 +14,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
 from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import DaemonTest, KiB, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
+from harness import DaemonTest, KiB, is_stopped, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
 from labcase import only_soak
 from qemuguest import QemuGuest, counts, damage, write_conf
 
@@ -268,9 +268,8 @@ class ThreeNodes(ClusterfsTest):
         wait_known(self.nodes, "two")
 
     def cut_off(self, victim):
-        stat = pathlib.Path(f"/proc/{victim.d.pid}/stat")
         self.addCleanup(victim.d.process.send_signal, signal.SIGCONT)
-        wait_until(lambda: stat.read_text().rpartition(")")[2].split()[0] == "T", f"{victim.name} is in the middle of a move", PATIENCE, 0.05)
+        wait_until(lambda: is_stopped(victim.d.pid), f"{victim.name} is in the middle of a move", PATIENCE, 0.05)
         victim.stop_network()
         wait_until(lambda: victim.name not in self.nodes[1].online(), "the others notice", PATIENCE, 0.1)
         victim.d.process.send_signal(signal.SIGCONT)
