@@ -28,5 +28,6 @@ sbom: dist ## SPDX bill of materials of that tarball, in build/
 	$(Q)set -e; work=$$(mktemp -d); trap 'rm -rf $$work' EXIT; tar -C $$work -xf $(TARBALL); cd $$work/storaged-$(VERSION); \
 	   install -D -m 0644 debian/copyright .reuse/dep5; reuse spdx -o "$(abspath $(SBOM))"
 	$(Q)sed -i '1s/SPDX-2.1/SPDX-2.2/' $(SBOM) # the first version with package URLs
+	$(Q)sed -i '/^Relationship: /s/ describes / DESCRIBES /' $(SBOM) # Debian 12's reuse writes lower case, which SPDX parsers reject
 	$(Q)awk -f dist/bundled-packages.awk $(WEB)/licenses.txt >> $(SBOM)
 	$(Q)echo $(SBOM)

@@ -117,6 +117,7 @@ class Release(unittest.TestCase):
         self.assertEqual(text.count("\nLicenseInfoInFile: GPL-2.0-or-later\n"), text.count("\nFileName: "))
         self.assertIn("LicenseInfoInFile: MIT\n", text.split("FileName: ./web/prebuilt/index.html\n")[1].split("\n\n")[0])
         self.assertEqual(text.splitlines()[0], "SPDXVersion: SPDX-2.2")
+        self.assertEqual({line.split()[2] for line in text.splitlines() if line.startswith("Relationship: ")}, {"DESCRIBES"})
         locked = json.loads(Path(REPO, "web/package-lock.json").read_text(encoding="utf-8"))["packages"]
         for name in "react", "scheduler", "@patternfly/react-core":
             self.assertIn(f"purl pkg:npm/{name.replace('@', '%40')}@{locked['node_modules/' + name]['version']}\n", text)
