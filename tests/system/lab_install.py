@@ -138,12 +138,12 @@ class OneNode(InstallCase):
 
     def removal(self):
         config = self.sh("cat /etc/pve/storage.cfg")
-        self.sh(blocks("Upgrade and removal")[0])
+        self.sh("test -s /var/lib/storaged/history/fast\n" + blocks("Upgrade and removal")[0])
         self.refused("pgrep storaged")
         self.assertEqual(self.sh("systemctl list-units --no-legend 'storaged*'"), "")
         self.assertEqual(self.sh("find /etc/systemd /usr/sbin /usr/lib /var/lib/systemd -maxdepth 4 -name '*storaged*' -o -name pvesm"), "")
         self.assertEqual(self.sh("cat /etc/pve/storage.cfg"), config)
-        self.sh("cd /var/lib/storaged; test ! -e tasks; test -f late/images/103/vm-103-disk-0.raw")
+        self.sh("cd /var/lib/storaged; test ! -e tasks; test ! -e history; test -f late/images/103/vm-103-disk-0.raw")
         self.assertEqual(self.sh(f"head -c 12 {IMAGE}"), "before,after")
 
 
@@ -197,12 +197,14 @@ class OneNodeCluster(InstallCase):
         self.assertEqual(self.names(), self.current)
 
     def upgrade_names_the_tasks(self):
-        """The import gets its size, but never its data."""
-        self.sh(r"""printf '\0\0\20\0\0\0\0\0' > /run/size
-                    systemd-run --unit import sh -c 'tail -f /run/size | pvesm import fast:101/vm-101-disk-0.raw raw+size -'""")
-        upid = wait_until(lambda: self.data("task list --source active"), "the import runs", 300, 0.5)[0]["upid"]
-        self.assertRegex(self.sh("dpkg --install storaged_*.deb"), "(?s)the restart interrupts those.*vm-101-disk-0")
-        self.assertIn("interrupted", self.data(f"task status {shlex.quote(upid)}")["exitstatus"])
+        """The import gets its size, but never its data. A new plugin restarts storaged, too."""
+        self.sh(r"printf '\0\0\20\0\0\0\0\0' > /run/size")
+        for vmid, package in (101, "storaged"), (102, "storaged-nfs"):
+            self.sh(f"systemd-run sh -c 'tail -f /run/size | pvesm import fast:{vmid}/vm-{vmid}-disk-0.raw raw+size -'")
+            upid = wait_until(lambda: self.data("task list --source active"), "the import runs", 300, 0.5)[0]["upid"]
+            said = self.sh(f"apt-get install -y --reinstall --no-install-recommends ./{package}_*.deb")
+            self.assertRegex(said, f"(?s)the restart interrupts those.*vm-{vmid}-disk-0")
+            self.assertIn("interrupted", self.data(f"task status {shlex.quote(upid)}")["exitstatus"])
 
     def purge_and_installation(self):
         self.assertIn("stay in /var/lib/storaged/clusterfs", self.sh(blocks("Upgrade and removal")[0]))
