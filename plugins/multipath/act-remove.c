@@ -505,7 +505,7 @@ static size_t parse_places(const char *text, int sys, ScanWrite *ret)
         return n;
 }
 
-/* If the map had lost all its paths, nobody knows where the LUN was, so all hosts are scanned. */
+/* The place "all" stands for a map that had lost its paths, so nobody knows where the LUN was. */
 static int scan_places(Act *a)
 {
         const char *places = storaged_config_get(a->args, "places");
@@ -514,7 +514,9 @@ static int scan_places(Act *a)
 
         if (!writes)
                 return -ENOMEM;
-        return places ? act_scan_write(a, writes, parse_places(places, sys, writes)) : act_scan_hosts(a);
+        if (places && strstr(places, "all"))
+                return act_scan_hosts(a);
+        return act_scan_write(a, writes, parse_places(places, sys, writes));
 }
 
 int act_prove(Act *a)

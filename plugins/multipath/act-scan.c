@@ -4,7 +4,8 @@
  * otherwise it uses wildcards. A child process writes each request to sysfs, several in parallel, with a timeout; hosts
  * whose scan hangs are reported and skipped. Then every path is asked for its identity. If the array has assigned a LUN
  * number to another LUN, the old disk is deleted and the number scanned again. Finally we wait until udev and
- * multipathd are idle. We never issue a loop initialisation (LIP), and never make multipathd read its configuration.
+ * multipathd are idle, and remove the maps that this has left without paths. We never issue a loop initialisation
+ * (LIP), and never make multipathd read its configuration.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -318,8 +319,7 @@ static size_t list_paths(json_object *luns, Asked *asked, LiveDisk *disks)
         return n;
 }
 
-/* Asks all paths of the SAN for their identity at once. For each path that it replaces, adds the old WWID to `wwids`.
- */
+/* Asks all paths of the SAN for their identity at once. Adds the old WWID of each replaced path to `wwids`. */
 static int find_reused(Act *a, json_object *luns, json_object *wwids)
 {
         size_t n = list_paths(luns, NULL, NULL);

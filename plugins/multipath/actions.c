@@ -71,7 +71,7 @@ static const struct storaged_property prove_params[] = {
         { .name = "places",
           .type = STORAGED_PROPERTY_STRING,
           .max_length = 16384,
-          .description = "Its former paths as H:C:T:L, separated by commas. Default: scan all hosts." },
+          .description = "Its former paths as H:C:T:L, separated by commas; 'all' scans all hosts." },
         { 0 },
 };
 

@@ -73,7 +73,7 @@ typedef struct ScanWrite {
 } ScanWrite;
 /* Writes to sysfs, each in a child process with a timeout; failed writes are listed in the reply. */
 int act_scan_write(Act *a, ScanWrite *writes, size_t n);
-/* The same for the hosts that see the argument `target`, or without one for all hosts of a SAN. */
+/* Scans the hosts that see the argument `target`, or all SAN hosts if it is not given; "scans" counts them. */
 int act_scan_hosts(Act *a);
 /* Waits until udev and multipathd are idle, with a timeout; if it expires, the reply says so. */
 int act_settle(Act *a);

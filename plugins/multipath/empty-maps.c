@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * multipathd removes a map when its last path is deleted, but tries only once. If the map is open at that moment, it
- * stays for good, and udev opens it after every change of its paths. So we try again when it is closed. Queueing is
- * left as it is: a guest that has the map open can continue if the array maps the LUN again.
+ * multipathd removes a map when its last path is deleted, but tries only once. udev opens a map after every change to
+ * its paths, so it is often open at that moment and then stays for good. We try again when it is closed. A map that
+ * stays open keeps queueing for as long as configured: its guest can continue if the array maps the LUN again.
  */
 #include "multipath/empty-maps.h"
 
@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "multipath/daemon.h"
+#include "multipath/kmaps.h"
 #include "multipath/work.h"
 
 #define CLOSE_WAIT_MS 15000
@@ -42,6 +43,9 @@ static bool try_to_remove(json_object *lun)
         char command[320];
         int r;
 
+        /* If multipathd 0.9.4 reloads a map after its retries have run out, the kernel queues again, and forever. */
+        if (strcmp(act_text(lun, "queueing"), "off") == 0)
+                kernel_map_stop_queueing(act_text(lun, "name"));
         if (length_of(lun, "holders") > 0 || length_of(lun, "mounts") > 0)
                 return false;
         if (json_get_int(lun, "n_open", 0) > 0)
@@ -69,7 +73,7 @@ int empty_maps_remove(Act *a, json_object *wwids, json_object **ret)
 
                         if (!is_empty_map(lun, wwids))
                                 continue;
-                        json_push(kept, json_object_new_string(act_text(lun, "wwid")));
+                        json_push(kept, json_object_new_string(act_text(lun, "name")));
                         if (work_now_ms() < end && try_to_remove(lun))
                                 is_pending = true;
                 }

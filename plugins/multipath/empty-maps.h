@@ -4,7 +4,7 @@
 #include "multipath/actions.h"
 
 /*
- * `wwids`: the LUNs whose paths the scan replaced. Those whose empty map has to stay are listed in the reply as "kept".
+ * `wwids`: the LUNs whose paths the scan replaced. The empty maps that stay are named in the reply as "kept".
  * *ret is the inventory afterwards.
  */
 int empty_maps_remove(Act *a, json_object *wwids, json_object **ret);

@@ -7,6 +7,7 @@
 #include "multipath/kmaps.h"
 
 #include <errno.h>
+#include <libdevmapper.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -148,4 +149,15 @@ int kernel_maps_find_holder(KernelMapList *l, int sys, const char *dev, char ret
         (void) snprintf(path, sizeof(path), "block/%.31s/holders", dev);
         r = sysfs_each(sys, path, on_dm_holder, &round);
         return r == -ENOENT ? 0 : r; /* the disk has just been removed */
+}
+
+void kernel_map_stop_queueing(const char *name)
+{
+        struct dm_task *task = dm_task_create(DM_DEVICE_TARGET_MSG);
+
+        if (!task)
+                return;
+        if (dm_task_set_name(task, name) && dm_task_set_sector(task, 0) && dm_task_set_message(task, "fail_if_no_path"))
+                (void) dm_task_run(task);
+        dm_task_destroy(task);
 }

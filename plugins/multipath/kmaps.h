@@ -28,3 +28,5 @@ int kernel_maps_refresh(KernelMapList *l, int sys);
 const KernelMap *kernel_maps_find(const KernelMapList *l, const char *dm);
 /* The device of the map with the path `dev`, or "". Adds the map to the list if it is new. -errno. */
 int kernel_maps_find_holder(KernelMapList *l, int sys, const char *dev, char ret[static 32]);
+/* Makes queued and future I/O fail while the map has no path. Does nothing if the map is gone. */
+void kernel_map_stop_queueing(const char *name);

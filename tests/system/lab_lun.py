@@ -495,17 +495,20 @@ while usable() != 4:
         self.must(1, f"pvesm lun remove {san.wwid(other)}", timeout=180)
 
     def test_the_old_map_of_a_reused_number_goes_once_it_is_closed(self):
-        """On node 1 it is open just when it loses its last path, as by udev. On node 2 it is in use."""
+        """On node 1 it is open when it loses its last path, and a read waits in a queue that multipathd believes is off. On node 2 it is in use."""
         number, wwid = self.new_lun()
         other = number + 500
-        self.must(1, f'setsid sh -c "{UNTIL_EMPTY.format(wwid=wwid)}" 3< {san.device(number)} > /dev/null 2>&1 &')
+        reader = (f"{UNTIL_EMPTY.format(wwid=wwid)}; multipathd disablequeueing map {wwid}; dmsetup message {wwid} 0 queue_if_no_path; "
+                  f"dd if={san.device(number)} count=1 iflag=direct")
+        self.must(1, f"setsid sh -c {node.quote(reader)} 3< {san.device(number)} > /dev/null 2>&1 &")
         self.must(2, f"dmsetup create user --table '0 1000 linear {san.device(number)} 0'")
         self.addCleanup(self.on, 2, "dmsetup remove user")
         self.fault("lun-renumber", number, other, 96)
         said = self.must(1, "pvesm lun scan")
         self.assertIn(f"n1: disappeared: LUN {wwid}", said)
-        self.assertIn(f"n2: a map without paths remains; when nothing uses it, run pvesm lun remove {wwid}", said)
+        self.assertRegex(said, f"n2: a map has no paths left .* multipath -f {wwid}")
         self.assertEqual(list(self.row(wwid)["nodes"]), ["n2"])
+        self.assertRegex(self.on(1, f"pvesm lun remove {wwid} 2>&1")[1], "in use on node n2 by user.*dmsetup remove")
         self.must(2, "dmsetup remove --retry user")
         self.assertIn("gone from all nodes", self.must(1, f"pvesm lun remove {wwid}", timeout=180))
         self.assertIsNone(self.row(wwid, "--fresh"))

@@ -66,9 +66,10 @@ static int check_use(const char *node, json_object *lun, struct storaged_error *
                 return error_set(err, -EBUSY, "LUN %s is mounted on node %s at %s", wwid, node,
                                  first_of(lun, "mounts"));
         if (length_of(lun, "holders") > 0)
-                return error_set(err, -EBUSY, "LUN %s is in use on node %s by %s%s; deactivate those devices first",
-                                 wwid, node, first_of(lun, "holders"),
-                                 length_of(lun, "holders") > 1 ? " and others" : "");
+                return error_set(
+                        err, -EBUSY, "LUN %s is in use on node %s by %s%s; deactivate those devices first%s", wwid,
+                        node, first_of(lun, "holders"), length_of(lun, "holders") > 1 ? " and others" : "",
+                        length_of(lun, "paths") == 0 ? " (with dmsetup remove, as LVM can't read the LUN)" : "");
         /* Without an active path, whoever has it open is waiting for I/O. The flush ends that, and fails if it stays
          * open. */
         if (json_get_uint(lun, "n_open", 0) > 0 && json_get_int(lun, "n_active", 0) > 0)
@@ -241,15 +242,21 @@ static bool is_worth_a_retry(const LunJob *l, enum step step, int code)
         return is_silent ? is_flushed(l) : step == FLUSH;
 }
 
-/* All nodes scan wherever one of them saw it. */
+static bool had_no_path(const LunJob *l, const char *node)
+{
+        return str_eq(json_get_string(json_get(l->journal, "places"), node), "");
+}
+
+/* All nodes scan wherever one of them saw it, or everywhere if the map of one had no path left. */
 static int add_all_places(const LunJob *l, StrBuf *b)
 {
         json_object *places = json_get(l->journal, "places");
 
+        strbuf_adds(b, "");
         if (json_object_is_type(places, json_type_object)) {
                 json_object_object_foreach (places, node, list) {
-                        (void) node;
-                        strbuf_addf(b, "%s%s", b->len > 0 ? "," : "", json_object_get_string(list));
+                        strbuf_addf(b, "%s%s", b->len > 0 ? "," : "",
+                                    had_no_path(l, node) ? "all" : json_object_get_string(list));
                 }
         }
         return strbuf_error(b);
@@ -270,8 +277,7 @@ static int do_step(Job *j, LunJob *l, enum step step, Answers *ret, struct stora
         if (step == PROVE) {
                 if (add_all_places(l, &places) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-                /* A map without paths has no places, and a parameter must not be empty. */
-                a.args[2] = (struct storaged_pair) { "places", places.len > 0 ? places.data : NULL };
+                a.args[2] = (struct storaged_pair) { "places", places.data };
         }
         for (unsigned n = 1;; n++) {
                 const NodeAnswer *failed;
@@ -341,9 +347,17 @@ static int prove(Job *j, LunJob *l, StrBuf *seen_by, struct storaged_error *err)
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = do_step(j, l, PROVE, &answers, err);
 
-        for (size_t i = 0; r >= 0 && i < answers.n; i++)
-                if (length_of(answers.items[i].data, "seen") > 0)
-                        strbuf_addf(seen_by, "%s%s", seen_by->len > 0 ? ", " : "", answers.items[i].node);
+        for (size_t i = 0; r >= 0 && i < answers.n; i++) {
+                const NodeAnswer *a = &answers.items[i];
+
+                if (length_of(a->data, "seen") > 0)
+                        strbuf_addf(seen_by, "%s%s", seen_by->len > 0 ? ", " : "", a->node);
+                else if (a->data && had_no_path(l, a->node) && !json_get(a->data, "scans")) /* it ignored "all" */
+                        r = error_set(err, -EOPNOTSUPP,
+                                      "node %s can't check whether LUN %s is gone, because its map had no paths; "
+                                      "upgrade storaged on that node, then run pvesm lun remove %s again",
+                                      a->node, l->wwid, l->wwid);
+        }
         return r;
 }
 

@@ -18,7 +18,7 @@ static void log_answer(const Job *j, const char *node, json_object *o)
         log_each(j, node, json_get(o, "lost"), "disappeared: LUN");
         log_each(j, node, json_get(o, "replaced"), "led to another LUN and was replaced: path");
         log_each(j, node, json_get(o, "kept"),
-                 "a map without paths remains; when nothing uses it, run pvesm lun remove");
+                 "a map has no paths left but is still there; once nothing uses it, run on that node: multipath -f");
         log_each(j, node, json_get(o, "gone"), "the array no longer has a LUN at path");
         log_each(j, node, json_get(o, "failed"), "not scanned:");
         if (json_get(o, "unsettled"))

@@ -18,8 +18,9 @@
 
 typedef struct Node {
         bool is_blocked, has_map, has_disks;
-        unsigned size, map_size; /* of the paths, of the map */
-        const char *extra;       /* more members of its LUN */
+        bool has_no_path, is_old; /* its map has lost all paths; it runs 0.1 */
+        unsigned size, map_size;  /* of the paths, of the map */
+        const char *extra;        /* more members of its LUN */
 } Node;
 
 static Node nodes[3];  /* n1 and n2 */
@@ -31,7 +32,6 @@ static const char *refuses; /* this action always fails on n2 */
 static const char *dies_at; /* n2 dies at this action */
 static bool is_noticed;     /* by the cluster at once; else during the next pause */
 static bool is_quorate;
-static bool has_no_paths;  /* the maps have lost them all */
 static const char *broken; /* the rule that the job has broken */
 
 #define RULE(x) (broken = broken || (x) ? broken : #x)
@@ -54,10 +54,11 @@ static char *perform(unsigned n, const char *request)
                 RULE(!nodes[1].has_map && !nodes[2].has_map);
                 node->has_disks = false;
         } else if (str_skip(action, "lun-prove")) {
-                RULE(has_no_paths || strstr(request, "places=1:0:0:5,2:0:0:5") ||
-                     strstr(request, "places=2:0:0:5,1:0:0:5"));
+                RULE(strstr(request, nodes[1].has_no_path ? "all" : "1:0:0:5") &&
+                     strstr(request, nodes[2].has_no_path ? "all" : "2:0:0:5"));
                 node->has_disks = is_mapped;
-                (void) str_printf(&text, "{\"seen\":[%s]}", is_mapped ? "\"1:0:0:5\"" : "");
+                (void) str_printf(&text, "{\"seen\":[%s]%s}", is_mapped ? "\"1:0:0:5\"" : "",
+                                  strstr(request, "all") && !node->is_old ? ",\"scans\":2" : "");
         } else if (str_skip(action, "lun-unblock")) {
                 node->is_blocked = false;
                 node->has_map = node->has_disks && strstr(request, "gone=0");
@@ -78,7 +79,7 @@ static char *inventory(unsigned n)
         const Node *node = &nodes[n];
         char *text = NULL, path[32] = "";
 
-        if (!has_no_paths)
+        if (!node->has_no_path)
                 (void) snprintf(path, sizeof(path), "{\"hctl\":\"%u:0:0:5\"}", n);
         (void) str_printf(&text,
                           "{\"multipathd\":{\"running\":1,\"kernel\":1},\"luns\":[{\"wwid\":\"%s\",\"size\":%u,"
@@ -143,7 +144,7 @@ static void new_cluster(void)
         for (unsigned i = 1; i < 3; i++)
                 nodes[i] = (Node) { .has_map = true, .has_disks = true, .size = 2048, .map_size = 1024 };
         is_mapped = is_quorate = true;
-        is_noticed = has_no_paths = false;
+        is_noticed = false;
         pv_size = 1024;
         refuses = dies_at = broken = NULL;
         n_requests = fail_at = 0;
@@ -254,10 +255,24 @@ static void remove_an_empty_map(void **state)
 {
         (void) state;
         is_mapped = false;
-        has_no_paths = true;
+        nodes[1].has_no_path = nodes[2].has_no_path = true;
         assert_string_equal(run(lun_remove), "OK");
-        assert_string_equal(play->calls.data, LOOK TAKEN BOTH("lun-prove") UNBLOCK("1"));
+        assert_string_equal(play->calls.data, LOOK TAKEN BOTH("lun-prove places=all,all") UNBLOCK("1"));
         assert_string_equal(journal_step(), "");
+}
+
+/* Version 0.1 scans only the other node's paths, whose numbers may mean nothing there. */
+static void remove_an_empty_map_of_an_old_node(void **state)
+{
+        (void) state;
+        is_mapped = false;
+        nodes[2].has_no_path = nodes[2].is_old = true;
+        assert_contains(run(lun_remove), "node n2 can't check whether LUN " WWID " is gone");
+        assert_string_equal(play->calls.data, LOOK TAKEN BOTH("lun-prove places=all,1:0:0:5"));
+        assert_string_equal(journal_step(), "prove");
+        nodes[2].is_old = false;
+        assert_string_equal(run(lun_remove), "OK");
+        assert_string_equal(result("step"), "gone");
 }
 
 static void remove_still_mapped(void **state)
@@ -557,6 +572,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(remove_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_already_unmapped, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_an_empty_map, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(remove_an_empty_map_of_an_old_node, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_still_mapped, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_refused_by_checks, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_forced_or_without_paths, setup, nodes_teardown),

@@ -16,7 +16,7 @@
 /* --- a node with one map; each look at it takes six seconds */
 
 static const char *const *looks; /* what the map is like at each look; the last one stays */
-static unsigned n_looks, n_told;
+static unsigned n_looks, n_told, n_stopped;
 static int answer; /* of multipathd */
 
 int act_collect(Act *a, const char *changed, bool with_content, json_object **ret)
@@ -43,6 +43,12 @@ int daemon_tell(const char *command, unsigned timeout_ms, struct storaged_error 
         return answer;
 }
 
+void kernel_map_stop_queueing(const char *name)
+{
+        assert_string_equal(name, "ibm");
+        n_stopped++;
+}
+
 uint64_t work_now_ms(void)
 {
         return (uint64_t) n_looks * 6000;
@@ -57,6 +63,21 @@ static int progress(void *handle, uint64_t done, uint64_t total)
 }
 
 /* --- tests */
+
+/* Returns the inventory afterwards. */
+static json_object *run(const char *const *map, int multipathd, json_object *reply)
+{
+        const struct storaged_host host = { .size = sizeof(host), .progress = progress };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *wwids = json_tokener_parse("[\"3600a\",\"3600a\"]");
+        json_object *after = NULL;
+
+        looks = map;
+        answer = multipathd;
+        n_looks = n_told = n_stopped = 0;
+        assert_int_equal(empty_maps_remove(&(Act) { .host = &host, .reply = reply, .err = &err }, wwids, &after), 0);
+        return after;
+}
 
 static void only_an_unused_empty_map_is_removed(void **state)
 {
@@ -78,19 +99,12 @@ static void only_an_unused_empty_map_is_removed(void **state)
                 { { MAP("3600a", "\"n_open\":0,\"paths\":[{\"dev\":\"sda\"}]") }, 0, 1, 0, 0, 1 },
                 { { MAP("3600b", "\"n_open\":0,\"paths\":[]") }, 0, 1, 0, 0, 1 },
         };
-        const struct storaged_host host = { .size = sizeof(host), .progress = progress };
-        AUTO_JSON *wwids = json_tokener_parse("[\"3600a\",\"3600a\"]");
 
         (void) state;
         for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-                struct storaged_error err = STORAGED_ERROR_INIT;
-                AUTO_JSON *reply = json_object_new_object(), *after = NULL;
+                AUTO_JSON *reply = json_object_new_object();
+                AUTO_JSON *after = run(table[i].looks, table[i].answer, reply);
 
-                looks = table[i].looks;
-                answer = table[i].answer;
-                n_looks = n_told = 0;
-                assert_int_equal(
-                        empty_maps_remove(&(Act) { .host = &host, .reply = reply, .err = &err }, wwids, &after), 0);
                 assert_int_equal(n_looks, table[i].n_looks);
                 assert_int_equal(n_told, table[i].n_told);
                 assert_int_equal(length_of(reply, "kept"), table[i].n_kept);
@@ -98,10 +112,26 @@ static void only_an_unused_empty_map_is_removed(void **state)
         }
 }
 
+#define HELD(queueing) MAP("3600a", "\"holders\":[\"vg-lv\"],\"queueing\":\"" queueing "\"")
+
+static void queueing_ends_only_when_multipathd_says_so(void **state)
+{
+        static const char *const maps[][2] = { { HELD("off") }, { HELD("on") }, { HELD("8 sec") }, { HELD("-") } };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(maps) / sizeof(maps[0]); i++) {
+                AUTO_JSON *reply = json_object_new_object();
+
+                json_object_put(run(maps[i], 0, reply));
+                assert_int_equal(n_stopped, i == 0);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(only_an_unused_empty_map_is_removed),
+                cmocka_unit_test(queueing_ends_only_when_multipathd_says_so),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

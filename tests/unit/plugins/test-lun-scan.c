@@ -9,7 +9,6 @@
 #include <cmocka.h>
 
 #include "multipath/act-scan.c"
-#include "multipath/empty-maps.c"
 #include "multipath/sysfs.c"
 #include "multipath/vpd.c"
 
@@ -48,10 +47,10 @@ int daemon_settle(unsigned timeout_ms, struct storaged_error *err)
         return -EIO;
 }
 
-int daemon_tell(const char *command, unsigned timeout_ms, struct storaged_error *err)
+int empty_maps_remove(Act *a, json_object *wwids, json_object **ret)
 {
-        (void) command;
-        return daemon_settle(timeout_ms, err);
+        (void) wwids;
+        return act_collect(a, NULL, false, ret);
 }
 
 static const char *names_now, *names_before;
