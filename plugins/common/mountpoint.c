@@ -219,7 +219,9 @@ static int run_context(struct libmnt_context *c, int (*call)(struct libmnt_conte
         memory = capture_stderr(&saved);
         r = call(c);
         release_stderr(memory, saved, said, sizeof(said));
-        if (r == 0 && (mnt_context_get_status(c) == 1 || mnt_context_get_helper_status(c) == 0))
+        /* After a helper such as mount.nfs, libmount's own status only says that it ran. */
+        if (r == 0 &&
+            (mnt_context_helper_executed(c) ? mnt_context_get_helper_status(c) == 0 : mnt_context_get_status(c) == 1))
                 return 0;
         return context_error(c, r, said, err);
 }

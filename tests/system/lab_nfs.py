@@ -112,6 +112,17 @@ class Nfs(LabCase):
         wait_until(lambda: left() == before, "nothing of the trial is left", 60)
         self.tell("during", f"{rows[0]['detail']}: {[r['ms'] for r in rows]} ms")
 
+    def test_failures_of_mount_and_umount_are_reported(self):
+        """libmount reports success as soon as it could run their helpers."""
+        status, said = self.on(1, f"pvesm add nfs bad --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=4.2,rsize=many 2>&1")
+        self.assertNotEqual(status, 0)
+        self.assertRegex(said, "cannot mount .*: mount.nfs: ")
+        pid = self.must(1, f"cd {MOUNT}; setsid sleep 600 > /dev/null 2>&1 < /dev/null & echo $!")
+        self.addCleanup(self.on, 1, f"kill {pid}")
+        self.must(1, "pvesm remove vm")
+        wait_until(lambda: f"cannot unmount '{MOUNT}': it is in use" in self.must(1, "cat /run/storaged.log"), "the warning of node 1", 60)
+        self.assertEqual(self.mounts(1), "1")
+
     def test_active_on_every_node(self):
         self.assertEqual([self.mounts(n) for n in NODES], ["1"] * 3)
         self.tell("told", f"added{' on node 1' if self.shares_config(2) else ''}: active and mounted by the kernels of nodes 1, 2, 3")
