@@ -17,7 +17,6 @@
 
 #define NO_CONVERSION ((iconv_t) - 1)
 #define MARK "\xef\xbb\xbf"        /* U+FEFF */
-#define NO_BREAK_SPACE "\xc2\xa0"  /* found in the indentation of text copied from web pages */
 #define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD: replaces what can't be read */
 
 typedef struct Reader {
@@ -91,13 +90,19 @@ static void trim(StrBuf *b, size_t start, const char *blanks)
                 b->len--;
 }
 
+size_t textfile_no_break_space(const char *s, size_t len)
+{
+        if (len >= 2 && s[0] == '\xc2' && s[1] == '\xa0')
+                return 2;
+        return len >= 1 && s[0] == '\xa0';
+}
+
 /* The number of bytes that can be copied unchanged. */
 static size_t find_plain(const char *s, size_t len)
 {
         size_t i = 0, n;
 
-        while (i < len && (n = str_utf8_sequence(s + i, len - i)) > 0 &&
-               !(n == 2 && memcmp(s + i, NO_BREAK_SPACE, 2) == 0))
+        while (i < len && (n = str_utf8_sequence(s + i, len - i)) > 0 && textfile_no_break_space(s + i, n) == 0)
                 i += n;
         return i;
 }
@@ -117,7 +122,7 @@ static int add_line(Reader *r, const char *s, size_t len, TextLine line)
                         strbuf_add(&r->text, s + i, n);
                         continue;
                 }
-                n = str_utf8_sequence(s + i, len - i);
+                n = textfile_no_break_space(s + i, len - i);
                 if (n > 0) {
                         strbuf_addc(&r->text, ' ');
                         continue;

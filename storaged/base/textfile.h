@@ -36,3 +36,5 @@ enum {
 /* Accepts any bytes. 0, -ENOMEM, or -EOPNOTSUPP: the C library lacks its conversions (gconv). */
 int textfile_read(const void *bytes, size_t len, unsigned flags, TextFile *ret);
 void textfile_deinit(TextFile *t);
+/* The length of the no-break space at `s`, in UTF-8 or Latin-1, or 0. Text copied from web pages has them. */
+size_t textfile_no_break_space(const char *s, size_t len);

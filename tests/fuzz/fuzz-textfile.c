@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_lines(&once, data + 1, size - 1);
         if (once.nul_line == 0) {
                 assert(textfile_read(once.text, once.len, data[0] & TEXTFILE_TRIM, &twice) == 0);
-                assert(once.n_lines == twice.n_lines);
+                assert(once.n_lines == twice.n_lines && strcmp(once.text, twice.text) == 0);
                 for (size_t i = 0; i < twice.n_lines; i++)
                         assert(!twice.lines[i].is_legacy);
                 textfile_deinit(&twice);

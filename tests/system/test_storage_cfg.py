@@ -98,6 +98,8 @@ class Reading(DaemonTest):
         forms = {"mark": text.encode("utf-8-sig"), "UTF-16": crlf.encode("utf-16"), "UTF-16BE": crlf.encode("utf-16-be"),
                  "UTF-16LE": text.encode("utf-16-le"), "CR LF": crlf.encode(), "CR": text.replace("\n", "\r").encode(),
                  "Windows-1252": text.encode("cp1252"), "no last newline": text.rstrip().encode(),
+                 "no-break spaces": text.replace("\t", "\xa0").replace(": ", ":\xa0").encode(),
+                 "Windows-1252, no-break spaces": text.replace("\t", "\xa0").replace(": ", ":\xa0").encode("cp1252"),
                  "blanks": text.replace("\n", " \n").replace("\n \n", "\n\n").encode()}
         for name, form in forms.items():
             with self.subTest(name):
@@ -111,7 +113,7 @@ class Reading(DaemonTest):
                 self.d.post("/storage", type="dir", storage="new", path="/y", disable=1)
                 self.assertEqual(self.ids(), ["filer", "local", "new", "one"])
                 after = self.d.config_text()
-                self.assertIn("B\u00fcro".encode("cp1252" if name == "Windows-1252" else "utf-8"), after)
+                self.assertIn("B\u00fcro".encode("cp1252" if name.startswith("Windows-1252") else "utf-8"), after)
                 self.assertIn(b"dir: new\n\tdisable\n\tpath /y\n\n", after)
 
     def test_what_is_not_understood_is_kept(self):

@@ -66,10 +66,13 @@ static void line_endings_and_boms(void **state)
 static void unicode_spaces(void **state)
 {
         static const char text[] = "dir: a\n\xc2\xa0 path\xc2\xa0/x\xc2\xa0\n";
+        static const char latin1[] = "dir: a\n\xa0 path\xa0/x\xa0\n";
 
         (void) state;
         reads_as(text, strlen(text), TEXTFILE_TRIM, "dir: a\n  path /x\n");
         reads_as(text, strlen(text), 0, "dir: a\n  path /x \n");
+        reads_as(latin1, strlen(latin1), TEXTFILE_TRIM, "dir: a\n  path /x\n");
+        reads_as(latin1, strlen(latin1), 0, "dir: a\n  path /x \n");
 }
 
 static void trailing_blanks_are_optional(void **state)
