@@ -30,12 +30,33 @@ static const struct {
         { "efidisk0", false }, { "tpmstate0", false }, { "mp", true },   { "rootfs", false },
 };
 
+/* Edits work on the file's own bytes, so they must skip the no-break spaces that textfile_read() turns into blanks. */
+static size_t blank_at_start(Text t)
+{
+        return t.p[0] == ' ' || t.p[0] == '\t' ? 1 : textfile_no_break_space(t.p, t.len);
+}
+
+static size_t blank_at_end(Text t)
+{
+        const char *end = t.p + t.len;
+
+        if (strchr(" \t\r", end[-1]))
+                return 1;
+        /* The byte of Latin-1's no-break space also ends UTF-8 characters such as 'à'. */
+        for (size_t n = 2; n <= 4 && n <= t.len; n++)
+                if (str_utf8_sequence(end - n, n) == n)
+                        return textfile_no_break_space(end - n, n);
+        return textfile_no_break_space(end - 1, 1);
+}
+
 static Text trim(Text t)
 {
-        while (t.len > 0 && (t.p[0] == ' ' || t.p[0] == '\t'))
-                t = (Text) { t.p + 1, t.len - 1 };
-        while (t.len > 0 && strchr(" \t\r", t.p[t.len - 1]))
-                t.len--;
+        size_t n;
+
+        while (t.len > 0 && (n = blank_at_start(t)) > 0)
+                t = (Text) { t.p + n, t.len - n };
+        while (t.len > 0 && (n = blank_at_end(t)) > 0)
+                t.len -= n;
         return t;
 }
 

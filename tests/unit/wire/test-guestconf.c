@@ -144,9 +144,26 @@ static void replacing_changes_only_that_volume(void **state)
         assert_int_equal(guestconf_role(all.data, all.len, change.from), GUESTCONF_ABSENT);
 }
 
+static void replacing_skips_no_break_spaces(void **state)
+{
+        static const char text[] = "scsi0:\xc2\xa0st:vm-1\xa0,size=1G\nscsi1: st:vm-1\xc3\xa0\n"
+                                   "\xa0[old]\n\xa0scsi0:\xa0st:vm-1\xc2\xa0\n";
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        GuestconfChange change = { "st:vm-1", "to:new", .in_snapshots = true };
+
+        (void) state;
+        assert_int_equal(guestconf_role(text, strlen(text), change.from), GUESTCONF_CURRENT);
+        assert_true(guestconf_is_in_snapshot(text, strlen(text), change.from));
+        assert_int_equal(guestconf_role(text, strlen(text), "st:vm-1à"), GUESTCONF_CURRENT);
+        assert_int_equal(guestconf_replace(text, strlen(text), &change, &b), 0);
+        assert_string_equal(b.data, "scsi0:\xc2\xa0to:new\xa0,size=1G\nscsi1: st:vm-1\xc3\xa0\n"
+                                    "\xa0[old]\n\xa0scsi0:\xa0to:new\xc2\xa0\n");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(replacing_skips_no_break_spaces),
                 cmocka_unit_test(replacing_changes_only_that_volume),
                 cmocka_unit_test(golden_files),
                 cmocka_unit_test(any_encoding),
