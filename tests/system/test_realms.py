@@ -49,7 +49,8 @@ class Realms(LoginTest):
         before = self.state()
         for key, value in (("realm", "../x"), ("realm", "a"), ("realm", "pve"), ("realm", "old"), ("type", "pam"), ("server1", "ldap://localhost"),
                            ("server1", "localhost:389"), ("base_dn", ""), ("user_attr", "uid)(x"), ("comment", "a\n\tverify 0"), ("domain", "x"),
-                           ("tfa", "type=yubico"), ("capath", "ca.pem"), ("sync_attributes", "shoe=size"), ("sync-defaults-options", "scope=all")):
+                           ("tfa", "type=yubico"), ("capath", "ca.pem"), ("sync_attributes", "shoe=size"), ("sync-defaults-options", "scope=all"),
+                           ("base_dn", "ou=a\xa0b,dc=x")):
             self.refused(self.d.request("POST", "/access/domains", {**OFFICE, "password": "hush", key: value}), 400, key)
         for method, path, params, status, key in (
                 ("PUT", "old", {"delete": "server1"}, 400, "server1"), ("PUT", "old", {"delete": "type"}, 400, "delete"),

@@ -142,6 +142,11 @@ static int check_options(json_object *realm, const RealmChange *change, struct s
 
                 if (value && !is_common && (!is_directory || (str_eq(key, "domain") && !is_ad)))
                         return error_set_param(err, -EINVAL, key, "a realm of type '%s' has no such option", type);
+                /* It would be read back as a plain space. Comments are percent-encoded. */
+                if (value && !str_eq(key, "comment") && strstr(json_object_get_string(value), "\u00a0"))
+                        return error_set_param(err, -EINVAL, key,
+                                               "invalid value '%s': replace its no-break space with a plain one",
+                                               json_object_get_string(value));
         }
         if (!is_directory && (change->password || change->checks_connection))
                 return error_set_param(err, -EINVAL, change->password ? "password" : "check-connection",
