@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Mounts with libmount. A mount of a dead server blocks every process that accesses it, so this code never does: it
- * reads the kernel's mount table and compares paths as text. If libmount runs a mount program, the last line of its
- * stderr becomes the error message.
+ * reads the kernel's mount table and compares paths as text. If libmount runs a mount program, its stderr becomes the
+ * error message.
  *
  * If mount_make() fails, it leaves no mount and no new directory.
  */
@@ -174,11 +174,10 @@ static int capture_stderr(int *ret_saved)
         return TAKE_FD(memory);
 }
 
-/* Restores stderr and returns the last line that was written meanwhile. */
+/* Restores stderr and returns what was written meanwhile, as one line: mount.nfs puts its advice below the cause. */
 static void release_stderr(int memory, int saved, char *ret, size_t size)
 {
         ssize_t n = 0;
-        char *line;
 
         ret[0] = '\0';
         if (memory < 0)
@@ -190,9 +189,8 @@ static void release_stderr(int memory, int saved, char *ret, size_t size)
         while (n > 0 && (ret[n - 1] == '\n' || ret[n - 1] == ' '))
                 n--;
         ret[n > 0 ? n : 0] = '\0';
-        line = strrchr(ret, '\n');
-        if (line)
-                memmove(ret, line + 1, strlen(line));
+        for (char *p = ret; (p = strchr(p, '\n'));)
+                *p = ' ';
 }
 
 static int context_error(struct libmnt_context *c, int r, const char *said, STORAGED_ERR)
@@ -206,7 +204,7 @@ static int context_error(struct libmnt_context *c, int r, const char *said, STOR
                 r = -mnt_context_get_syscall_errno(c);
         else if (r >= 0)
                 r = -EIO;
-        if (strstr(said, "busy"))
+        if (strstr(said, " is busy"))
                 r = -EBUSY;
         return error_set(err, r, "%s", said[0] ? said : text[0] ? text : strerror(status ? EIO : -r));
 }
@@ -290,8 +288,10 @@ int mount_end(const char *path, STORAGED_ERR)
                 return error_set(err, -ENOMEM, "out of memory");
         r = run_context(c, mnt_context_umount, &why);
         if (r == -EBUSY)
-                return error_set(err, r, "cannot unmount '%s': it is in use; `fuser -vm %s` lists the processes", path,
-                                 path);
+                return error_set(err, r,
+                                 "cannot unmount '%s': it is in use; end the processes that `fuser -vm %s` lists, then "
+                                 "unmount it",
+                                 path, path);
         return r < 0 ? error_set(err, r, "cannot unmount '%s': %s", path, why.text) : 0;
 }
 

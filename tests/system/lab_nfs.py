@@ -123,6 +123,14 @@ class Nfs(LabCase):
         wait_until(lambda: f"cannot unmount '{MOUNT}': it is in use" in self.must(1, "cat /run/storaged.log"), "the warning of node 1", 60)
         self.assertEqual(self.mounts(1), "1")
 
+    def test_all_lines_of_mount_nfs_are_reported(self):
+        """It prints the cause first and its advice last."""
+        self.must(1, "mount --bind /bin/false /sbin/rpc.statd")
+        self.addCleanup(self.must, 1, "umount /sbin/rpc.statd")
+        status, said = self.on(1, f"pvesm add nfs v3 --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=3 2>&1")
+        self.assertNotEqual(status, 0)
+        self.assertRegex(said, "rpc.statd is not running.* use '-o nolock'")
+
     def test_active_on_every_node(self):
         self.assertEqual([self.mounts(n) for n in NODES], ["1"] * 3)
         self.tell("told", f"added{' on node 1' if self.shares_config(2) else ''}: active and mounted by the kernels of nodes 1, 2, 3")

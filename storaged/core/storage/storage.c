@@ -586,7 +586,7 @@ static void on_let_go(void *userdata, const char *body, size_t len, const struct
         (void) body;
         (void) len;
         if (err && err->code != -EOPNOTSUPP && err->code != -ECANCELED)
-                log_warning("%s", err->text); /* it is in use: it stays mounted until then */
+                log_warning("%s", err->text); /* it stays mounted: nothing tries again */
 }
 
 /* Deactivates a network storage that was removed or disabled, or is no longer for this node, whoever changed that. */
