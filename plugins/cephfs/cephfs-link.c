@@ -19,6 +19,7 @@
 
 #include "common-ceph/ceph-mon.h"
 #include "base/str.h"
+#include "wire/json-rows.h"
 
 #define N_SLOTS 32
 #define SESSION_NAME_MAX 1024
@@ -31,7 +32,7 @@
 static void count_servers(json_object *map, const char *name, size_t *ret_active, size_t *ret_late)
 {
         json_object *all = json_get(map, "filesystems");
-        size_t n = json_object_is_type(all, json_type_array) ? json_object_array_length(all) : 0;
+        size_t n = json_count_rows(all);
 
         *ret_active = *ret_late = 0;
         for (size_t i = 0; i < n; i++) {
@@ -192,7 +193,7 @@ static int check_name(CephFs *f, STORAGED_ERR)
 
         if (r < 0)
                 return r;
-        n = json_object_is_type(all, json_type_array) ? json_object_array_length(all) : 0;
+        n = json_count_rows(all);
         if (n == 0)
                 return error_set(err, -ENOENT,
                                  "storage '%s': the Ceph cluster has no file system, or none that client.%s may see",

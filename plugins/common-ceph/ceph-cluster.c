@@ -17,6 +17,7 @@
 #include "common-ceph/ceph-keyring.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
+#include "wire/json-rows.h"
 
 #define GREETING_MS 400 /* one round trip, plus some time for a busy monitor */
 
@@ -294,7 +295,7 @@ static bool is_silence(int code)
 
 static bool has_word(json_object *words, const char *word)
 {
-        size_t n = json_object_is_type(words, json_type_array) ? json_object_array_length(words) : 0;
+        size_t n = json_count_rows(words);
 
         for (size_t i = 0; i < n; i++)
                 if (strcmp(json_object_get_string(json_object_array_get_idx(words, i)), word) == 0)
@@ -306,8 +307,8 @@ static bool has_word(json_object *words, const char *word)
 static bool is_full(json_object *map)
 {
         json_object *osds = json_get(map, "osds"), *pools = json_get(map, "pools");
-        size_t n_osds = json_object_is_type(osds, json_type_array) ? json_object_array_length(osds) : 0;
-        size_t n_pools = json_object_is_type(pools, json_type_array) ? json_object_array_length(pools) : 0;
+        size_t n_osds = json_count_rows(osds);
+        size_t n_pools = json_count_rows(pools);
 
         for (size_t i = 0; i < n_osds; i++)
                 if (has_word(json_get(json_object_array_get_idx(osds, i), "state"), "full"))
@@ -334,7 +335,7 @@ static void reason_of_osds(CephCluster *c, char *ret, size_t size)
                 return;
         }
         osds = json_get(map, "osds");
-        n = json_object_is_type(osds, json_type_array) ? json_object_array_length(osds) : 0;
+        n = json_count_rows(osds);
         for (size_t i = 0; i < n; i++)
                 n_up += json_get_uint(json_object_array_get_idx(osds, i), "up", 0);
         if (is_full(map))

@@ -19,6 +19,7 @@
 #include <time.h>
 
 #include "common-ceph/ceph-mon.h"
+#include "wire/json-rows.h"
 
 #define YEAR_S (365 * 86400)
 #define DECADE_S (10 * YEAR_S) /* `pvesm fence`: it seems to start in the future, so no reboot ends it */
@@ -114,7 +115,7 @@ static bool may_unfence(CephCluster *c)
 
 static int fence_clients(CephCluster *c, const char *node, json_object *clients, STORAGED_ERR)
 {
-        size_t n = json_object_is_type(clients, json_type_array) ? json_object_array_length(clients) : 0;
+        size_t n = json_count_rows(clients);
 
         for (size_t i = 0; i < n; i++) {
                 const char *client = json_object_get_string(json_object_array_get_idx(clients, i));

@@ -10,6 +10,8 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "wire/json-rows.h"
+
 /* --- documents */
 
 json_object *ceph_mon_parse(const char *text, size_t length)
@@ -37,7 +39,7 @@ json_object *ceph_mon_parse(const char *text, size_t length)
 
 json_object *ceph_json_find(json_object *array, const char *key, const char *text)
 {
-        size_t n = json_object_is_type(array, json_type_array) ? json_object_array_length(array) : 0;
+        size_t n = json_count_rows(array);
 
         for (size_t i = 0; i < n; i++) {
                 json_object *o = json_object_array_get_idx(array, i);

@@ -14,21 +14,15 @@
 #include "multipath/daemon.h"
 #include "multipath/kmaps.h"
 #include "multipath/work.h"
+#include "wire/json-rows.h"
 
 #define CLOSE_WAIT_MS 15000
 #define ASK_MS 4000
 #define POLL_USEC 250000
 
-static size_t length_of(json_object *lun, const char *key)
-{
-        json_object *list = json_get(lun, key);
-
-        return list ? json_object_array_length(list) : 0;
-}
-
 static bool is_empty_map(json_object *lun, json_object *wwids)
 {
-        if (!*act_text(lun, "dm") || length_of(lun, "paths") > 0)
+        if (!*act_text(lun, "dm") || json_count_rows(json_get(lun, "paths")) > 0)
                 return false;
         for (size_t i = 0; i < json_object_array_length(wwids); i++)
                 if (strcmp(json_object_get_string(json_object_array_get_idx(wwids, i)), act_text(lun, "wwid")) == 0)
@@ -46,7 +40,7 @@ static bool try_to_remove(json_object *lun)
         /* If multipathd 0.9.4 reloads a map after its retries have run out, the kernel queues again, and forever. */
         if (strcmp(act_text(lun, "queueing"), "off") == 0)
                 kernel_map_stop_queueing(act_text(lun, "name"));
-        if (length_of(lun, "holders") > 0 || length_of(lun, "mounts") > 0)
+        if (json_count_rows(json_get(lun, "holders")) > 0 || json_count_rows(json_get(lun, "mounts")) > 0)
                 return false;
         if (json_get_int(lun, "n_open", 0) > 0)
                 return true;

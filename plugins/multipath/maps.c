@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define DEPTH_MAX 16
 
@@ -25,7 +26,7 @@ static void take_text(json_object *o, const char *key, char *ret, size_t size)
 static size_t array_length(json_object *o, const char *key, json_object **ret)
 {
         *ret = json_get(o, key);
-        return json_object_is_type(*ret, json_type_array) ? json_object_array_length(*ret) : 0;
+        return json_count_rows(*ret);
 }
 
 static void parse_path(json_object *o, int group, MapPath *ret)

@@ -10,6 +10,8 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "wire/json-rows.h"
+
 #define SAMPLE_MAX 20000u /* number of objects to read; takes 0.1 to 0.5 s */
 
 /* --- names of objects */
@@ -123,7 +125,7 @@ static bool fs_lists_pool(json_object *fs, const char *pool)
 {
         json_object *data = json_get(fs, "data_pools");
         const char *metadata = json_get_string(fs, "metadata_pool");
-        size_t n = json_object_is_type(data, json_type_array) ? json_object_array_length(data) : 0;
+        size_t n = json_count_rows(data);
 
         if (metadata && strcmp(metadata, pool) == 0)
                 return true;
@@ -137,7 +139,7 @@ static int look_at_file_systems(Admin *a, const char *pool, PoolEvidence *e, STO
 {
         AUTO_JSON *all = NULL;
         int r = ceph_mon(&a->cluster, &all, err, "fs ls", NULL);
-        size_t n = json_object_is_type(all, json_type_array) ? json_object_array_length(all) : 0;
+        size_t n = json_count_rows(all);
 
         for (size_t i = 0; i < n; i++) {
                 json_object *fs = json_object_array_get_idx(all, i);

@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <time.h>
 
+#include "wire/json-rows.h"
+
 #define RECHECK_MS 200 /* Ceph sends no event for its health; a monitor answers in a millisecond */
 
 int health_read(Admin *a, json_object **ret, STORAGED_ERR)
@@ -95,7 +97,7 @@ int health_wait_cleared(Admin *a, const char *code, unsigned limit_ms, health_ot
 static json_object *messages(json_object *check)
 {
         json_object *detail = json_get(check, "detail"), *lines = json_object_new_array();
-        size_t n = json_object_is_type(detail, json_type_array) ? json_object_array_length(detail) : 0;
+        size_t n = json_count_rows(detail);
 
         for (size_t i = 0; i < n; i++) {
                 const char *line = json_get_string(json_object_array_get_idx(detail, i), "message");

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "wire/json-rows.h"
+
 #define TREE_DEPTH 16
 
 /* --- OSDs */
@@ -14,7 +16,7 @@ typedef struct Tree {
 
 static json_object *find_number(json_object *array, const char *key, int64_t n)
 {
-        for (size_t i = 0; i < look_count(array); i++) {
+        for (size_t i = 0; i < json_count_rows(array); i++) {
                 json_object *id = json_get(look_element(array, i), key);
 
                 if (id && json_object_get_int64(id) == n)
@@ -67,11 +69,11 @@ static json_object *tree_row(const Tree *t, int64_t id, unsigned depth)
         if (type && strcmp(type, "osd") == 0)
                 add_osd(row, t, node, id);
         below = json_get(node, "children");
-        json_add_uint(row, "leaf", look_count(below) == 0);
-        if (look_count(below) == 0)
+        json_add_uint(row, "leaf", json_count_rows(below) == 0);
+        if (json_count_rows(below) == 0)
                 return row;
         children = json_object_new_array();
-        for (size_t i = 0; i < look_count(below); i++)
+        for (size_t i = 0; i < json_count_rows(below); i++)
                 json_push(children, tree_row(t, json_object_get_int64(look_element(below, i)), depth + 1));
         json_add_new(row, "children", children);
         return row;
@@ -79,10 +81,10 @@ static json_object *tree_row(const Tree *t, int64_t id, unsigned depth)
 
 static bool is_child(const Tree *t, int64_t id)
 {
-        for (size_t i = 0; i < look_count(t->nodes); i++) {
+        for (size_t i = 0; i < json_count_rows(t->nodes); i++) {
                 json_object *below = json_get(look_element(t->nodes, i), "children");
 
-                for (size_t k = 0; k < look_count(below); k++)
+                for (size_t k = 0; k < json_count_rows(below); k++)
                         if (json_object_get_int64(look_element(below, k)) == id)
                                 return true;
         }
@@ -93,7 +95,7 @@ static json_object *tree_root(const Tree *t)
 {
         json_object *root = json_object_new_object(), *children = json_object_new_array();
 
-        for (size_t i = 0; i < look_count(t->nodes); i++) {
+        for (size_t i = 0; i < json_count_rows(t->nodes); i++) {
                 int64_t id = json_object_get_int64(json_get(look_element(t->nodes, i), "id"));
 
                 if (!is_child(t, id))

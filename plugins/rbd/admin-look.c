@@ -9,6 +9,8 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "wire/json-rows.h"
+
 #define CONF_MAX (256u << 10)
 #define LOG_MAX 10000u /* number of lines that monitors keep */
 
@@ -27,7 +29,7 @@ static void add_metadata(json_object *row, json_object *all, const char *name)
 
 static bool has_rank(json_object *quorum, uint64_t rank)
 {
-        for (size_t i = 0; i < look_count(quorum); i++)
+        for (size_t i = 0; i < json_count_rows(quorum); i++)
                 if (json_object_get_uint64(look_element(quorum, i)) == rank)
                         return true;
         return false;
@@ -49,7 +51,7 @@ static int look_mon(Admin *a, json_object **ret, STORAGED_ERR)
                 return r;
         mons = json_get(json_get(status, "monmap"), "mons");
         rows = json_object_new_array();
-        for (size_t i = 0; i < look_count(mons); i++) {
+        for (size_t i = 0; i < json_count_rows(mons); i++) {
                 json_object *mon = look_element(mons, i), *row = json_object_new_object();
                 bool is_in = has_rank(json_get(status, "quorum"), json_get_uint(mon, "rank", 0));
                 const char *name = json_get_string(mon, "name");
@@ -93,7 +95,7 @@ static int look_mgr(Admin *a, json_object **ret, STORAGED_ERR)
         if (active && *active)
                 json_push(rows, mgr_row(metadata, active, "active"));
         standbys = json_get(map, "standbys");
-        for (size_t i = 0; i < look_count(standbys); i++) {
+        for (size_t i = 0; i < json_count_rows(standbys); i++) {
                 const char *name = json_get_string(look_element(standbys, i), "name");
 
                 if (name)
@@ -131,7 +133,7 @@ static int look_mds(Admin *a, json_object **ret, STORAGED_ERR)
                 return r;
         rows = json_object_new_array();
         systems = json_get(map, "filesystems");
-        for (size_t i = 0; i < look_count(systems); i++) {
+        for (size_t i = 0; i < json_count_rows(systems); i++) {
                 json_object *infos = json_get(json_get(look_element(systems, i), "mdsmap"), "info");
 
                 if (!json_object_is_type(infos, json_type_object))
@@ -144,7 +146,7 @@ static int look_mds(Admin *a, json_object **ret, STORAGED_ERR)
                 }
         }
         standbys = json_get(map, "standbys");
-        for (size_t i = 0; i < look_count(standbys); i++)
+        for (size_t i = 0; i < json_count_rows(standbys); i++)
                 json_push(rows, mds_row(look_element(standbys, i), metadata, NULL));
         *ret = rows;
         return 0;
@@ -171,7 +173,7 @@ static int add_versions(Admin *a, json_object *to, const char *kind, bool is_all
         if (r < 0)
                 return r;
         rows = is_osd ? json_object_new_array() : json_object_new_object();
-        for (size_t i = 0; i < look_count(all); i++) {
+        for (size_t i = 0; i < json_count_rows(all); i++) {
                 json_object *one = look_element(all, i),
                             *row = is_all ? json_object_get(one) : json_object_new_object();
                 const char *name = json_get_string(one, "name"), *host = json_get_string(one, "hostname");
@@ -267,10 +269,10 @@ static int look_fs(Admin *a, json_object **ret, STORAGED_ERR)
 
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < look_count(all); i++) {
+        for (size_t i = 0; i < json_count_rows(all); i++) {
                 json_object *pools = json_get(look_element(all, i), "data_pools");
 
-                if (look_count(pools) > 0)
+                if (json_count_rows(pools) > 0)
                         json_add_new(look_element(all, i), "data_pool", json_object_get(look_element(pools, 0)));
         }
         *ret = all ? TAKE(all) : json_object_new_array();
@@ -285,7 +287,7 @@ static int look_rules(Admin *a, json_object **ret, STORAGED_ERR)
         if (r < 0)
                 return r;
         *ret = json_object_new_array();
-        for (size_t i = 0; i < look_count(names); i++) {
+        for (size_t i = 0; i < json_count_rows(names); i++) {
                 json_object *row = json_object_new_object();
 
                 json_add_new(row, "name", json_object_get(look_element(names, i)));
@@ -353,7 +355,7 @@ static int look_log(Admin *a, json_object **ret, STORAGED_ERR)
         if (r < 0)
                 return r;
         *ret = json_object_new_array();
-        for (size_t i = start; i < look_count(lines) && i - start < limit; i++)
+        for (size_t i = start; i < json_count_rows(lines) && i - start < limit; i++)
                 json_push(*ret, log_line(look_element(lines, i), i + 1));
         return 0;
 }

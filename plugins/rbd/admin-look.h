@@ -3,11 +3,6 @@
 /* Helpers for the views of a Ceph cluster in Proxmox VE's format. */
 #include "rbd/admin.h"
 
-static inline size_t look_count(json_object *array)
-{
-        return json_object_is_type(array, json_type_array) ? json_object_array_length(array) : 0;
-}
-
 static inline json_object *look_element(json_object *array, size_t i)
 {
         return json_object_array_get_idx(array, i);

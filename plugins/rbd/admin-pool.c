@@ -7,6 +7,8 @@
 
 #include <errno.h>
 
+#include "wire/json-rows.h"
+
 #define POOL_TYPE_ERASURE 3 /* from osd_types.h; replicated is 1 */
 
 void pool_map_deinit(PoolMap *m)
@@ -113,7 +115,7 @@ bool pool_map_counts_empty(const PoolMap *m, json_object *check)
 
 static json_object *rule_name(json_object *rules, uint64_t id)
 {
-        size_t n = json_object_is_type(rules, json_type_array) ? json_object_array_length(rules) : 0;
+        size_t n = json_count_rows(rules);
 
         for (size_t i = 0; i < n; i++) {
                 json_object *rule = json_object_array_get_idx(rules, i);

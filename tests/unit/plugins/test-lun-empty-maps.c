@@ -107,8 +107,8 @@ static void only_an_unused_empty_map_is_removed(void **state)
 
                 assert_int_equal(n_looks, table[i].n_looks);
                 assert_int_equal(n_told, table[i].n_told);
-                assert_int_equal(length_of(reply, "kept"), table[i].n_kept);
-                assert_int_equal(length_of(after, "luns"), table[i].n_left);
+                assert_int_equal(json_count_rows(json_get(reply, "kept")), table[i].n_kept);
+                assert_int_equal(json_count_rows(json_get(after, "luns")), table[i].n_left);
         }
 }
 
