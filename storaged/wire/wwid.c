@@ -107,7 +107,7 @@ static int check_device(const char *text, const char *name, struct storaged_erro
         return 0;
 }
 
-int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_error *err)
+static int convert(const char *text, char ret[static WWID_SIZE], struct storaged_error *err)
 {
         /* Each is dropped once, so longer ones come first. */
         static const char *const prefixes[] = { "dm-uuid-mpath-", "mpath-", "scsi-", "wwn-", "ata-", "nvme-" };
@@ -147,7 +147,20 @@ int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_erro
                 memcpy(ret, digits, WWID_SIZE);
         else
                 memcpy(ret, name, WWID_SIZE);
-        return wwid_is_valid(ret) ? 0 : error_set_param(err, -EINVAL, "wwid", "invalid WWID '%.200s'", text);
+        return 0;
+}
+
+int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char again[WWID_SIZE];
+
+        if (convert(text, ret, err) < 0)
+                return -EINVAL;
+        /* With a prefix left over ("wwn-wwn-…"), the stored result would later be read as another WWID. */
+        if (!wwid_is_valid(ret) || (convert(ret, again, &ignored) == 0 && !str_eq(ret, again)))
+                return error_set_param(err, -EINVAL, "wwid", "invalid WWID '%.200s'", text);
+        return 0;
 }
 
 bool wwid_is_same(const char *a, const char *b)

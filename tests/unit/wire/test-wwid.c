@@ -76,6 +76,8 @@ static void invalid_wwid_is_refused(void **state)
                 { "../3600a", "invalid WWID" },
                 { "-w", "invalid WWID" },
                 { "3600 a b x", "invalid WWID" },
+                { "wwn-wwn-0x600a098000000000000000000000abcd", "invalid WWID" },
+                { "scsi-(x", "invalid WWID" },
                 { "/dev/sda", "a device name of this node" },
                 { "/dev/dm-3", "a device name of this node" },
                 { "/dev/disk/by-id/dm-name-mpatha", "a device name of this node" },
