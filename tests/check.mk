@@ -38,7 +38,10 @@ check-asan: ## unit, contract and system tests with address and undefined-behavi
 run-asan:
 	$(Q)$(RUN_TESTS) --fast unit contract system
 
-check-valgrind: all test-binaries ## unit tests and a daemon under valgrind
+$(B)/tests/pidfd.so: tests/valgrind/pidfd.c
+	$(Q)mkdir -p $(@D) && $(CC) -O1 -Wall -Wextra -shared -fPIC -D_GNU_SOURCE -o $@ $<
+
+check-valgrind: all test-binaries $(B)/tests/pidfd.so ## unit tests and a daemon under valgrind
 	$(Q)$(RUN_TESTS) --valgrind unit valgrind
 
 fuzz: $(FUZZ_BIN) ## each fuzz target for SECONDS=60

@@ -144,8 +144,10 @@ static void killed_between_the_steps(void **state)
                 { "fs.write.after-rename=kill", "new" },
                 { "fs.write.before-rename=error:28", "old" },
         };
+        char self[PATH_MAX];
 
         (void) state;
+        assert_non_null(realpath("/proc/self/exe", self)); /* executing the link would start valgrind's own program */
         for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
                 int status;
                 pid_t pid;
@@ -156,7 +158,7 @@ static void killed_between_the_steps(void **state)
                 if (pid == 0) {
                         /* Read when first needed, which must not have been before. */
                         (void) setenv("STORAGED_FAULTS", rows[i].faults, 1);
-                        (void) execl("/proc/self/exe", "test-fs", "write", file, (char *) NULL);
+                        (void) execl(self, "test-fs", "write", file, (char *) NULL);
                         _exit(126);
                 }
                 assert_int_equal(waitpid(pid, &status, 0), pid);

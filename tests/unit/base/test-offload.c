@@ -91,10 +91,11 @@ static void shutdown_waits_for_queued_work(void **state)
 
 static void hung_work_is_abandoned(void **state)
 {
-        static Work w[2]; /* they outlive the test */
+        /* The abandoned thread still uses these. volatile keeps the pointer in memory, where leak checkers see it. */
+        static Work w[2];
+        static Offload *volatile o;
         sd_event *event = NULL;
         uint64_t begun = now_usec();
-        Offload *o;
 
         (void) state;
         is_held = true;
