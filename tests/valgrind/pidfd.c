@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * pidfd_open() for valgrind, which does not know the system call (3.19); the tests preload it. The descriptor is a pipe
- * whose other end a thread closes when the process has ended: poll() sees that as it would see a pidfd.
+ * pidfd_open() for valgrind, which does not know the system call (3.19); `make check-valgrind` builds it for the tests
+ * to preload. The descriptor is a pipe whose other end a thread closes when the process has ended: poll() sees that
+ * as it would see a pidfd.
  */
 #include <errno.h>
 #include <fcntl.h>

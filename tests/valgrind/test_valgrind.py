@@ -8,7 +8,7 @@ import re
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "bench"))
-from harness import DaemonTest, main, needs_program, run
+from harness import BUILD, DaemonTest, main, needs_program
 from soak import mixed_request
 
 
@@ -18,9 +18,7 @@ class Valgrind(DaemonTest):
 
     def test_200_mixed_requests(self):
         os.makedirs(self.root)
-        here = os.path.dirname(os.path.abspath(__file__))
-        run("cc", "-O1", "-Wall", "-Wextra", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", self.tmp + "/pidfd.so", here + "/pidfd.c")
-        d = self.start_daemon(deadline=120, env={"LD_PRELOAD": self.tmp + "/pidfd.so"}, wrapper=[
+        d = self.start_daemon(deadline=120, env={"LD_PRELOAD": BUILD + "/tests/pidfd.so"}, wrapper=[
             "valgrind", "--trace-children=yes", "--trace-children-skip=*/qemu-img,*/getent,*/tar", "--leak-check=full",
             "--errors-for-leak-kinds=definite", "--child-silent-after-fork=yes", f"--log-file={self.tmp}/vg.%p"])
         d.add_dir("st")

@@ -10,7 +10,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import MiB, main, needs_program, run, wait_until
+from harness import BUILD, MiB, main, needs_program, wait_until
 
 SLOW = 120.0  # of what takes a second without valgrind
 
@@ -18,13 +18,11 @@ SLOW = 120.0  # of what takes a second without valgrind
 @needs_program("valgrind")
 class ClusterUnderValgrind(ClusterfsTest):
     def start_under_valgrind(self, node):
-        node.start(deadline=SLOW * 2, env={"LD_PRELOAD": self.tmp + "/pidfd.so"}, wrapper=[
+        node.start(deadline=SLOW * 2, env={"LD_PRELOAD": BUILD + "/tests/pidfd.so"}, wrapper=[
             "valgrind", "--leak-check=full", "--show-leak-kinds=definite,possible", "--errors-for-leak-kinds=definite,possible",
             "--child-silent-after-fork=yes", "--num-callers=30", f"--log-file={self.tmp}/vg.{node.name}.%p"])
 
     def start_all(self, *_args):
-        here = os.path.dirname(os.path.abspath(__file__))
-        run("cc", "-O1", "-Wall", "-Wextra", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", self.tmp + "/pidfd.so", here + "/pidfd.c")
         for n in self.nodes:
             n.start_fs()
         for n in self.nodes:
