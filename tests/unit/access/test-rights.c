@@ -130,7 +130,7 @@ static void edited_files_are_understood_and_kept(void **state)
                  "\n\n\n\nacl:1:/storage/st:@g,a@pve!ci:R:\n");
         rewrites("# top\ngroup:g:::new:\nuser:b@pve:1:soon:\nrole:NoAccess:Sys.Modify:\n",
                  "# top\n" ROOT_LINE "\ngroup:g:::new:\n\n\n\nuser:b@pve:1:soon:\nrole:NoAccess:Sys.Modify:\n");
-        /* No-break spaces in Latin-1: the group's line must not come to life only when the file is next written. */
+        /* No-break spaces in Latin-1: a line means the same before and after the file is rewritten. */
         rewrites("\xa0group:g:\xa0u@pve::\nuser:u\xa0v@pve:1:0:\n",
                  ROOT_LINE "\ngroup:g:u@pve::\n\n\n\nuser:u v@pve:1:0:\n");
 }
