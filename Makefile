@@ -34,6 +34,7 @@ CORE_ROOMS := job config nodes storage volume isolate guest san ceph doctor moni
 CORE_ROOMS += members
 CORE_ROOMS += fencing
 CORE_ROOMS += separate
+CORE_ROOMS += pve
 ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access access/login api
 MAINS := storaged/main.c storaged/host/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c)

@@ -35,6 +35,7 @@ typedef struct Schema Schema;
 typedef struct StorageConfig StorageConfig;
 typedef struct Streams Streams;
 typedef struct TaskStore TaskStore;
+typedef struct VolumeJob VolumeJob;
 typedef struct VolumeUse VolumeUse;
 typedef struct Watch Watch;
 typedef struct WorkerPool WorkerPool;
@@ -52,6 +53,8 @@ typedef struct CoreEvents {
         void (*repair_offered)(Core *c, const StorageConfig *s, const char *codes);
         /* Whether the user may change the bwlimit of that storage, or (NULL) of datacenter.cfg. */
         bool (*may_change_limit)(Core *c, const char *user, const char *storage);
+        /* Takes over a change of a volume, asks whether a guest needs the volume, and lets it proceed or ends it. */
+        void (*guard_volume)(VolumeJob *j);
         /* These are only for monitoring, and may be NULL. */
         void (*status_known)(Core *c, const char *storage); /* after each refresh, and when the state changes */
         void (*volume_changed)(Core *c, const char *storage, const char *action, const char *volname);
@@ -91,6 +94,7 @@ struct Core {
         Proofs *proofs;                      /* core/storage/proof.h */
         struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */
         struct GuestAgents *agents;          /* core/guest/agent.h; NULL until the first call */
+        struct GuestCache *guests;           /* core/guest/inventory.h; NULL until the first call */
         struct Resumer *resumer;             /* core/guest/resume.h */
         struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
         Gather *gather;                      /* core/nodes/gather.h */

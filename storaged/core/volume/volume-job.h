@@ -42,7 +42,7 @@ typedef struct Activation Activation;
 typedef struct ClusterLock ClusterLock;
 typedef struct Task Task;
 
-typedef struct VolumeJob {
+struct VolumeJob {
         Core *core;
         const VolumeOp *op;
         char *storage, *volname, *user; /* volname "" where there is none */
@@ -61,7 +61,7 @@ typedef struct VolumeJob {
         int stream_fd;          /* the worker's end of a stream from or to another node; or -EBADF */
         Activation *activation; /* with OP_LEASED; without it only while the lease is checked or removed */
         char *body;             /* the worker's answer, kept while the lease is removed */
-} VolumeJob;
+};
 
 /* Releases the lock, ends the task, answers unless that has happened, and frees the job. */
 void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_error *err);
