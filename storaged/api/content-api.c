@@ -227,6 +227,7 @@ static const ParamSpec free_params[] = {
           .max = 30,
           .arg = "delay",
           .description = "Wait up to this many seconds for completion before returning the task." },
+        RECLAIM_PARAM,
         SYNC_PARAM,
         { 0 },
 };

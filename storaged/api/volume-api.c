@@ -169,17 +169,23 @@ static const char *const stream_formats[] = { "raw+size", "tar+size", "qcow2+siz
           .max_length = 128,  \
           .arg = "snapshot",  \
           .description = "Use this snapshot of the volume." }
+#define UPDATE_GUEST              \
+        { .name = "update-guest", \
+          .type = PARAM_BOOLEAN,  \
+          .arg = "update-guest",  \
+          .description = "Change the configuration of a stopped guest that names the volume; default: 1." }
 
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
 static const ParamSpec path_params[] = { VOLUME_PARAM, SNAPSHOT, { 0 } };
-static const ParamSpec template_params[] = { VOLUME_PARAM, SYNC_PARAM, { 0 } };
-static const ParamSpec snapshot_params[] = { VOLUME_PARAM, SNAPNAME(PARAM_REQUIRED), SYNC_PARAM, { 0 } };
+static const ParamSpec template_params[] = { VOLUME_PARAM, UPDATE_GUEST, RECLAIM_PARAM, SYNC_PARAM, { 0 } };
+static const ParamSpec snapshot_params[] = { VOLUME_PARAM, SNAPNAME(PARAM_REQUIRED), RECLAIM_PARAM, SYNC_PARAM, { 0 } };
 static const ParamSpec resize_params[] = {
         VOLUME_PARAM,
         { .name = "size",
           .type = PARAM_SIZE,
           .flags = PARAM_REQUIRED | PARAM_SIGNED_SIZE,
           .description = "New size in KiB, or a number with M or G; +SIZE grows the volume by that much." },
+        RECLAIM_PARAM,
         SYNC_PARAM,
         { 0 },
 };
@@ -191,6 +197,7 @@ static const ParamSpec clone_params[] = {
           .arg = "vmid",
           .description = "Guest that gets the clone." },
         SNAPNAME(0),
+        RECLAIM_PARAM,
         SYNC_PARAM,
         { 0 },
 };
@@ -202,6 +209,8 @@ static const ParamSpec rename_params[] = {
           .max_length = 255,
           .arg = "name",
           .description = "New name; default: the next free one." },
+        UPDATE_GUEST,
+        RECLAIM_PARAM,
         SYNC_PARAM,
         { 0 },
 };
@@ -277,10 +286,30 @@ static const ParamSpec activate_params[] = {
           .max_length = 255,
           .arg = "dead_nodes",
           .description = "Nodes that hold the volume and are certainly gone, separated by commas; logged." },
+        RECLAIM_PARAM,
+        { .name = "migrated-from",
+          .type = PARAM_NAME,
+          .max_length = 63,
+          .description = "The guest is migrating from this node: get a ticket there first. Needs reclaim." },
+        { .name = "pid",
+          .type = PARAM_INTEGER,
+          .min = 1,
+          .max = INT32_MAX,
+          .arg = "pid",
+          .description =
+                  "Process on this node that is about to use the volume; the lease is not reclaimed while it runs." },
         SYNC_PARAM,
         { 0 },
 };
-static const ParamSpec deactivate_params[] = { VOLUME_PARAM, SNAPNAME(0), SYNC_PARAM, { 0 } };
+static const ParamSpec deactivate_params[] = {
+        VOLUME_PARAM,
+        SNAPNAME(0),
+        { .name = "settle",
+          .type = PARAM_BOOLEAN,
+          .description = "First commit or abort a migration, depending on which node has the guest's configuration." },
+        SYNC_PARAM,
+        { 0 },
+};
 static const ParamSpec repair_params[] = {
         { .name = "code",
           .type = PARAM_NAME,

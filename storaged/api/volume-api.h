@@ -31,3 +31,8 @@ extern const char *const upload_contents[], *const checksum_algorithms[];
           .description = "Bandwidth limit in KiB/s; 0: none. Default: from storage.cfg and datacenter.cfg." }
 /* Sets r->upload, before the body arrives. `length`: that of the body, or 0. */
 int content_begin_upload(Request *r, uint64_t length, struct storaged_error *err);
+
+#define RECLAIM_PARAM            \
+        { .name = "reclaim",     \
+          .type = PARAM_BOOLEAN, \
+          .description = "If another node holds the volume but does not use it, release it there first." }

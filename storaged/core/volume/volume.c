@@ -288,7 +288,7 @@ static void job_take_lock(VolumeJob *j)
         AUTO(freep) char *name = NULL;
         int r;
 
-        if (!volume_op_has(j->op, OP_LOCKED)) {
+        if (!volume_op_has(j->op, OP_LOCKED) || j->lock) {
                 job_go(j);
                 return;
         }
@@ -592,6 +592,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
                 .core = c, .op = &volume_ops[call->op], .is_sync = call->is_sync, .fn = fn, .userdata = userdata
         };
         j->is_move = call->is_move;
+        j->lock = call->lock ? TAKE(*call->lock) : NULL;
         j->stream_fd = call->stream_fd ? TAKE_FD(*call->stream_fd) : -EBADF;
         j->storage = strdup(call->storage);
         j->volname = strdup(call->volname ? call->volname : "");

@@ -48,6 +48,7 @@ typedef struct VolumeCall {
         bool is_sync;        /* with a task: the reply is the result, not the UPID */
         int *stream_fd;      /* for the worker, or NULL; set to -EBADF if it was taken */
         json_object **upid;  /* or NULL; gets a new reference before volume_call() returns, if a task was started */
+        struct ClusterLock **lock; /* or NULL: the storage's lock, held by the caller; the call takes and releases it */
 } VolumeCall;
 
 void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The switch of a managed storage. Only the file's existence counts, so `rm` works in an emergency. */
+#include "core/volume/managed.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "wire/volname.h"
+
+#define MANAGED_DIRECTORY "%s/storaged/managed" /* below priv */
+
+static int locate(const Paths *p, const char *storage, char **ret)
+{
+        if (!storage_id_is_valid(storage, strlen(storage)))
+                return -EINVAL;
+        return str_printf(ret, MANAGED_DIRECTORY "/%s", p->priv, storage);
+}
+
+int managed_get(const Paths *p, const char *storage, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = locate(p, storage, &path);
+
+        if (r >= 0)
+                r = fs_exists(path);
+        return r < 0 ? error_set(err, r, "storage '%s': can't read whether it is managed: %s", storage, fs_strerror(r))
+                     : r;
+}
+
+static int create(const Paths *p, const char *path, const Fence *fence)
+{
+        static const char text[] = "Proxmox VE asks storaged for this storage; see storaged-leases(7).\n";
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, MANAGED_DIRECTORY, p->priv);
+
+        if (r >= 0)
+                r = fs_mkdir_p(dir, 0700);
+        return r < 0 ? r : fs_write_fenced(path, text, strlen(text), 0600, fence);
+}
+
+int managed_set(const Paths *p, const char *storage, bool is_managed, const Fence *fence, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = locate(p, storage, &path);
+
+        if (r >= 0)
+                r = fs_exists(path);
+        if (r >= 0 && (r > 0) != is_managed)
+                r = is_managed ? create(p, path, fence) : fs_unlink_fenced(path, fence);
+        return r < 0 ? error_set(err, r, "storage '%s': can't mark it as %s: %s", storage,
+                                 is_managed ? "managed" : "not managed", fs_strerror(r))
+                     : 0;
+}
+
+int managed_list(const Paths *p, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, MANAGED_DIRECTORY, p->priv);
+
+        if (r >= 0)
+                r = fs_list_dir(dir, &names);
+        if (r == -ENOENT || r == -ENOTDIR)
+                return 0;
+        strlist_sort(&names);
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                if (storage_id_is_valid(names.items[i], strlen(names.items[i])))
+                        r = strlist_adds(ret, names.items[i]);
+        return r < 0 ? error_set(err, r, "can't read which storages are managed: %s", fs_strerror(r)) : 0;
+}
+
+typedef struct Switch {
+        const char *storage;
+        bool is_managed;
+} Switch;
+
+static int get_aside(Core *c, void *data, struct storaged_error *err)
+{
+        Switch *s = data;
+        int r = managed_get(&c->paths, s->storage, err);
+
+        s->is_managed = r > 0;
+        return r < 0 ? r : 0;
+}
+
+int job_managed_get(Job *j, const char *storage, struct storaged_error *err)
+{
+        Switch s = { .storage = storage };
+        int r = job_aside(j, get_aside, &s, err);
+
+        return r < 0 ? r : s.is_managed;
+}
+
+static int set_aside(Core *c, void *data, struct storaged_error *err)
+{
+        const Switch *s = data;
+
+        return managed_set(&c->paths, s->storage, s->is_managed, NULL, err);
+}
+
+int job_managed_set(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
+{
+        return job_aside(j, set_aside, &(Switch) { storage, is_managed }, err);
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * A storage is managed if Proxmox VE asks storaged before it uses one of its volumes. The switch is the file
+ * <cluster>/priv/storaged/managed/ID, which the Perl plugin reads too. It is not a property of the storage, because a
+ * node without the plugin would drop that from storage.cfg.
+ */
+#include "core/job/job.h"
+
+/* These three may block: call them in job_aside(). -EINVAL: that is not a storage id. */
+/* 1, 0, or -errno if it can't be read. */
+int managed_get(const Paths *p, const char *storage, struct storaged_error *err);
+/* Does nothing if the storage is already in that state. `fence` may be NULL. */
+int managed_set(const Paths *p, const char *storage, bool is_managed, const Fence *fence, struct storaged_error *err);
+/* Appends the ids of all managed storages, sorted. */
+int managed_list(const Paths *p, StrList *ret, struct storaged_error *err);
+
+/* The same for a job, which waits. */
+int job_managed_get(Job *j, const char *storage, struct storaged_error *err);
+int job_managed_set(Job *j, const char *storage, bool is_managed, struct storaged_error *err);
