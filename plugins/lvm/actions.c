@@ -324,6 +324,21 @@ static int vg_info(Act *a)
         return 0;
 }
 
+static int sharing(Act *a)
+{
+        Vg v = { 0 };
+        int r = refresh(a, &v);
+
+        if (r == 0) {
+                a->answer = json_object_new_object();
+                json_object_object_add(a->answer, "id", json_object_new_string(v.uuid));
+                if (vg_is_shared(&v))
+                        json_object_object_add(a->answer, "locking", json_object_new_string(v.lock_type));
+        }
+        vg_deinit(&v);
+        return r;
+}
+
 /* Removes the device of a volume that was removed, renamed or resized on another node. */
 static int forget(Act *a)
 {
@@ -451,6 +466,7 @@ static const struct {
 } runners[] = {
         { "lock-check", check_locking },
         { "vg-info", vg_info },
+        { "sharing", sharing },
         { "vg-create", vg_create, .is_changing = true },
         { "vg-extend", vg_extend, .is_changing = true },
         { "vg-reduce", vg_reduce, .is_changing = true },
@@ -470,6 +486,7 @@ const struct storaged_action lvm_actions[] = {
         { "guard", "Limit this node's LVM to the disks of its own volume groups.", SLOW, guard_params },
         { "lock-check", "Check whether a lock manager can be used on this node.", READ | SERIES, p_locking },
         { "vg-info", "Show a volume group, and its volumes that are active on this node.", READ | SLOW | SERIES, p_vg },
+        { "sharing", "Tell whether nodes share a volume group through locks.", READ | SERIES, p_vg },
         { "vg-create", "Create a volume group on an empty LUN.", SLOW | SERIES, p_create },
         { "vg-extend", "Add an empty LUN to a volume group.", SLOW, p_extend },
         { "vg-reduce", "Remove an unused LUN from a volume group.", SLOW, p_device },

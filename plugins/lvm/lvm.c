@@ -178,6 +178,25 @@ static int lvm_try_storage(void *self, const struct storaged_identify_spec *spec
         return 0;
 }
 
+static int find_unshared(const Lvm *l, storaged_finding_fn fn, void *userdata)
+{
+        char summary[512], action[320];
+        struct storaged_finding f = { .size = sizeof(f),
+                                      .code = "STORAGE_NOT_SHARED",
+                                      .severity = "error",
+                                      .summary = summary,
+                                      .action = action };
+
+        if (l->is_shared || !vg_is_shared(&l->state))
+                return 0;
+        (void) snprintf(summary, sizeof(summary),
+                        "volume group %s has %s locks, but the storage is not shared: each node has its own leases, "
+                        "and a migration would copy a disk into the same group",
+                        l->vg, l->state.lock_type);
+        (void) snprintf(action, sizeof(action), "run `pvesm set %s --shared 1`", l->storage);
+        return fn(userdata, &f);
+}
+
 static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
 {
         Lvm *l = self;
@@ -195,6 +214,8 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                 f.action = "if several nodes see the LUN, deactivate all volumes and run `pvesm vg convert`";
                 r = fn(userdata, &f);
         }
+        if (r == 0)
+                r = find_unshared(l, fn, userdata);
         if (r == 0)
                 r = lost_find(l, fn, userdata);
         if (r == 0 && l->is_shared && l->state.is_autoactivated) {

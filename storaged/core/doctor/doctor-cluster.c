@@ -13,6 +13,7 @@
 #include "core/nodes/everywhere.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
+#include "core/storage/sharing.h"
 #include "wire/json.h"
 
 #define CLOCK_WARNING_SEC 1.0
@@ -177,6 +178,30 @@ static void ask_storages(Doctor *d)
         }
 }
 
+/* With locks, each node's own check of the storage reports it. */
+static void check_unshared(Doctor *d)
+{
+        size_t n = 0;
+
+        (void) membership_get_members(d->core->members, &n);
+        for (size_t i = 0; n > 1 && i < d->core->config->n_storages; i++) {
+                const StorageConfig *s = d->core->config->storages[i];
+                struct storaged_error err = STORAGED_ERROR_INIT;
+                Sharing sharing;
+                char id[256];
+
+                if (s->is_shared || s->is_disabled || s->nodes.n == 1)
+                        continue;
+                (void) snprintf(id, sizeof(id), "%s", s->id);
+                if (job_ask_sharing(d->job, s, &sharing, &err) < 0)
+                        return;
+                next_row(d, d->core->node, "identity");
+                if (sharing.is_known && sharing.warning[0])
+                        doctor_row(d, "warning", "SAME_DATA_NOT_SHARED", id,
+                                   "set 'shared', or name one node in 'nodes'", "%s", sharing.warning);
+        }
+}
+
 static void examine_cluster(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -184,6 +209,7 @@ static void examine_cluster(Doctor *d)
         d->report = "cluster";
         ask_storages(d);
         (void) job_both(d->job, doctor_examine_nodes, compare_clocks, d, &err);
+        check_unshared(d);
 }
 
 void doctor_run_all(Core *c, reply_fn fn, void *userdata)

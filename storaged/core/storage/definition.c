@@ -23,6 +23,7 @@
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
 #include "core/storage/revision.h"
+#include "core/storage/sharing.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
 
@@ -46,6 +47,7 @@ typedef struct Edit {
         char *text;         /* the new storage.cfg */
         Config *after;      /* the same, parsed */
         json_object *proof; /* what the nodes answered; NULL: they were not asked */
+        Sharing sharing;    /* all zero: the nodes were not asked */
 } Edit;
 
 static void free_wiped(char *text)
@@ -179,6 +181,33 @@ static int activate(Job *j, const StorageConfig *s, struct storaged_error *err)
         StorageCall call = { .op = "activate", .fd = -1, .timeout_usec = ACTIVATE_TIMEOUT_USEC };
 
         return job_worker(j, s->type, s, &call, NULL, err);
+}
+
+static bool edit_touches(const Edit *e, const char *key)
+{
+        return pairs_get(&e->pairs, key) || strlist_has(&e->remove, key);
+}
+
+/* Makes a new storage with locks shared, which replaces e->after. Other changes of an old one leave that to doctor. */
+static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(e->after, e->id);
+        int r;
+
+        if (!s || s->is_shared || (e->kind == EDIT_UPDATE && !edit_touches(e, "shared") && !edit_touches(e, "nodes")))
+                return 0;
+        r = job_ask_sharing(j, s, &e->sharing, err);
+        if (r < 0 || !e->sharing.locking[0])
+                return r;
+        if (edit_touches(e, "shared"))
+                return sharing_refuse(&e->sharing, e->id, err);
+        if (e->kind == EDIT_UPDATE)
+                return 0;
+        if (pairs_add(&e->pairs, "shared", "1") < 0)
+                return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
+        free(TAKE(e->text));
+        e->after = config_free(e->after);
+        return make_text(e, err);
 }
 
 /* --- secrets */
@@ -324,6 +353,8 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
                 r = job_check_revision(j, e->id, e->revision, err);
         if (r >= 0)
                 r = make_text(e, err);
+        if (r >= 0 && e->kind != EDIT_REMOVE)
+                r = settle_sharing(j, e, err);
         if (r < 0)
                 return r;
         if (e->kind != EDIT_REMOVE) /* 'local' exists also after its removal, with its defaults */
@@ -346,6 +377,8 @@ static void edit_add_warnings(const Edit *e, json_object *data)
 {
         AUTO_JSON *list = json_object_new_array();
 
+        if (list && e->sharing.warning[0])
+                (void) json_object_array_add(list, json_object_new_string(e->sharing.warning));
         for (size_t i = 0; list && i < e->late.n; i++) {
                 AUTO(freep) char *text = NULL;
 

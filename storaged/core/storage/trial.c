@@ -17,6 +17,7 @@
 #include "core/nodes/everywhere.h"
 #include "core/nodes/stream.h"
 #include "core/storage/identity.h"
+#include "core/storage/sharing.h"
 #include "core/storage/storage.h"
 #include "core/storage/verdict.h"
 #include "wire/catalog.h"
@@ -31,6 +32,7 @@ typedef struct Trial {
         const StorageConfig *storage; /* in it; NULL: a field is wrong */
         json_object *secrets, *verdict;
         char mark[STREAM_TOKEN_SIZE];
+        Sharing sharing;
 } Trial;
 
 static void trial_free(void *data)
@@ -206,6 +208,20 @@ static int check_by_plugin(Job *j, const Trial *t, struct storaged_error *err)
         return take_error(t, job_worker(j, t->storage->type, NULL, &call, NULL, err), err);
 }
 
+/* As when it is added: a storage with locks becomes shared, unless the caller objects. */
+static int check_sharing(Job *j, Trial *t, struct storaged_error *err)
+{
+        int r = t->storage->is_shared ? 0 : job_ask_sharing(j, t->storage, &t->sharing, err);
+
+        if (r < 0 || !t->sharing.locking[0])
+                return r;
+        if (json_add_string(t->verdict, "locking", t->sharing.locking) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!storage_config_get(t->storage, "shared"))
+                return 0;
+        return take_error(t, sharing_refuse(&t->sharing, t->storage->id, err), err);
+}
+
 /* --- the nodes */
 
 static void ask_here(Core *c, void *call, reply_fn fn, void *userdata)
@@ -279,7 +295,7 @@ static void compare(const Trial *t, const NodeAnswer *reference, const NodeAnswe
         (void) json_add_string(verdict_get_node(t->verdict, reference->node), "identity", "same");
         (void) json_add_string(row, "identity", is_same ? "same" : "differs");
         (void) json_add_bool01(t->verdict, "shared", is_same && json_get_bool(t->verdict, "shared", true));
-        if (is_same || !t->storage->is_shared)
+        if (is_same || !(t->storage->is_shared || t->sharing.locking[0]))
                 return;
         (void) snprintf(text, sizeof(text), "it reaches other data than node '%s'", reference->node);
         verdict_refuse_node(row, text, "compare the nodes: cabling, exports, host names, monitors");
@@ -346,6 +362,8 @@ static int try_on_nodes(Job *j, const Trial *t, struct storaged_error *err)
                     (has_worked(t, a) &&
                      (strlist_adds(&able, a->node) < 0 || json_add_string(row, "identity", "unproved") < 0)))
                         return error_set(err, -ENOMEM, "out of memory");
+                if (t->sharing.is_known && t->sharing.warning[0])
+                        (void) json_add_string(row, "warning", t->sharing.warning);
                 warn_of_twin(t, row);
                 catalog_annotate(row, "warning");
         }
@@ -354,9 +372,11 @@ static int try_on_nodes(Job *j, const Trial *t, struct storaged_error *err)
 
 static int trial_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        const Trial *t = data;
+        Trial *t = data;
         int r = t->storage && t->storage->type->has_check_config ? check_by_plugin(j, t, err) : 0;
 
+        if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
+                r = check_sharing(j, t, err);
         if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
                 r = try_on_nodes(j, t, err);
         if (r < 0)

@@ -77,6 +77,8 @@ function AddForm({ type }: { type: StorageType }) {
   const members = useCluster().nodes.map(({ name }) => name);
   const nodes = values.nodes ? splitList(values.nodes) : members;
   const { storage = 'ID', ...properties } = filled(values);
+  // storaged makes a storage with locks shared.
+  const shown = check.data?.locking ? { ...values, shared: '1' } : values;
   return (
     <>
       <PageSection className="two" isFilled>
@@ -86,13 +88,13 @@ function AddForm({ type }: { type: StorageType }) {
           objections={check.error?.fields ?? objectionsOf(check.data)}
           onSubmit={submit}
         >
-          <StorageFields type={type} values={values} onChange={set} />
+          <StorageFields type={type} values={shown} onChange={set} />
         </ApiForm>
         <Checks
           nodes={nodes}
           check={check}
           onLeaveOut={(node) => set('nodes', nodes.filter((other) => other !== node).join(','))}
-          onShare={type.sharing === 'flag' && !values.shared ? () => set('shared', '1') : undefined}
+          onShare={type.sharing === 'flag' && !shown.shared ? () => set('shared', '1') : undefined}
         />
       </PageSection>
       <PageSection className="foot" stickyOnBreakpoint={{ default: 'bottom' }}>

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A storage without `shared` has its locks and leases on each node, and Proxmox VE migrates its disks by copying them.
+ * Both are wrong for data that several nodes reach. Locks prove that it is meant to be shared; the same id on two nodes
+ * is only worth a warning, since a clone of a node has that, too.
+ */
+#include "core/storage/sharing.h"
+
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "core/storage/action.h"
+#include "wire/json-rows.h"
+
+#define ACTION "sharing"
+
+bool sharing_can_be_asked(const StorageConfig *s)
+{
+        return s->type && s->type->has_plugin && !s->broken && type_find_action(s->type, ACTION);
+}
+
+int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *action, Answers *ret, struct storaged_error *err)
+{
+        json_object *declared = type_find_action(s->type, action), *param;
+        JobAction a = { .type = s->type->name,
+                        .action = action,
+                        .is_question = json_get_bool(declared, "read", false) };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r;
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online && (s->nodes.n == 0 || strlist_has(&s->nodes, m->name)) &&
+                    strlist_adds(&nodes, m->name) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        if (nodes.n == 0)
+                return 0;
+        for (size_t i = 0;
+             i < sizeof(a.args) / sizeof(a.args[0]) && (param = json_get_row(json_get(declared, "params"), i)); i++) {
+                a.args[i].key = json_get_string(param, "name");
+                a.args[i].value = storage_config_get(s, a.args[i].key);
+        }
+        a.nodes = (const char *const *) nodes.items;
+        r = job_act(j, &a, ret, err);
+        return ret->n > 0 && r != -ECANCELED ? 0 : r;
+}
+
+/* An earlier node with the same id, or NULL. */
+static const NodeAnswer *find_same(const Answers *answers, const NodeAnswer *a)
+{
+        const char *id = json_get_string(a->data, "id");
+
+        for (const NodeAnswer *other = answers->items; id && *id && other < a; other++)
+                if (str_eq(json_get_string(other->data, "id"), id))
+                        return other;
+        return NULL;
+}
+
+void sharing_judge(const char *storage, const Answers *answers, Sharing *ret)
+{
+        Sharing s = { 0 };
+
+        for (size_t i = 0; i < answers->n; i++) {
+                const NodeAnswer *a = &answers->items[i], *same = find_same(answers, a);
+                const char *locking = json_get_string(a->data, "locking");
+
+                s.is_known |= a->data != NULL;
+                if (locking)
+                        (void) snprintf(s.locking, sizeof(s.locking), "%s", locking);
+                if (same && !s.warning[0])
+                        (void) snprintf(s.warning, sizeof(s.warning),
+                                        "storage '%.100s' is not shared, but nodes '%.64s' and '%.64s' reach the same "
+                                        "data: simultaneous changes can destroy it. Run `pvesm set %.100s --shared 1`, "
+                                        "or limit it to one node",
+                                        storage, same->node, a->node, storage);
+        }
+        if (!s.is_known)
+                (void) snprintf(s.warning, sizeof(s.warning),
+                                "storage '%.100s': none of its nodes can tell now whether it must be shared; run "
+                                "`pvesm doctor` when it is active",
+                                storage);
+        if (s.locking[0])
+                s.warning[0] = '\0';
+        *ret = s;
+}
+
+int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        char id[256];
+        int r;
+
+        *ret = (Sharing) { 0 };
+        if (!sharing_can_be_asked(s))
+                return 0;
+        (void) snprintf(id, sizeof(id), "%s", s->id);
+        r = job_act_on_nodes_of(j, s, ACTION, &answers, err);
+        if (r >= 0)
+                sharing_judge(id, &answers, ret);
+        return r;
+}
+
+int sharing_refuse(const Sharing *sharing, const char *storage, struct storaged_error *err)
+{
+        return error_set_param(err, -EINVAL, "shared",
+                               "storage '%s' must be shared: its nodes use it together, with %s locks. Without "
+                               "'shared', a migration would copy a disk onto the storage that it is on; use --shared 1",
+                               storage, sharing->locking);
+}

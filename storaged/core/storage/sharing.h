@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Whether a storage must have `shared`. A plugin that can tell declares the action `sharing`, whose parameters are
+ * properties of the storage (docs/plugin-guide.md).
+ */
+#include "core/config/config.h"
+#include "core/job/job.h"
+#include "core/nodes/everywhere.h"
+
+typedef struct Sharing {
+        bool is_known;     /* at least one node has reached the storage */
+        char locking[32];  /* the lock manager through which nodes share it; "": none */
+        char warning[512]; /* for a storage without `shared` and without locks; or "" */
+} Sharing;
+
+bool sharing_can_be_asked(const StorageConfig *s);
+/*
+ * Runs an action whose parameters are properties of the storage, on its nodes that are online, even if it is disabled.
+ * Uses `s` only before it waits. 0: *ret has the answers, each of which may be an error.
+ */
+int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *action, Answers *ret, struct storaged_error *err);
+/* Uses `s` only before it waits. *ret is all zero for a type that can't be asked. */
+int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storaged_error *err);
+/* The error for a storage that has locks and is asked not to be shared. */
+int sharing_refuse(const Sharing *sharing, const char *storage, struct storaged_error *err);
+
+/* Pure: what the nodes' answers to the action `sharing` amount to. */
+void sharing_judge(const char *storage, const Answers *answers, Sharing *ret);
