@@ -2,7 +2,7 @@
 #pragma once
 /* Snapshots as a chain of files: snap-<name>-<file> is the state at the snapshot, the image is an overlay on it. */
 #include "common/filestore.h"
-#include "common/image.h"
+#include "wire/image.h"
 
 #define CHAIN_MAX 256
 

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/image.h"
+#include "wire/image.h"
 
 #define ALIGNMENT 4096u
 #define WINDOW (2 * ALIGNMENT) /* large enough for any read of image.h, at any offset */

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/image.h"
+#include "wire/image.h"
 #include "common/qemu-img.h"
 #include "common-lvm/dm.h"
 #include "lvm/chain.h"

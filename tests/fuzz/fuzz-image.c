@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/image.h"
+#include "wire/image.h"
 
 #define READ_MAX (20u * 1024)
 #define READS_MAX (4u * IMAGE_SNAPSHOTS_MAX)

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/image.h"
+#include "wire/image.h"
 
 typedef struct Bytes {
         uint8_t data[65536];

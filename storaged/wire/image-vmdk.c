@@ -7,7 +7,7 @@
  *   - the backing file is whatever follows the first "parentFileNameHint" in the 10 KiB after the first sector, even
  * in a comment, and wherever the header puts the descriptor.
  */
-#include "common/image.h"
+#include "wire/image.h"
 
 #include <errno.h>
 #include <stdio.h>

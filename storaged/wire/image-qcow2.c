@@ -4,7 +4,7 @@
  * contain everything; a backing file name further out needs one more read of at most 1023 bytes. All numbers are
  * big-endian and are checked against QEMU's own limits before use.
  */
-#include "common/image.h"
+#include "wire/image.h"
 
 #include <errno.h>
 #include <string.h>
