@@ -8,7 +8,7 @@
 #include "api/visible.h"
 #include "api/volume-api.h"
 #include "core/doctor/affects.h"
-#include "core/volume/volume-details.h"
+#include "core/guest/volume-details.h"
 #include "wire/json-rows.h"
 
 #define SNAPSHOT_ROWS_MAX 500

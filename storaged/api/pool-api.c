@@ -8,7 +8,7 @@
 #include "base/parse.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 #include "wire/json.h"
 
 enum { POOL_ADD, POOL_MODIFY, POOL_DELETE, POOL_LIST, POOL_GET };

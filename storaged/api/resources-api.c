@@ -6,7 +6,7 @@
 #include "api/request.h"
 #include "core/config/options.h"
 #include "core/storage/resources.h"
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 #include "wire/json.h"
 
 #define VMID_LOWER 100

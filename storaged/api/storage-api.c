@@ -13,7 +13,7 @@
 #include "core/storage/definition.h"
 #include "core/storage/revision.h"
 #include "core/storage/trial.h"
-#include "core/volume/remains.h"
+#include "core/guest/remains.h"
 #include "wire/json.h"
 
 /* Forms of Proxmox VE's clients send an empty list when no node is selected. */

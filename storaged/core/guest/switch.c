@@ -9,7 +9,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/guest.h"
 #include "core/guest/places.h"
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
 

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "base/parse.h"
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
 

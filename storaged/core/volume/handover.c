@@ -12,7 +12,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 #include "wire/json.h"
 
 static void advance(Activation *a);

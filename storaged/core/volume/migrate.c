@@ -21,7 +21,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "core/volume/activation.h"
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 #include "core/volume/volume.h"
 #include "wire/guestconf.h"
 #include "wire/json.h"

@@ -20,7 +20,7 @@
 #include "core/storage/closed.h"
 #include "core/nodes/stream.h"
 #include "core/volume/activation.h"
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 

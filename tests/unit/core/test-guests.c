@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 #include "tests/unit/core/paths-fixture.h"
 
 static void make(const Fixture *f, const char *dir, const char *name)

@@ -9,7 +9,7 @@
 
 #include "core/san/lun-cluster.h"
 #include "core/storage/trial.h"
-#include "core/volume/remains.h"
+#include "core/guest/remains.h"
 #include "core/volume/volume.h"
 #include "tests/unit/core/two-nodes.h"
 

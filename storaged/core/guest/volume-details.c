@@ -3,7 +3,7 @@
  * People remove orphans, so in doubt a volume is none: not while it has a lease, and not in a cluster without any guest
  * configuration, where guests are defined elsewhere (libvirt).
  */
-#include "core/volume/volume-details.h"
+#include "core/guest/volume-details.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
  * Guests as the cluster file system shows them: each has a configuration file in the directory of its node. Only the
  * names are read; anything but <vmid>.conf is ignored. Without a directory there are no guests.
  */
-#include "core/volume/guests.h"
+#include "core/config/guest-files.h"
 
 #include <errno.h>
 #include <stdbool.h>

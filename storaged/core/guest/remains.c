@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A shared storage is listed by one node, any other by each node that has it. */
-#include "core/volume/remains.h"
+#include "core/guest/remains.h"
 
 #include <errno.h>
 
