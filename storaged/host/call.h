@@ -96,6 +96,10 @@ int call_rename(Call *c);
 int call_set_notes(Call *c);
 int call_set_protected(Call *c);
 
+/* call-chain.c */
+int call_list_chain(Call *c);
+int call_step_chain(Call *c);
+
 /* call-stream.c */
 int call_export(Call *c);
 int call_import(Call *c);

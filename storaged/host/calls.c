@@ -57,6 +57,8 @@ static const struct {
         { CALL(rollback, rollback), true },
         { CALL(delete_snapshot, delete_snapshot), true },
         { CALL(list_snapshots, list_snapshots), true },
+        { CALL(list_chain, list_chain), true },
+        { CALL(step_chain, step_chain), true },
         { CALL(clone, clone), true },
         { CALL(template, template), true },
         { CALL(rename, rename), true },

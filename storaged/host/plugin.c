@@ -59,6 +59,8 @@ const PluginOperation plugin_operations[] = {
         { OP(export_difference), false, true },
         { OP(list_stamp), false, false },
         { OP(try_storage), false, false },
+        { OP(list_chain), false, false },
+        { OP(step_chain), false, false },
         { 0 },
 };
 

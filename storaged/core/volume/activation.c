@@ -505,6 +505,9 @@ static void check_writer(Activation *a)
 
         if (lease_is_held(&a->lease) && !lease_holds(&a->lease, activation_here(a)))
                 r = lease_refuse(&a->lease, &err);
+        else if (!lease_is_held(&a->lease) && volume_op_has(a->job->op, OP_LIVE))
+                r = error_set_param(&err, -EBUSY, "volume", "volume '%s' is not active on node '%s': activate it first",
+                                    a->volid, activation_here(a));
         else if (ticket_is_for(&a->ticket, &a->lease))
                 r = error_set_param(&err, -EBUSY, "volume", "volume '%s' is being migrated from node '%s' to '%s'",
                                     a->volid, a->ticket.source, a->ticket.target);

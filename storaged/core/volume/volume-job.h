@@ -21,6 +21,7 @@ enum volume_op_flag {
         OP_USAGE = 1 << 11,        /* changes how much of the storage is used */
         OP_LOST = 1 << 12,         /* works on a lost storage: needs activation only if the type has a control plane */
         OP_LIMITED = 1 << 13,      /* a stream that obeys the bandwidth limit for migrations */
+        OP_LIVE = 1 << 20,         /* with OP_WRITES: meant for a running guest, so this node must hold the lease */
 };
 
 typedef struct VolumeOp {

@@ -54,6 +54,9 @@ const VolumeOp volume_ops[VOLUME_OP_MAX] = {
         [VOLUME_PARTIAL_FINISH] = { "partial_finish", "imgupload", SCHEMA_OP_PARTIAL, 0,
                                     OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE },
         [VOLUME_PARTIAL_DISCARD] = { "partial_discard", NULL, SCHEMA_OP_PARTIAL, 60, OP_DATA },
+        [VOLUME_LIST_CHAIN] = { "list_chain", NULL, -1, 60, OP_VOLUME | OP_CONTROL },
+        [VOLUME_STEP_CHAIN] = { "step_chain", NULL, -1, 120,
+                                OP_VOLUME | OP_DATA | OP_LOCKED | OP_WRITES | OP_LIVE | OP_USAGE },
         [VOLUME_FETCH] = { "fetch", "download", SCHEMA_OP_PARTIAL, 0, OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE },
 };
 

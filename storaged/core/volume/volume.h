@@ -34,6 +34,8 @@ enum volume_op {
         VOLUME_PARTIAL_FINISH,
         VOLUME_PARTIAL_DISCARD,
         VOLUME_FETCH,
+        VOLUME_LIST_CHAIN,
+        VOLUME_STEP_CHAIN, /* args: step, snapshot, target?, size? */
         VOLUME_OP_MAX,
 };
 

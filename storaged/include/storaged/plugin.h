@@ -148,6 +148,26 @@ struct storaged_difference_spec {
         bool with_snapshots; /* include the snapshots between the two */
 };
 
+/*
+ * The storage's part in changing a chain of snapshots while QEMU has it open. QEMU merges the data and reopens the
+ * images; whoever manages the guest calls these steps in between.
+ */
+#define STORAGED_CHAIN_TOP "current" /* the volume's own image, in the place of a snapshot's name */
+
+enum storaged_chain_step {
+        STORAGED_CHAIN_ADD = 1, /* the volume's image becomes the snapshot `image`, below a new overlay */
+        STORAGED_CHAIN_DROP,    /* remove an image that QEMU has merged and closed */
+        STORAGED_CHAIN_RENAME,  /* give the snapshot `image` the name `target` */
+        STORAGED_CHAIN_RESIZE,  /* make room for QEMU to grow the image to `bytes` */
+};
+
+struct storaged_chain_spec {
+        uint32_t size;
+        uint32_t step;              /* enum storaged_chain_step */
+        const char *image, *target; /* a snapshot's name or STORAGED_CHAIN_TOP */
+        uint64_t bytes;
+};
+
 enum storaged_partial_step {
         STORAGED_PARTIAL_OPEN = 1,    /* for reading and writing, if it exists */
         STORAGED_PARTIAL_CREATE,      /* the same, but a missing one is created */
@@ -419,6 +439,10 @@ struct storaged_plugin {
          */
         int (*partial)(void *self, const struct storaged_partial_spec *spec, int *ret_fd,
                        char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
+        /* The images of a chain with their sizes, from STORAGED_CHAIN_TOP down to the oldest snapshot. */
+        int (*list_chain)(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
+        /* Called only on the node that holds the lease. -EBUSY if QEMU still needs the image: it may hold no locks. */
+        int (*step_chain)(void *self, STORAGED_VOL, const struct storaged_chain_spec *spec, STORAGED_ERR);
         /* append only */
 };
 

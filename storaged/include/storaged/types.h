@@ -89,6 +89,7 @@ struct storaged_snapshot {
         const char *parent; /* or NULL */
         int64_t ctime;
         uint64_t vm_state_bytes;
+        uint64_t bytes; /* virtual size; only for list_chain */
 };
 
 struct storaged_status {
