@@ -71,6 +71,7 @@ include $(wildcard plugins/*/plugin.mk)
 -include clusterfs/clusterfs.mk
 include storaged/guest/guest.mk
 include udev/udev.mk
+include pve/pve.mk
 include storaged/notify/notify.mk
 include dist/release.mk
 include web/web.mk

@@ -1,0 +1,596 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Makes Proxmox VE ask storaged (docs/proxmox.md).
+#
+# Storages keep their type and id: this module puts a subclass in the place of each built-in type that storaged serves.
+# The subclass behaves like the original unless the storage is managed. It only translates calls; storaged decides who
+# may have a volume.
+package PVE::Storage::Custom::Storaged::Client;
+
+use strict;
+use warnings;
+
+use Errno qw(EAGAIN EINTR);
+use IO::Select;
+use IO::Socket::UNIX;
+use JSON ();
+use Socket qw(MSG_NOSIGNAL);
+use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
+
+# Seconds to wait for an answer.
+my %SECONDS = (
+    status => 2,      # pvestatd has 10 s for all storages
+    list   => 10,
+    alive  => 30,     # storaged may be restarting
+    change => 330,    # more than storaged's own deadlines
+    task   => 86_400, # merging a snapshot has no deadline
+);
+
+# After a timeout, requests of that kind fail at once for this many seconds, so that timeouts don't add up.
+my %PAUSE = (read => 30, change => 5);
+my %paused_until;
+
+sub now { return clock_gettime(CLOCK_MONOTONIC) }
+
+sub escape {
+    my ($text) = @_;
+    return $text =~ s/([^\w.~-])/sprintf('%%%02X', ord $1)/ager;
+}
+
+# The directory that stands for /, as in storaged(8).
+sub root {
+    my $root = $ENV{STORAGED_ROOT} // '';
+
+    return '' if $root eq '' || $< != $>;
+    my ($untainted) = $root =~ m{\A(/.*)\z} or die "invalid STORAGED_ROOT '$root': use an absolute path\n";
+    return $untainted;
+}
+
+# One connection for each request, as Proxmox VE forks. No alarm(): Proxmox VE uses that for its locks.
+# Returns the answer, or undef and the reason.
+sub exchange {
+    my ($request, $seconds) = @_;
+    my ($end, $answer) = (now() + $seconds, '');
+    my $socket = IO::Socket::UNIX->new(Peer => root() . '/run/storaged/api.sock', Timeout => $seconds);
+
+    return (undef, "$!") if !$socket || !defined send($socket, $request, MSG_NOSIGNAL);
+    while ((my $remaining = $end - now()) > 0) {
+        next if !IO::Select->new($socket)->can_read($remaining);
+        my $count = sysread($socket, $answer, 1 << 16, length $answer);
+        return $answer       if defined $count  && $count == 0;
+        return (undef, "$!") if !defined $count && $! != EINTR && $! != EAGAIN;
+    }
+    return (undef, "no answer within $seconds s");
+}
+
+sub unanswered {
+    my ($why) = @_;
+    return { unanswered => 1, code => '', error => "storaged can't be asked: $why; see systemctl status storaged" };
+}
+
+# Returns { data } or { error, code }, and then also { unanswered } if the error is not storaged's own.
+sub ask {
+    my ($seconds, $method, $path, %params) = @_;
+    my $form = join '&', map { "$_=" . escape($params{$_}) } grep { defined $params{$_} } sort keys %params;
+    my ($query, $body) = $method =~ /^(?:GET|DELETE)$/ && $form ? ("?$form", '') : ('', $form);
+    my $head = join "\r\n", "$method /api2/json$path$query HTTP/1.0", 'Content-Type: application/x-www-form-urlencoded',
+        'Content-Length: ' . length $body;
+    local $@ = undef;
+    my ($text, $why) = exchange("$head\r\n\r\n$body", $seconds);
+
+    # The match also untaints: pvedaemon, pct and vzdump run with -T, and pass names and sizes on to programs.
+    my ($status, $json) = ($text // '') =~ m{\AHTTP/\S+ (\d+).*?\r\n\r\n(.*)\z}s;
+    my $reply = $status && eval { JSON->new->decode($json) };
+
+    return unanswered($why // 'the answer is incomplete') if ref $reply ne 'HASH';
+    return { data => $reply->{data} }                     if $status == 200;
+    my $error = join('; ', sort values %{ $reply->{errors} // {} }) || $reply->{message} || "status $status";
+    return { error => $error =~ s/\n+\z//r, code => $reply->{msg}{code} // '' };
+}
+
+sub get_unless_paused {
+    my ($kind, $seconds, @request) = @_;
+    my $begin = now();
+
+    return { %{ unanswered('it did not answer a moment ago') }, paused => 1 } if $begin < ($paused_until{$kind} // 0);
+    my $reply = ask($seconds, GET => @request);
+    $paused_until{$kind} = now() + $PAUSE{$kind} if $reply->{unanswered} && now() - $begin >= $seconds;
+    return $reply;
+}
+
+# For what Proxmox VE's own code can also find out. Returns undef if storaged does not answer.
+sub query {
+    my ($kind, @request) = @_;
+    my $reply = get_unless_paused(read => $SECONDS{$kind}, @request);
+
+    return data_of($reply)   if !$reply->{unanswered};
+    warn "$reply->{error}\n" if !$reply->{paused};
+    return undef;
+}
+
+# A storaged that hangs gets no request: it would carry it out when it resumes, long after the caller has given up.
+sub change {
+    my ($kind, @request) = @_;
+    my $alive = get_unless_paused(change => $SECONDS{alive}, '/version');
+
+    return $alive->{unanswered} ? $alive : ask($SECONDS{$kind}, @request);
+}
+
+sub data_of {
+    my ($reply) = @_;
+
+    die "$reply->{error}\n" if $reply->{error};
+    return $reply->{data};
+}
+
+# The methods of a managed storage. Each gets the built-in class in the place of its own.
+package PVE::Storage::Custom::Storaged::Managed;
+
+use POSIX qw(ceil);
+
+BEGIN {
+    *change  = \&PVE::Storage::Custom::Storaged::Client::change;
+    *data_of = \&PVE::Storage::Custom::Storaged::Client::data_of;
+    *escape  = \&PVE::Storage::Custom::Storaged::Client::escape;
+    *query   = \&PVE::Storage::Custom::Storaged::Client::query;
+}
+
+sub route {
+    my ($storeid, @words) = @_;
+    return join '/', '/nodes/localhost/storage', map { escape($_) } $storeid, @words;
+}
+
+sub volname_of {
+    my ($volid) = @_;
+    return $volid =~ s/^[^:]+://r;
+}
+
+sub format_of {
+    my ($builtin, $volname) = @_;
+    return ($builtin->parse_volname($volname))[6] // '';
+}
+
+# Returns the reply to a change of one volume.
+sub try_change {
+    my ($method, $verb, $storeid, $volname, %params) = @_;
+    my $kind = $verb =~ /^(?:snapshot|rollback)$/ ? 'task' : 'change';
+
+    # Proxmox VE often leaves a volume active on another node.
+    $params{reclaim} = 1 if $verb !~ /^(?:deactivate|chain)$/;
+    $params{sync}    = 1 if $verb ne 'chain';
+    return change($kind, $method, route($storeid, $verb), volume => "$storeid:$volname", %params);
+}
+
+sub is_refused {
+    my ($reply, $code) = @_;
+    return $reply->{error} && $reply->{code} eq $code;
+}
+
+sub must_change {
+    my @request = @_;
+    return data_of(try_change(@request));
+}
+
+# --- status and lists
+
+# One request for all storages of a round. There is no row if storaged does not answer, or has not looked yet.
+sub status_row {
+    my ($storeid, $cache) = @_;
+
+    $cache->{storaged} //= {
+        map  { $_->{storage} => $_ }
+        grep { $_->{state} ne 'unknown' } @{ query(status => '/nodes/localhost/storage') // [] }
+    };
+    return $cache->{storaged}{$storeid};
+}
+
+sub check_connection { return 1 } # activate_storage() follows, and can tell the reason
+
+sub activate_storage {
+    my ($builtin, $storeid, $scfg, $cache) = @_;
+    my $row = status_row($storeid, $cache);
+
+    if (!$row) {
+        die "storage '$storeid' is not online\n" if !$builtin->check_connection($storeid, $scfg);
+        return $builtin->activate_storage($storeid, $scfg, $cache);
+    }
+    die join(': ', "storage '$storeid' is $row->{state}", $row->{reason} // ()) . "\n" if !$row->{active};
+    return 1;
+}
+
+sub status {
+    my ($builtin, $storeid, $scfg, $cache) = @_;
+    my $row = status_row($storeid, $cache);
+
+    return $row ? $row->@{qw(total avail used active)} : $builtin->status($storeid, $scfg, $cache);
+}
+
+# Returns undef if storaged does not answer.
+sub images {
+    my ($storeid, $vmid, $vollist) = @_;
+    my %wanted = map { $_ => 1 } @{ $vollist // [] };
+    my %filter = (content => 'images,rootdir', vmid => $vollist ? undef : $vmid);
+    my $rows   = query(list => route($storeid, 'content'), %filter);
+
+    return $rows && $vollist ? [ grep { $wanted{ $_->{volid} } } @$rows ] : $rows;
+}
+
+sub list_images {
+    my ($builtin, $storeid, $scfg, $vmid, $vollist, @more) = @_;
+    return images($storeid, $vmid, $vollist) // $builtin->list_images($storeid, $scfg, $vmid, $vollist, @more);
+}
+
+sub volume_size_info {
+    my ($builtin, $scfg, $storeid, $volname, @more) = @_;
+
+    # Proxmox VE also asks about files that it does not trust, and has its own checks for those.
+    my $row = $scfg->{path} ? undef : query(list => route($storeid, 'content', $volname));
+    return $builtin->volume_size_info($scfg, $storeid, $volname, @more) if !$row || !defined $row->{size};
+    return wantarray ? ($row->{size}, $row->{format}, $row->{used} // 0, $row->{parent}) : $row->{size};
+}
+
+# --- leases
+
+sub is_disk {
+    my ($builtin, $volname) = @_;
+    return ($builtin->parse_volname($volname))[0] =~ /^(?:images|rootdir)$/;
+}
+
+sub activate_volume {
+    my ($builtin, $storeid, $scfg, $volname, $snapname, @more) = @_;
+
+    return $builtin->activate_volume($storeid, $scfg, $volname, $snapname, @more) if !is_disk($builtin, $volname);
+    must_change(
+        POST => 'activate', $storeid, $volname,
+        snapname        => $snapname || undef,
+        pid             => $$,
+        'migrated-from' => $ENV{PVE_MIGRATED_FROM} || undef,
+    );
+    return 1;
+}
+
+# For a container, Proxmox VE maps an RBD image itself, also where storaged maps none.
+sub unmap_for_container {
+    my ($builtin, $storeid, $scfg, $volname, $snapname) = @_;
+
+    $builtin->unmap_volume($storeid, $scfg, $volname, $snapname) if $scfg->{type} eq 'rbd' && !$scfg->{krbd};
+    return;
+}
+
+sub deactivate_volume {
+    my ($builtin, $storeid, $scfg, $volname, $snapname, @more) = @_;
+
+    return $builtin->deactivate_volume($storeid, $scfg, $volname, $snapname, @more) if !is_disk($builtin, $volname);
+    unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
+    must_change(POST => 'deactivate', $storeid, $volname, snapname => $snapname || undef, settle => 1);
+    return 1;
+}
+
+# --- changes for which storaged takes the storage's lock
+
+sub alloc_image {
+    my (undef, $storeid, undef, $vmid, $format, $name, $kib) = @_;
+    my %params = (vmid => $vmid, format => $format, filename => $name // '', size => ceil($kib));
+
+    return volname_of(data_of(change(change => POST => route($storeid, 'content'), %params)));
+}
+
+sub free_image {
+    my ($builtin, $storeid, $scfg, $volname) = @_;
+
+    unmap_for_container($builtin, $storeid, $scfg, $volname);
+    my $reply = change(change => DELETE => route($storeid, 'content', $volname), reclaim => 1, sync => 1);
+
+    return data_of($reply) if !is_refused($reply, 'VOLUME_NOT_FOUND');
+    warn "$reply->{error}\n"; # only a warning, or a guest that has lost a disk could not be destroyed
+    return undef;
+}
+
+sub create_base {
+    my (undef, $storeid, undef, $volname) = @_;
+    return volname_of(must_change(POST => 'template', $storeid, $volname, 'update-guest' => 0));
+}
+
+sub clone_image {
+    my (undef, undef, $storeid, $volname, $vmid, $snapname) = @_;
+    return volname_of(must_change(POST => 'clone', $storeid, $volname, vmid => $vmid, snapname => $snapname || undef));
+}
+
+sub rename_volume {
+    my (undef, undef, $storeid, $volname, $vmid, $name) = @_;
+    my %params = (vmid => $vmid, name => $name || undef, 'update-guest' => 0);
+
+    return must_change(POST => 'rename', $storeid, $volname, %params);
+}
+
+# --- snapshots and sizes
+
+sub is_chain {
+    my ($builtin, $scfg, $volname) = @_;
+    return ($scfg->{'snapshot-as-volume-chain'} || $scfg->{vgname}) && format_of($builtin, $volname) eq 'qcow2';
+}
+
+# A running QEMU merges and reopens the images of a chain itself. storaged takes the steps in between.
+sub chain_step {
+    my ($storeid, $volname, $step, $snapname, %params) = @_;
+
+    must_change(POST => 'chain', $storeid, $volname, step => $step, snapname => $snapname, %params);
+    return undef;
+}
+
+sub volume_snapshot_info {
+    my ($builtin, $scfg, $storeid, $volname) = @_;
+    my $chain = is_chain($builtin, $scfg, $volname)
+        && query(list => route($storeid, 'chain'), volume => "$storeid:$volname");
+
+    return $builtin->volume_snapshot_info($scfg, $storeid, $volname) if !$chain;
+    my $folder = $scfg->{path} ? ($builtin->parse_volname($volname))[2] . '/' : '';
+    my %info;
+    while (my ($order, $image) = each @$chain) {
+        my $name = $folder . $image->{path} =~ s{.*/}{}r;
+
+        $info{ $image->{name} }->@{qw(order file virtual-size volname volid)} =
+            ($order, $image->{path}, $image->{size}, $name, "$storeid:$name");
+        next if !defined $image->{parent};
+        $info{ $image->{name} }{parent}  = $image->{parent};
+        $info{ $image->{parent} }{child} = $image->{name};
+    }
+    return \%info;
+}
+
+sub volume_snapshot {
+    my ($builtin, $scfg, $storeid, $volname, $snapname) = @_;
+    my $reply = try_change(POST => 'snapshot', $storeid, $volname, snapname => $snapname);
+
+    return chain_step($storeid, $volname, add => $snapname)
+        if is_refused($reply, 'VOLUME_IN_USE') && is_chain($builtin, $scfg, $volname);
+    return data_of($reply);
+}
+
+sub volume_snapshot_delete {
+    my ($builtin, $scfg, $storeid, $volname, $snapname, $running) = @_;
+
+    return chain_step($storeid, $volname, drop => $snapname) if $running && is_chain($builtin, $scfg, $volname);
+    return 1                                                 if $running && $scfg->{path}; # QEMU has deleted it
+    unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
+    return must_change(DELETE => 'snapshot', $storeid, $volname, snapname => $snapname);
+}
+
+sub rename_snapshot {
+    my (undef, undef, $storeid, $volname, $from, $to) = @_;
+    return chain_step($storeid, $volname, rename => $from, target => $to);
+}
+
+sub volume_snapshot_rollback {
+    my (undef, undef, $storeid, $volname, $snapname) = @_;
+    return must_change(POST => 'rollback', $storeid, $volname, snapname => $snapname);
+}
+
+# Proxmox VE's own code would activate a chain behind storaged's back to read it.
+sub volume_rollback_is_possible {
+    my ($builtin, $scfg, $storeid, $volname, $snapname, $blockers) = @_;
+
+    return $builtin->volume_rollback_is_possible($scfg, $storeid, $volname, $snapname, $blockers)
+        if !is_chain($builtin, $scfg, $volname);
+    my $info = volume_snapshot_info($builtin, $scfg, $storeid, $volname);
+    my @newer;
+
+    die "volume '$storeid:$volname' has no snapshot '$snapname'\n" if !$info->{$snapname};
+    for (my $name = $info->{$snapname}{child}; $name && $name ne 'current'; $name = $info->{$name}{child}) {
+        push @newer, $name;
+    }
+    push @$blockers, @newer if $blockers;
+    die "can't roll back '$storeid:$volname' to '$snapname': delete the newer snapshots first (@newer)\n" if @newer;
+    return 1;
+}
+
+sub volume_resize {
+    my ($builtin, $scfg, $storeid, $volname, $bytes, $running, $snapname) = @_;
+
+    return chain_step($storeid, $volname, resize => $snapname || 'current', bytes => $bytes)
+        if ($running || $snapname) && is_chain($builtin, $scfg, $volname);
+    die "can't resize snapshot '$snapname' of '$storeid:$volname': it is no image of a chain\n" if $snapname;
+
+    # A running QEMU resizes all but block devices itself, and the built-in method only checks the format.
+    return $builtin->volume_resize($scfg, $storeid, $volname, $bytes, 1)
+        if $running && !$scfg->{vgname} && !$scfg->{krbd};
+    my $reply = try_change(PUT => 'resize', $storeid, $volname, size => ceil($bytes / 1024));
+
+    # pct never says that its container runs. A raw file can grow under its loop device, if this node holds it.
+    if (is_refused($reply, 'VOLUME_IN_USE') && $scfg->{path} && format_of($builtin, $volname) eq 'raw') {
+        activate_volume($builtin, $storeid, $scfg, $volname);
+        return $builtin->volume_resize($scfg, $storeid, $volname, $bytes, 0);
+    }
+    data_of($reply);
+    return 1;
+}
+
+sub volume_import {
+    my ($builtin, $scfg, $storeid, @more) = @_;
+    my $volid = $builtin->volume_import($scfg, $storeid, @more);
+
+    # LVM has left it active, without a lease.
+    deactivate_volume($builtin, $storeid, $scfg, volname_of($volid)) if $scfg->{vgname};
+    return $volid;
+}
+
+# Puts the subclasses in place.
+package PVE::Storage::Custom::Storaged::Type;
+
+use Errno qw(EACCES ENOENT);
+use Symbol qw(qualify_to_ref);
+
+# Where the storage's id is among a method's arguments.
+my %STOREID_AT = (
+    (map { $_ => 0 } qw(check_connection activate_storage status list_images activate_volume deactivate_volume)),
+    (map { $_ => 0 } qw(alloc_image free_image create_base)),
+    (map { $_ => 1 } qw(volume_size_info clone_image rename_volume volume_resize volume_import)),
+    (map { $_ => 1 } qw(volume_snapshot_info rename_snapshot)),
+    (map { $_ => 1 } qw(volume_snapshot volume_snapshot_delete volume_snapshot_rollback volume_rollback_is_possible)),
+);
+
+# These functions of PVE::Storage hold the storage's lock around one call to storaged, which takes the same lock.
+sub locking_callers {
+    my @since_chains = PVE::Storage::APIVER() >= 12 ? 'rename_snapshot' : ();
+    return (qw(vdisk_alloc vdisk_free vdisk_clone vdisk_create_base rename_volume), @since_chains);
+}
+
+# Proxmox VE deletes from storage.cfg what no plugin defines.
+my %EXTRA_PROPERTIES = (rbd => { 'auto-repair' => { type => 'boolean', description => 'See storaged-rbd(7).' } });
+
+# By storage, in a locked section: whether its calls go to storaged. `storagectl manage` must not change that midway.
+my %delegates;
+
+sub is_managed {
+    my ($storeid) = @_;
+
+    return $delegates{$storeid} if defined $delegates{$storeid};
+    return 1 if -e PVE::Storage::Custom::Storaged::Client::root() . "/etc/pve/priv/storaged/managed/$storeid";
+    return 0 if $! == ENOENT || $! == EACCES; # pveproxy is not root, and changes nothing
+    die "can't tell whether storaged manages storage '$storeid': $!\n";
+}
+
+sub dispatcher {
+    my ($builtin, $name) = @_;
+    my $managed = PVE::Storage::Custom::Storaged::Managed->can($name);
+
+    return sub {
+        my (undef, @args) = @_;
+        return is_managed($args[ $STOREID_AT{$name} ]) ? $managed->($builtin, @args) : $builtin->$name(@args);
+    };
+}
+
+# Any other caller gets the real lock, and nothing goes to storaged meanwhile: it would wait for that lock in vain.
+sub locker {
+    my ($builtin) = @_;
+
+    return sub {
+        my (undef, $storeid, $shared, $timeout, $code, @args) = @_;
+        my $caller     = (caller 1)[3] // '';
+        my $is_skipped = (grep { $caller eq "PVE::Storage::$_" } locking_callers()) && is_managed($storeid);
+
+        local $delegates{$storeid} = $is_skipped ? 1 : 0;
+        return $is_skipped ? $code->(@args) : $builtin->cluster_lock_storage($storeid, $shared, $timeout, $code, @args);
+    };
+}
+
+sub replace {
+    my ($plugins, $type) = @_;
+    my ($builtin, $class, $extra) = ($plugins->{$type}, __PACKAGE__ . "::$type", $EXTRA_PROPERTIES{$type});
+    my %methods = ((map { $_ => dispatcher($builtin, $_) } keys %STOREID_AT), cluster_lock_storage => locker($builtin));
+
+    if ($extra) {
+        # A property that two plugins define stops every program of Proxmox VE.
+        $methods{properties} = sub {
+            my %taken = map { %{ $_->properties() // {} } } grep { $_ ne $class } values %$plugins;
+            return { (map { $_ => $extra->{$_} } grep { !$taken{$_} } keys %$extra), $builtin->properties()->%* };
+        };
+        $methods{options} = sub {
+            return { (map { $_ => { optional => 1 } } keys %$extra), $builtin->options()->%* };
+        };
+    }
+    *{ qualify_to_ref($_, $class) } = $methods{$_} for keys %methods;
+    @{ *{ qualify_to_ref('ISA', $class) } } = ($builtin);
+    $plugins->{$type} = $class;
+    return;
+}
+
+# What Proxmox VE loads. It is also the type `multipath`: LUNs as they are, mostly as the base of a volume group.
+package PVE::Storage::Custom::StoragedPlugin;
+
+use parent 'PVE::Storage::Plugin';
+
+our $VERSION = '0.3.0';
+
+my $NEWEST_API = 15;
+
+# A version above the node's is refused, and one below it prints a warning with each command.
+sub api {
+    my $theirs = PVE::Storage::APIVER();
+    return $theirs < $NEWEST_API ? $theirs : $NEWEST_API;
+}
+
+sub register {
+    my ($class) = @_;
+    my $plugins = $class->private()->{plugins};
+    my @types   = grep { $plugins->{$_} } qw(dir nfs lvm rbd);
+
+    if (!$plugins->{multipath}) { # another plugin's type of that name is left alone
+        $class->SUPER::register();
+        push @PVE::Storage::Plugin::SHARED_STORAGE, 'multipath';
+        push @types,                                'multipath';
+    }
+    PVE::Storage::Custom::Storaged::Type::replace($plugins, $_) for @types;
+    return;
+}
+
+sub type       { return 'multipath' }
+sub properties { return {} }
+
+sub options {
+    return { map { $_ => { optional => 1 } } qw(content disable nodes shared) };
+}
+
+sub plugindata {
+    return {
+        content                => [ { images => 1, none => 1 }, { none => 1 } ],
+        select_existing        => 1,
+        'sensitive-properties' => {},
+    };
+}
+
+sub parse_volname {
+    my (undef, $volname) = @_;
+    my ($wwid) = $volname =~ /\A(\w[\w.:-]*)\z/a or die "invalid volume name '$volname': use the LUN's WWID\n";
+
+    return ('images', $wwid, undef, undef, undef, undef, 'raw');
+}
+
+sub filesystem_path {
+    my ($class, undef, $volname) = @_;
+    my $path = '/dev/disk/by-id/dm-uuid-mpath-' . ($class->parse_volname($volname))[1];
+
+    return wantarray ? ($path, undef, 'images') : $path;
+}
+
+sub activate_storage { return 1 }
+sub alloc_image      { die "LUNs are created on the array\n" }
+sub free_image       { die "remove a LUN with 'storagectl lun remove'\n" }
+
+sub volume_has_feature {
+    my (undef, undef, $feature, undef, undef, $snapname) = @_;
+    return $feature eq 'copy' && !$snapname ? 1 : undef;
+}
+
+sub status {
+    my (undef, $storeid, undef, $cache) = @_;
+    my $row = PVE::Storage::Custom::Storaged::Managed::status_row($storeid, $cache) // {};
+
+    return map { $row->{$_} // 0 } qw(total avail used active);
+}
+
+sub list_images {
+    my (undef, $storeid, undef, $vmid, $vollist) = @_;
+
+    return [] if $vmid && !$vollist; # LUNs belong to no guest
+    return PVE::Storage::Custom::Storaged::Managed::images($storeid, undef, $vollist)
+        // die "storage '$storeid': its LUNs can't be listed without storaged\n";
+}
+
+# The inherited method looks up the guest of each volume.
+sub list_volumes {
+    my ($class, $storeid, $scfg, $vmid, $contents) = @_;
+    return (grep { $_ eq 'images' } @$contents) ? $class->list_images($storeid, $scfg, $vmid) : [];
+}
+
+sub volume_size_info {
+    my ($class, undef, undef, $volname) = @_;
+    my $path = $class->filesystem_path(undef, $volname);
+
+    open(my $device, '<', $path) or die "can't open '$path': $!\n";
+    my ($size) = (sysseek($device, 0, 2) // die "can't get the size of '$path': $!\n") =~ /^(\d+)/;
+    close $device;
+    return wantarray ? ($size, 'raw', 0, undef) : $size;
+}
+
+1;
