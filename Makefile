@@ -61,7 +61,7 @@ FUZZ_BIN := $(FUZZ_SRC:tests/fuzz/%.c=build-fuzz/%)
 
 .DELETE_ON_ERROR:
 .SECONDARY:
-.PHONY: all help deps check check-fast check-asan check-valgrind check-abi check-layers lint format fuzz bench install demo \
+.PHONY: all help deps check check-asan check-valgrind check-abi check-layers lint format fuzz bench install demo \
         clean test-binaries compile-commands soak
 
 all: $(B)/storaged $(B)/storaged-worker $(B)/pvesm $(PLUGINS:%=$(B)/plugins/%.so) ## build everything into build/
@@ -148,14 +148,20 @@ $(B)/plugins/$(1).so: $$(patsubst %.c,$(B)/obj/%.o,$$(wildcard plugins/$(1)/*.c)
 endef
 $(foreach p,$(PLUGINS),$(eval $(call plugin_rule,$(p))))
 
-# One binary per tests/unit/<room>/test-x.c; `__wrap_` functions in it and in its fixtures become --wrap flags of the linker.
-$(B)/tests/unit/%: tests/unit/%.c $(B)/libstoraged.a $(B)/libplugincommon.a $(B)/libcephcommon.a
+$(B)/obj/tests/%.o: tests/%.c
 	$(Q)mkdir -p $(@D)
-	$(if $(Q),@echo "  TEST    $@")
-	$(Q)$(CC) $(CPPFLAGS_OURS) -Istoraged -Iplugins -I. $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) \
-	   $$(sed -n 's/.*__wrap_\([a-zA-Z0-9_]*\)(.*/-Wl,--wrap=\1/p' $< \
-	      $$(sed -n 's/^#include "\(tests\/unit\/.*\)"/\1/p' $<) | sort -u) \
-	   -o $@ $< $(B)/libcephcommon.a $(B)/libstoraged.a $(B)/libplugincommon.a $(LIBS_CEPH) -lcmocka $(LIBS_STORAGED) -lnfs -lmount -ldevmapper -ldl
+	$(if $(Q),@echo "  CC      $<")
+	$(Q)$(CC) $(CPPFLAGS_OURS) -Istoraged -Iplugins -I. $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) -c -o $@ $<
+
+# One binary per tests/unit/<room>/test-x.c; `__wrap_` functions in it and in its fixtures become --wrap flags of the linker.
+define link_unit_test
+	$(Q)mkdir -p $(@D)
+	$(link) $$(source=$(@:$(B)/%=%.c); sed -n 's/.*__wrap_\([a-zA-Z0-9_]*\)(.*/-Wl,--wrap=\1/p' $$source \
+	   $$(sed -n 's/^.include "\(tests\/unit\/.*\)"/\1/p' $$source) | sort -u) $(filter %.o,$^) $(filter %.a,$^) -lcmocka
+endef
+
+$(B)/tests/unit/%: $(B)/obj/tests/unit/%.o $(B)/libcephcommon.a $(B)/libstoraged.a $(B)/libplugincommon.a
+	$(link_unit_test) $(LIBS_CEPH) $(LIBS_STORAGED) -lnfs -lmount -ldevmapper -ldl
 
 test-binaries: $(UNIT_BIN)
 

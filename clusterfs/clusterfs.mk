@@ -25,15 +25,15 @@ $(B)/clusterfs: $(B)/obj/clusterfs/main.o $(B)/libclusterfs.a $(B)/libstoraged.a
 	$(link) $^ $(LIBS_CLUSTERFS)
 
 # More specific than the Makefile's rule for tests/unit, so it wins.
-$(B)/tests/unit/clusterfs/%: tests/unit/clusterfs/%.c $(B)/libclusterfs.a $(B)/libstoraged.a
-	$(Q)mkdir -p $(@D)
-	$(if $(Q),@echo "  TEST    $@")
-	$(Q)$(CC) $(CPPFLAGS_OURS) -Istoraged -I. $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) \
-	   $$(sed -n 's/.*__wrap_\([a-zA-Z0-9_]*\)(.*/-Wl,--wrap=\1/p' $< | sort -u) \
-	   -o $@ $(filter %.c,$^) $(filter %.a,$^) -lcmocka $(LIBS_CLUSTERFS)
+$(B)/tests/unit/clusterfs/%: $(B)/obj/tests/unit/clusterfs/%.o $(B)/libclusterfs.a $(B)/libstoraged.a
+	$(link_unit_test) $(LIBS_CLUSTERFS)
 
 # Brings the functions of corosync.h itself, so that corosync.o stays in the library.
-$(B)/tests/unit/clusterfs/test-sim: tests/unit/clusterfs/sim-corosync.c
+$(B)/tests/unit/clusterfs/test-sim: $(B)/obj/tests/unit/clusterfs/sim-corosync.o
+
+$(B)/tests/fuzz/fuzz-clusterfs-%: $(B)/obj/tests/fuzz/fuzz-clusterfs-%.o $(B)/obj/tests/fuzz/replay.o $(B)/libclusterfs.a $(B)/libstoraged.a
+	$(Q)mkdir -p $(@D)
+	$(link) $^ $(LIBS_CLUSTERFS)
 
 build-fuzz/fuzz-clusterfs-%: tests/fuzz/fuzz-clusterfs-%.c $(CLUSTERFS_LIB_SRC) build-fuzz/libfuzzed.a
 	$(if $(Q),@echo "  FUZZ    $@")

@@ -23,11 +23,8 @@ $(B)/pvecm.bash-completion: $(B)/pvecm $(B)/pvesm
 cli-docs: $(B)/pvesm.1 $(B)/pvecm.1 $(patsubst %,$(B)/%.bash-completion,pvesm pvecm storagectl) ## manual pages and bash completion
 
 # More specific than the Makefile's rule for tests/unit, so it wins.
-$(B)/tests/unit/cli/%: tests/unit/cli/%.c $(B)/libcli.a $(B)/libstoraged.a
-	$(Q)mkdir -p $(@D)
-	$(if $(Q),@echo "  TEST    $@")
-	$(Q)$(CC) $(CPPFLAGS_OURS) -Istoraged -I. $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) \
-	   $$(sed -n 's/.*__wrap_\([a-zA-Z0-9_]*\)(.*/-Wl,--wrap=\1/p' $< | sort -u) \
-	   -o $@ $< $(B)/libcli.a $(B)/libstoraged.a -lcmocka $(LIBS_PVESM)
+$(B)/tests/unit/cli/%: $(B)/obj/tests/unit/cli/%.o $(B)/libcli.a $(B)/libstoraged.a
+	$(link_unit_test) $(LIBS_PVESM)
 
+$(B)/tests/fuzz/fuzz-answer: $(CLI_LIB_OBJ)
 build-fuzz/fuzz-answer: $(CLI_LIB_OBJ:$(B)/%=build-fuzz/%)

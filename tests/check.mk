@@ -1,22 +1,27 @@
 # Everything that is run to find out whether it works. tests/run adds up; its last line is the result.
-CLANG := $(shell command -v clang)
-FUZZ_READY := $(if $(CLANG),$(FUZZ_BIN))
 RUN_TESTS = STORAGED_MAKE="$(MAKE) ASAN=$(ASAN) SUFFIX=$(SUFFIX) CC=$(CC)" tests/run --build $(B) --lab-jobs $(LAB_JOBS)
 SECONDS ?= 60
 
-# With -j they are built side by side; the tests choose their own lanes.
-check-programs: all test-binaries contract-binaries asan-programs $(FUZZ_READY) ## build the programs that `make check` runs
+.PHONY: asan-programs first-release check-commit check-changed check-fast check-unit check-system check-fault soak-tests
+
+# tests/run builds what these need.
+check: ## all tests (hours); resumes where it was stopped, with KEEP=1 also after an edit
+	$(Q)tests/run --lab-jobs $(LAB_JOBS) $(if $(KEEP),--keep) all
+
+check-commit: ## before a commit: build, lint and the cheap tests of what differs from BASE=HEAD
+	$(Q)tests/run $(if $(BASE),--base $(BASE)) commit
+
+check-changed: ## the heavy tests that cover what differs from BASE=HEAD
+	$(Q)tests/run --lab-jobs $(LAB_JOBS) $(if $(BASE),--base $(BASE)) changed
+
+check-fast: ## the always tier
+	$(Q)tests/run always
 
 asan-programs:
-	$(Q)$(MAKE) --no-print-directory ASAN=1 SUFFIX= all
+	$(Q)$(MAKE) --no-print-directory ASAN=1 SUFFIX= $(ASAN_GOALS)
 
-.PHONY: check-programs asan-programs check-unit check-system check-fault check-fuzz soak-tests
-
-check: check-programs ## all tests; ends with `N passed, N failed, N skipped`
-	$(Q)$(RUN_TESTS) --asan build-asan unit contract abi system fault clusterfs web fuzz layers other-debian lab
-
-check-fast: all test-binaries contract-binaries $(FUZZ_READY) ## all tests except slow ones and the lab
-	$(Q)$(RUN_TESTS) --fast --fuzz-seconds 1 unit contract abi system fault clusterfs fuzz layers
+first-release:
+	$(Q)tests/upgrade/first-release > /dev/null || [ $$? = 77 ]
 
 check-unit: all test-binaries ## unit tests
 	$(Q)$(RUN_TESTS) unit
@@ -27,25 +32,19 @@ check-system: all ## black-box tests of the daemon, its API and pvesm
 check-fault: all ## kill -9 at named steps, full disks
 	$(Q)$(RUN_TESTS) fault
 
-check-fuzz: $(FUZZ_READY) ## each fuzz target for a few seconds
-	$(Q)$(RUN_TESTS) fuzz
-
 check-asan: ## unit, contract and system tests with address and undefined-behaviour sanitizer
 	$(Q)$(MAKE) --no-print-directory ASAN=1 all test-binaries contract-binaries
 	$(Q)$(MAKE) --no-print-directory ASAN=1 run-asan
 
 .PHONY: run-asan
 run-asan:
-	$(Q)$(RUN_TESTS) --fast unit contract system
+	$(Q)$(RUN_TESTS) unit contract system
 
 $(B)/tests/pidfd.so: tests/valgrind/pidfd.c
 	$(Q)mkdir -p $(@D) && $(CC) -O1 -Wall -Wextra -shared -fPIC -D_GNU_SOURCE -o $@ $<
 
 check-valgrind: all test-binaries $(B)/tests/pidfd.so ## unit tests and a daemon under valgrind
 	$(Q)$(RUN_TESTS) --valgrind unit valgrind
-
-fuzz: $(FUZZ_BIN) ## each fuzz target for SECONDS=60
-	$(Q)$(RUN_TESTS) --fuzz-seconds $(SECONDS) fuzz
 
 bench: all ## run the benchmarks; results also go to build/bench*.json
 	$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/bench/bench.py

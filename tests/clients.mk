@@ -2,4 +2,5 @@
 tests/clients/node_modules/.package-lock.json: tests/clients/package-lock.json
 	$(Q)cd tests/clients && npm ci --loglevel=error
 
-check-programs check-system: $(if $(shell command -v npm),tests/clients/node_modules/.package-lock.json)
+.PHONY: clients
+clients check-system: $(if $(shell command -v npm),tests/clients/node_modules/.package-lock.json)

@@ -2,12 +2,15 @@
 OTHER_DEBIAN := $(if $(filter 13%,$(shell cat /etc/debian_version 2>/dev/null)),12,13)
 export OTHER_DEBIAN
 
-.PHONY: other-debian-root check-other-debian soak-other-debian run-other-debian run-soak-other-debian
+.PHONY: other-debian-root in-other-debian check-other-debian soak-other-debian run-other-debian run-soak-other-debian
 
 # Created before the tests start, since some of them measure time. The first run needs the Debian mirror.
-check-programs: other-debian-root
 other-debian-root:
 	$(Q)tools/in-debian --deps unit $(OTHER_DEBIAN) true || [ $$? = 77 ]
+
+in-other-debian:
+	$(Q)MAKEFLAGS= tools/in-debian --deps unit $(OTHER_DEBIAN) make -k -j2 run-other-debian; \
+	   status=$$?; [ $$status != 77 ] || { printf 'skip  other-debian: no root of it\n0 passed, 0 failed, 1 skipped\n'; status=0; }; exit $$status
 
 check-other-debian: ## build, unit and contract tests in a root of the other Debian release
 	$(Q)$(RUN_TESTS) other-debian
@@ -15,9 +18,9 @@ check-other-debian: ## build, unit and contract tests in a root of the other Deb
 soak-other-debian: ## lint, system tests and the lab in that root
 	$(Q)MAKEFLAGS= tools/in-debian $(OTHER_DEBIAN) make -j2 run-soak-other-debian
 
-# These two run inside the root. The first is one job of `make check`, so it uses one processor.
+# These two run inside the root.
 run-other-debian: all test-binaries contract-binaries
-	$(Q)$(RUN_TESTS) --jobs 1 unit contract abi
+	$(Q)$(RUN_TESTS) --jobs 2 unit contract abi
 
-run-soak-other-debian: all contract-binaries lint $(FUZZ_READY)
+run-soak-other-debian: all contract-binaries lint fuzz-binaries
 	$(Q)TEST_TIMEOUT=7200 $(RUN_TESTS) system fault clusterfs fuzz lab

@@ -17,7 +17,6 @@ check-web: all web ## tests of the web interface, in Chromium
 	$(Q)$(RUN_TESTS) web
 
 soak-tests: $(if $(HAVE_NPM),web)
-check-programs: $(if $(HAVE_NPM),web web-types)
 soak-lab: $(if $(HAVE_NPM),web)
 lint: $(if $(HAVE_NPM),web-types)
 
@@ -37,7 +36,7 @@ all: web-prebuilt
 web-prebuilt:
 ifneq ($(wildcard web/prebuilt),)
 	$(Q)test -e $(WEB)/index.html || { mkdir -p $(WEB) && cp -R web/prebuilt/. $(WEB); }
-else ifeq ($(filter web check check-programs check-web,$(MAKECMDGOALS))$(VARIANT)$(wildcard $(WEB)/index.html),)
+else ifeq ($(filter web asan-programs check-web,$(MAKECMDGOALS))$(VARIANT)$(wildcard $(WEB)/index.html),)
 	@echo "The web interface is left out: \`make web\` builds it, with Node.js and npm." >&2
 endif
 

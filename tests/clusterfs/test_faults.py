@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from cluster import is_errno, run, wait_until
 from clustercase import SCALE, ClusterCase, Writer, get, members, put, scaled
-from harness import is_stopped, main, slow
+from harness import is_stopped, main
 
 WRITER, VICTIM, HELPER = 1, 0, 2  # the victim has the lowest id: it answers for all where one has to
 BY_JOINING = ("state", "index", "data")  # types that who comes in gets
@@ -141,7 +141,6 @@ class Faults(ClusterCase):
             with self.subTest(kind):
                 self.strike(kind, "kill")
 
-    @slow()
     def test_frozen_at_each_type_of_message(self):
         for kind in TYPES if SCALE >= 1 else ("state", "change", "index", "checksum"):
             with self.subTest(kind):
@@ -241,20 +240,17 @@ class Faults(ClusterCase):
         for n in self.c.nodes:
             w.check(n)
 
-    @slow()
     def test_corosync_killed_at_each_type_of_message(self):
         for moment, kind in COROSYNC_KILLED:
             with self.subTest(moment=moment, kind=kind):
                 self.strike_corosync(moment, kind, "kill")
 
-    @slow()
     def test_corosync_frozen_at_each_type_of_message(self):
         """For longer than the others wait for its token: it thaws into a ring that has gone on without it."""
         for moment, kind in COROSYNC_FROZEN:
             with self.subTest(moment=moment, kind=kind):
                 self.strike_corosync(moment, kind, "stop")
 
-    @slow()
     def test_torn_database_is_recovered_from_the_others(self):
         victim = self.c[VICTIM]
         path = os.path.join(victim.state, "clusterfs.db")
@@ -281,7 +277,6 @@ class Faults(ClusterCase):
                 self.whole()
                 self.assertEqual(get(victim.path("torn")), what + ", newer")
 
-    @slow()
     def test_full_disk_fails_own_writes_and_heals(self):
         victim, other = self.c[VICTIM], self.c[WRITER]
         victim.stop_fs()
@@ -316,7 +311,6 @@ class Faults(ClusterCase):
         victim.start_fs()
         self.whole()
 
-    @slow()
     def test_many_files(self):
         n = scaled(10000)
         os.makedirs(self.c[0].path("many/files"))

@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from cluster import is_errno, wait_until
 from clustercase import SCALE, ClusterCase, get, put, scaled
-from harness import main, slow
+from harness import main
 from recorder import Recorder
 from yardstick import Yardstick
 
@@ -143,12 +143,10 @@ class Three(Partitions):
     def test_3_loss_in_one_direction(self):
         self.one_way()
 
-    @slow()
     def test_3_flapping(self):
         self.flapping()
 
 
-@slow()
 class Five(Partitions):
     N = 5
 

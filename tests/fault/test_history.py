@@ -13,10 +13,10 @@ import sys
 import threading
 import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import FAST, main, wait_until
+from harness import main, wait_until
 from nodes import VOLUME, Nodes
 
-SECONDS = float(os.environ.get("STORAGED_HISTORY_SECONDS", "4" if FAST else "12"))
+SECONDS = float(os.environ.get("STORAGED_HISTORY_SECONDS", "12"))
 NAMES = ("n1", "n2", "n3")
 
 

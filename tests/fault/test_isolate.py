@@ -10,7 +10,7 @@ import tarfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import REPO, main, wait_until
-from leaving import KEYS, OURS, LeavingTest, kill_at, only_soak
+from leaving import KEYS, OURS, LeavingTest, kill_at
 from separating import PATIENCE, SeparateTest
 
 WAY_OUT = re.findall(r'{ "(isolate\.[a-z-]+)"', pathlib.Path(REPO, "storaged/core/isolate/leave.c").read_text())
@@ -95,7 +95,6 @@ class Isolate(LeavingTest, SeparateTest):
         self.first.d.wait_dead()
 
 
-@only_soak
 class Two(Isolate):
     n_nodes = 2
 
@@ -152,7 +151,6 @@ class Two(Isolate):
         self.check_both_sides()
 
 
-@only_soak
 class Three(Isolate):
     def test_three_nodes(self):
         self.whole_way()

@@ -10,8 +10,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import clusterfs_is_possible
-from harness import main, slow, wait_until
-from labcase import only_soak
+from harness import main, wait_until
 from machines import DEBIAN_CONF, Machine, MachinesTest, writing
 
 CREATE = [f"join.{step}" for step in ("adopt", "stop", "install", "start", "sync", "publish", "certify")]
@@ -21,7 +20,6 @@ JOIN = [*WITHOUT_VOTE, "join.announced", *CHANGE, "join.vote"]
 PATIENCE = 400  # the lock of a node that lost power may have to expire
 
 
-@slow()
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
 class Killed(MachinesTest):
     def boot(self, n, faults=""):
@@ -64,11 +62,9 @@ class Killed(MachinesTest):
                     self.begin(n)
             self.assert_entered(n)
 
-    @only_soak("31 crashes")
     def test_storaged_of_the_new_node_crashes_at_every_step(self):
         self.grow_with_new_node_killed(lambda n: n.d.kill(), Machine.start)
 
-    @only_soak("31 power cuts")
     def test_new_node_loses_power_at_every_step(self):
         self.grow_with_new_node_killed(Machine.power_off, Machine.boot)
 
@@ -86,15 +82,12 @@ class Killed(MachinesTest):
                 member.boot()
             self.assert_entered(n)
 
-    @only_soak("24 power cuts")
     def test_first_member_loses_power_at_every_step(self):
         self.grow_with_member_killed(self.nodes[0])
 
-    @only_soak("12 power cuts")
     def test_second_member_loses_power_at_every_step(self):
         self.grow_with_member_killed(self.nodes[1])
 
-    @only_soak("4 power cuts")
     def test_member_loses_power_while_it_admits_a_node(self):
         n1 = self.nodes[0]
         for n in self.nodes:
@@ -130,7 +123,6 @@ class Killed(MachinesTest):
     def test_old_tree_returns_despite_a_power_cut(self):
         self.undo("join.undo.removed", "join.install")
 
-    @only_soak("waits for timeouts")
     def test_old_tree_returns_after_the_node_had_the_new_one(self):
         self.undo("join.undo.restored", "join.certify")
 

@@ -15,7 +15,7 @@ import struct
 import sys
 import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import FAST, DaemonTest, MiB, REPO, is_stopped, main, qemu_write, run, start_time, wait_until
+from harness import DaemonTest, MiB, REPO, is_stopped, main, qemu_write, run, start_time, wait_until
 
 
 def named_steps():
@@ -318,8 +318,8 @@ class Kill(DaemonTest):
         self.prepare()
         steps = self.candidates(op)
         passed = []
-        for step in steps if not FAST else steps[:2]:
-            for action in ("kill", "stop") if not FAST else ("kill",):
+        for step in steps:
+            for action in ("kill", "stop"):
                 if action == "stop" and step not in passed:
                     continue
                 with self.subTest(step=step, action=action):
@@ -335,8 +335,6 @@ class Kill(DaemonTest):
     PASSED = set()
 
     def test_zz_every_step_is_passed(self):
-        if FAST:
-            self.skipTest("slow: left out by check-fast")
         self.assertEqual([s for s in named_steps() if s not in Kill.PASSED], [], "named steps that no operation here passes")
 
 

@@ -12,7 +12,7 @@ import re
 import sys
 import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import FAST, REPO, main, wait_until
+from harness import REPO, main, wait_until
 from nodes import SECOND, VOLUME, Nodes
 
 
@@ -389,12 +389,8 @@ class Kill(Nodes):
                             self.assertFalse(by_third, "the third passes it")
                             break
                         Kill.PASSED.add(step)
-                if FAST and len(Kill.PASSED) > 2:
-                    return
 
     def test_zz_every_step_is_passed(self):
-        if FAST:
-            self.skipTest("slow: left out by check-fast")
         self.assertEqual([s for s in named_steps() if s not in Kill.PASSED], [], "named steps that no story here passes")
 
 

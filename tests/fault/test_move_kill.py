@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""kill -9 of each process at each named step of a move. `make check` tries the steps around the switch, `make soak` all."""
+"""kill -9 of each process at each named step of a move."""
 import glob
 import os
 import pathlib
@@ -11,7 +11,6 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import REPO, DaemonTest, children_of, main, wait_until
-from labcase import only_soak
 from moving import Moving
 from qemuguest import PATIENCE
 
@@ -149,7 +148,6 @@ class Kills(Moving, DaemonTest):
         self.wait_settled()
         self.assertEqual((self.d.volids("bb"), self.marks()), ([other], {}))
 
-    @only_soak("92 moves")
     def test_every_process_at_every_step(self):
         for step in LIVE:
             for victim in "daemon", "workers", "guest", "node":

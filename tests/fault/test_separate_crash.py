@@ -9,7 +9,6 @@ import urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import clusterfs_is_possible
 from harness import is_stopped, main, needs_program, wait_until
-from labcase import only_soak
 from separating import PATIENCE, PHASES, SeparateTest
 
 UNDONE = ("vote", "qdevice", "cut-off", "release", "nodes", "move", "storage")
@@ -132,12 +131,10 @@ class Killed(Crashes):
         self.continue_then_abort()
         self.continue_to_the_end()
 
-    @only_soak("a separation for each step")
     def test_abort_after_each_step(self):
         self.begin()
         self.abort_at_each_step()
 
-    @only_soak("takes a minute")
     def test_with_a_quorum_device(self):
         self.begin(device=True)
         self.continue_then_abort()
@@ -145,7 +142,6 @@ class Killed(Crashes):
         self.continue_to_the_end()
 
 
-@only_soak("the cluster forms again after each step")
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
 class PowerCut(Crashes):
     """All processes of all nodes die at once; after the point of no return, those of one node."""

@@ -7,8 +7,9 @@ A test file is a story of unittest methods. `main()` runs it and prints one line
     FAIL  dir: ...            followed by why, and the folder where log and state were kept
     skip  dir: ...: reason
 
-and, last, `N passed, N failed, N skipped`. Environment: STORAGED_BUILD (default `build`), STORAGED_FAST=1
-(leave out what is marked slow), STORAGED_AS_UNIT=1 (every storaged under the limits of dist/storaged.service), TMPDIR.
+and, last, `N passed, N failed, N skipped`. An argument WORD runs only the tests with that word in their name, or the class of that name;
+-WORD leaves them out. Environment: STORAGED_BUILD (default `build`), STORAGED_AS_UNIT=1 (every storaged under the limits of
+dist/storaged.service), TMPDIR.
 Every wait is for an event and has a deadline; nothing sleeps to give it time.
 """
 import array
@@ -36,7 +37,6 @@ from yardstick import OnTime
 
 REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.join(REPO, os.environ.get("STORAGED_BUILD", "build"))
-FAST = os.environ.get("STORAGED_FAST") == "1"
 IS_ROOT = os.geteuid() == 0
 IS_ASAN = "asan" in os.path.basename(BUILD)
 NODE = "n1"
@@ -51,10 +51,6 @@ libc = ctypes.CDLL(None, use_errno=True)
 
 def die_with_parent():
     libc.prctl(1, signal.SIGKILL, 0, 0, 0)
-
-
-def slow(reason="slow: left out by check-fast"):
-    return unittest.skipIf(FAST, reason)
 
 
 def needs_root(reason="needs root"):
@@ -691,6 +687,10 @@ def enter_namespace():
     os.execvp("unshare", ["unshare", "-n", "-m", "sh", "-c", inside, "sh", sys.executable, *sys.argv])
 
 
+def is_named(case, method, words):
+    return any(word in method or word == case.__name__ for word in words)
+
+
 def main(namespace=False):
     if namespace and IS_ROOT and shutil.which("unshare"):
         enter_namespace()
@@ -699,11 +699,12 @@ def main(namespace=False):
     module = sys.modules["__main__"]
     file = os.path.basename(sys.argv[0]).removesuffix(".py").removeprefix("test_")
     wanted = [a for a in sys.argv[1:] if not a.startswith("-")]
+    unwanted = [a[1:] for a in sys.argv[1:] if a.startswith("-")]
     suite = unittest.TestSuite()
     for value in list(vars(module).values()):
         if isinstance(value, type) and issubclass(value, unittest.TestCase) and value.__module__ == "__main__":
             for name in unittest.TestLoader().getTestCaseNames(value):
-                if not wanted or any(w in name for w in wanted):
+                if (not wanted or is_named(value, name, wanted)) and not is_named(value, name, unwanted):
                     suite.addTest(value(name))
     result = StoryResult(file)
     if not os.path.exists(os.path.join(BUILD, "storaged")):

@@ -23,10 +23,6 @@ def scaled(count):
     return max(1, round(count * SCALE))
 
 
-def only_soak(reason):
-    return unittest.skipIf(SCALE < 1, f"{reason}; `make soak-lab` runs it")
-
-
 @unittest.skipIf(machine.missing(), machine.missing())
 class LabCase(unittest.TestCase):
     """UP: the arguments of `lab up`. KIND: first letters of the lab's name. self.lab is a labkit Lab."""

@@ -14,8 +14,6 @@ from machines import MachinesTest
 OURS = "etc/pve/priv/storaged/"
 KEYS = ("etc/corosync/authkey", OURS + "ca.key", "var/lib/storaged/node.key")
 
-only_soak = unittest.skipIf(float(os.environ.get("COUNT_SCALE", "0.1")) < 1, "`make soak` runs it")
-
 
 def kill_at(point):
     return {"STORAGED_FAULTS": f"{point}=kill"}

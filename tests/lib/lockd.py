@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import unittest
 
-from harness import BUILD, FAST, MiB, REPO, die_with_parent, wait_until
+from harness import BUILD, MiB, REPO, die_with_parent, wait_until
 from locklog import LockLog
 
 _CONF = """global {{ activation = 0 use_lvmlockd = 1 }}
@@ -25,8 +25,6 @@ def find_programs():
     rootfs = os.path.join(REPO, "tests/lab/rootfs")
     root = subprocess.run([rootfs, "--print"], capture_output=True, text=True, check=False).stdout.strip()
     if not os.path.exists(root + "/.complete"):
-        if FAST:
-            raise unittest.SkipTest("no lvmlockd (lvm2-lockd), and the lab's nodes are not made yet (make lab-root)")
         r = subprocess.run([rootfs], capture_output=True, text=True, timeout=800, check=False)
         if r.returncode != 0:
             raise unittest.SkipTest(f"no lvmlockd (lvm2-lockd), and no node of the lab: {r.stderr.strip()[-200:]}")

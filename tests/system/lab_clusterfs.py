@@ -10,7 +10,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, Writer, only_soak, scaled
+from labcase import LabCase, Writer, scaled
 from labkit import cluster, nfs
 
 NODES = (1, 2, 3)
@@ -127,7 +127,6 @@ class Clusterfs(LabCase):
             wait_until(lambda n=n: self.on(n, "grep ' /mnt/pve/filer ' /proc/self/mounts")[0] != 0, f"filer is unmounted on node {n}", 30, 0.1)
         self.tell("told", "removed on node 2: unmounted on all three")
 
-    @only_soak("a story of its own servers")
     def test_two_servers_of_one_name_are_not_one_storage(self):
         for n in NODES:
             self.must(n, f"echo {nfs.ADDRESSES[2 if n == 3 else 1]} nas >> /etc/hosts")

@@ -10,7 +10,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from labguest import PATIENCE, Guest
 from labkit import ceph, cluster, nfs
 
@@ -22,7 +22,6 @@ def stream(vmid):
     return struct.pack("<Q", 1 << 20) + random.Random(vmid).randbytes(1 << 20)
 
 
-@only_soak("30 moves on three nodes")
 class Drain(LabCase):
     KIND = "dr"
     UP = ("--nodes", "3", "--luns", "0", "--lock", "none", "--cluster", "--memory", "768M", "--nfs", "--ceph", "--storaged")

@@ -13,8 +13,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from fccase import FcCase
-from harness import main, slow, wait_until
-from labcase import only_soak
+from harness import main, wait_until
 from labkit import fc
 from labkit.agent import AgentError
 
@@ -114,7 +113,6 @@ class FibreChannel(FcCase):
             self.assertEqual((topology.count("prio=50"), topology.count("prio=10")), (len(fc.LUNS), len(fc.LUNS)))
             self.tell("now", f"{node}: {', '.join(map(' '.join, own.items()))}; {fc.PATHS} paths to {len(fc.LUNS)} LUNs of IBM 2145")
 
-    @only_soak("a port of the array is pulled in `make check`, a path of iSCSI is lost in lab_san.py")
     def test_a_port_of_a_node_is_pulled(self):
         traffic = Traffic(self, "n1", 0)
         self.tell("before", f"n1: {fc.PATHS} paths; {traffic.writes()} writes done")
@@ -141,8 +139,6 @@ class FibreChannel(FcCase):
         bad = {k: found[k] for k in ("errors", "lost", "torn", "stale", "corrupt", "misplaced") if found[k]}
         self.assertEqual(bad, {})
 
-    @slow()
-    @only_soak("a port of the array is pulled in `make check`, a path of iSCSI is lost in lab_san.py")
     def test_a_single_path_is_lost(self):
         """By zoning; nobody is told, as on a fabric that loses a state change notification."""
         begin = self.pull("zone", "n2.1", "tgt.0", "off", back=("zone", "n2.1", "tgt.0", "on"))
@@ -154,7 +150,6 @@ class FibreChannel(FcCase):
         fc.wait_paths(self.lab, "n2", fc.PATHS)
         self.tell("after", f"n2: {fc.PATHS} paths after {time.monotonic() - begin:.1f} s")
 
-    @slow()
     def test_a_port_of_the_array_is_pulled(self):
         traffic = Traffic(self, "n2", 1)
         begin = self.pull("link", "tgt.1", "down", back=("link", "tgt.1", "up"))
@@ -219,7 +214,6 @@ class FibreChannel(FcCase):
         found = self.must("n1", f"dd if={fc.device(7)} bs=1M skip=191 count=1 iflag=direct status=none | head -c {len(mark)}")
         self.assertEqual(found, mark)
 
-    @only_soak("what a test does whose machine breaks")
     def test_a_machine_that_breaks_is_replaced(self):
         """A kernel that panics, one that hangs: the test tells of it, and has a whole SAN the second time."""
         self.check_whole()

@@ -13,7 +13,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import REPO, main, wait_until
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from lablvm import LvmWords
 from laboracle import Oracle, finds
 from labkit import cluster, san
@@ -67,7 +67,6 @@ class Words(LvmWords):
         self.tell("after", "n3 could not write after its reboot, and can after unfence")
 
 
-@only_soak("takes minutes")
 class Sanlock(Words, LabCase):
     KIND = "fs"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "sanlock", "--storaged")
@@ -127,7 +126,6 @@ lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.2; done
 """
 
 
-@only_soak("takes minutes")
 class Dlm(Words, LabCase):
     KIND = "fd"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")

@@ -13,7 +13,6 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from fccase import FcCase
 from harness import main, wait_until
-from labcase import only_soak
 from labkit import fc
 
 NODES = ("n1", "n2")
@@ -29,7 +28,6 @@ s.sendall(b"POST /api2/json/nodes/localhost/actions/lvm/fence-try?storage=ibm HT
 print(s.makefile().read())'"""
 
 
-@only_soak("two emulated machines for minutes")
 class FibreChannelFence(FcCase):
     KIND = "ff"
 

@@ -11,7 +11,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import debs
 from harness import REPO, main, run, wait_until
-from labcase import LabCase, Writer, only_soak, wrong_blocks
+from labcase import LabCase, Writer, wrong_blocks
 from labkit import cluster, net, node, san, systemd
 
 DEBS = "/share/build/deb"
@@ -147,7 +147,6 @@ class OneNode(InstallCase):
         self.assertEqual(self.sh(f"head -c 12 {IMAGE}"), "before,after")
 
 
-@only_soak("boots another node")
 class OverMakeInstall(InstallCase):
     UP = ("--systemd", "full", "--nodes", "1", "--luns", "0")
 
@@ -176,7 +175,6 @@ class OverMakeInstall(InstallCase):
         self.assertEqual(wrong_blocks(node.execute(self.lab, 1, f"cat {IMAGE}")[1], last), [])
 
 
-@only_soak("boots another node")
 class OneNodeCluster(InstallCase):
     UP = OverMakeInstall.UP
 
@@ -226,7 +224,6 @@ class OneNodeCluster(InstallCase):
         self.sh("pvesm add dir plain --path /srv/plain; pvesm doctor")
 
 
-@only_soak("installs Ceph's libraries")
 class BesideProxmox(InstallCase):
     """Debian does not have Proxmox VE. Three stand-ins have the names, relations and files of its packages that ours could collide with."""
     UP = OverMakeInstall.UP
@@ -257,7 +254,6 @@ class BesideProxmox(InstallCase):
         self.assertEqual(self.sh("dpkg --verify " + " ".join(self.THEIRS)), "")
 
 
-@only_soak("boots three nodes")
 class ThreeNodes(InstallCase):
     """On the disk "full" Debian's own packages are installed already. The story enables their units, as their installation would."""
     UP = ("--systemd", "full", "--nodes", "3", "--luns", "1", "--size", "10240", "--nfs")

@@ -7,7 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from labguest import PATIENCE, Guest
 from lablvm import LvmWords
 from labkit import cluster, san
@@ -23,7 +23,6 @@ def addresses(network):
     return "--addresses " + ",".join(f"n{n}=10.77.{network}.{n}" for n in ALL)
 
 
-@only_soak("a lab of its own")
 class Links(LvmWords, LabCase):
     KIND = "lk"
     UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "dlm", "--storaged")

@@ -11,7 +11,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from labkit import cluster, net, node, san
 
 NODES = (1, 2)
@@ -169,7 +169,6 @@ while usable() != 4:
         for n in NODES:
             self.assertEqual(self.must(n, f"blockdev --getsize64 {san.device(number)}"), str(128 << 20))
 
-    @only_soak("one more port of the array comes and goes")
     def test_resize_with_a_path_that_is_late_changes_nothing(self):
         number, wwid = self.new_lun(64)
         self.addCleanup(san.late_port_ends, self.lab, 2)
@@ -209,7 +208,6 @@ while usable() != 4:
         self.assertEqual(self.must(1, "lvs --noheadings -o lv_name vgrow"), "keep")
         self.tell("during", f"LUN {number} and its volume group grew from 64 to 128 MiB, the group once, after all paths of both nodes")
 
-    @only_soak("one more port of the array comes and goes, which shows another LUN to one node alone")
     def test_two_groups_of_one_name_are_not_one_storage(self):
         number, wwid = self.new_lun()
         other = number + 50
@@ -291,7 +289,6 @@ while usable() != 4:
     def reconfigures(self, n):
         return int(self.must(n, "grep -c '\"reconfigure' /run/multipathd.strace || true"))
 
-    @only_soak("strace counts what multipathd is told, which takes a minute")
     def test_multipath_cfg_is_applied_by_multipathd(self):
         number, wwid = self.new_lun()
         dropin = "/etc/multipath/conf.d/storaged.conf"
@@ -377,7 +374,6 @@ while usable() != 4:
         self.must(2, "multipathd")
         wait_until(lambda: {n["n_active"] for n in self.row(wwid)["nodes"].values()} == {4}, "multipathd of node 2", 60)
 
-    @only_soak("three removals on two nodes; unit/plugins/test-lun-remove.c covers the check")
     def test_removal_refuses_while_a_guest_writes_to_a_path(self):
         """QEMU does not open a disk exclusively, and the kernel shows no holder for it."""
         _, wwid = self.new_lun()
@@ -529,7 +525,6 @@ while usable() != 4:
         self.assertNotEqual(status, 0)
         self.assertRegex(said, "sees no target 'iqn.2026-01.lab:nobody'")
 
-    @only_soak("the kernel's patience with a disk that does not answer is half a minute")
     def test_a_host_whose_scan_hangs_is_skipped(self):
         """scsi_debug takes commands and answers none: the write to its host's `scan` is in the D state, where no signal reaches it."""
         number = Luns.next_number
@@ -562,7 +557,6 @@ while usable() != 4:
         wait_until(lambda: self.on(1, f"test -e /proc/{pid}")[0] != 0, "the kernel to let go of what was left behind", 300, 1)
         self.tell("after", f"the scan ended after {seconds:.0f} s and found LUN {number} on both nodes; {host} was left behind, and gone later")
 
-    @only_soak("strace looks at all that is written and told")
     def test_what_is_never_done(self):
         """A scan, a resize, a removal: no host's loop is initialised, no configuration read again, no map made anew by force."""
         number = Luns.next_number

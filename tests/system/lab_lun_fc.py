@@ -12,7 +12,6 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from fccase import FcCase
 from harness import main, wait_until
-from labcase import only_soak
 from labkit import fc, sas
 
 NODE = "n1"
@@ -115,7 +114,6 @@ class FibreChannelLuns(FcCase):
         self.wait_active(sas.WWID, 1, 1)
         self.tell("done", "a path off and on, an adapter pulled")
 
-    @only_soak("LVM takes its time on an emulated machine")
     def test_a_sas_disk_grows_and_carries_volumes(self):
         dev = self.plug(256)["paths"][0]["dev"]
         sas.resize(self.lab, NODE, 320)
@@ -157,7 +155,6 @@ class FibreChannelLuns(FcCase):
         self.assertEqual([p["portal"] for p in lun["paths"]], ["127.0.0.1:4420"])
         self.tell("done", "one path inaccessible, then a controller less")
 
-    @only_soak("an emulated machine takes its time")
     def test_an_nvme_namespace_grows_and_is_not_removed(self):
         self.start_nvme(128)
         self.must("/share/node/nvme-array ana 1 non-optimized")

@@ -15,7 +15,7 @@ import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, only_soak, scaled
+from labcase import LabCase, scaled
 from lablvm import LvmWords
 from labmigrate import Moves
 from laboracle import Oracle, finds
@@ -61,7 +61,6 @@ class Lvm(LvmWords, Moves, LabCase):
         self.assertEqual([(row["ok"], row.get("identity")) for row in trial["nodes"]], [(1, "same")] * 3, trial)
         self.must(2, "pvesm list new && pvesm remove new && pvesm lun destroy-vg new", timeout=300)
 
-    @only_soak("two more groups are made and removed")
     def test_0_b_a_setup_that_fails_is_undone_or_resumed_on_another_node(self):
         cluster.restart_storaged(self.lab, 3, faults="lun.setup.locks=error:5")  # only setups pass that place
         failed = self.set_up_lun(3)
@@ -114,7 +113,6 @@ class Lvm(LvmWords, Moves, LabCase):
         self.refused(2, f"pvesm lun create-vg {OTHER} --vgname ibm --locking dlm", "exists already")
         self.refused(2, create.replace("ibm", "other"), "ibm")
 
-    @only_soak("a second group is made and removed only to have a figure")
     def test_1_b_commands_of_lvm_take_as_long(self):
         bare = self.timed(1, f"vgcreate -q --shared --metadatasize 16m bare {san.device(2)}") + sum(self.timed(n, "vgchange --lock-start bare") for n in NODES)
         for n in (2, 3):
@@ -123,7 +121,6 @@ class Lvm(LvmWords, Moves, LabCase):
         self.tell("during", f"create-vg took {self.seconds:.1f} s, vgcreate and lock-start on three nodes {bare:.1f} s: {self.seconds - bare:+.1f} s")
         self.assertLess(self.seconds, bare + 20)  # 2 s are promised
 
-    @only_soak("a second group is made, shared and removed")
     def test_1_c_a_group_without_locks_becomes_shared(self):
         """As Proxmox VE makes them: leases alone stand between two nodes, and that is said; then LVM's locks do."""
         self.must(1, f"pvesm lun create-vg {OTHER} --vgname two --locking none && pvesm add lvm two --vgname two --shared 1", timeout=240)
@@ -259,7 +256,6 @@ class Lvm(LvmWords, Moves, LabCase):
         self.must(3, f"pvesm deactivate {volume}")
         self.free(3, volume)
 
-    @only_soak("a node boots once more, with the /etc it had")
     def test_6_b_a_node_dies_in_a_removal_and_boots_with_the_guard(self):
         number, wwid = 3, san.wwid(3)
         self.guests_have_lvm()

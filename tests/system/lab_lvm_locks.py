@@ -10,7 +10,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from laboracle import Oracle, finds
 from labkit import cluster, san
 
@@ -75,7 +75,6 @@ class Locks(LabCase):
         self.assertEqual(self.activate(OTHER, "-an")[0], 0)
 
 
-@only_soak("lab_lvm.py shows the same through storaged")
 class Dlm(Locks):
     KIND = "dl"
     UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "dlm")
@@ -87,7 +86,6 @@ class Dlm(Locks):
         self.cut_and_take_over(90)
 
 
-@only_soak("lab_lvm_sanlock.py shows the same through storaged")
 class Sanlock(Locks):
     KIND = "sl"
     UP = ("--nodes", "2", "--luns", "1", "--size", "1024", "--lock", "sanlock")

@@ -11,7 +11,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, only_soak, scaled
+from labcase import LabCase, scaled
 from labguest import GUEST, Counter
 from lablvm import LvmWords
 from labmigrate import Moves
@@ -146,7 +146,6 @@ class Deaths(LvmWords, Moves, LabCase):
         self.tell("after", f"node {victim} booted and has the storage again after {time.monotonic() - begun:.0f} s; load {os.getloadavg()[0]:.0f}")
 
 
-@only_soak("each node that dies has to boot again")
 class Dlm(Deaths):
     KIND, LOCKING = "lm", "dlm"
     UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "dlm", "--storaged")
@@ -180,7 +179,6 @@ class Dlm(Deaths):
         wait_until(lambda: self.on(3, "pvesm list ibm", timeout=WAIT_S)[0] == 0, "node 3 has the storage again", 120, 0.5)
 
 
-@only_soak("each node that dies has to boot again, and the others wait until its leases are over")
 class Sanlock(Deaths):
     KIND, LOCKING = "ln", "sanlock"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "sanlock", "--storaged")

@@ -15,7 +15,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from labguest import GUEST
 from lablvm import LvmWords
 from labkit import ceph, nfs, node, san
@@ -189,17 +189,14 @@ class Moves(Tasks, LabCase):
         disk.run(f"{GUEST} end {disk.guest}; pvesm deactivate {disk.volume}")
         disk.remove()
 
-    @only_soak("a second ring takes another minute")
     def test_ring_stopped(self):
         self.travel_stopped(RING[::-1])
 
-    @only_soak("56 moves take minutes")
     def test_every_pair_running(self):
         route = every_pair(STORAGES)
         self.assertEqual(sorted(itertools.pairwise(route)), sorted(itertools.permutations(STORAGES, 2)))
         self.travel_running(route, 32, "virtio")
 
-    @only_soak("each snapshot is a copy of its own")
     def test_snapshots_go_along(self):
         route = ["thin", "qlv", "krbd", "thin"]
         disk = Disk(self, route[0], 4)
@@ -253,12 +250,10 @@ class Moves(Tasks, LabCase):
         self.assertFalse(is_cancelled and outcome == "OK")
         self.finish(disk, "nfs" if outcome == "OK" else "lv", is_running)
 
-    @only_soak("the NFS client takes long to reconnect")
     def test_server_of_the_target_is_gone(self):
         self.lose_server(is_running=True, is_cancelled=False)
         self.lose_server(is_running=False, is_cancelled=True)
 
-    @only_soak("iSCSI takes long to notice")
     def test_source_loses_a_fabric(self):
         disk, task = self.begin_slowly("lv", "nfs", True)
         self.addCleanup(self.find_san, 1)
@@ -282,12 +277,10 @@ class Moves(Tasks, LabCase):
             disk.wait_state("running")
         self.finish(disk, "lv", is_running)
 
-    @only_soak("multipath queues for long before it fails")
     def test_source_loses_all_paths(self):
         self.lose_paths(False)
         self.lose_paths(True)
 
-    @only_soak("multipath queues for long before it fails")
     def test_guests_resume_when_the_san_is_back(self):
         stopped, paused = Disk(self, "lv", 32), Disk(self, "lv", 32)
         for disk in stopped, paused:

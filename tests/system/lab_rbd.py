@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import harness
 from harness import main, wait_until
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from labkit import ceph
 
 
@@ -76,7 +76,6 @@ class Krbd(LabCase):
         self.must(1, "pvesm remove files")
         wait_until(lambda: self.on(1, "grep ' ceph ' /proc/mounts")[0] != 0, "unmounted", 30)
 
-    @only_soak("the suite takes a minute on a node")
     def test_contract_over_the_kernels_mount(self):
         """The suite of every plugin, unchanged, on the file system mounted by the kernel."""
         if self.on(1, "modprobe ceph")[0] != 0:

@@ -10,7 +10,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import main, wait_until
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from labguest import Guest
 from lablvm import LvmWords
 from labkit import ceph, cluster, nfs, san
@@ -178,7 +178,6 @@ class OntoExport(Story, LabCase):
         self.old_files_are_put_back()
 
 
-@only_soak("a lab of its own")
 class OntoPool(Story, LabCase):
     KIND = "sp"
 
@@ -193,7 +192,6 @@ class OntoPool(Story, LabCase):
         self.assertLess(self.old_files_are_put_back(), 4)
 
 
-@only_soak("a lab of its own")
 class OntoLun(Story, LabCase):
     KIND = "sl"
 
@@ -213,7 +211,6 @@ class OntoLun(Story, LabCase):
         self.finish()
 
 
-@only_soak("18 reboots")
 class PowerCuts(Story, LabCase):
     """Up to the change of corosync.conf, which a lab node would lose with its power. test_separate_crash.py goes on from there."""
     KIND = "sc"

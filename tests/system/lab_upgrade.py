@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import debs
 from harness import BUILD, main, run, wait_until
-from labcase import LabCase, Writer, only_soak, wrong_blocks
+from labcase import LabCase, Writer, wrong_blocks
 from labkit import cluster, net, nfs, node, san, systemd
 
 NODES = 1, 2, 3
@@ -23,7 +23,6 @@ COROSYNC = ("totem {\nversion: 2\ncluster_name: lab\ntoken: 10000\n}\nquorum {\n
 IMPORT = r"""{ printf '\0\0\20\0\0\0\0\0'; until [ -e /run/send ]; do sleep 1; done; head -c 1M /dev/zero; } | pvesm import VOLUME raw+size -"""
 
 
-@only_soak("installs packages ten times")
 class Upgrade(LabCase):
     UP = ("--systemd", "full", "--nodes", "3", "--luns", "2", "--nfs")
     KIND = "up"

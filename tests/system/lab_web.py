@@ -13,7 +13,7 @@ import urllib.request
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from browser import needs_browser, run_scenario
 from harness import main
-from labcase import LabCase, only_soak
+from labcase import LabCase
 from labkit import ceph, cluster, web
 
 ADMIN = "admin@pve"
@@ -24,7 +24,6 @@ STALLED_STREAM = r"printf '\0\0\0\4\0\0\0\0'; head -c 16M /dev/zero; sleep 3600"
 
 
 @needs_browser
-@only_soak("a browser beside three kernels and Ceph takes minutes")
 class Web(LabCase):
     KIND = "web"
     UP = ("--nodes", "3", "--luns", "1", "--lock", "dlm", "--nfs", "--ceph", "--storaged")

@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import openapi
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from hangfs import HangFs
-from harness import DaemonTest, MiB, main, needs_root, run, slow, tmpfs, wait_until
+from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
 from https import HTTPS_ARGS, Https
 from monitoring import Clock, Inbox, RecordedSan, fill, grant, replace, run_round
 from recorded import FIRST
@@ -129,7 +129,6 @@ class OneNode(DaemonTest):
         grant(self.root, {"/": "PVEAuditor", "/storage/st": "NoAccess"})
         self.assertEqual(ann.get("/cluster/alarms"), [])
 
-    @slow()
     def test_storage_unresponsive_and_workers_that_hang(self):
         with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
             self.d.put("/cluster/monitor", interval=3600)
@@ -254,7 +253,6 @@ class Cluster(ClusterfsTest):
         nodes[-1].d.pvesm("alarm", "ack", alarm)
         self.expect(alarm, "acknowledged", *nodes)
 
-    @slow()
     def test_once_per_cluster(self):
         self.clock, self.now = Clock(self.tmp), time.time()
         n1, n2, n3 = self.start_all(env=self.clock.env)

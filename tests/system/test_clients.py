@@ -13,7 +13,7 @@ import proxmoxer
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from accounts import SECRET, account
 from cluster import ClusterTest
-from harness import DEADLINE, REPO, DaemonTest, MiB, main, needs_program, run, slow, wait_until
+from harness import DEADLINE, REPO, DaemonTest, MiB, main, needs_program, run, wait_until
 from https import HTTPS_ARGS, Https
 
 CLIENTS = os.path.join(REPO, "tests/clients")
@@ -78,7 +78,6 @@ class Clients(DaemonTest):
         self.assertRaisesRegex(proxmoxer.ResourceException, "403.*Datastore.Allocate", auditor.storage("local").put, disable=1)
         self.assertRaisesRegex(Exception, "Couldn't authenticate", self.proxmoxer, user="ann@pve", password="wrong password")
 
-    @slow()
     @needs_program("ansible-playbook")
     def test_ansible(self):
         self.d.add_dir("st", content="iso,images")

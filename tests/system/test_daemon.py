@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import BUILD, DEADLINE, IS_ASAN, DaemonTest, main, run, slow, trace_idle, wait_until
+from harness import BUILD, DEADLINE, IS_ASAN, DaemonTest, main, run, trace_idle, wait_until
 
 MEASURES = 4  # windows of silence that are tried for: what the last request set going comes to an end
 
@@ -88,7 +88,6 @@ class Citizen(DaemonTest):
             self.assertEqual([l for l in links if ours in l], [])
             self.assertLessEqual(len([l for l in links if l.startswith("socket:")]), 2, links)
 
-    @slow()
     def test_idle_means_silent(self):
         """No system call in 5 s, but those of the watchdog and the timers that look after probed storages."""
         if IS_ASAN:

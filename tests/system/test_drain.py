@@ -15,7 +15,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from cluster import ClusterTest, cluster_is_possible
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import DaemonTest, KiB, is_stopped, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
-from labcase import only_soak
 from qemuguest import QemuGuest, counts, damage, write_conf
 
 PATIENCE = 240
@@ -274,7 +273,6 @@ class ThreeNodes(ClusterfsTest):
         wait_until(lambda: victim.name not in self.nodes[1].online(), "the others notice", PATIENCE, 0.1)
         victim.d.process.send_signal(signal.SIGCONT)
 
-    @only_soak("30 moves on three nodes")
     @needs_program("qemu-system-x86_64")
     def test_30_volumes_with_a_node_cut_off_half_way(self):
         n1, n2, n3 = self.nodes

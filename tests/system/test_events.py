@@ -12,9 +12,8 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import IS_ASAN, DaemonTest, MiB, main, needs_root, slow, tmpfs, wait_until
+from harness import IS_ASAN, DaemonTest, MiB, main, needs_root, tmpfs, wait_until
 from https import HTTPS_ARGS, Https
-from labcase import only_soak
 from monitoring import Clock, RecordedSan, grant, memory, replace
 from recorded import FIRST
 from release import ReleaseNode, first_release
@@ -181,7 +180,6 @@ class Rights(DaemonTest):
         ann.login("ann@pve", "correct horse")
         listen(self, ann, last_id=events.last_id).expect("storage", storage="late")
 
-    @slow()
     def test_500_idle_listeners_over_tls(self):
         ann = Https(self.d, token=grant(self.root, {"/": "PVEAuditor"}))
         ann.get("/version")
@@ -210,7 +208,6 @@ class Cluster(ClusterfsTest):
         volid = node.d.alloc("own")
         self.within(1, lambda: events.expect("volume", node=node.name, volid=volid))
 
-    @slow()
     def test_changes_reach_other_nodes_whatever_a_third_does(self):
         n1, n2, n3 = self.start_all()
         events = listen(self, n1.d)
@@ -241,7 +238,6 @@ class Cluster(ClusterfsTest):
         n2.kill_corosync()
         events.expect("cluster", quorate=0)
 
-    @only_soak("a second cluster takes seconds")
     def test_a_node_of_the_first_release_harms_nothing(self):
         self.nodes[2].build = first_release()
         n1, n2, n3 = self.start_all()

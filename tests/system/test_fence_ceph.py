@@ -10,7 +10,6 @@ from unittest import mock
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from ceph import CephNodes, mds_key
 from harness import main, wait_until
-from labcase import only_soak
 from test_rbd_nodes import Writer
 
 ENTRY = "10.77.1.2:0/0"
@@ -64,7 +63,6 @@ class Pool(Base):
         self.n1.pvesm("unfence", "n2", "--force")
         wait_until(lambda: self.trial(self.n2) == "accepted", "n2 writes")
 
-    @only_soak("six restarts")
     def test_a_crash_leaves_no_false_proof_and_can_be_undone(self):
         self.add_rbd(pool="rbd")
         self.wait_recorded()
@@ -104,7 +102,6 @@ class Pool(Base):
         self.n1.pvesm("unfence", "n2", "--force")
 
 
-@only_soak("a second Ceph cluster")
 class FileSystem(Base):
     CEPH = {"mds": 1}
     POOLS = ()

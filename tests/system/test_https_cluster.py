@@ -9,7 +9,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from harness import MiB, main, run, slow, wait_until
+from harness import MiB, main, run, wait_until
 from https import FORM_TYPE, Https, add_token, form_around
 from release import first_release
 
@@ -68,7 +68,6 @@ class TwoNodes(ClusterTest):
         n2.d.stop()
         self.assertEqual(self.refused(c.request("GET", "/nodes/n2/storage"), 500).json["code"], 595)
 
-    @slow()
     def test_an_upload_for_the_other_node_may_pause(self):
         c, data = self.begin(), os.urandom(MiB)
         head, tail = form_around("a.iso", {"content": "iso", "sync": 1})

@@ -7,14 +7,12 @@ import resource
 import select
 import ssl
 import sys
-import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import IS_ASAN, KiB, MiB, main, slow, wait_until
+from harness import IS_ASAN, KiB, MiB, main, wait_until
 from https import Https, HttpsTest
 from logins import HASH, PASSWORD, write
 
-only_soak = unittest.skipIf(float(os.environ.get("COUNT_SCALE", 0)) < 1, "takes long; `make soak` runs it")
 GET = b"GET /api2/json/version HTTP/1.1\r\nHost: n1\r\n"
 
 
@@ -68,7 +66,6 @@ class Limits(HttpsTest):
         self.c.get("/version")
         self.assertLessEqual(count_open(silent), 512)
 
-    @slow()
     def test_1000_wrong_passwords_keep_nobody_out(self):
         write(self.d, "priv/shadow.cfg", f"admin:{HASH}:\n")
         guesser, context, guesses = Https(self.d, source="127.0.0.2"), self.c.context(), []
@@ -80,7 +77,6 @@ class Limits(HttpsTest):
             self.assertLessEqual(count_open(guesses), 128)
         self.assertRegex(guesses[-1].recv(4096), b"^HTTP/1.1 401 authentication failure")
 
-    @slow()
     def test_strangers_are_closed_however_slowly_they_send(self):
         user, before = self.sent(self.c.tls()), self.cpu_seconds()
         self.assertTrue(self.is_served(user))
@@ -114,7 +110,6 @@ class Limits(HttpsTest):
         s = self.sent(self.c.tls(), GET + self.credentials + b"Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n")
         self.assertRegex(s.recv(4096), b"^HTTP/1.1 400 ")
 
-    @only_soak
     def test_users_have_deadlines_too(self):
         sockets = [self.sent(self.c.tls()) for _ in range(3)]
         for s, start in zip(sockets, (b"GET /", GET + b"Slow: ", GET + self.credentials + b"Content-Length: 9999\r\n\r\n")):
@@ -122,7 +117,6 @@ class Limits(HttpsTest):
             s.sendall(start)
         self.drip_until_closed(sockets, 120)
 
-    @only_soak
     def test_one_address_can_not_take_all_connections(self):
         context = self.c.context()
         for _ in range(1024):

@@ -14,7 +14,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import IS_ASAN, GiB, KiB, MiB, main, slow, wait_until
+from harness import IS_ASAN, GiB, KiB, MiB, main, wait_until
 from https import FORM_TYPE, HTTPS_ARGS, Https, HttpsTest, add_token, form_around
 from release import first_release
 
@@ -60,7 +60,6 @@ class Uploads(HttpsTest):
         wait_until(lambda: not self.temporaries(), "the temporary file is removed")
         self.assertEqual(self.file.read_bytes(), b"old")
 
-    @slow()
     def test_one_gib_in_bounded_memory_without_a_second_copy(self):
         c = self.begin(GiB)
         inode, worker = self.temporaries()[0].stat().st_ino, self.writer()

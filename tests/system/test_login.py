@@ -16,7 +16,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import openapi
 from harness import REPO, main, needs_program, needs_root, start_time, wait_until
 from https import Https
-from labcase import only_soak
 from logins import HASH, PASSWORD, SANDBOX, SECRET, LoginTest, attempt, failures, read, verifiers, write, write_users
 
 KEYS = "priv/storaged/ticket.keys"
@@ -293,7 +292,6 @@ class Pam(LoginTest):
         self.assertEqual(failures(self.d, "failure"), [], "fail2ban would count those who waited")
         self.assertEqual([pid for pid in hanging if start_time(pid)], [])
 
-    @only_soak("waits for the time limit")
     def test_a_hanging_module_is_given_up(self):
         gate = self.hang()
         self.refused(attempt(Https(self.d), "root@pam"), 401)  # the deadline for strangers must not close the connection first

@@ -12,7 +12,7 @@ import time
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from hangfs import HangFs
-from harness import BUILD, DaemonTest, MiB, children_of, main, needs_root, slow, tmpfs, wait_until
+from harness import BUILD, DaemonTest, MiB, children_of, main, needs_root, tmpfs, wait_until
 
 POOL_SIZE = 8  # storaged/host/lender.c
 
@@ -132,11 +132,9 @@ class Hanging(Many):
             self.use(bad)
             self.pool()
 
-    @slow()
     def test_one_directory_hangs(self):
         self.hang(["bad"])
 
-    @slow()
     def test_more_hang_than_may_be_abandoned(self):
         self.hang(names(2 * POOL_SIZE, "bad"), ("--max-abandoned", "1"))
 
@@ -152,7 +150,6 @@ class Hanging(Many):
             self.use(names(20, "new"))
             self.refreshed(names(20, "new"))
 
-    @slow()
     def test_path_of_a_busy_directory_at_the_limit_on_abandoned_workers(self):
         with (concurrent.futures.ThreadPoolExecutor(2) as clients, contextlib.closing(HangFs(self.tmp + "/dead")) as dead,
               contextlib.closing(HangFs(self.tmp + "/busy")) as busy):
@@ -168,7 +165,6 @@ class Hanging(Many):
             busy.resume()
             self.assertEqual(path.result(), busy.path + "/images/100/vm-100-disk-0.raw")
 
-    @slow()
     def test_hanging_refreshes_leave_room_for_requests(self):
         with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
             self.start(self.dirs(names(40), fs.path), args=("--max-workers", "40"))

@@ -9,7 +9,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import openapi
 from clusterfs import clusterfs_is_possible
 from harness import as_unit, main, run, wait_until
-from labcase import only_soak
 from machines import Machine, MachinesTest, writing
 
 
@@ -32,7 +31,6 @@ class Votes(MachinesTest):
         wait_until(lambda: n1.online() == ["n1"] and n1.is_writable(), "n1 is quorate alone", pause=0.1)
         self.assertIn("lose their quorum", self.fails(self.d.request("PUT", "/cluster/config/nodes/n2", {"votes": 1})))
 
-    @only_soak("waits for timeouts")
     def test_cold_start_without_a_majority_is_explained(self):
         n1, n2 = self.form_cluster()
         n1.wait_unlocked()
@@ -48,7 +46,6 @@ class Votes(MachinesTest):
         n1.service("stop", "corosync")
         self.pvecm_refused(n1, "status", "Corosync does not answer", rc=1)
 
-    @only_soak("waits for timeouts")
     def test_lost_node_is_removed_with_the_quorum_device(self):
         n1, n2 = self.form_cluster(device=True)
         wait_until(lambda: n1.d.get("/cluster/status")[0].get("qdevice") == 1, "the device counts")
@@ -63,7 +60,6 @@ class Votes(MachinesTest):
         self.pvecm_refused(n1, f"addnode n2 --link0 {n2.ip}", "run pvecm add there")
         self.assertTrue(n1.is_writable())
 
-    @only_soak("makes RSA keys")
     def test_quorum_device_with_certificates(self):
         n1, n2 = self.form_cluster()
         n1.d.stop()
@@ -94,7 +90,6 @@ class Votes(MachinesTest):
         self.assertFalse(n2.path("etc/corosync/qdevice/net/nssdb").exists())
 
 
-@only_soak("waits for timeouts")
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
 class Changes(MachinesTest):
     def test_links_change_while_the_cluster_works(self):

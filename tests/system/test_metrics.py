@@ -16,7 +16,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import openapi
 from harness import IS_ASAN, REPO, DaemonTest, MiB, die_with_parent, main, needs_program, needs_root, run, tmpfs, wait_until
 from https import HTTPS_ARGS, Https
-from labcase import only_soak
 from monitoring import Clock, Inbox, RecordedSan, fill, grant, memory, replace, run_round
 from recorded import FIRST
 
@@ -112,7 +111,6 @@ class History(DaemonTest):
         self.d.delete("/storage/st")
         wait_until(lambda: os.listdir(self.files) == ["local"], "the old file is removed")
 
-    @only_soak("a thousand storages take seconds")
     def test_a_thousand_storages_are_bounded(self):
         self.write_config("".join(f"dir: s{i}\n\tpath {self.path}/{i}\n\tcontent images\n\n" for i in range(1000)))
         wait_until(lambda: all(row["active"] for row in self.d.get("/nodes/n1/storage")), "all are active", 120, 0.2)
@@ -180,7 +178,6 @@ class Metrics(DaemonTest):
         grant(self.root, {"/": "PVEAuditor", "/storage/secret": "NoAccess"})
         self.assertEqual([self.values("storage_state", ann, storage=name) for name in ("local", "secret")], [[1], []])
 
-    @only_soak("Prometheus takes seconds to begin")
     @needs_program("prometheus")
     def test_prometheus_scrapes_with_the_example_of_the_manual(self):
         client = Https(self.d)

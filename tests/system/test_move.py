@@ -13,7 +13,6 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from accounts import AccessTest
 from harness import DaemonTest, MiB, main, needs_root, tmpfs, wait_until
-from labcase import only_soak
 from moving import SIZE, Moving, Writer
 from nodes import Nodes
 
@@ -327,7 +326,6 @@ class Running(Case):
         self.is_undone("small")
         self.runs_on(guest, volume, data)
 
-    @only_soak("the mirror gets 13 s to catch up")
     def test_guest_that_outruns_the_mirror_is_paused_for_the_rest(self):
         volume = self.d.alloc("aa", size="8M")
         guest = Writer(self, [], more=[

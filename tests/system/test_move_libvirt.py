@@ -6,8 +6,7 @@ import signal
 import sys
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import BUILD, DaemonTest, MiB, main, run, slow, wait_until
-from labcase import only_soak
+from harness import BUILD, DaemonTest, MiB, main, run, wait_until
 from libvirtd import has_libvirt
 from libvirtguest import WithLibvirt
 from qemuguest import PATIENCE, small_storage
@@ -20,7 +19,6 @@ class Libraries(unittest.TestCase):
 
 
 @unittest.skipUnless(has_libvirt(), "needs root, libvirtd, virsh and qemu-system-x86_64")
-@slow()
 class Libvirt(WithLibvirt, DaemonTest):
     def restart(self, faults=""):
         if self.d.is_running():
@@ -104,7 +102,6 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.domain_runs_on(volid)
         self.power_off(volid)
 
-    @only_soak("many restarts")
     def test_the_agent_is_killed_at_each_step(self):
         volid = self.boot(self.volid)
         for step, has_moved in (("copy", False), ("speed", False), ("suspend", False), ("pivot", True), ("switch", True), ("resume", True)):
@@ -116,7 +113,6 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.domain_runs_on(volid)
         self.power_off(volid)
 
-    @only_soak("many restarts")
     def test_libvirtd_is_killed_too(self):
         volid = self.boot(self.volid)
         for step, has_moved in (("copy", False), ("suspend", False), ("pivot", True)):
@@ -128,7 +124,6 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.domain_runs_on(volid)
         self.power_off(volid)
 
-    @only_soak("many restarts")
     def test_the_whole_node_crashes(self):
         volid = self.volid
         for verb in ("create", "define"):
@@ -145,7 +140,6 @@ class Libvirt(WithLibvirt, DaemonTest):
                 if verb == "define":
                     self.assertEqual(self.sources(self.stored()), self.expected([volid]))
 
-    @only_soak("a rare case")
     def test_a_definition_that_libvirt_left_behind_is_repaired(self):
         self.boot(self.volid)
         target = self.crash_at("pivot", self.volid)

@@ -7,12 +7,10 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from ceph import CephTest
 from harness import main
-from labcase import only_soak
 from libvirtd import has_libvirt
 from libvirtguest import WithLibvirt
 
 
-@only_soak("needs Ceph and libvirtd")
 @unittest.skipUnless(has_libvirt(), "needs root, libvirtd, virsh and qemu-system-x86_64")
 class Rbd(WithLibvirt, CephTest):
     def test_to_ceph_and_back(self):

@@ -15,7 +15,7 @@ import sys
 import time
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import DaemonTest, MiB, REPO, main, needs_program, needs_root, qemu_reads, qemu_write, run, slow, wait_until
+from harness import DaemonTest, MiB, REPO, main, needs_program, needs_root, qemu_reads, qemu_write, run, wait_until
 
 FAILED = tuple(range(400, 600))
 
@@ -208,7 +208,6 @@ class Nfs(DaemonTest):
     def test_a_killed_server(self):
         self.dies_and_comes_back("kill", "start")
 
-    @slow()
     def test_three_dead_servers_do_not_add_up(self):
         self.define("f1", "f2", "f3")
         for i in ("f1", "f2", "f3"):

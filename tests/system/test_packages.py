@@ -14,8 +14,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import debs
 from browser import BUILT, needs_web
-from harness import REPO, main, needs_program, needs_root, run, slow
-from labcase import only_soak
+from harness import REPO, main, needs_program, needs_root, run
 
 SLOW = 3600
 needs_clone = unittest.skipUnless(shutil.which("git") and run("git", "-C", REPO, "rev-parse", "HEAD", check=False).rc == 0, "not a git clone")
@@ -30,7 +29,6 @@ def field(name):
     return {Path(deb).name.split("_")[0]: run("dpkg-deb", "--field", deb, name).out.strip() for deb in glob.glob(debs.current() + "/*.deb")}
 
 
-@slow()
 class Release(unittest.TestCase):
     def setUp(self):
         self.dir = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -124,7 +122,6 @@ class Release(unittest.TestCase):
 
     @needs_clone
     @needs_root()
-    @only_soak("compiles everything")
     def test_packages_from_the_tarball_without_root_or_network(self):
         run("tar", "-C", self.dir, "-xf", make("dist", f"B={self.dir}").out.strip())
         tree = self.dir / f"storaged-{debs.version()}"
@@ -134,7 +131,6 @@ class Release(unittest.TestCase):
         self.lintian(f"{tree}/build/deb/*.changes")
 
     @needs_clone
-    @only_soak("compiles everything")
     def test_make_install_from_a_clone(self):
         run("git", "clone", "--depth=1", f"file://{REPO}", self.dir / "clone", timeout=SLOW)
         make("-j2", "install", f"DESTDIR={self.dir}", cwd=self.dir / "clone")

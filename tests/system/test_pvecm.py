@@ -10,8 +10,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import openapi
 from clusterfs import clusterfs_is_possible
-from harness import BUILD, DaemonTest, as_unit, main, run, slow, wait_until
-from labcase import only_soak
+from harness import BUILD, DaemonTest, as_unit, main, run, wait_until
 from machines import DEBIAN_CONF, MachinesTest, writing
 
 # As Proxmox VE writes it.
@@ -78,7 +77,6 @@ class WithoutServices(DaemonTest):
         self.cli_refused(self.pvecm("keygen", path), 255, "exists")
 
 
-@slow()
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
 class Growing(MachinesTest):
     def setUp(self):
@@ -126,7 +124,6 @@ class Growing(MachinesTest):
         self.pvecm_refused(n1, "delnode n3", "is active there")
         wait_until(lambda: "late" in n1.storages(), "n1 follows the cluster's changes")
 
-    @only_soak("waits for timeouts")
     def test_refused_and_failed_joins_leave_the_node_as_it_was(self):
         n1, n2, n3 = self.nodes
         n1.path("etc/pve/link").symlink_to("storage.cfg")
@@ -162,7 +159,6 @@ class Growing(MachinesTest):
         self.pvecm_refused(n1, f"addnode n3 --link0 {n2.ip}", "both use the address", rc=2)
         self.pvecm_refused(n1, "addnode n2 --force", "is online")
 
-    @only_soak("four joins")
     def test_removed_and_reinstalled_nodes_join_again(self):
         n1, n2, n3 = self.nodes
         n1.pvecm("create", "depot", "--link0", n1.ip, "--link1", f"{n1.ip2},priority=5")

@@ -8,7 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import Daemon, main, run, wait_until
-from leaving import OURS, LeavingTest, kill_at, only_soak
+from leaving import OURS, LeavingTest, kill_at
 from logins import attempt, write_users
 from release import first_release
 
@@ -50,7 +50,6 @@ class Removal(LeavingTest):
         self.check_comeback(n3, kept, [n1, n2])
 
 
-@only_soak
 class Interrupted(LeavingTest):
     def begin(self):
         *rest, last = self.form_cluster()
@@ -105,7 +104,6 @@ class Interrupted(LeavingTest):
         self.wait_renewed([n1, n2])
 
 
-@only_soak
 class Offline(LeavingTest):
     n_nodes = 5
 

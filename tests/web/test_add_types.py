@@ -8,14 +8,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from browser import needs_browser
 from ceph import CephFsTest, mds_key
 from harness import main, needs_root
-from labcase import only_soak
 from lockd import Lockd
 from webscene import WEB_ARGS, Scene
 
 
 @needs_browser
 @needs_root()
-@only_soak("starts Ceph")
 class AddTypes(Scene, CephFsTest):
     POOLS = ("vm",)
     daemon_args = WEB_ARGS

@@ -10,13 +10,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from browser import needs_browser
 from clusterfs import clusterfs_is_possible
 from harness import REPO, main, needs_program, wait_until
-from leaving import only_soak
 from logins import HASH
 from separating import PATIENCE, SeparateTest
 from webscene import Scene
 
 
-@only_soak
 @needs_browser
 @needs_program("qemu-system-x86_64")
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")

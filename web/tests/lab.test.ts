@@ -10,9 +10,6 @@ const DISK = 'filer:100/vm-100-disk-0.qcow2';
 const DISK_FILE = '/mnt/pve/filer/images/100/vm-100-disk-0.qcow2';
 const wwid = (n: number) => `36000000000000000000000000ab0000${n}`;
 
-/** These take a minute each: `make soak-lab` runs them. */
-const soakTest = test.runIf(Number(process.env.COUNT_SCALE) >= 1);
-
 const on = (node: number, script: string) => control<string>('on', node, script);
 const fault = (...words: (string | number)[]) => control('fault', ...words);
 
@@ -140,7 +137,7 @@ test('lose paths and see whose fault it is', async ({ page }) => {
   await gone(problems(page));
 });
 
-soakTest('rescan, rename, resize and remove a LUN', async ({ page }) => {
+test('rescan, rename, resize and remove a LUN', async ({ page }) => {
   const dialog = page.getByRole('dialog');
   await page.goto('/san');
   await fault('lun-add', 2, 2, 64);
@@ -184,7 +181,7 @@ test('lose the file server, then storaged', async ({ page }) => {
   await gone(rowWith(page, 'shelf'));
 });
 
-soakTest('a setup that fails half-way is continued, or taken back', async ({ page }) => {
+test('a setup that fails half-way is continued, or taken back', async ({ page }) => {
   await fault('lun-add', 3, 3, 64);
   await control('restart', 1, 'lun.setup.storage=error:5');
   await on(1, 'pvesm lun scan');

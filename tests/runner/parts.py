@@ -1,0 +1,176 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The table tests/parts: what there is to run, what it costs, and when it runs. Paths are relative to the checkout."""
+import dataclasses
+import functools
+import glob
+import os
+import re
+from pathlib import Path
+
+TABLE = Path("tests/parts")
+ALWAYS = "always"
+ALWAYS_BUDGET, SLICE_BUDGET = 900, 750  # CPU seconds. With packages, builds and images, that fills 30 minutes on two processors.
+NEEDS = {"lab", "ceph", "fc", "systemd", "release", "web", "clients", "valgrind", "libfuzzer", "debian", "alone", "once"}
+COMMANDS = {  # parts that are no file
+    "abi": "make check-abi",
+    "contract": "make check-contract",
+    "layers": "make check-layers",
+    "libfuzzer": "make check-libfuzzer",
+    "lint/c": "tools/lint --new c",
+    "lint/scripts": "tools/lint --new scripts",
+    "lint/web": "tools/lint --new web",
+    "other-debian": "make in-other-debian",
+    "table": "tests/run --verify",
+    "unit-optimized": "make check-unit",
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Part:
+    """A line of the table."""
+    name: str  # `system/test_move`, or `system/test_move:WORD,WORD` for some of its tests
+    seconds: float = 1
+    is_estimate: bool = True
+    tier: str = ALWAYS  # or the number of a slice
+    needs: frozenset[str] = frozenset()
+    covers: tuple[str, ...] = ()
+
+    @property
+    def key(self) -> str:
+        return f"{self.name} {self.tier}"
+
+    @property
+    def file(self) -> str:
+        return self.name.partition(":")[0]
+
+    @property
+    def words(self) -> list[str]:
+        return [word for word in self.name.partition(":")[2].split(",") if word]
+
+    @property
+    def is_c(self) -> bool:
+        return self.name.startswith(("unit/", "fuzz/"))
+
+    @property
+    def is_lab(self) -> bool:
+        return self.name.startswith("system/lab_")
+
+    @property
+    def is_sanitized(self) -> bool:
+        """The address space of User-Mode Linux is too small for the shadow memory of ASan."""
+        return self.tier == ALWAYS and not self.is_lab
+
+    @property
+    def source(self) -> str:
+        return "" if self.name in COMMANDS else f"tests/{self.file}.{'c' if self.is_c else 'py'}"
+
+    def line(self) -> str:
+        cost = f"~{self.seconds:g}" if self.is_estimate else f"{self.seconds:.{int(self.seconds < 10)}f}"
+        return f"{self.name:<44} {cost:>5}  {self.tier:<6}  {','.join(sorted(self.needs)) or '-':<12}  {' '.join(self.covers)}".rstrip()
+
+
+def parse_line(line: str) -> Part | None:
+    """None for a comment."""
+    if not line.strip() or line.startswith("#"):
+        return None
+    found = re.fullmatch(r"(\S+) +(~?)(\d+(?:\.\d+)?) +(always|[1-9]\d*) +(\S+)(.*)", line)
+    if not found:
+        raise ValueError(f"{TABLE}: invalid line '{line}': write NAME SECONDS TIER NEEDS COVERS...")
+    needs = frozenset(found[5].split(",")) - {"-"}
+    if needs - NEEDS:
+        raise ValueError(f"{TABLE}: {found[1]} has the unknown need '{min(needs - NEEDS)}': use {', '.join(sorted(NEEDS))}")
+    return Part(found[1], float(found[3]), bool(found[2]), found[4], needs, tuple(found[6].split()))
+
+
+def listed() -> list[Part]:
+    return [part for part in map(parse_line, TABLE.read_text().splitlines()) if part]
+
+
+def unlisted(parts: list[Part]) -> list[Part]:
+    """Test files that have no line for the whole file."""
+    patterns = ("unit/*/test-*.c", "fuzz/fuzz-*.c", "*/test_*.py", "system/lab_*.py")
+    names = {os.path.splitext(path)[0] for pattern in patterns for path in glob.glob(pattern, root_dir="tests")}
+    return [Part(name) for name in sorted(names - {part.name for part in parts})]
+
+
+def load() -> list[Part]:
+    """A new unit test or fuzzer runs before it has a line."""
+    parts = listed()
+    return parts + [part for part in unlisted(parts) if part.is_c]
+
+
+def problems(parts: list[Part]) -> list[str]:
+    found = [f"{part.source} has no line in {TABLE}: add one" for part in unlisted(parts) if not part.is_c]
+    keys = [part.key for part in parts]
+    found += [f"{TABLE} has two lines for {key}" for key in sorted(set(keys)) if keys.count(key) > 1]
+    for part in parts:
+        if part.source and not os.path.exists(part.source):
+            found.append(f"{TABLE} names {part.source}, which does not exist")
+            continue
+        text = "".join(Path(path).read_text() for path in sources(part)) if part.words else ""
+        found += [f"{TABLE}: {part.source} has no test '{word}'" for word in part.words if word not in text]
+    numbers = slices(parts)
+    return found + [f"{TABLE}: slice {n} is empty" for n in range(1, max(numbers, default=0)) if n not in numbers]
+
+
+def slices(parts: list[Part]) -> list[int]:
+    return sorted({int(part.tier) for part in parts if part.tier != ALWAYS})
+
+
+def selectors(part: Part, parts: list[Part]) -> list[str]:
+    """The arguments of its file. The line without words runs what no other line names, so no test can be lost."""
+    return part.words or [f"-{word}" for other in parts if other.file == part.file for word in other.words]
+
+
+@functools.cache
+def imports(path: str) -> frozenset[str]:
+    names = re.findall(r"^(?:from|import) (\w+)", Path(path).read_text(), re.M)
+    choices = ([f"{folder}/{name}.py" for folder in (os.path.dirname(path), "tests/lib") if os.path.exists(f"{folder}/{name}.py")] for name in names)
+    return frozenset(paths[0] for paths in choices if paths)
+
+
+def sources(part: Part) -> set[str]:
+    """Its file, and the modules that it imports from the tests' libraries."""
+    found, todo = set(), {part.source} if os.path.exists(part.source) else set()
+    while todo:
+        found |= todo
+        todo = {module for path in todo if path.endswith(".py") for module in imports(path)} - found
+    return found
+
+
+def closeness(part: Part, changed: list[str]) -> int:
+    """0 if the part covers none of these files. The more narrowly it names one, the higher."""
+    if part.source in changed:
+        return 100
+    depths = [cover.strip("/").count("/") + 1 + (not path.startswith(cover)) for cover in part.covers for path in changed
+              if path.startswith((cover, "storaged/" + cover))]
+    return max(depths, default=int(not sources(part).isdisjoint(changed)))
+
+
+def tier_title(tier: str) -> str:
+    return "the always tier" if tier == ALWAYS else f"slice {tier}"
+
+
+def overruns(seconds: dict[str, float]) -> list[str]:
+    """A sentence for each tier whose CPU seconds exceed its budget."""
+    budgets = {tier: ALWAYS_BUDGET if tier == ALWAYS else SLICE_BUDGET for tier in seconds}
+    return [f"over budget: {tier_title(tier)} takes {seconds[tier]:.0f} CPU seconds, its budget is {budget}: move a part to another slice in {TABLE}"
+            for tier, budget in budgets.items() if seconds[tier] > budget]
+
+
+def record(measured: dict[str, float]) -> int:
+    """Writes CPU seconds by key into the table. Returns the number of parts."""
+    lines = TABLE.read_text().splitlines()
+    for new in unlisted(listed()):
+        if new.is_c and new.key in measured:
+            kind = new.name.partition("/")[0] + "/"
+            at = max((i + 1 for i, line in enumerate(lines) if line.startswith(kind)), default=len(lines))
+            lines.insert(at, dataclasses.replace(new, covers=("storaged/",)).line())
+    count = 0
+    for i, line in enumerate(lines):
+        part = parse_line(line)
+        if part and part.key in measured:
+            lines[i] = dataclasses.replace(part, seconds=measured[part.key], is_estimate=False).line()
+            count += 1
+    TABLE.write_text("\n".join(lines) + "\n")
+    return count
