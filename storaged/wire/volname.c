@@ -211,3 +211,34 @@ bool snapshot_name_is_valid(const char *name)
         }
         return true;
 }
+
+static const char *skip_directory_of_vmid(const char *s)
+{
+        size_t n = strspn(s, "0123456789");
+
+        return n > 0 && s[n] == '/' ? s + n + 1 : NULL;
+}
+
+const char *volname_canonical(const char *volname)
+{
+        const char *file = skip_directory_of_vmid(volname), *slash = strchr(file ?: volname, '/');
+        bool is_clone = slash && (file ? skip_directory_of_vmid(slash + 1) != NULL
+                                       : str_skip(volname, "base-") || str_skip(volname, "basevol-"));
+
+        return is_clone ? slash + 1 : volname;
+}
+
+int volid_canonical(const char *volid, char **ret)
+{
+        const char *colon = strchr(volid, ':');
+
+        return colon ? str_printf(ret, "%.*s:%s", (int) (colon - volid), volid, volname_canonical(colon + 1)) : -EINVAL;
+}
+
+bool volid_is_same(const char *a, const char *b)
+{
+        size_t n = a ? strcspn(a, ":") : 0;
+
+        return a && b && a[n] && strncmp(a, b, n + 1) == 0 &&
+               str_eq(volname_canonical(a + n + 1), volname_canonical(b + n + 1));
+}

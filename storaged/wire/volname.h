@@ -23,6 +23,16 @@ bool storage_id_is_valid(const char *id, size_t len);
  */
 int volid_split(const char *volid, char *ret_id, const char **ret_volname, struct storaged_error *err);
 
+/*
+ * A linked clone has two names: with its template in front (BASE/NAME; for files BASEVMID/BASE/VMID/NAME) and without.
+ * The canonical one is that without. Returns a pointer into `volname`; any other name is its own canonical name.
+ */
+const char *volname_canonical(const char *volname);
+/* The same for STORAGE:VOLNAME; the caller frees *ret. -EINVAL: there is no colon. */
+int volid_canonical(const char *volid, char **ret);
+/* Whether both are ids of one volume. False if one is NULL or not an id. */
+bool volid_is_same(const char *a, const char *b);
+
 /* Parses a volume name by the rules of a naming scheme. -EINVAL with the reason in `err`. */
 int volname_parse(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
                   struct storaged_error *err);

@@ -159,6 +159,8 @@ static int check_lease(void *userdata, const char *path, const char *name)
         /* A record that can't be read is reported when its volume is used. */
         if (r < 0 || !node || !*node || strlist_has(&found->members, node) || found->n >= DOCTOR_ROWS_MAX)
                 return 0;
+        if (json_get(record, "alias") && !str_eq(json_get_string(record, "alias"), volume))
+                return 0; /* its copy is reported */
         found->n++;
         volume = volume ? volume : name;
         doctor_row(found->d, "warning", "LEASE_OF_UNKNOWN_NODE", volume,

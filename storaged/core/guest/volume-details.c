@@ -59,9 +59,10 @@ static int list_leases(Core *c, void *data, struct storaged_error *err)
 
 static bool has_lease(const Listing *l, json_object *row)
 {
-        AUTO(freep) char *name = NULL;
+        AUTO(freep) char *name = NULL, *canonical = NULL;
 
-        return record_name(volname_of(row), &name) < 0 || json_get(l->leases, name);
+        return record_name(volname_of(row), &name) < 0 || json_get(l->leases, name) ||
+               record_name(volname_canonical(volname_of(row)), &canonical) < 0 || json_get(l->leases, canonical);
 }
 
 static int add_holders(const Core *c, const Listing *l, json_object *row, struct storaged_error *err)

@@ -120,7 +120,7 @@ const Move *move_find(const char *volid)
         LIST_FOREACH (m, &moves, entry)
                 MOVE_EACH_DISK (d, m)
                         if (guestconf_is_same_volume(json_get_string(d, "from"), volid) ||
-                            str_eq(json_get_string(d, "to"), volid))
+                            volid_is_same(json_get_string(d, "to"), volid))
                                 return m;
         return NULL;
 }

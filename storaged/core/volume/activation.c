@@ -62,14 +62,29 @@ static int records_name(Core *c, const char *storage, const char *volname, bool 
         return r < 0 ? error_set(err, r, "out of memory") : 0;
 }
 
+/* ticket NULL: the storage is not shared. */
+static int load_lease_and_ticket(const char *lease, const char *ticket, const char *volid, Lease *l, Ticket *t,
+                                 struct storaged_error *err)
+{
+        int r = ticket ? ticket_load(ticket, volid, t, err) : 0;
+
+        return r < 0 ? r : lease_load_for(lease, ticket ? t->volume : volid, t->generation, l, err);
+}
+
 static int records_load(Activation *a, struct storaged_error *err)
 {
-        int r = lease_load(a->lease_path, a->volid, &a->lease, err);
+        int r = load_lease_and_ticket(a->lease_path, a->ticket_path, a->volid, &a->lease, &a->ticket, err);
 
-        if (r >= 0 && a->ticket_path)
-                r = ticket_load(a->ticket_path, a->volid, &a->ticket, err);
         if (r >= 0)
                 r = mark_load(a->mark_path, &a->mark, err);
+        if (r >= 0 && !str_eq(a->volid, a->lease.volume)) {
+                char *alias = strdup(a->lease.volume);
+
+                if (!alias)
+                        return error_set(err, -ENOMEM, "out of memory");
+                free(a->volid);
+                a->volid = alias;
+        }
         a->before = a->lease;
         return r;
 }
@@ -361,6 +376,9 @@ static void activate(Activation *a)
                 activation_fail(a, &err);
         } else if (is_snapshot) {
                 activation_call_plugin(a, "read-only", activation_finish);
+        } else if (a->lease.is_split && !is_forced) {
+                (void) lease_refuse(&a->lease, &err);
+                activation_fail(a, &err);
         } else if (is_reader && is_mine) {
                 entered(a); /* it stays a writer: as a reader it would admit another writer */
         } else if (is_reader) {
@@ -478,6 +496,23 @@ static void loaded(Activation *a)
                 handover_begin(a);
 }
 
+/* Records of a linked clone that 0.2.0 has written or changed are carried over first. */
+static void sync_ticket(Activation *a)
+{
+        if (a->ticket.is_unsynced && a->job->lock)
+                activation_store_ticket(a, a->ticket.state, loaded);
+        else
+                loaded(a);
+}
+
+static void sync_lease(Activation *a)
+{
+        if (a->lease.is_unsynced && !a->lease.is_split && a->job->lock)
+                activation_store_lease(a, sync_ticket);
+        else
+                sync_ticket(a);
+}
+
 void activation_begin(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -485,7 +520,7 @@ void activation_begin(VolumeJob *j)
         if (activation_new(j, &j->activation, &err) < 0)
                 volume_job_end(j, NULL, &err);
         else
-                work_begin(j->activation, load_run, work_done_well, loaded);
+                work_begin(j->activation, load_run, work_done_well, sync_lease);
 }
 
 /* The lease was only checked: frees the temporary state, and the job continues. */
@@ -503,7 +538,7 @@ static void check_writer(Activation *a)
         struct storaged_error err = STORAGED_ERROR_INIT;
         int r = 0;
 
-        if (lease_is_held(&a->lease) && !lease_holds(&a->lease, activation_here(a)))
+        if (a->lease.is_split || (lease_is_held(&a->lease) && !lease_holds(&a->lease, activation_here(a))))
                 r = lease_refuse(&a->lease, &err);
         else if (!lease_is_held(&a->lease) && volume_op_has(a->job->op, OP_LIVE))
                 r = error_set_param(&err, -EBUSY, "volume", "volume '%s' is not active on node '%s': activate it first",
@@ -549,7 +584,7 @@ static void unmark_run(Aside *work)
 
 static void forget(Activation *a)
 {
-        if (a->result >= 0 && lease_leave(&a->lease, activation_here(a)))
+        if (a->result >= 0 && (lease_leave(&a->lease, activation_here(a)) || a->lease.is_unsynced))
                 store_begin(a, lease_run, work_done, forgotten);
         else
                 forgotten(a);
@@ -580,9 +615,7 @@ int volume_records_load(const Paths *p, const char *volid, VolumeRecords *ret, s
         if (r >= 0)
                 r = ticket_path(p, volid, &ticket);
         if (r >= 0)
-                r = lease_load(lease, volid, &ret->lease, err);
-        if (r >= 0)
-                r = ticket_load(ticket, volid, &ret->ticket, err);
+                r = load_lease_and_ticket(lease, ticket, volid, &ret->lease, &ret->ticket, err);
         if (r >= 0)
                 (void) snprintf(ret->volid, sizeof(ret->volid), "%s", volid);
         return r;
@@ -596,5 +629,7 @@ enum ticket_step activation_look(Core *c, const VolumeRecords *records)
 
         if (volid_split(records->volid, storage, &volname, &err) < 0)
                 return TICKET_WAIT;
+        if (records->ticket.state == TICKET_NONE && records->ticket.is_unsynced)
+                return TICKET_DROP; /* 0.2.0 has removed only one of its files */
         return handover_next_step(c, storage, volname, &records->lease, &records->ticket);
 }

@@ -21,6 +21,9 @@ static int read_lease(const Search *s, const char *path)
                 return r == -ENOENT || r == -EBADMSG ? 0 : r;
         if (!str_eq(json_get_string(record, "node"), s->node) && !str_eq(json_get_string(record, "partner"), s->node))
                 return 0;
+        for (size_t i = 0; i < s->volumes->n; i++)
+                if (volid_is_same(s->volumes->items[i], json_get_string(record, "volume")))
+                        return 0;
         return strlist_adds(s->volumes, json_get_string(record, "volume") ?: path);
 }
 

@@ -18,6 +18,7 @@
 #include "base/digest.h"
 #include "base/fault.h"
 #include "base/fs.h"
+#include "core/volume/alias.h"
 #include "wire/json.h"
 
 #define RECORD_SIZE_MAX 16384
@@ -39,7 +40,7 @@ void lease_take(Lease *l, const char *volume, const char *node, uint64_t at_usec
 {
         uint64_t last = l->generation;
 
-        *l = LEASE_INIT;
+        *l = (Lease) { .is_unsynced = l->is_unsynced };
         (void) snprintf(l->volume, sizeof(l->volume), "%s", volume);
         set_node(l->node, node);
         l->since = at_usec / USEC_PER_SEC;
@@ -64,13 +65,33 @@ bool lease_leave(Lease *l, const char *node)
                 return false;
         l->from[0] = '\0';
         if (strcmp(l->node, node) == 0) {
-                if (lease_is_shared(l))
+                if (lease_is_shared(l) && !l->is_split)
                         (void) memcpy(l->from, l->node, sizeof(l->from));
                 (void) memcpy(l->node, l->partner, sizeof(l->node));
                 (void) memcpy(l->client, l->partner_client, sizeof(l->client));
         }
         l->partner[0] = l->partner_client[0] = '\0';
+        l->is_split = false;
         return true;
+}
+
+static bool covers(const Lease *l, const Lease *other)
+{
+        return lease_holds(l, other->node) && (!lease_is_shared(other) || lease_holds(l, other->partner));
+}
+
+int lease_merge(Lease *l, const Lease *other, uint64_t generation)
+{
+        if (covers(other, l) && (!covers(l, other) || other->generation == generation))
+                *l = *other;
+        if (covers(l, other))
+                return 0;
+        if (lease_is_shared(l) || lease_is_shared(other))
+                return -EBUSY;
+        (void) lease_join(l, other->node);
+        (void) lease_set_client(l, other->node, other->client);
+        l->is_split = true;
+        return 0;
 }
 
 int lease_take_over(Lease *l, const char *node, const StrList *dead, uint64_t at_usec, struct storaged_error *err)
@@ -114,6 +135,11 @@ int lease_refuse(const Lease *l, struct storaged_error *err)
         time_t since = (time_t) l->since;
         struct tm tm;
 
+        if (l->is_split)
+                return error_set_param(err, -EBUSY, "volume",
+                                       "volume '%s' is active on both node '%s' and node '%s', with and without its "
+                                       "template in the id: stop using it on one of them, and deactivate it there",
+                                       l->volume, l->node, l->partner);
         if (localtime_r(&since, &tm))
                 (void) strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &tm);
         return error_set_param(err, -EBUSY, "volume",
@@ -153,7 +179,7 @@ int lease_path(const Paths *p, const char *storage, const char *volname, bool is
         int r = record_name(storage, &dir);
 
         if (r >= 0)
-                r = record_name(volname, &name);
+                r = record_name(volname_canonical(volname), &name);
         if (r < 0)
                 return r;
         if (is_local)
@@ -231,7 +257,7 @@ static int add_client(json_object *o, const char *key, const char *text)
         return r < 0 || !*text ? r : json_add(o, key, TAKE(client));
 }
 
-static int lease_from_json(json_object *o, const char *volume, Lease *ret)
+static int lease_from_json(json_object *o, Lease *ret)
 {
         Lease l = LEASE_INIT;
         const char *mode = json_get_string(o, "mode");
@@ -251,32 +277,50 @@ static int lease_from_json(json_object *o, const char *volume, Lease *ret)
                 return r;
         l.since = json_get_uint(o, "since", 0);
         l.generation = json_get_uint(o, "generation", 0);
-        if (!str_eq(l.volume, volume) || l.generation == 0 || str_eq(l.node, l.partner) ||
+        l.is_split = lease_is_shared(&l) && json_get_bool(o, "split", false);
+        if (l.generation == 0 || str_eq(l.node, l.partner) ||
             !str_eq(mode, lease_is_shared(&l) ? "shared" : "exclusive"))
                 return -EBADMSG;
         *ret = l;
         return 0;
 }
 
-int lease_load(const char *path, const char *volume, Lease *ret, struct storaged_error *err)
+static int lease_from_files(const AliasFiles *f, uint64_t generation, Lease *ret)
 {
-        AUTO_JSON *o = NULL;
-        int r = record_read(path, &o);
+        AUTO(freep) Lease *other = f->n > 1 ? malloc(sizeof(*other)) : NULL;
+        int r = f->n > 1 && !other ? -ENOMEM : 0;
 
-        if (r == -ENOENT) {
-                *ret = LEASE_INIT;
-                (void) snprintf(ret->volume, sizeof(ret->volume), "%s", volume);
-                return 0;
+        *ret = LEASE_INIT;
+        for (size_t i = 0; r >= 0 && i < f->n; i++) {
+                r = lease_from_json(f->versions[i], i == 0 ? ret : other);
+                if (r >= 0 && i > 0)
+                        r = lease_merge(ret, other, generation);
         }
+        (void) snprintf(ret->volume, sizeof(ret->volume), "%s", f->volume);
+        ret->is_unsynced = f->is_unsynced;
+        return r;
+}
+
+int lease_load_for(const char *path, const char *volume, uint64_t generation, Lease *ret, struct storaged_error *err)
+{
+        AUTO(alias_files_deinit) AliasFiles f = { 0 };
+        int r = alias_read(path, ALIAS_BY_NAME, volume, &f);
+
         if (r >= 0)
-                r = lease_from_json(o, volume, ret);
-        if (r == -EBADMSG)
-                return error_set(err, r,
+                r = lease_from_files(&f, generation, ret);
+        if (r == -EBADMSG || r == -EBUSY)
+                return error_set(err, -EBADMSG,
                                  "can't read the lease of volume '%s': make sure that no node uses the "
-                                 "volume, then remove %s",
-                                 volume, path);
+                                 "volume, then remove %s%s",
+                                 volume, f.damaged ?: path,
+                                 f.is_unsynced ? " and the record beside it that has the template in its name" : "");
         return r < 0 ? error_set(err, r, "can't read the lease of volume '%s', %s: %s", volume, path, fs_strerror(r))
                      : 0;
+}
+
+int lease_load(const char *path, const char *volume, Lease *ret, struct storaged_error *err)
+{
+        return lease_load_for(path, volume, 0, ret, err);
 }
 
 static int lease_write(const char *path, const Lease *l, const Fence *fence)
@@ -302,8 +346,10 @@ static int lease_write(const char *path, const Lease *l, const Fence *fence)
                 r = json_add_uint(o, "since", l->since);
         if (r >= 0)
                 r = json_add_uint(o, "generation", l->generation);
+        if (r >= 0 && l->is_split)
+                r = json_add_bool01(o, "split", true);
         if (r >= 0)
-                r = record_write(path, o, fence);
+                r = alias_write(path, ALIAS_BY_NAME, o, fence, l->volume, l->is_unsynced);
         return r < 0 ? r : fault_point("lease.after-write");
 }
 
@@ -315,13 +361,13 @@ static int sync_removal(const char *path)
         return r == -ENOENT || r == -ENOTDIR ? 0 : r;
 }
 
-static int lease_remove(const char *path, const Fence *fence)
+static int lease_remove(const char *path, const Lease *l, const Fence *fence)
 {
         int r = fault_point("lease.before-remove");
 
         if (r < 0)
                 return r;
-        r = fs_unlink_fenced(path, fence);
+        r = alias_write(path, ALIAS_BY_NAME, NULL, fence, l->volume, l->is_unsynced);
         if (r < 0)
                 return r;
         r = fault_point("lease.after-remove");
@@ -330,7 +376,7 @@ static int lease_remove(const char *path, const Fence *fence)
 
 int lease_store(const char *path, const Lease *l, const Fence *fence, struct storaged_error *err)
 {
-        int r = lease_is_held(l) ? lease_write(path, l, fence) : lease_remove(path, fence);
+        int r = lease_is_held(l) ? lease_write(path, l, fence) : lease_remove(path, l, fence);
 
         return r < 0 ? error_set(err, r, "can't write the lease of volume '%s', %s: %s", l->volume, path,
                                  fs_strerror(r))
@@ -345,7 +391,7 @@ int lease_add_holder(json_object *rows, const Lease *l, const char *node)
         if (r >= 0)
                 r = json_add_string(o, "what", "lease");
         if (r >= 0)
-                r = json_add_bool01(o, "exclusive", !lease_is_shared(l));
+                r = json_add_bool01(o, "exclusive", !lease_is_shared(l) || l->is_split);
         if (r >= 0)
                 r = json_add_uint(o, "since", l->since);
         return r < 0 ? r : json_object_array_add(rows, TAKE(o));

@@ -21,7 +21,7 @@
 #define VOLID_MAX (STORAGE_ID_MAX + 1 + STORAGED_VOLNAME_MAX) /* with the NUL */
 
 typedef struct Lease {
-        char volume[VOLID_MAX];      /* volume id */
+        char volume[VOLID_MAX];      /* its id; for a linked clone the alias, if that is known (alias.h) */
         char node[NODE_NAME_MAX];    /* the holder; if shared, the source. "": there is none, and no record */
         char partner[NODE_NAME_MAX]; /* if shared, the target; else "" */
         /* what node and partner are to the storage: JSON objects from their plugin's `get_client`, or "" */
@@ -29,6 +29,8 @@ typedef struct Lease {
         char from[NODE_NAME_MAX]; /* the source of the last migration, until the next one begins; or "" */
         uint64_t since;           /* seconds since 1970 */
         uint64_t generation;      /* new for each owner that did not get it by a migration */
+        bool is_split; /* no migration: 0.2.0 gave node and partner a lease each, under the two ids of a linked clone */
+        bool is_unsynced; /* its files need to be written again (alias.h) */
 } Lease;
 
 #define LEASE_INIT (Lease){ 0 }
@@ -54,6 +56,8 @@ int lease_join(Lease *l, const char *partner);
 bool lease_leave(Lease *l, const char *node);
 /* `node` takes it over. -EBUSY: another holder is not in `dead`. */
 int lease_take_over(Lease *l, const char *node, const StrList *dead, uint64_t now_usec, struct storaged_error *err);
+/* Adds a second lease of the same volume; `generation` is that of its ticket, or 0. -EBUSY: over two holders. */
+int lease_merge(Lease *l, const Lease *other, uint64_t generation);
 /* What the node is to the storage; "": not known, or it is not a holder. */
 const char *lease_get_client(const Lease *l, const char *node);
 /* True: it changed. */
@@ -64,9 +68,12 @@ int lease_refuse(const Lease *l, struct storaged_error *err);
 /* --- records. The lease of a volume on a storage that is not shared is kept on the node itself. */
 /* A file name for any text: letters, digits, - and _ stay, others become %XX; long names are cut and get a hash. */
 int record_name(const char *text, char **ret);
+/* Of the record under the canonical name. */
 int lease_path(const Paths *p, const char *storage, const char *volname, bool is_local, char **ret);
 /* Without a record nobody holds it. -EBADMSG: the record is damaged, `err` says what to do. */
 int lease_load(const char *path, const char *volume, Lease *ret, struct storaged_error *err);
+/* The same; if there are two records for one holder, takes the one that a ticket with this generation is for. */
+int lease_load_for(const char *path, const char *volume, uint64_t generation, Lease *ret, struct storaged_error *err);
 /* Writes the record, or removes it if nobody holds the lease. Durable when it returns. */
 int lease_store(const char *path, const Lease *l, const Fence *fence, struct storaged_error *err);
 

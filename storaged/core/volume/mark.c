@@ -11,22 +11,13 @@ int mark_directory(const Paths *p, bool is_local, char **ret)
         return str_printf(ret, is_local ? "%s/marks" : "%s/storaged/marks", is_local ? p->lib : p->priv);
 }
 
-/* A linked clone is the same volume with and without its template in the name. */
-static const char *skip_template(const char *volname)
-{
-        const char *name = volname + strspn(volname, "0123456789/"), *slash = strchr(name, '/');
-
-        return slash && str_skip(name, "base-") ? slash + 1 : volname;
-}
-
 int mark_path(const Paths *p, const char *volid, bool is_local, char **ret)
 {
         AUTO(freep) char *dir = NULL, *id = NULL, *name = NULL;
-        const char *colon = strchr(volid, ':');
-        int r = colon ? mark_directory(p, is_local, &dir) : -EINVAL;
+        int r = mark_directory(p, is_local, &dir);
 
         if (r >= 0)
-                r = str_printf(&id, "%.*s:%s", (int) (colon - volid), volid, skip_template(colon + 1));
+                r = volid_canonical(volid, &id);
         if (r >= 0)
                 r = record_name(id, &name);
         return r < 0 ? r : str_printf(ret, "%s/%s.json", dir, name);

@@ -15,6 +15,7 @@
 
 #include "base/fault.h"
 #include "base/fs.h"
+#include "core/volume/alias.h"
 #include "wire/json.h"
 
 #define TICKETS_MAX 65536
@@ -30,7 +31,7 @@ const char *ticket_state_to_string(enum ticket_state state)
 
 bool ticket_is_for(const Ticket *t, const Lease *l)
 {
-        return t->state != TICKET_NONE && lease_is_held(l) && t->generation == l->generation &&
+        return t->state != TICKET_NONE && lease_is_held(l) && !l->is_split && t->generation == l->generation &&
                (strcmp(l->node, t->source) == 0 || strcmp(l->node, t->target) == 0);
 }
 
@@ -69,12 +70,15 @@ int ticket_prepare(Ticket *t, const Lease *l, const char *node, const char *targ
         if (!lease_is_held(l))
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active here: activate it first",
                                        l->volume);
-        if (strcmp(l->node, node) != 0)
+        if (strcmp(l->node, node) != 0 || l->is_split)
                 return lease_refuse(l, err);
         if (is_old && (t->state != TICKET_PREPARED || strcmp(t->target, target) != 0))
                 return refuse_other(t, err);
         if (!is_old) {
-                *t = (Ticket) { .state = TICKET_PREPARED, .created = now_s, .generation = l->generation };
+                *t = (Ticket) { .state = TICKET_PREPARED,
+                                .created = now_s,
+                                .generation = l->generation,
+                                .is_unsynced = t->is_unsynced };
                 (void) snprintf(t->volume, sizeof(t->volume), "%s", l->volume);
                 (void) snprintf(t->source, sizeof(t->source), "%s", node);
                 (void) snprintf(t->target, sizeof(t->target), "%s", target);
@@ -131,9 +135,11 @@ int ticket_check_done(const Lease *l, enum ticket_state decision, const char *ta
 
 int ticket_path(const Paths *p, const char *volume, char **ret)
 {
-        AUTO(freep) char *name = NULL;
-        int r = record_name(volume, &name);
+        AUTO(freep) char *id = NULL, *name = NULL;
+        int r = volid_canonical(volume, &id);
 
+        if (r >= 0)
+                r = record_name(id, &name);
         return r < 0 ? r : str_printf(ret, "%s/storaged/tickets/%s", p->priv, name);
 }
 
@@ -147,7 +153,7 @@ static int state_from_string(const char *s, enum ticket_state *ret)
         return -EBADMSG;
 }
 
-static int ticket_from_json(json_object *o, const char *volume, Ticket *ret)
+static int ticket_from_json(json_object *o, Ticket *ret)
 {
         Ticket t = TICKET_INIT;
         int r = record_get_text(o, "volume", true, t.volume, sizeof(t.volume));
@@ -163,7 +169,7 @@ static int ticket_from_json(json_object *o, const char *volume, Ticket *ret)
         t.created = json_get_uint(o, "created", 0);
         t.expires = json_get_uint(o, "expires", 0);
         t.generation = json_get_uint(o, "generation", 0);
-        if ((volume && strcmp(t.volume, volume) != 0) || strcmp(t.source, t.target) == 0 || t.generation == 0)
+        if (strcmp(t.source, t.target) == 0 || t.generation == 0)
                 return -EBADMSG;
         *ret = t;
         return 0;
@@ -171,21 +177,22 @@ static int ticket_from_json(json_object *o, const char *volume, Ticket *ret)
 
 int ticket_load(const char *path, const char *volume, Ticket *ret, struct storaged_error *err)
 {
-        AUTO_JSON *o = NULL;
-        int r = record_read(path, &o);
+        AUTO(alias_files_deinit) AliasFiles f = { 0 };
+        Ticket t = TICKET_INIT;
+        int r = alias_read(path, ALIAS_BY_ID, volume, &f);
 
-        if (r == -ENOENT) {
-                *ret = TICKET_INIT;
-                (void) snprintf(ret->volume, sizeof(ret->volume), "%s", volume);
-                return 0;
+        if (r >= 0 && f.n > 0)
+                r = ticket_from_json(f.versions[0], &t);
+        if (r >= 0) {
+                (void) snprintf(t.volume, sizeof(t.volume), "%s", f.volume);
+                t.is_unsynced = f.is_unsynced;
+                *ret = t;
         }
-        if (r >= 0)
-                r = ticket_from_json(o, volume, ret);
         if (r == -EBADMSG)
                 return error_set(err, r,
                                  "can't read the migration ticket of volume '%s': find out on which node its guest "
                                  "runs, then remove %s",
-                                 volume, path);
+                                 volume, f.damaged ?: path);
         return r < 0 ? error_set(err, r, "can't read the ticket of volume '%s', %s: %s", volume, path, fs_strerror(r))
                      : 0;
 }
@@ -210,17 +217,17 @@ static int ticket_write(const char *path, const Ticket *t, const Fence *fence)
         if (r >= 0)
                 r = json_add_uint(o, "generation", t->generation);
         if (r >= 0)
-                r = record_write(path, o, fence);
+                r = alias_write(path, ALIAS_BY_ID, o, fence, t->volume, t->is_unsynced);
         return r < 0 ? r : fault_point("ticket.after-write");
 }
 
-static int ticket_remove(const char *path, const Fence *fence)
+static int ticket_remove(const char *path, const Ticket *t, const Fence *fence)
 {
         int r = fault_point("ticket.before-remove");
 
         if (r < 0)
                 return r;
-        r = fs_unlink_fenced(path, fence);
+        r = alias_write(path, ALIAS_BY_ID, NULL, fence, t->volume, t->is_unsynced);
         if (r >= 0)
                 r = fault_point("ticket.after-remove");
         if (r >= 0)
@@ -230,7 +237,7 @@ static int ticket_remove(const char *path, const Fence *fence)
 
 int ticket_store(const char *path, const Ticket *t, const Fence *fence, struct storaged_error *err)
 {
-        int r = t->state != TICKET_NONE ? ticket_write(path, t, fence) : ticket_remove(path, fence);
+        int r = t->state != TICKET_NONE ? ticket_write(path, t, fence) : ticket_remove(path, t, fence);
 
         return r < 0 ? error_set(err, r, "can't write the ticket of volume '%s', %s: %s", t->volume, path,
                                  fs_strerror(r))
@@ -252,11 +259,14 @@ static int list_one(const char *dir, const char *name, StrList *ret)
 
         if (r < 0)
                 return r;
-        if (record_read(path, &o) < 0 || ticket_from_json(o, NULL, &t) < 0)
+        if (record_read(path, &o) < 0 || ticket_from_json(o, &t) < 0)
                 return 0;
         r = record_name(t.volume, &expected);
         if (r < 0)
                 return r;
+        for (size_t i = 0; i < ret->n; i++)
+                if (volid_is_same(ret->items[i], t.volume))
+                        return 0;
         return strcmp(expected, name) == 0 ? strlist_adds(ret, t.volume) : 0;
 }
 

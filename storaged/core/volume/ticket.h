@@ -21,6 +21,7 @@ typedef struct Ticket {
         uint64_t created, expires; /* seconds since 1970 */
         uint64_t generation;       /* of its lease; it is void for any other */
         enum ticket_state state;
+        bool is_unsynced; /* its files need to be written again (alias.h) */
 } Ticket;
 
 #define TICKET_INIT (Ticket){ 0 }
@@ -65,7 +66,7 @@ int ticket_load(const char *path, const char *volume, Ticket *ret, struct storag
 int ticket_store(const char *path, const Ticket *t, const Fence *fence, struct storaged_error *err);
 /* Makes the other nodes read the ticket at once: the lease has changed, and it may be their turn. */
 void ticket_touch(const char *path);
-/* The volumes that have a ticket, sorted. */
+/* The volumes that have a ticket, each once, sorted. */
 int ticket_list(const Paths *p, StrList *ret);
 
 const char *ticket_state_to_string(enum ticket_state state);

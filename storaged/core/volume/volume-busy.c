@@ -15,6 +15,7 @@
 #include "cluster/membership.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json.h"
+#include "wire/volname.h"
 
 struct VolumeUse {
         VolumeUse *next;
@@ -61,7 +62,7 @@ VolumeUse *volume_use_end(VolumeUse *u)
 int volume_use_check(Core *c, const char *storage, const char *volname, struct storaged_error *err)
 {
         for (VolumeUse *u = c->uses; u; u = u->next)
-                if (str_eq(u->storage, storage) && str_eq(u->volname, volname))
+                if (str_eq(u->storage, storage) && str_eq(volname_canonical(u->volname), volname_canonical(volname)))
                         return error_set(
                                 err, -EBUSY,
                                 "volume '%s:%s' is being read by a task (%s): wait for it to finish, or stop it",

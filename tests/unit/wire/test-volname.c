@@ -394,6 +394,38 @@ static void words_of_masks(void **state)
         assert_null(naming_to_string(0));
 }
 
+static void a_linked_clone_has_one_canonical_id(void **state)
+{
+        static const char *const clones[][2] = {
+                { "s:900/base-900-disk-0.qcow2/901/vm-901-disk-0.qcow2", "s:901/vm-901-disk-0.qcow2" },
+                { "s:900/any.raw/901/base-901-disk-0.qcow2", "s:901/base-901-disk-0.qcow2" },
+                { "s:base-900-disk-0/vm-901-disk-0", "s:vm-901-disk-0" },
+                { "s:basevol-900-disk-0/subvol-901-disk-0", "s:subvol-901-disk-0" },
+        };
+        static const char *const others[] = { "900/base-900-disk-0.qcow2",
+                                              "base-900-disk-0",
+                                              "vm-901-disk-0",
+                                              "iso/base-1.iso",
+                                              "import/a.ova/base-1.vmdk",
+                                              "" };
+
+        (void) state;
+        for (size_t i = 0; i < LENGTH(clones); i++) {
+                char *id = NULL;
+
+                assert_true(volid_canonical(clones[i][0], &id) >= 0);
+                assert_string_equal(id, clones[i][1]);
+                assert_true(volid_is_same(clones[i][0], clones[i][1]));
+                free(id);
+        }
+        for (size_t i = 0; i < LENGTH(others); i++)
+                assert_string_equal(volname_canonical(others[i]), others[i]);
+        assert_false(volid_is_same("s:vm-901-disk-0", "t:vm-901-disk-0"));
+        assert_false(volid_is_same("s:base-900-disk-0/vm-901-disk-0", "s:base-900-disk-0"));
+        assert_false(volid_is_same("s", "s"));
+        assert_false(volid_is_same(NULL, "s:vm-901-disk-0"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -401,6 +433,7 @@ int main(void)
                 cmocka_unit_test(hostile_and_wrong_names_are_refused_by_name),
                 cmocka_unit_test(names_up_to_the_limit_and_no_longer),
                 cmocka_unit_test(snapshot_names),
+                cmocka_unit_test(a_linked_clone_has_one_canonical_id),
                 cmocka_unit_test(storage_ids),
                 cmocka_unit_test(volume_id_splits_at_the_first_colon),
                 cmocka_unit_test(next_disk_takes_the_lowest_gap),

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The files of one lease or ticket. A record is named by the volume's canonical id. That of a linked clone also has a
+ * copy under its alias, the id with the template, because storaged 0.2.0 only looks under the id that it was given.
+ */
+#include "core/volume/lease.h"
+#include "wire/json.h"
+
+#define ALIAS_VERSIONS_MAX 4
+
+/* How the files are named: by the volume's name (leases, a directory for each storage) or by its id (tickets). */
+enum alias_naming { ALIAS_BY_NAME, ALIAS_BY_ID };
+
+typedef struct AliasFiles {
+        json_object *versions[ALIAS_VERSIONS_MAX]; /* those in force; several if 0.2.0 wrote them independently */
+        size_t n;
+        char *volume;     /* the alias if it is known, else the canonical id */
+        char *damaged;    /* with -EBADMSG: the path to blame */
+        bool is_unsynced; /* the files differ, or one is missing */
+} AliasFiles;
+
+void alias_files_deinit(AliasFiles *f);
+
+/* `path`: that of the canonical record. `volume`: either id. No record is not an error. */
+int alias_read(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret);
+/* Replaces all files by `record`, whose "volume" is set here; NULL removes them. The last two are from alias_read(). */
+int alias_write(const char *path, enum alias_naming naming, json_object *record, const Fence *fence, const char *volume,
+                bool is_unsynced);
