@@ -555,6 +555,21 @@ static int ensure_local(Config *c, const Schema *schema, SectionFile *f)
         return 0;
 }
 
+/* Proxmox VE deletes sections of types that it does not know, and then can't activate what is based on them. */
+static int check_base(const Config *c, const StorageConfig *s, SectionFile *f)
+{
+        const ConfigPair *base = s->type ? storage_config_find_pair(s, "base") : NULL;
+        char id[STORAGE_ID_MAX];
+        const char *volname;
+
+        if (!base || base->is_unknown || volid_split(base->value, id, &volname, NULL) < 0 || config_find(c, id))
+                return 0;
+        return section_file_warn(f, base->line,
+                                 "storage '%s': its base is on storage '%s', which does not exist; add that storage "
+                                 "again, or delete this line",
+                                 s->id, id);
+}
+
 /* By line; warnings for the same line stay in their order. There are at most SECTION_WARNINGS_MAX + 1. */
 static void sort_warnings(SectionFile *f)
 {
@@ -602,6 +617,8 @@ int config_parse(const Schema *schema, const char *text, size_t len, Config **re
                 r = ensure_local(c, schema, &f);
         for (size_t i = 0; r == 0 && i < c->n_storages; i++)
                 strmap_add(&c->by_id, &c->storages[i]->by_id, c->storages[i]->id, c->storages[i]);
+        for (size_t i = 0; r == 0 && i < c->n_storages; i++)
+                r = check_base(c, c->storages[i], &f);
         if (r == 0)
                 r = config_text_take(c, schema, &t, text, &f);
         if (r == 0) {
