@@ -8,16 +8,19 @@ all: $(B)/storaged-cut-off
 $(B)/storaged-cut-off: $(patsubst %.c,$(B)/obj/%.o,plugins/lvm/program/storaged-cut-off.c plugins/lvm/cutoff.c plugins/common-lvm/dm.c)
 	$(link) $^ -ldevmapper
 
-all: $(B)/storaged-adopt-locks
-$(B)/storaged-adopt-locks: plugins/lvm/program/storaged-adopt-locks
+LVM_SCRIPTS := $(B)/storaged-adopt-locks $(B)/storaged-wait-locks
+all: $(LVM_SCRIPTS)
+$(LVM_SCRIPTS): $(B)/%: plugins/lvm/program/%
 	$(Q)install -D $< $@
 
 install: install-lvm
 .PHONY: install-lvm
-install-lvm: $(B)/storaged-cut-off $(B)/storaged-adopt-locks
+install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS)
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^
 	sed 's|@libdir@|$(libdir)|' dist/lvmlockd-adopt.conf | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/lvmlockd.service.d/storaged.conf
 	install -D -m 0644 dist/lvmlocks-wait.conf $(DESTDIR)$(unitdir)/lvmlocks.service.d/storaged.conf
+	sed 's|@libdir@|$(libdir)|' dist/storaged-lockspaces.service | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/storaged-lockspaces.service
+	install -D -m 0644 dist/pve-storage-locks.conf $(DESTDIR)$(unitdir)/pve-storage.target.d/storaged.conf
 
 # What a worker says to LVM, for tests/system/test_lvm_*.py.
 test-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/lvm-commands
