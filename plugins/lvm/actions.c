@@ -328,15 +328,25 @@ static int sharing(Act *a)
 {
         Vg v = { 0 };
         int r = refresh(a, &v);
+        HostLvm h;
 
+        host_lvm_read(a->host, &h);
         if (r == 0) {
                 a->answer = json_object_new_object();
                 json_object_object_add(a->answer, "id", json_object_new_string(v.uuid));
                 if (vg_is_shared(&v))
                         json_object_object_add(a->answer, "locking", json_object_new_string(v.lock_type));
+                if (vg_is_shared(&v) && !h.uses_lockd)
+                        json_object_object_add(a->answer, "host-problem",
+                                               json_object_new_string("LVM's configuration lacks use_lvmlockd = 1"));
         }
         vg_deinit(&v);
         return r;
+}
+
+static int host_setup(Act *a)
+{
+        return host_lvm_use_lockd(a->host, a->err);
 }
 
 /* Removes the device of a volume that was removed, renamed or resized on another node. */
@@ -467,6 +477,7 @@ static const struct {
         { "lock-check", check_locking },
         { "vg-info", vg_info },
         { "sharing", sharing },
+        { "host-setup", host_setup },
         { "vg-create", vg_create, .is_changing = true },
         { "vg-extend", vg_extend, .is_changing = true },
         { "vg-reduce", vg_reduce, .is_changing = true },
@@ -487,6 +498,7 @@ const struct storaged_action lvm_actions[] = {
         { "lock-check", "Check whether a lock manager can be used on this node.", READ | SERIES, p_locking },
         { "vg-info", "Show a volume group, and its volumes that are active on this node.", READ | SLOW | SERIES, p_vg },
         { "sharing", "Tell whether nodes share a volume group through locks.", READ | SERIES, p_vg },
+        { "host-setup", "Let this node's own LVM use volume groups with locks.", SERIES, p_none },
         { "vg-create", "Create a volume group on an empty LUN.", SLOW | SERIES, p_create },
         { "vg-extend", "Add an empty LUN to a volume group.", SLOW, p_extend },
         { "vg-reduce", "Remove an unused LUN from a volume group.", SLOW, p_device },

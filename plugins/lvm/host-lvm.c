@@ -2,7 +2,8 @@
 /*
  * Reads lvm.conf and lvmlocal.conf of this node with LVM's own parser (libdevmapper), and the devices file
  * (lvmdevices(8)). storaged only changes its own block in lvmlocal.conf, between two marker lines, and a devices file
- * that it has created itself, according to a note in /var/lib/storaged.
+ * that it has created itself, according to a note in /var/lib/storaged. It also appends use_lvmlockd, and
+ * never takes that back.
  */
 #include "lvm/host-lvm.h"
 
@@ -34,6 +35,8 @@
 #define BLOCK_BEGIN "# storaged: begin (pvesm vg guard; what is changed in here is lost)\n"
 #define BLOCK_END "# storaged: end\n"
 #define BLOCK BLOCK_BEGIN "devices {\n\tuse_devicesfile = 1\n\tscan_lvs = 0\n}\n" BLOCK_END
+
+#define USE_LOCKD "global/use_lvmlockd"
 
 DEFINE_CLEANUP(struct dm_config_tree *, dm_config_destroy)
 
@@ -127,6 +130,10 @@ static void read_conf(const struct storaged_host *host, const char *name, HostLv
         }
         if (dm_config_tree_find_node(tree, "devices/scan_lvs"))
                 h->scans_lvs = dm_config_tree_find_bool(tree, "devices/scan_lvs", 0);
+        if (dm_config_tree_find_node(tree, USE_LOCKD)) {
+                h->uses_lockd = dm_config_tree_find_bool(tree, USE_LOCKD, 0);
+                h->pins_lockd = strcmp(name, LOCAL) == 0;
+        }
         if (rejects(dm_config_tree_find_node(tree, "devices/filter")) ||
             rejects(dm_config_tree_find_node(tree, "devices/global_filter")))
                 h->has_filter = true;
@@ -180,7 +187,8 @@ int host_lvm_begin_list(const struct storaged_host *host, struct storaged_error 
         return r < 0 ? cannot_write(host, DEVICES, r, err) : 0;
 }
 
-int host_lvm_limit(const struct storaged_host *host, struct storaged_error *err)
+/* Our block is appended only once. */
+static int append_local(const struct storaged_host *host, const char *lines, bool is_block, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
         AUTO(freep) char *next = NULL;
@@ -189,14 +197,38 @@ int host_lvm_limit(const struct storaged_host *host, struct storaged_error *err)
 
         if (r < 0)
                 return error_set(err, r, "node %s: cannot read " LOCAL ": %s", host->node, strerror(-r));
-        if (find_block(text, &end))
+        if (is_block && find_block(text, &end))
                 return 0;
-        r = str_printf(&next, "%s%s" BLOCK, text ? text : "",
-                       text && *text && text[strlen(text) - 1] != '\n' ? "\n" : "");
+        r = str_printf(&next, "%s%s%s", text ? text : "", text && *text && text[strlen(text) - 1] != '\n' ? "\n" : "",
+                       lines);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = write_text(host, LOCAL, next);
         return r < 0 ? cannot_write(host, LOCAL, r, err) : 0;
+}
+
+int host_lvm_limit(const struct storaged_host *host, struct storaged_error *err)
+{
+        return append_local(host, BLOCK, true, err);
+}
+
+int host_lvm_use_lockd(const struct storaged_host *host, struct storaged_error *err)
+{
+        char path[PATH_MAX];
+        HostLvm h;
+
+        host_lvm_read(host, &h);
+        if (h.error[0])
+                return error_set(err, -EPROTO, "node %s: %s", host->node, h.error);
+        if (h.uses_lockd)
+                return 0;
+        if (h.pins_lockd)
+                return error_set(err, -EEXIST, "node %s: " LOCAL " sets use_lvmlockd = 0; remove that line",
+                                 host->node);
+        path_of(host, "/etc/lvm", path);
+        (void) mkdir(path, 0755); /* usually exists; if this fails, the next step reports it */
+        return append_local(host, "# storaged: LVM's own commands use shared volume groups.\n" USE_LOCKD " = 1\n",
+                            false, err);
 }
 
 int host_lvm_release(const struct storaged_host *host, struct storaged_error *err)

@@ -13,6 +13,8 @@ typedef struct HostLvm {
         bool says_devices;     /* an administrator has set use_devicesfile to any value */
         bool is_ours;          /* storaged has created the devices file */
         bool has_list;         /* a devices file exists, used or not */
+        bool uses_lockd;       /* use_lvmlockd */
+        bool pins_lockd;       /* lvmlocal.conf sets it, to any value */
         size_t n_devices;      /* listed */
         char error[160];       /* why a file can't be read; or "" */
 } HostLvm;
@@ -20,6 +22,8 @@ typedef struct HostLvm {
 void host_lvm_read(const struct storaged_host *host, HostLvm *ret);
 /* Makes LVM use the devices file, which must exist. */
 int host_lvm_limit(const struct storaged_host *host, STORAGED_ERR);
+/* Sets use_lvmlockd = 1 in lvmlocal.conf, unless it is in effect. Fails if that file turns it off. */
+int host_lvm_use_lockd(const struct storaged_host *host, STORAGED_ERR);
 /* Creates an empty devices file. */
 int host_lvm_begin_list(const struct storaged_host *host, STORAGED_ERR);
 /* Undoes everything: removes our block from lvmlocal.conf and our devices file. */

@@ -46,6 +46,7 @@ extern const Route guest_routes[];
 extern const Route move_routes[];
 extern const Route chain_routes[];
 extern const Route drain_routes[];
+extern const Route manage_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[], keys_routes[];
 extern const Route separate_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[];

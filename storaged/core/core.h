@@ -20,6 +20,7 @@ typedef struct Asides Asides;
 typedef struct ClusterLocks ClusterLocks;
 typedef struct Config Config;
 typedef struct Core Core;
+typedef struct Defining Defining;
 typedef struct HttpsCert HttpsCert;
 typedef struct Job Job;
 typedef struct Links Links;
@@ -55,6 +56,9 @@ typedef struct CoreEvents {
         bool (*may_change_limit)(Core *c, const char *user, const char *storage);
         /* Takes over a change of a volume, asks whether a guest needs the volume, and lets it proceed or ends it. */
         void (*guard_volume)(VolumeJob *j);
+        /* A definition is about to change, which the first may refuse; the second follows in any case. May be NULL. */
+        int (*defining)(Job *j, Defining *d, struct storaged_error *err);
+        void (*defined)(Job *j, Defining *d, bool is_written);
         /* These are only for monitoring, and may be NULL. */
         void (*status_known)(Core *c, const char *storage); /* after each refresh, and when the state changes */
         void (*volume_changed)(Core *c, const char *storage, const char *action, const char *volname);
@@ -99,6 +103,7 @@ struct Core {
         struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
         Gather *gather;                      /* core/nodes/gather.h */
         json_object *onsets;                 /* wire/onset.h */
+        json_object *pve_state;              /* core/pve/host.c */
         struct Renewal *renewal;             /* core/members/renewal.h; NULL until it is needed */
         VolumeUse *uses;                     /* core/volume/volume-busy.c */
         Recovery *recovery;                  /* core/volume/migrate.h */

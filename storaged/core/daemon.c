@@ -41,6 +41,7 @@
 #include "core/nodes/gather.h"
 #include "core/nodes/links.h"
 #include "core/nodes/stream.h"
+#include "core/pve/manage.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
@@ -412,6 +413,8 @@ static const CoreEvents events = {
         .repair_offered = ceph_auto_repair,
         .status_known = on_status_known,
         .volume_changed = on_volume_changed,
+        .defining = manage_on_defining,
+        .defined = manage_on_defined,
         .luns_changed = on_luns_changed,
 };
 
@@ -573,6 +576,7 @@ Core *daemon_free(Core *c)
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
         json_object_put(TAKE(c->onsets));
+        json_object_put(TAKE(c->pve_state));
         c->streams = streams_free(c->streams);
         (void) storage_table_free(c->storages);
         c->storages = NULL;

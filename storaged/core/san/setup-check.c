@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "core/config/config.h"
+#include "core/pve/host.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun.h"
 #include "core/san/setup.h"
@@ -113,6 +114,7 @@ static int check_locking(Job *j, json_object *plan, json_object *verdict, struct
 
 static int check_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *verdict = verdict_new();
         int r;
 
@@ -125,6 +127,9 @@ static int check_run(Job *j, void *plan, json_object **ret, struct storaged_erro
                 r = check_locking(j, plan, verdict, err);
         if (r < 0)
                 return r;
+        if (!verdict_has_errors(verdict) &&
+            job_pve_require_for_locks(j, json_get_string(plan, "vgname"), json_get_string(plan, "locking"), &why) < 0)
+                verdict_refuse_node(verdict_get_node(verdict, job_get_core(j)->node), why.text, NULL);
         verdict_finish(verdict);
         *ret = TAKE(verdict);
         return 0;

@@ -15,11 +15,14 @@
 #include "base/str.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/pve/host.h"
 #include "core/san/host-id.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun.h"
 #include "core/storage/action.h"
 #include "core/storage/call-lock.h"
+#include "core/storage/definition.h"
+#include "core/volume/managed.h"
 #include "wire/json.h"
 
 typedef struct Vg {
@@ -129,6 +132,9 @@ static int check_locking(Job *j, void *data, struct storaged_error *err)
                 v->locking = strdup(vg_get_default_locking(v->core));
         if (!v->locking)
                 return error_set(err, -ENOMEM, "out of memory");
+        r = v->work == VG_START ? 0 : job_pve_require_for_locks(j, v->name, v->locking, err);
+        if (r < 0)
+                return r;
         a.args[0] = (struct storaged_pair) { "locking", v->locking };
         if (v->work == VG_CREATE) /* a question of its own would cost each node the start of a worker */
                 a.args[1] = (struct storaged_pair) { "vgname", v->name };
@@ -299,6 +305,54 @@ static int change_each(Job *j, const Vg *v, size_t first, const char *action, st
         return r;
 }
 
+/* Proxmox VE runs LVM's own commands, which need lvmlockd for such a group. */
+static int start_locks(Job *j, const Vg *v, size_t first, struct storaged_error *err)
+{
+        JobAction setup = { .action = "host-setup" };
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = change_each(j, v, first, "lock-start", err);
+
+        /* A node of 0.2.0 lacks the action; only `vg start` gets this far with one. */
+        if (r >= 0 && !str_eq(v->locking, "none") && pve_is_host(v->core) && act(j, &setup, &answers, err) < 0)
+                job_log(j, "warning: %s", err->text);
+        return r;
+}
+
+/* No volume of the storage is active, so there are no leases to take. */
+static int share_storage(Job *j, const char *id, struct storaged_error *err)
+{
+        static const struct storaged_pair shared = { "shared", "1" };
+        const StorageConfig *s = config_find(job_get_core(j)->config, id);
+        JobCall *call;
+        bool is_shared;
+        int r;
+
+        if (!s || !sharing_can_be_asked(s))
+                return 0;
+        is_shared = s->is_shared;
+        r = pve_is_host(job_get_core(j)) ? job_managed_set(j, id, true, err) : 0;
+        if (r < 0 || is_shared)
+                return r;
+        job_log(j, "storage '%s' becomes shared", id);
+        call = job_call_new(j, err, "changing storage '%s'", id);
+        if (!call)
+                return err->code;
+        definition_update(job_get_core(j),
+                          &(DefinitionChange) { .id = id, .pairs = &shared, .n_pairs = 1, .is_forced = true },
+                          job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+static int share_storages(Job *j, const Vg *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        int r = str_eq(v->locking, "none") ? 0 : find_storages(v->core->config, v->name, &storages, err);
+
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                r = share_storage(j, storages.items[i], err);
+        return r;
+}
+
 /* --- the work */
 
 static int create(Job *j, Vg *v, struct storaged_error *err)
@@ -316,7 +370,7 @@ static int create(Job *j, Vg *v, struct storaged_error *err)
         if (r >= 0 && v->stages)
                 r = v->stages->created(j, v->stages->data, err);
         /* vgcreate starts this node's locks. With dlm it waits for them; sanlock takes longer than vgcreate waits. */
-        return r < 0 ? r : change_each(j, v, str_eq(v->locking, "dlm") ? 1 : 0, "lock-start", err);
+        return r < 0 ? r : start_locks(j, v, str_eq(v->locking, "dlm") ? 1 : 0, err);
 }
 
 static int extend(Job *j, Vg *v, struct storaged_error *err)
@@ -365,7 +419,9 @@ static int convert(Job *j, Vg *v, struct storaged_error *err)
                 r = assign_host_ids(j, v, err);
         if (r >= 0)
                 r = change(j, v, 0, "vg-convert", v->locking, NULL, err);
-        return r < 0 ? r : change_each(j, v, 0, "lock-start", err);
+        if (r >= 0)
+                r = share_storages(j, v, err);
+        return r < 0 ? r : start_locks(j, v, 0, err);
 }
 
 /* Volumes that are active stay active. */
@@ -378,7 +434,7 @@ static int start(Job *j, Vg *v, struct storaged_error *err)
                 r = check_locking(j, v, err);
         if (r >= 0)
                 r = assign_host_ids(j, v, err);
-        return r < 0 ? r : change_each(j, v, 0, "lock-start", err);
+        return r < 0 ? r : start_locks(j, v, 0, err);
 }
 
 static const struct {

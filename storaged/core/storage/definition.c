@@ -48,6 +48,7 @@ typedef struct Edit {
         Config *after;      /* the same, parsed */
         json_object *proof; /* what the nodes answered; NULL: they were not asked */
         Sharing sharing;    /* all zero: the nodes were not asked */
+        Defining defining;  /* all zero until the event was sent */
 } Edit;
 
 static void free_wiped(char *text)
@@ -76,6 +77,7 @@ static void edit_free(void *data)
         free(e->former.items);
         strlist_deinit(&e->remove);
         strlist_deinit(&e->late);
+        strlist_deinit(&e->defining.warnings);
         json_object_put(e->proof);
         free(e);
 }
@@ -342,6 +344,23 @@ static int write_config(Job *j, const Edit *e, struct storaged_error *err)
         return 0;
 }
 
+static int announce(Job *j, Edit *e, const StorageConfig *s, struct storaged_error *err)
+{
+        e->defining = (Defining) { .id = e->id,
+                                   .storage = s,
+                                   .given = &e->pairs,
+                                   .sharing = &e->sharing,
+                                   .is_new = e->kind == EDIT_ADD,
+                                   .is_forced = e->is_forced };
+        return e->core->events->defining ? e->core->events->defining(j, &e->defining, err) : 0;
+}
+
+static void conclude(Job *j, Edit *e, bool is_written)
+{
+        if (e->defining.id && e->core->events->defined)
+                e->core->events->defined(j, &e->defining, is_written);
+}
+
 /* The secrets come first, because the activation and the check of all nodes need them. */
 static int change(Job *j, Edit *e, struct storaged_error *err)
 {
@@ -362,6 +381,8 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
         has_plugin = s && s->type && s->type->has_plugin;
         if (has_plugin)
                 r = check_by_plugin(j, e, s, err);
+        if (r >= 0)
+                r = announce(j, e, s, err);
         if (r >= 0 && e->secrets.n > 0)
                 r = with_secrets(j, e, write_secrets, err);
         /* As in Proxmox VE, a storage that is disabled or not for this node is not activated. */
@@ -377,8 +398,10 @@ static void edit_add_warnings(const Edit *e, json_object *data)
 {
         AUTO_JSON *list = json_object_new_array();
 
-        if (list && e->sharing.warning[0])
+        if (list && e->sharing.warning[0] && !e->defining.storage->is_shared)
                 (void) json_object_array_add(list, json_object_new_string(e->sharing.warning));
+        for (size_t i = 0; list && i < e->defining.warnings.n; i++)
+                (void) json_object_array_add(list, json_object_new_string(e->defining.warnings.items[i]));
         for (size_t i = 0; list && i < e->late.n; i++) {
                 AUTO(freep) char *text = NULL;
 
@@ -414,6 +437,7 @@ static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error
                 job_undo(j);
                 if (e->former.n > 0)
                         (void) with_secrets(j, e, restore_secrets, &why);
+                conclude(j, e, false);
                 return r;
         }
         if (e->kind == EDIT_REMOVE)
@@ -425,6 +449,7 @@ static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error
                 config_read_later(e->core);
         }
         proof_set(e->core, e->id, e->kind == EDIT_REMOVE ? NULL : e->proof);
+        conclude(j, e, true);
         if (e->kind == EDIT_REMOVE)
                 return 0;
         *ret = json_object_new_object();

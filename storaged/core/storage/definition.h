@@ -2,7 +2,9 @@
 #pragma once
 /* Adds, changes and removes definitions of storages in storage.cfg. If a step fails, nothing is changed. */
 #include "base/str.h"
+#include "core/config/pairs.h"
 #include "core/core.h"
+#include "core/storage/sharing.h"
 
 typedef struct DefinitionChange {
         const char *id, *type;             /* type: only for a new storage */
@@ -14,6 +16,16 @@ typedef struct DefinitionChange {
         const char *user;      /* who changes it; or NULL */
         bool is_forced;        /* does not check that all nodes reach the same storage */
 } DefinitionChange;
+
+/* A change that is under way, for CoreEvents. Its pointers stay valid while the job waits. */
+struct Defining {
+        const char *id;
+        const StorageConfig *storage; /* as it will be; NULL: it is removed */
+        const Pairs *given;           /* the properties that are set */
+        Sharing *sharing;             /* all zero if nobody has asked yet */
+        StrList warnings;             /* for the reply */
+        bool is_new, is_forced, is_dry_run;
+};
 
 /*
  * Reply of both: {"storage", "type"[, "warnings": [text]]}. Arguments are copied; `fn` may be called before they

@@ -19,21 +19,30 @@ bool sharing_can_be_asked(const StorageConfig *s)
         return s->type && s->type->has_plugin && !s->broken && type_find_action(s->type, ACTION);
 }
 
-int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *action, Answers *ret, struct storaged_error *err)
+int sharing_list_nodes(const Core *c, const StorageConfig *s, StrList *ret)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online && (s->nodes.n == 0 || strlist_has(&s->nodes, m->name)) &&
+                    strlist_adds(ret, m->name) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *node, const char *action, Answers *ret,
+                        struct storaged_error *err)
 {
         json_object *declared = type_find_action(s->type, action), *param;
         JobAction a = { .type = s->type->name,
                         .action = action,
                         .is_question = json_get_bool(declared, "read", false) };
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
-        int r;
+        int r = node ? strlist_adds(&nodes, node) : sharing_list_nodes(job_get_core(j), s, &nodes);
 
-        for (const Member *m = members; m < members + n; m++)
-                if (m->is_online && (s->nodes.n == 0 || strlist_has(&s->nodes, m->name)) &&
-                    strlist_adds(&nodes, m->name) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+        if (r < 0)
+                return error_set(err, r, "out of memory");
         if (nodes.n == 0)
                 return 0;
         for (size_t i = 0;
@@ -95,7 +104,7 @@ int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storage
         if (!sharing_can_be_asked(s))
                 return 0;
         (void) snprintf(id, sizeof(id), "%s", s->id);
-        r = job_act_on_nodes_of(j, s, ACTION, &answers, err);
+        r = job_act_on_nodes_of(j, s, NULL, ACTION, &answers, err);
         if (r >= 0)
                 sharing_judge(id, &answers, ret);
         return r;

@@ -15,11 +15,14 @@ typedef struct Sharing {
 } Sharing;
 
 bool sharing_can_be_asked(const StorageConfig *s);
+/* Appends the storage's nodes that are online, even if it is disabled. 0 or -ENOMEM. */
+int sharing_list_nodes(const Core *c, const StorageConfig *s, StrList *ret);
 /*
- * Runs an action whose parameters are properties of the storage, on its nodes that are online, even if it is disabled.
+ * Runs an action whose parameters are properties of the storage: on `node`, or (NULL) on all of those nodes.
  * Uses `s` only before it waits. 0: *ret has the answers, each of which may be an error.
  */
-int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *action, Answers *ret, struct storaged_error *err);
+int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *node, const char *action, Answers *ret,
+                        struct storaged_error *err);
 /* Uses `s` only before it waits. *ret is all zero for a type that can't be asked. */
 int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storaged_error *err);
 /* The error for a storage that has locks and is asked not to be shared. */

@@ -33,6 +33,8 @@ typedef struct Trial {
         json_object *secrets, *verdict;
         char mark[STREAM_TOKEN_SIZE];
         Sharing sharing;
+        Pairs given; /* without the secrets */
+        bool is_forced;
 } Trial;
 
 static void trial_free(void *data)
@@ -42,6 +44,7 @@ static void trial_free(void *data)
         if (!t)
                 return;
         (void) config_free(t->after);
+        pairs_deinit(&t->given);
         json_object_put(t->secrets);
         json_object_put(t->verdict);
         free(t);
@@ -172,23 +175,24 @@ static int take_error(const Trial *t, int r, const struct storaged_error *err)
 static int trial_init(Trial *t, const Core *c, const DefinitionChange *change, struct storaged_error *err)
 {
         const Type *type = schema_find(c->schema, change->type);
-        AUTO(pairs_deinit) Pairs pairs = { 0 };
+        Pairs *pairs = &t->given;
         AUTO(freep) char *text = NULL;
         const char *id = change->id;
         int r;
 
         stream_make_token(t->mark);
+        t->is_forced = change->is_forced;
         t->secrets = json_object_new_object();
         t->verdict = verdict_new();
-        if (!t->secrets || !t->verdict || take_secrets(t, type, change, &pairs) < 0)
+        if (!t->secrets || !t->verdict || take_secrets(t, type, change, pairs) < 0)
                 return -ENOMEM;
         if (!id)
                 id = NO_ID;
         if (type &&
-            config_check_fields(c->config, type, id, pairs.items, pairs.n, verdict_refuse_field, t->verdict) < 0)
+            config_check_fields(c->config, type, id, pairs->items, pairs->n, verdict_refuse_field, t->verdict) < 0)
                 return -ENOMEM;
-        check_members(c, t, pairs_get(&pairs, "nodes"));
-        r = config_add(c->config, c->schema, change->type, id, pairs.items, pairs.n, &text, err);
+        check_members(c, t, pairs_get(pairs, "nodes"));
+        r = config_add(c->config, c->schema, change->type, id, pairs->items, pairs->n, &text, err);
         if (r < 0)
                 return take_error(t, r, err);
         if (config_parse(c->schema, text, strlen(text), &t->after) < 0)
@@ -220,6 +224,22 @@ static int check_sharing(Job *j, Trial *t, struct storaged_error *err)
         if (!storage_config_get(t->storage, "shared"))
                 return 0;
         return take_error(t, sharing_refuse(&t->sharing, t->storage->id, err), err);
+}
+
+static int check_by_event(Job *j, Trial *t, struct storaged_error *err)
+{
+        const CoreEvents *events = job_get_core(j)->events;
+        Defining d = { .id = t->storage->id,
+                       .storage = t->storage,
+                       .given = &t->given,
+                       .sharing = &t->sharing,
+                       .is_new = true,
+                       .is_forced = t->is_forced,
+                       .is_dry_run = true };
+        int r = events->defining ? events->defining(j, &d, err) : 0;
+
+        strlist_deinit(&d.warnings);
+        return take_error(t, r, err);
 }
 
 /* --- the nodes */
@@ -362,7 +382,7 @@ static int try_on_nodes(Job *j, const Trial *t, struct storaged_error *err)
                     (has_worked(t, a) &&
                      (strlist_adds(&able, a->node) < 0 || json_add_string(row, "identity", "unproved") < 0)))
                         return error_set(err, -ENOMEM, "out of memory");
-                if (t->sharing.is_known && t->sharing.warning[0])
+                if (!t->storage->is_shared && t->sharing.is_known && t->sharing.warning[0])
                         (void) json_add_string(row, "warning", t->sharing.warning);
                 warn_of_twin(t, row);
                 catalog_annotate(row, "warning");
@@ -377,6 +397,8 @@ static int trial_job(Job *j, void *data, json_object **ret, struct storaged_erro
 
         if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
                 r = check_sharing(j, t, err);
+        if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
+                r = check_by_event(j, t, err);
         if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
                 r = try_on_nodes(j, t, err);
         if (r < 0)

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Whether a node runs Proxmox VE, and whether that has loaded storaged's plugin (the package storaged-pve). */
+#include "core/job/job.h"
+
+#define PVE_INSTALL_ADVICE "install the package storaged-pve on every node"
+
+bool pve_is_host(const Core *c);
+bool pve_has_package(const Core *c);
+
+/* This node's state, a new reference: {"pve", "installed"}, and what pve-check prints if it is installed. */
+int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err);
+void pve_probe(Core *c, reply_fn fn, void *userdata);
+
+/*
+ * Fails unless the plugin serves storages of that type on all nodes. The error says which node lacks it and what to do,
+ * but not why it is needed. Offline nodes are appended to `offline`; if that is NULL, they are an error too.
+ */
+int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_error *err);
+/* The same for a new group with locks, whose error says why. It does nothing on other nodes than Proxmox VE's. */
+int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err);
+
+/* What only the plugin adds to Proxmox VE's schema. */
+#define PVE_ADDED_TYPE "multipath"
+#define PVE_ADDED_PROPERTY "auto-repair"
+
+/* Pure: fails if that state of a node shows that the plugin doesn't serve the type. `type` NULL: any. */
+int pve_judge(json_object *state, const char *node, const char *type, struct storaged_error *err);

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * One node's part of manage and unmanage. Proxmox VE's own code takes no leases, and leaves volumes active: such a
+ * volume keeps its lock, and can't be reclaimed, since no lease names the node. A volume that fails does not stop the
+ * others.
+ */
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "core/config/config-file.h"
+#include "core/config/config.h"
+#include "core/guest/guest.h"
+#include "core/pve/manage.h"
+#include "core/storage/call-lock.h"
+#include "core/volume/lease.h"
+#include "core/volume/volume.h"
+#include "wire/json-rows.h"
+
+#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+
+typedef struct Settle {
+        char storage[STORAGE_ID_MAX];
+        bool is_managed, is_shared;
+        json_object *guests;
+        StrList leased; /* volume ids */
+        json_object *result;
+} Settle;
+
+static void settle_free(void *data)
+{
+        Settle *s = data;
+
+        json_object_put(s->guests);
+        strlist_deinit(&s->leased);
+        json_object_put(s->result);
+        free(s);
+}
+
+static void note(const Settle *s, const char *list, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+static void note(const Settle *s, const char *list, const char *fmt, ...)
+{
+        char text[STORAGED_ERROR_TEXT];
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        va_end(ap);
+        (void) json_push_unique(json_get(s->result, list), text);
+}
+
+/* The volume's name if it is on this storage, else NULL. */
+static const char *name_of(const Settle *s, const char *volid)
+{
+        const char *rest = volid ? str_skip(volid, s->storage) : NULL;
+
+        return rest && *rest == ':' ? rest + 1 : NULL;
+}
+
+/* `flag`: a boolean argument, or NULL. */
+static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        if (!args || (flag && json_add_bool01(args, flag, true) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        c.storage = s->storage;
+        c.args = args;
+        return job_volume(j, &c, ret, err);
+}
+
+/* The running guest that has the volume; borrowed, or NULL. */
+static json_object *find_user(const Settle *s, const char *volid)
+{
+        json_object *g;
+
+        for (size_t i = 0; (g = json_get_row(s->guests, i)); i++)
+                if (json_get_bool(g, "running", false) &&
+                    (guest_get_disk(g, volid) || guest_has_volume(json_get(g, "open"), volid)))
+                        return g;
+        return NULL;
+}
+
+/* --- manage */
+
+static void take_leases(Job *j, const Settle *s, json_object *g)
+{
+        json_object *n;
+
+        for (size_t i = 0; json_get_bool(g, "running", false) && (n = json_get_row(json_get(g, "disks"), i)); i++) {
+                VolumeCall activate = { .op = VOLUME_ACTIVATE, .volname = name_of(s, json_get_string(n, "volume")) };
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (!activate.volname || !json_get(n, "configured") || !guest_disk_is_exclusive(n))
+                        continue;
+                if (call(j, s, activate, "reclaim", NULL, &why) < 0)
+                        note(s, "failed", "guest %s has no lease for %s: %s", json_get_string(g, "id"),
+                             json_get_string(n, "key"), why.text);
+                else
+                        note(s, "done", "guest %s holds %s", json_get_string(g, "id"), json_get_string(n, "volume"));
+                (void) fault_point("manage.leased");
+        }
+}
+
+/* 1 if the volume is active on this node without a lease. */
+static int is_left_active(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
+{
+        AUTO_JSON *holders = NULL;
+        bool is_active = false;
+        json_object *row;
+        int r = call(j, s, (VolumeCall) { .op = VOLUME_HOLDERS, .volname = volname }, NULL, &holders, err);
+
+        for (size_t i = 0; r >= 0 && (row = json_get_row(holders, i)); i++) {
+                if (!str_eq(json_get_string(row, "node"), job_get_core(j)->node))
+                        continue;
+                if (str_eq(json_get_string(row, "what"), "lease"))
+                        return 0;
+                is_active = true;
+        }
+        return r == -ENOENT ? 0 : r < 0 ? r : is_active;
+}
+
+/* 1 if it was deactivated. It is checked again under the lock, since a guest may be starting. */
+static int deactivate_leftover(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
+{
+        ClusterLock *lock = NULL;
+        int r = is_left_active(j, s, volname, err);
+
+        if (r <= 0)
+                return r;
+        r = job_lock_storage(j, s->storage, LOCK_WAIT_USEC, &lock, err);
+        if (r >= 0)
+                r = is_left_active(j, s, volname, err);
+        if (r > 0 && call(j, s, (VolumeCall) { .op = VOLUME_DEACTIVATE, .volname = volname, .lock = &lock }, NULL, NULL,
+                          err) < 0)
+                r = err->code;
+        if (lock)
+                (void) cluster_lock_release(lock);
+        return r;
+}
+
+static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *err)
+{
+        AUTO_JSON *volumes = NULL;
+        json_object *row;
+        int r = call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &volumes, err);
+
+        for (size_t i = 0; r >= 0 && (row = json_get_row(volumes, i)); i++) {
+                const char *volid = json_get_string(row, "volid");
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int n;
+
+                if (!name_of(s, volid) || find_user(s, volid))
+                        continue;
+                n = deactivate_leftover(j, s, name_of(s, volid), &why);
+                if (n > 0)
+                        note(s, "done", "deactivated %s, which nobody uses", volid);
+                else if (n < 0)
+                        note(s, n == -EBUSY ? "kept" : "failed", "%s stays active without a lease: %s", volid,
+                             why.text);
+                r = job_check_stop(j, err);
+        }
+        return r;
+}
+
+/* --- unmanage */
+
+/* From the records, so that it works while the storage is down. */
+static int read_leases(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        Settle *s = data;
+        int r = lease_path(&c->paths, s->storage, "any", !s->is_shared, &dir);
+
+        if (r >= 0) {
+                *strrchr(dir, '/') = '\0';
+                r = fs_list_dir(dir, &names);
+        }
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                AUTO(freep) char *path = NULL;
+                AUTO_JSON *record = NULL;
+                const char *volid;
+
+                r = str_printf(&path, "%s/%s", dir, names.items[i]);
+                if (r >= 0)
+                        r = record_read(path, &record);
+                volid = json_get_string(record, "volume");
+                if (r == -ENOENT || r == -EBADMSG)
+                        r = 0;
+                else if (r >= 0 && name_of(s, volid) && !strlist_has(&s->leased, volid) &&
+                         (str_eq(json_get_string(record, "node"), c->node) ||
+                          str_eq(json_get_string(record, "partner"), c->node)))
+                        r = strlist_adds(&s->leased, volid);
+        }
+        return r < 0 && r != -ENOENT
+                       ? error_set(err, r, "storage '%s': can't read its leases: %s", s->storage, fs_strerror(r))
+                       : 0;
+}
+
+/* A guest of another owner keeps its lease: that owner still asks storaged. */
+static void drop_lease(Job *j, const Settle *s, const char *volid)
+{
+        VolumeCall deactivate = { .op = VOLUME_DEACTIVATE, .volname = name_of(s, volid) };
+        json_object *user = find_user(s, volid);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (user && !str_eq(json_get_string(user, "owner"), "pve"))
+                note(s, "kept", "%s keeps its lease for guest %s", volid, json_get_string(user, "id"));
+        else if ((!user && call(j, s, deactivate, NULL, NULL, &why) >= 0) ||
+                 call(j, s, deactivate, "only_lease", NULL, &why) >= 0)
+                note(s, "done", "dropped the lease of %s", volid);
+        else
+                note(s, "failed", "%s", why.text);
+}
+
+/* --- both */
+
+static int settle_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Settle *s = data;
+        Core *c = job_get_core(j);
+        int r = config_find(c->config, s->storage) ? 0 : job_read_config(j, err); /* it may be new */
+        const StorageConfig *config = config_find(c->config, s->storage);
+        bool activates;
+
+        *ret = json_object_get(s->result);
+        if (r < 0 || (config && !storage_config_is_enabled_on(config, c->node)))
+                return r;
+        if (!core_find_usable(c, s->storage, err))
+                return err->code;
+        activates = type_has_op(config->type, SCHEMA_OP_DEACTIVATE_VOLUME);
+        s->is_shared = config->is_shared;
+        r = job_guests_here(j, &s->guests, err);
+        if (r >= 0 && !s->is_managed)
+                r = job_aside(j, read_leases, s, err);
+        for (size_t i = 0; r >= 0 && i < s->leased.n; i++)
+                drop_lease(j, s, s->leased.items[i]);
+        for (size_t i = 0; r >= 0 && s->is_managed && i < json_count_rows(s->guests); i++)
+                take_leases(j, s, json_get_row(s->guests, i));
+        return r >= 0 && s->is_managed && activates ? deactivate_leftovers(j, s, err) : r;
+}
+
+void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Settle *s = calloc(1, sizeof(*s));
+        JobSpec spec = { .name = "settle", .id = storage, .run = settle_run, .data = s, .free_data = settle_free };
+
+        if (s) {
+                *s = (Settle) { .is_managed = is_managed, .result = json_object_new_object() };
+                (void) snprintf(s->storage, sizeof(s->storage), "%s", storage);
+                if (json_ensure(s->result, "done", json_object_new_array) &&
+                    json_ensure(s->result, "kept", json_object_new_array) &&
+                    json_ensure(s->result, "failed", json_object_new_array)) {
+                        job_begin(c, &spec, fn, userdata);
+                        return;
+                }
+                settle_free(s);
+        }
+        (void) error_set(&err, -ENOMEM, "out of memory");
+        fn(userdata, NULL, &err);
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Makes Proxmox VE ask storaged for a storage (core/volume/managed.h), or stop asking, while guests run. */
+#include "core/job/job.h"
+#include "core/storage/definition.h"
+
+typedef struct ManageCall {
+        const char *storage, *user;
+        bool is_managed;
+        bool is_forced; /* passes over offline nodes */
+} ManageCall;
+
+/* These three copy everything. Reply: the task's UPID. */
+void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata);
+/* Reply: {"managed"}. */
+void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata);
+/*
+ * manage-node.c: this node's part, after the switch has changed. Reply: {"done": [text], "kept": [text], "failed":
+ * [text]}, with a sentence for each volume.
+ */
+void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata);
+
+/* Lets the own LVM of the storage's nodes use its group. Uses `s` only before it waits. */
+int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_error *err);
+/* Runs the part of each online node of the storage, and logs what they did. Fails if something is left to do. */
+int job_manage_settle(Job *j, const char *storage, bool is_managed, struct storaged_error *err);
+
+/* manage-definition.c: for CoreEvents */
+int manage_on_defining(Job *j, Defining *d, struct storaged_error *err);
+void manage_on_defined(Job *j, Defining *d, bool is_written);
