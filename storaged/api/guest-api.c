@@ -4,13 +4,24 @@
 #include "api/route.h"
 #include "core/guest/guest.h"
 #include "core/guest/migrate-check.h"
+#include "core/guest/places.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
 #include "wire/json.h"
 
 static void list_guests(Request *r)
 {
-        guests_list_here(r->core, request_on_reply, r);
+        InventoryQuery q = { INVENTORY_ALL, params_get_bool(&r->params, "layers", true), request_get(r, "volume") };
+
+        for (size_t i = 0; inventory_depths[i]; i++)
+                if (str_eq(inventory_depths[i], request_get(r, "depth")))
+                        q.depth = i;
+        guests_list_here(r->core, &q, request_on_reply, r);
+}
+
+static void locate(Request *r)
+{
+        guest_locate(r->core, request_get(r, "file"), request_on_reply, r);
 }
 
 static void check_migration(Request *r)
@@ -37,6 +48,27 @@ static void update_policy(Request *r)
         else
                 policy_update(r->core, changes, request_on_reply, r);
 }
+
+static const ParamSpec list_params[] = {
+        { .name = "volume", .max_length = 1024, .description = "Only the guests that need this volume." },
+        { .name = "depth",
+          .type = PARAM_ENUM,
+          .values = inventory_depths,
+          .description = "processes: what runs, without asking libvirt; visible: leave out what can't be read; all "
+                         "(default): fail instead." },
+        { .name = "layers",
+          .type = PARAM_BOOLEAN,
+          .description = "Read the backing files of stopped guests from their images; default: 1." },
+        { 0 },
+};
+
+static const ParamSpec locate_params[] = {
+        { .name = "file",
+          .flags = PARAM_REQUIRED,
+          .max_length = 4096,
+          .description = "A path, or rbd:POOL/IMAGE with QEMU's options." },
+        { 0 },
+};
 
 static const ParamSpec check_params[] = {
         { .name = "guest", .flags = PARAM_REQUIRED, .max_length = 255, .description = "VMID or name of a guest." },
@@ -66,8 +98,11 @@ static const ParamSpec policy_params[] = {
 };
 
 const Route guest_routes[] = {
-        { "GET", "/nodes/{node}/guests", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "The guests of a node: their owners, states and disks.", .handler = list_guests },
+        { "GET", "/nodes/{node}/guests", list_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "The guests of a node: their owners and states, and what they need from the storages.",
+          .handler = list_guests },
+        { "GET", "/nodes/{node}/guests/locate", locate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "The volume that a file name of QEMU stands for, or null.", .handler = locate },
         { "POST", "/nodes/{node}/guests/resume", resume_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Resumes the guests that an I/O error has paused, if their storages are back.",
           .handler = resume },

@@ -29,6 +29,7 @@
 #include "core/guest/agent.h"
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
+#include "core/guest/guard.h"
 #include "core/guest/resume.h"
 #include "core/job/aside.h"
 #include "core/job/job.h"
@@ -585,6 +586,7 @@ Core *daemon_free(Core *c)
         (void) task_store_free(c->tasks);
         resume_watch_end(c);
         guest_agents_end(c);
+        inventory_end(c);
         login_close(c);
         access_files_close(c);
         (void) cluster_locks_free(c->locks);

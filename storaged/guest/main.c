@@ -4,6 +4,7 @@
  * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
  */
 #include "base/fs.h"
+#include "guest/layers.h"
 #include "guest/place.h"
 #include "guest/qm.h"
 #include "guest/qmp.h"
@@ -48,19 +49,39 @@ static int run_command(json_object *guest, json_object *args, json_object **ret,
         return r;
 }
 
-static int scan(const char *root, json_object *places, json_object **ret, struct storaged_error *err)
+/* With a "volume", the answer also has its "aliases". */
+static int scan(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *found = json_object_new_object();
-        json_object *guests = json_ensure(found, "guests", json_object_new_array);
+        AUTO(freep) char *name = NULL;
+        json_object *places = json_get(args, "places"), *guests = json_ensure(found, "guests", json_object_new_array);
         json_object *containers = json_ensure(found, "containers", json_object_new_array);
-        int r = guests && containers ? scan_guests(root, places, guests) : -ENOMEM;
+        json_object *aliases = json_ensure(found, "aliases", json_object_new_array);
+        const char *volid = json_get_string(args, "volume");
+        int r = guests && containers && aliases ? 0 : -ENOMEM;
 
+        if (r >= 0 && volid && place_name(places, volid, &name) >= 0)
+                r = place_find(places, name, aliases);
+        if (r >= 0)
+                r = scan_guests(root, places, name && name[0] == '/' ? volid : NULL, guests);
         if (r >= 0)
                 r = guest_process_list_containers(root, containers);
         if (r < 0)
                 return error_set(err, r, "can't list the running guests: %s", strerror(-r));
         *ret = TAKE(found);
         return 0;
+}
+
+/* For each of the "names", what place_describe() says. */
+static int locate(json_object *args, json_object **ret)
+{
+        json_object *names = json_get(args, "names");
+        int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++)
+                r = place_describe(json_get(args, "places"), json_object_get_string(json_get_row(names, i)) ?: "",
+                                   json_push_object(*ret));
+        return r;
 }
 
 static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
@@ -71,17 +92,17 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "qmp"))
                 return run_command(guest, args, ret, err);
         if (str_eq(op, "scan"))
-                return scan(root, json_get(args, "places"), ret, err);
+                return scan(root, args, ret, err);
         if (str_eq(op, "qm-start"))
                 return qm_start(root, args, err);
         if (str_eq(op, "qm-status"))
                 return qm_get_status(args, ret, err);
         if (str_eq(op, "qm-forget"))
                 return fs_unlink(json_get_string(args, "log") ?: "");
-        if (str_eq(op, "locate")) {
-                *ret = json_object_new_object();
-                return place_describe(json_get(args, "places"), json_get_string(args, "path") ?: "", *ret);
-        }
+        if (str_eq(op, "locate"))
+                return locate(args, ret);
+        if (str_eq(op, "layers"))
+                return layers_find(json_get(args, "places"), json_get(args, "disks"), ret);
         return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation '%s'", op);
 }
 

@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
+#include "wire/volname.h"
 
 static char *read_attribute(dev_t device, const char *name)
 {
@@ -96,6 +97,14 @@ static bool is_hinted(json_object *place, const char *name)
         return false;
 }
 
+/* What lies inside a container's directory belongs to that volume. */
+static int length_of_name(const char *rest)
+{
+        const char *inside = strstr(rest, ".subvol/");
+
+        return (int) (inside ? (size_t) (inside - rest) + strlen(".subvol") : strlen(rest));
+}
+
 /* Returns the number of places. Two Ceph clusters may have the same pool: those that `name` points to are preferred. */
 static int collect(json_object *places, const char *name, const char *path, bool is_resolved, json_object *volids)
 {
@@ -109,8 +118,8 @@ static int collect(json_object *places, const char *name, const char *path, bool
 
                         if (!rest)
                                 continue;
-                        if (str_printf(&volid, "%s:%s%s", json_get_string(place, "storage"),
-                                       json_get_string(place, "prefix") ?: "", rest) < 0 ||
+                        if (str_printf(&volid, "%s:%s%.*s", json_get_string(place, "storage"),
+                                       json_get_string(place, "prefix") ?: "", length_of_name(rest), rest) < 0 ||
                             json_push_unique(volids, volid) < 0)
                                 return -ENOMEM;
                         n++;
@@ -132,6 +141,32 @@ int place_find(json_object *places, const char *name, json_object *volids)
         if (real)
                 r = collect(places, name, real, true, volids);
         return r < 0 ? r : 0;
+}
+
+int place_name(json_object *places, const char *volid, char **ret)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        const char *volname = strchr(volid, ':'), *rest = NULL;
+        json_object *found = NULL, *hints;
+
+        for (size_t i = 0; volname && i < json_count_rows(places); i++) {
+                json_object *place = json_get_row(places, i);
+                const char *prefix = json_get_string(place, "prefix");
+
+                if (str_skip(volid, json_get_string(place, "storage") ?: "") != volname ||
+                    (prefix ? !str_skip(volname + 1, prefix) : found != NULL))
+                        continue;
+                found = place;
+                rest = prefix ? volname + 1 + strlen(prefix) : volname_canonical(volname + 1);
+        }
+        if (!found)
+                return -ENOENT;
+        strbuf_addf(&b, "%s/%s", json_get_string(found, "dir"), rest);
+        hints = json_get(found, "hints");
+        for (size_t i = 0; i < json_count_rows(hints); i++)
+                strbuf_addf(&b, "%s%s;", i == 0 ? ":mon_host=" : "", json_object_get_string(json_get_row(hints, i)));
+        *ret = strbuf_take(&b);
+        return *ret ? 0 : -ENOMEM;
 }
 
 int place_describe(json_object *places, const char *name, json_object *disk)

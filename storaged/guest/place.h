@@ -9,5 +9,7 @@
 
 /* Appends its ids on all storages that contain it, unless `volids` has them. `name`: see qemu_file_parse(). */
 int place_find(json_object *places, const char *name, json_object *volids);
+/* The reverse: a name of the volume that place_find() understands. -ENOENT: its storage has no place. */
+int place_name(json_object *places, const char *volid, char **ret);
 /* Sets "path", "volume" and "aliases" of a disk, and "format" if the name has one. */
 int place_describe(json_object *places, const char *name, json_object *disk);

@@ -8,12 +8,14 @@
 #include "guest/qmp.h"
 #include "host/guest-process.h"
 #include "wire/json-rows.h"
+#include "wire/volname.h"
 
 typedef struct Probe {
         json_object *process; /* borrowed */
         pid_t pid;
         pthread_t thread;
-        bool has_thread;
+        bool is_asked, has_thread;
+        json_object *written, *read; /* the volumes that it has open */
         char *socket;
         json_object *status, *blocks; /* `blocks` is NULL if it did not answer */
         struct storaged_error err;
@@ -49,6 +51,42 @@ static void *ask(void *data)
         return NULL;
 }
 
+/* A filter repeats the file name of the image below it. */
+static int add_layer(const Probe *p, json_object *places, const char *role, const char *file, json_object *disk,
+                     json_object *needs)
+{
+        AUTO_JSON *layer = json_object_new_object();
+        AUTO(freep) char *name = NULL;
+        json_object *above = json_get_row(needs, json_count_rows(needs) - 1);
+
+        if (!file)
+                return 0;
+        if (make_absolute(p, file, &name) < 0 || place_describe(places, name, layer) < 0 ||
+            json_copy_members(layer, disk, (const char *const[]) { "key", "attached", "readonly", NULL }) < 0 ||
+            json_add_string(layer, "role", role) < 0 ||
+            (str_eq(role, "backing") && json_add_bool01(layer, "readonly", true) < 0))
+                return -ENOMEM;
+        if (str_eq(json_get_string(layer, "path"), json_get_string(above, "path")) ||
+            str_eq(json_get_string(layer, "path"), json_get_string(disk, "path")))
+                return 0;
+        return json_push(needs, TAKE(layer));
+}
+
+static int add_layers(const Probe *p, json_object *places, json_object *image, json_object *disk, json_object *needs)
+{
+        int r = 0;
+
+        for (; r >= 0 && image; image = json_get(image, "backing-image")) {
+                json_object *qcow2 = json_get(json_get(image, "format-specific"), "data");
+
+                r = add_layer(p, places, "data-file", json_get_string(qcow2, "data-file"), disk, needs);
+                if (r >= 0)
+                        r = add_layer(p, places, "backing",
+                                      json_get_string(json_get(image, "backing-image"), "filename"), disk, needs);
+        }
+        return r;
+}
+
 static int add_disk(const Probe *p, json_object *places, json_object *block, json_object *disks)
 {
         json_object *medium = json_get(block, "inserted"), *disk;
@@ -71,20 +109,55 @@ static int add_disk(const Probe *p, json_object *places, json_object *block, jso
             json_add_string(disk, "io-status", str_eq(status, "ok") ? NULL : status) < 0 ||
             make_absolute(p, json_get_string(medium, "file") ?: "", &name) < 0)
                 return -ENOMEM;
-        return place_describe(places, name, disk);
+        return place_describe(places, name, disk) ?: add_layers(p, places, json_get(medium, "image"), disk, disks);
 }
 
 /* librbd has no descriptor for an image: without a monitor, only the command line tells. */
-static int add_open(const Probe *p, json_object *places, json_object *volids)
+static int add_arguments(const Probe *p, json_object *places, json_object *needs)
 {
-        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
-        json_object *files = p->blocks ? NULL : json_get(p->process, "files");
-        int r = volids ? guest_process_list_written(p->pid, &paths) : -ENOMEM;
+        json_object *files = json_get(p->process, "files");
 
-        for (size_t i = 0; r >= 0 && i < paths.n; i++)
-                r = place_find(places, paths.items[i], volids);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(files); i++)
-                r = place_find(places, json_object_get_string(json_get_row(files, i)), volids);
+        for (size_t i = 0; i < json_count_rows(files); i++) {
+                const char *name = json_object_get_string(json_get_row(files, i));
+                AUTO_JSON *need = json_object_new_object();
+
+                if (!strstr(name, "rbd"))
+                        continue;
+                if (place_describe(places, name, need) < 0 || json_add_string(need, "role", "argument") < 0 ||
+                    json_add_string(need, "key", "command line") < 0 || json_add_bool01(need, "written", true) < 0 ||
+                    (str_skip(json_get_string(need, "path") ?: "", "rbd:") && json_push(needs, TAKE(need)) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int find_all(json_object *places, const StrList *paths, json_object **ret)
+{
+        int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < paths->n; i++)
+                r = place_find(places, paths->items[i], *ret);
+        return r;
+}
+
+static bool has_volume(json_object *volids, const char *volid)
+{
+        for (size_t i = 0; i < json_count_rows(volids); i++)
+                if (volid_is_same(json_object_get_string(json_get_row(volids, i)), volid))
+                        return true;
+        return false;
+}
+
+/* A guest that can't have the volume is not asked, so that its monitor neither is disturbed nor delays the answer. */
+static int begin_probe(Probe *p, json_object *places, const char *only)
+{
+        AUTO(strlist_deinit) StrList written = STRLIST_INIT, read = STRLIST_INIT;
+        int r;
+
+        p->pid = (pid_t) json_get_int(p->process, "pid", 0);
+        r = guest_process_list_open(p->pid, &written, &read) ?: find_all(places, &written, &p->written) ?: find_all(places, &read, &p->read);
+        p->is_asked = r >= 0 && (!only || has_volume(p->written, only) || has_volume(p->read, only));
+        p->has_thread = p->is_asked && pthread_create(&p->thread, NULL, ask, p) == 0;
         return r;
 }
 
@@ -92,23 +165,25 @@ static int add_guest(const Probe *p, json_object *places, json_object *guests)
 {
         static const char *const members[] = { "name", "uuid", "pid", "started", "monitors", NULL };
         AUTO_JSON *guest = json_object_new_object();
-        json_object *disks = json_ensure(guest, "disks", json_object_new_array);
+        json_object *needs = json_ensure(guest, "needs", json_object_new_array);
         int r;
 
-        if (!disks || json_copy_members(guest, p->process, members) < 0 ||
+        if (!needs || json_copy_members(guest, p->process, members) < 0 ||
             json_add_bool01(guest, "running", true) < 0 || json_add_string(guest, "qmp", p->socket) < 0 ||
             json_add_string(guest, "state", json_get_string(p->status, "status")) < 0 ||
-            json_add_string(guest, "problem", p->blocks ? NULL : p->err.text) < 0)
+            json_add_string(guest, "problem", p->blocks || !p->is_asked ? NULL : p->err.text) < 0 ||
+            json_add(guest, "open", json_object_get(p->written)) < 0 ||
+            json_add(guest, "read", json_object_get(p->read)) < 0)
                 return -ENOMEM;
-        r = add_open(p, places, json_ensure(guest, "open", json_object_new_array));
+        r = p->blocks ? 0 : add_arguments(p, places, needs);
         for (size_t i = 0; r >= 0 && i < json_count_rows(p->blocks); i++)
-                r = add_disk(p, places, json_get_row(p->blocks, i), disks);
+                r = add_disk(p, places, json_get_row(p->blocks, i), needs);
         if (guest_process_has_ended(p->process, p->err.code == -ECONNRESET ? 1000 : 0))
                 return 0;
         return r < 0 ? r : json_push(guests, TAKE(guest));
 }
 
-int scan_guests(const char *root, json_object *places, json_object *guests)
+int scan_guests(const char *root, json_object *places, const char *only, json_object *guests)
 {
         AUTO_JSON *processes = json_object_new_array();
         int r = processes ? guest_process_list_qemu(root, processes) : -ENOMEM;
@@ -117,21 +192,22 @@ int scan_guests(const char *root, json_object *places, json_object *guests)
 
         if (r < 0 || !probes)
                 return r < 0 ? r : -ENOMEM;
-        for (size_t i = 0; i < n; i++) {
+        for (size_t i = 0; r >= 0 && i < n; i++) {
                 probes[i].process = json_get_row(processes, i);
-                probes[i].pid = (pid_t) json_get_int(probes[i].process, "pid", 0);
-                probes[i].has_thread = pthread_create(&probes[i].thread, NULL, ask, &probes[i]) == 0;
+                r = begin_probe(&probes[i], places, only);
         }
         for (Probe *p = probes; p < probes + n; p++) {
                 if (p->has_thread)
                         (void) pthread_join(p->thread, NULL);
-                else
+                else if (p->is_asked)
                         (void) ask(p);
                 if (r >= 0)
                         r = add_guest(p, places, guests);
                 free(p->socket);
                 json_object_put(p->status);
                 json_object_put(p->blocks);
+                json_object_put(p->written);
+                json_object_put(p->read);
         }
         return r;
 }

@@ -164,7 +164,7 @@ int guest_process_list_containers(const char *root, json_object *vmids)
         return r;
 }
 
-int guest_process_list_written(pid_t pid, StrList *ret)
+int guest_process_list_open(pid_t pid, StrList *ret_written, StrList *ret_read)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         char link[64];
@@ -178,9 +178,8 @@ int guest_process_list_written(pid_t pid, StrList *ret)
 
                 /* The link's mode is that of the descriptor. Neither call touches the file, whose server may hang. */
                 (void) snprintf(link, sizeof(link), "/proc/%d/fd/%s", pid, names.items[i]);
-                if (lstat(link, &st) == 0 && (st.st_mode & S_IWUSR) && readlink(link, path, sizeof(path) - 1) > 0 &&
-                    path[0] == '/')
-                        r = strlist_adds(ret, path);
+                if (lstat(link, &st) == 0 && readlink(link, path, sizeof(path) - 1) > 0 && path[0] == '/')
+                        r = strlist_adds(st.st_mode & S_IWUSR ? ret_written : ret_read, path);
         }
         return r == -ENOENT || r == -ESRCH ? 0 : r;
 }

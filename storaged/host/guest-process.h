@@ -14,7 +14,7 @@ int guest_process_list_qemu(const char *root, json_object *rows);
 bool guest_process_any_qemu(const char *root);
 /* Appends the VMIDs of Proxmox VE's running containers. */
 int guest_process_list_containers(const char *root, json_object *vmids);
-/* Appends the files that it has open for writing. */
-int guest_process_list_written(pid_t pid, StrList *ret);
+/* Appends the files that it has open for writing, and those that it only reads. */
+int guest_process_list_open(pid_t pid, StrList *ret_written, StrList *ret_read);
 /* Whether the process with this "pid" and "started" has certainly ended, now or within `wait_ms`. */
 bool guest_process_has_ended(json_object *process, int wait_ms);

@@ -17,18 +17,54 @@
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
+#define VOLID_SIZE (STORAGE_ID_MAX + STORAGED_VOLNAME_MAX + 1)
+
 typedef struct Text {
         const char *p;
         size_t len;
 } Text;
 
-static const struct {
+enum syntax {
+        SYNTAX_DRIVE,  /* a volume or a path, with options */
+        SYNTAX_VOLUME, /* the same for what the guest does not see as a drive */
+        SYNTAX_WORDS,  /* any number of them, somewhere in the value */
+        SYNTAX_MAPPING,
+        SYNTAX_TEXT, /* the user's words: no reference, whatever it looks like */
+};
+
+typedef struct Key {
         const char *name;
         bool is_numbered;
-} buses[] = {
-        { "scsi", true },      { "virtio", true },     { "sata", true }, { "ide", true },
-        { "efidisk0", false }, { "tpmstate0", false }, { "mp", true },   { "rootfs", false },
+        enum syntax syntax;
+        enum need_role role;
+} Key;
+
+static const Key keys[] = {
+        { "scsi", true, SYNTAX_DRIVE, NEED_DISK },
+        { "virtio", true, SYNTAX_DRIVE, NEED_DISK },
+        { "sata", true, SYNTAX_DRIVE, NEED_DISK },
+        { "ide", true, SYNTAX_DRIVE, NEED_DISK },
+        { "efidisk0", false, SYNTAX_DRIVE, NEED_EFI },
+        { "tpmstate0", false, SYNTAX_DRIVE, NEED_TPM },
+        { "mp", true, SYNTAX_DRIVE, NEED_DISK },
+        { "rootfs", false, SYNTAX_DRIVE, NEED_DISK },
+        { "unused", true, SYNTAX_VOLUME, NEED_UNUSED },
+        { "vmstate", false, SYNTAX_VOLUME, NEED_MEMORY },
+        { "hookscript", false, SYNTAX_WORDS, NEED_HOOK },
+        { "cicustom", false, SYNTAX_WORDS, NEED_SNIPPET },
+        { "fleecing-images", false, SYNTAX_WORDS, NEED_SCRATCH },
+        { "args", false, SYNTAX_WORDS, NEED_ARGUMENT },
+        { "dev", true, SYNTAX_WORDS, NEED_FILE },
+        { "lxc.mount.entry", false, SYNTAX_WORDS, NEED_DIRECTORY },
+        { "virtiofs", true, SYNTAX_MAPPING, NEED_DIRECTORY },
+        { "name", false, SYNTAX_TEXT },
+        { "hostname", false, SYNTAX_TEXT },
+        { "description", false, SYNTAX_TEXT },
+        { "tags", false, SYNTAX_TEXT },
+        { "parent", false, SYNTAX_TEXT },
 };
+
+static const Key unknown_key = { "", false, SYNTAX_WORDS, NEED_UNKNOWN };
 
 /* Edits work on the file's own bytes, so they must skip the no-break spaces that textfile_read() turns into blanks. */
 static size_t blank_at_start(Text t)
@@ -80,20 +116,20 @@ static bool begins(Text t, const char *prefix, Text *ret_rest)
         return true;
 }
 
-static bool is_disk(Text key)
+static const Key *find_key(Text key)
 {
-        for (size_t i = 0; i < sizeof(buses) / sizeof(buses[0]); i++) {
+        for (const Key *k = keys; k < keys + sizeof(keys) / sizeof(keys[0]); k++) {
                 Text rest;
                 size_t n = 0;
 
-                if (!begins(key, buses[i].name, &rest))
+                if (!begins(key, k->name, &rest))
                         continue;
                 while (n < rest.len && rest.p[n] >= '0' && rest.p[n] <= '9')
                         n++;
-                if (n == rest.len && (buses[i].is_numbered ? n > 0 && n <= 3 : n == 0))
-                        return true;
+                if (n == rest.len && (k->is_numbered ? n > 0 && n <= 3 : n == 0))
+                        return k;
         }
-        return false;
+        return &unknown_key;
 }
 
 /*
@@ -140,70 +176,11 @@ static Text volume_of(Text value)
         return volume.len > 0 || memchr(first.p, '=', first.len) ? volume : first;
 }
 
-static int add_disk(Text value, bool is_any, StrList *ret)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        char volid[STORAGE_ID_MAX + STORAGED_VOLNAME_MAX + 1], storage[STORAGE_ID_MAX];
-        const char *volname;
-        Text volume = volume_of(value);
-        bool is_cdrom = is_word(option_of(value, "media="), "cdrom");
-
-        if (volume.len == 0 || volume.len >= sizeof(volid) || memchr(volume.p, '\0', volume.len) ||
-            (is_cdrom && !is_any && !is_cloudinit(volume)))
-                return 0;
-        (void) memcpy(volid, volume.p, volume.len);
-        volid[volume.len] = '\0';
-        if (!json_is_utf8(volid, volume.len) || str_has_control(volid) ||
-            volid_split(volid, storage, &volname, &err) < 0 || strlist_has(ret, volid))
-                return 0;
-        return ret->n >= (is_any ? GUESTCONF_VOLUMES_MAX : GUESTCONF_DISKS_MAX) ? -E2BIG : strlist_adds(ret, volid);
-}
-
-int guestconf_disks(const char *text, size_t len, StrList *ret)
-{
-        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
-        int r = textfile_read(text, len, TEXTFILE_TRIM, &file);
-
-        for (size_t i = 0; r == 0 && i < file.n_lines; i++) {
-                Text line = trim((Text) { file.lines[i].s, file.lines[i].len }), key;
-
-                if (line.len == 0 || line.p[0] == '#')
-                        continue;
-                if (line.p[0] == '[')
-                        break;
-                key = trim(cut(&line, ':'));
-                if (!is_disk(key))
-                        continue;
-                r = add_disk(trim(line), false, ret);
-        }
-        return r;
-}
-
-int guestconf_describe(const char *text, size_t len, char ret_name[static GUESTCONF_NAME_MAX], StrList *ret)
-{
-        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
-        int r = textfile_read(text, len, TEXTFILE_TRIM, &file);
-        bool is_in_section = false;
-
-        ret_name[0] = '\0';
-        for (size_t i = 0; r == 0 && i < file.n_lines; i++) {
-                Text value = { file.lines[i].s, file.lines[i].len }, key = trim(cut(&value, ':')), rest;
-
-                value = trim(value);
-                is_in_section |= begins(key, "[", &rest);
-                if (is_disk(key) || begins(key, "unused", &rest) || is_word(key, "vmstate"))
-                        r = add_disk(value, true, ret);
-                else if (!is_in_section && (is_word(key, "name") || is_word(key, "hostname")) &&
-                         json_is_utf8(value.p, value.len))
-                        (void) str_show(value.p, value.len, ret_name, GUESTCONF_NAME_MAX);
-        }
-        return r;
-}
-
 /* --- entries with their place in the text */
 
 typedef struct Entry {
         Text line, key, value; /* `line` includes its end */
+        Text section;          /* without its brackets */
         bool is_in_section, is_in_snapshot;
 } Entry;
 
@@ -220,6 +197,9 @@ static bool next_entry(Text *rest, Entry *e)
         e->key = trim(cut(&e->value, ':'));
         e->value = trim(e->value);
         if (begins(e->key, "[", &ignored)) {
+                Text header = trim((Text) { e->key.p + 1, (size_t) (rest->p - e->key.p - 1) });
+
+                e->section = cut(&header, ']');
                 e->is_in_section = true;
                 e->is_in_snapshot =
                         !is_word(e->key, "[PENDING]") && !is_word(e->key, "[special") && !is_word(e->key, "[pve");
@@ -227,111 +207,258 @@ static bool next_entry(Text *rest, Entry *e)
         return true;
 }
 
-static int add_text(json_object *o, const char *key, Text t)
-{
-        return t.len > 0 && json_is_utf8(t.p, t.len)
-                       ? json_add_new(o, key, json_object_new_string_len(t.p, (int) t.len))
-                       : 0;
-}
-
-static int read_disk(const Entry *e, json_object *disks)
-{
-        Text volume = volume_of(e->value), rest;
-        bool is_path = begins(volume, "/", &rest) || is_word(volume, "cdrom");
-        json_object *disk;
-
-        if (volume.len == 0 || (!is_path && !memchr(volume.p, ':', volume.len)))
-                return 0;
-        if (json_count_rows(disks) >= GUESTCONF_VOLUMES_MAX)
-                return -E2BIG;
-        disk = json_push_object(disks);
-        if (json_add_bool01(disk, "configured", true) < 0 || add_text(disk, "key", e->key) < 0 ||
-            add_text(disk, is_path ? "path" : "volume", volume) < 0 ||
-            (is_word(option_of(e->value, "shared="), "1") && json_add_bool01(disk, "shared", true) < 0))
-                return -ENOMEM;
-        return json_add_bool01(disk, "cdrom", is_word(option_of(e->value, "media="), "cdrom"));
-}
-
-static int read_order(Text value, json_object *conf)
-{
-        Text t = option_of(value, "order=");
-        char digits[10];
-        uint64_t order;
-
-        if (t.len == 0)
-                t = cut(&value, ',');
-        (void) snprintf(digits, sizeof(digits), "%.*s", (int) t.len, t.p);
-        return parse_u64(digits, &order) < 0 ? 0 : json_add_uint(conf, "order", order);
-}
-
-int guestconf_read(const char *text, size_t len, json_object **ret)
-{
-        AUTO(strlist_deinit) StrList volids = STRLIST_INIT;
-        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
-        AUTO_JSON *conf = json_object_new_object();
-        json_object *disks = json_ensure(conf, "disks", json_object_new_array);
-        json_object *volumes = json_ensure(conf, "volumes", json_object_new_array);
-        char name[GUESTCONF_NAME_MAX];
-        Entry e = { 0 };
-        int r = disks && volumes ? guestconf_describe(text, len, name, &volids) : -ENOMEM;
-
-        if (r >= 0)
-                r = json_add_text(conf, "name", name);
-        for (size_t i = 0; r >= 0 && i < volids.n; i++)
-                r = json_push(volumes, json_object_new_string(volids.items[i]));
-        if (r >= 0)
-                r = textfile_read(text, len, 0, &file);
-        for (Text rest = { file.text, file.len }; r >= 0 && next_entry(&rest, &e) && !e.is_in_section;)
-                if (is_disk(e.key))
-                        r = read_disk(&e, disks);
-                else if (is_word(e.key, "lock"))
-                        r = add_text(conf, "lock", e.value);
-                else if (is_word(e.key, "startup"))
-                        r = read_order(e.value, conf);
-        if (r >= 0)
-                *ret = TAKE(conf);
-        return r;
-}
-
-/* A linked clone is named BASE/NAME, on file storages VMID/BASE/VMID/NAME. */
-static const char *skip_base(const char *volname)
-{
-        size_t digits = strspn(volname, "0123456789");
-        const char *base = digits > 0 && volname[digits] == '/' ? volname + digits + 1 : volname;
-        const char *end = str_skip(base, "base") ? strchr(base, '/') : NULL;
-
-        return end ? end + 1 : volname;
-}
-
-bool guestconf_is_same_volume(const char *a, const char *b)
-{
-        size_t n = a ? strcspn(a, ":") : 0;
-
-        return a && b && a[n] && strncmp(a, b, n + 1) == 0 && str_eq(skip_base(a + n + 1), skip_base(b + n + 1));
-}
-
 bool guestconf_disk_is(json_object *disk, const char *volid)
 {
         json_object *aliases = json_get(disk, "aliases");
 
         for (size_t i = 0; i < json_count_rows(aliases); i++)
-                if (guestconf_is_same_volume(json_object_get_string(json_get_row(aliases, i)), volid))
+                if (volid_is_same(json_object_get_string(json_get_row(aliases, i)), volid))
                         return true;
-        return guestconf_is_same_volume(json_get_string(disk, "volume"), volid);
+        return volid_is_same(json_get_string(disk, "volume"), volid);
 }
+
+/* --- reading */
+
+static char *copy_text(Text t)
+{
+        char *copy = malloc(t.len + 1);
+
+        for (size_t i = 0; copy && i < t.len; i++)
+                copy[i] = (unsigned char) t.p[i] < ' ' || t.p[i] == 0x7f ? '?' : t.p[i];
+        if (copy)
+                copy[t.len] = '\0';
+        return copy;
+}
+
+static bool is_volid(Text t, const char *copy)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        return t.len < VOLID_SIZE && memcmp(t.p, copy, t.len) == 0 && volid_split(copy, storage, &volname, NULL) >= 0;
+}
+
+bool guestconf_may_name_volume(const char *text)
+{
+        static const char *const prefixes[] = { "vm-", "base-", "subvol-", "basevol-" };
+        static const char *const suffixes[] = { ".raw", ".qcow2", ".vmdk", ".subvol", ".iso", ".img" };
+
+        for (size_t len; *text; text += len + (text[len] != '\0')) {
+                Text word = { text, len = strcspn(text, GUEST_WORD_ENDS) }, rest;
+
+                for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+                        if (begins(word, prefixes[i], &rest) && rest.len > 0 && rest.p[0] >= '0' && rest.p[0] <= '9')
+                                return true;
+                for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+                        if (len > strlen(suffixes[i]) && str_skip(text + len - strlen(suffixes[i]), suffixes[i]))
+                                return true;
+                if (is_word(word, "snippets") && text[len] == '/')
+                        return true;
+        }
+        return false;
+}
+
+/* Snapshots repeat the whole configuration: the first one that has a volume stands for all. */
+static bool is_repeated(const Guest *g, const Need *n)
+{
+        GUEST_EACH_NEED (known, g)
+                if (known->role == n->role && known->is_in_snapshot == n->is_in_snapshot &&
+                    (n->is_in_snapshot || n->role == NEED_BACKING) && str_eq(known->volid, n->volid) &&
+                    str_eq(known->path, n->path))
+                        return true;
+        return false;
+}
+
+/* Completes and takes over a need that has its role, and its volume or path. */
+static int add_need(const Entry *e, Need *n, Guest *g)
+{
+        n->is_configured = true;
+        n->is_in_snapshot = e->is_in_snapshot;
+        if (is_repeated(g, n))
+                return 0;
+        if (g->needs.n >= GUESTCONF_NEEDS_MAX)
+                return -E2BIG;
+        n->section = e->is_in_section ? copy_text(e->section) : NULL;
+        n->slot = copy_text((Text) { e->key.p, strcspn(e->key.p, ": =\n") });
+        return (e->is_in_section && !n->section) || (!n->volid && !n->path) ? -ENOMEM : guest_add_need(g, n);
+}
+
+/* The id of a linked clone begins with that of its template. */
+static int add_template(const Entry *e, const char *volid, Guest *g)
+{
+        AUTO(need_deinit) Need n = { .role = NEED_BACKING, .is_readonly = true };
+        const char *volname = strchr(volid, ':') + 1, *own = volname_canonical(volname);
+
+        if (own == volname)
+                return 0;
+        n.volid = strndup(volid, (size_t) (own - 1 - volid));
+        return add_need(e, &n, g);
+}
+
+static int read_volume(const Entry *e, const Key *key, Guest *g)
+{
+        AUTO(need_deinit) Need n = { .role = key->role, .is_drive = key->syntax == SYNTAX_DRIVE };
+        Text volume = volume_of(e->value);
+        AUTO(freep) char *text = copy_text(volume.len > 0 ? volume : e->value);
+        bool is_id;
+        int r;
+
+        if (!text)
+                return -ENOMEM;
+        if (!text[0] || str_eq(text, "none"))
+                return 0;
+        is_id = volume.len > 0 && is_volid(volume, text);
+        n.is_cdrom = is_word(option_of(e->value, "media="), "cdrom");
+        n.is_readonly = n.is_cdrom || is_word(option_of(e->value, "ro="), "1");
+        n.is_everywhere = is_word(option_of(e->value, "shared="), "1");
+        if (!is_id && text[0] != '/' && !str_eq(text, "cdrom"))
+                n.role = NEED_UNKNOWN;
+        else if (n.is_cdrom)
+                n.role = is_cloudinit(volume) ? NEED_CLOUDINIT : NEED_MEDIUM;
+        else if (!is_id && str_eq(key->name, "mp") && !str_skip(text, "/dev/"))
+                n.role = NEED_DIRECTORY;
+        *(is_id ? &n.volid : &n.path) = strdup(text);
+        r = add_need(e, &n, g);
+        return r >= 0 && is_id ? add_template(e, text, g) : r;
+}
+
+static int read_word(const Entry *e, enum need_role role, const char *word, Guest *g)
+{
+        AUTO(need_deinit) Need n = { .role = role };
+        bool takes_ids = role == NEED_HOOK || role == NEED_SNIPPET || role == NEED_SCRATCH;
+
+        if (takes_ids && is_volid((Text) { word, strlen(word) }, word)) {
+                n.volid = strdup(word);
+        } else if (word[0] == '/' || guestconf_may_name_volume(word)) {
+                n.role = word[0] == '/' ? role : NEED_UNKNOWN;
+                n.path = strdup(word);
+        } else {
+                return 0;
+        }
+        return add_need(e, &n, g);
+}
+
+/* The whole line is searched, because LXC's own keys may be followed by `=` instead of a colon. */
+static int read_words(const Entry *e, const Key *key, Guest *g)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        bool has_colon = memchr(e->line.p, ':', e->line.len) && !memchr(e->key.p, '=', e->key.len);
+        Text t = has_colon ? e->value : e->line;
+        AUTO(freep) char *text = strndup(t.p, t.len);
+        int r = text ? strlist_split(&words, text, " \t\n,;='\"") : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < words.n; i++)
+                if (!str_has_control(words.items[i]))
+                        r = read_word(e, key->role, words.items[i], g);
+        return r;
+}
+
+static int read_mapping(const Entry *e, Guest *g)
+{
+        AUTO(need_deinit) Need n = { .role = NEED_DIRECTORY };
+        Text rest = e->value, id = option_of(e->value, "dirid=");
+        AUTO(freep) char *name = copy_text(id.len > 0 ? id : trim(cut(&rest, ',')));
+
+        return !name || str_printf(&n.path, GUESTCONF_MAPPING "%s", name) < 0 ? -ENOMEM : add_need(e, &n, g);
+}
+
+static void read_order(Text value, Guest *g)
+{
+        Text t = option_of(value, "order=");
+        char digits[10];
+
+        if (t.len == 0)
+                t = cut(&value, ',');
+        (void) snprintf(digits, sizeof(digits), "%.*s", (int) t.len, t.p);
+        g->has_order = parse_u64(digits, &g->order) >= 0;
+}
+
+static int set_text(char **field, Text t)
+{
+        char shown[GUESTCONF_NAME_MAX];
+
+        free(*field);
+        *field = t.len > 0 ? strdup(str_show(t.p, t.len, shown, sizeof(shown))) : NULL;
+        return t.len > 0 && !*field ? -ENOMEM : 0;
+}
+
+static int read_entry(const Entry *e, Guest *g)
+{
+        const Key *key = find_key(e->key);
+        Text line = trim(e->line), rest;
+
+        if (begins(e->key, "#", &rest))
+                return strlist_add(&g->comments, line.p, line.len);
+        if (begins(e->key, "[", &rest))
+                return 0;
+        if (!e->is_in_section && (is_word(e->key, "name") || is_word(e->key, "hostname")))
+                return set_text(&g->name, e->value);
+        if (!e->is_in_section && is_word(e->key, "lock"))
+                return set_text(&g->lock, e->value);
+        if (!e->is_in_section && is_word(e->key, "startup"))
+                read_order(e->value, g);
+        if (key->syntax == SYNTAX_DRIVE || key->syntax == SYNTAX_VOLUME)
+                return read_volume(e, key, g);
+        if (key->syntax == SYNTAX_MAPPING)
+                return read_mapping(e, g);
+        return key->syntax == SYNTAX_WORDS ? read_words(e, key, g) : 0;
+}
+
+int guestconf_read(const char *text, size_t len, Guest *ret)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        Entry e = { 0 };
+        int r = textfile_read(text, len, 0, &file);
+
+        for (Text rest = { file.text, file.len }; r >= 0 && next_entry(&rest, &e);)
+                r = read_entry(&e, ret);
+        return r;
+}
+
+int guestconf_disks(const char *text, size_t len, StrList *ret)
+{
+        AUTO(guest_deinit) Guest g = { 0 };
+        int r = guestconf_read(text, len, &g);
+
+        GUEST_EACH_NEED (n, &g)
+                if (r >= 0 && n->is_drive && !n->section && n->volid && n->role != NEED_MEDIUM &&
+                    !strlist_has(ret, n->volid))
+                        r = ret->n >= GUESTCONF_DISKS_MAX ? -E2BIG : strlist_adds(ret, n->volid);
+        return r;
+}
+
+int guestconf_find_mapping(const char *text, size_t len, const char *id, const char *node, char **ret)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        int r = textfile_read(text, len, TEXTFILE_TRIM, &file);
+        bool is_inside = false;
+
+        for (size_t i = 0; r >= 0 && i < file.n_lines; i++) {
+                Text line = { file.lines[i].s, file.lines[i].len }, map;
+
+                if (line.len > 0 && blank_at_start(line) == 0)
+                        is_inside = is_word(line, id);
+                else if (is_inside && begins(trim(line), "map", &map) && is_word(option_of(map, "node="), node))
+                        return (*ret = copy_text(option_of(map, "path="))) ? 0 : -ENOMEM;
+        }
+        return r < 0 ? r : -ENOENT;
+}
+
+/* --- editing */
 
 static enum guestconf_role role_of(const Entry *e, const char *volid)
 {
-        char found[STORAGE_ID_MAX + STORAGED_VOLNAME_MAX + 1];
-        Text volume = volume_of(e->value), rest;
-        bool is_unused = begins(e->key, "unused", &rest);
+        char found[VOLID_SIZE];
+        Text volume = volume_of(e->value);
+        const Key *key = find_key(e->key);
+        bool is_unused = key->role == NEED_UNUSED;
 
         if (volume.len == 0 || volume.len >= sizeof(found) ||
-            !(is_unused || is_disk(e->key) || is_word(e->key, "vmstate")))
+            (key->syntax != SYNTAX_DRIVE && key->syntax != SYNTAX_VOLUME))
                 return GUESTCONF_ABSENT;
         memcpy(found, volume.p, volume.len);
         found[volume.len] = '\0';
-        if (!guestconf_is_same_volume(found, volid))
+        if (!volid_is_same(found, volid))
                 return GUESTCONF_ABSENT;
         return e->is_in_snapshot ? GUESTCONF_SNAPSHOT : is_unused ? GUESTCONF_UNUSED : GUESTCONF_CURRENT;
 }
@@ -345,16 +472,6 @@ enum guestconf_role guestconf_role(const char *text, size_t len, const char *vol
                 if (role_of(&e, volid) > highest)
                         highest = role_of(&e, volid);
         return highest;
-}
-
-bool guestconf_is_in_snapshot(const char *text, size_t len, const char *volid)
-{
-        Entry e = { 0 };
-
-        for (Text rest = { text, len }; next_entry(&rest, &e);)
-                if (role_of(&e, volid) == GUESTCONF_SNAPSHOT)
-                        return true;
-        return false;
 }
 
 static void replace_in_line(const Entry *e, const GuestconfChange *change, StrBuf *ret)

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Finds and replaces the disks of a virtual machine or container in Proxmox VE's <vmid>.conf. Pure; fuzzed. */
+/* Reads the <vmid>.conf of a virtual machine or container of Proxmox VE, and replaces its disks. Pure; fuzzed. */
 #include <stddef.h>
 
-#include "wire/json.h"
+#include "wire/guest.h"
 
 #define GUESTCONF_SIZE_MAX (1u << 20)
 #define GUESTCONF_DISKS_MAX 256u
-#define GUESTCONF_VOLUMES_MAX 4096u
+#define GUESTCONF_NEEDS_MAX 8192u
+#define GUESTCONF_MAPPING \
+        "mapping:" /* begins the path of a directory that is named by its id in mapping/directory.cfg */
 #define GUESTCONF_NAME_MAX 256
 
 /*
@@ -18,18 +20,15 @@
  */
 int guestconf_disks(const char *text, size_t len, StrList *ret);
 /*
- * The guest's name ("" if it has none), and every volume that the file refers to: also unused disks, CD-ROMs, and those
- * of snapshots. -E2BIG: there are more than GUESTCONF_VOLUMES_MAX.
+ * Sets the name, lock, order, needs and comments of a zeroed guest; deinit it also after an error. Paths are left as
+ * they are written. -E2BIG: there are more than GUESTCONF_NEEDS_MAX.
  */
-int guestconf_describe(const char *text, size_t len, char ret_name[static GUESTCONF_NAME_MAX], StrList *ret);
-/*
- * {"name"?, "lock"?, "order"?: of `startup`, "volumes": as guestconf_describe(), "disks": [{"key", "volume" or "path",
- * "configured": 1, "cdrom", "shared"?: the path exists on all nodes}]}
- */
-int guestconf_read(const char *text, size_t len, json_object **ret);
+int guestconf_read(const char *text, size_t len, Guest *ret);
+/* The path of a directory on that node, from the text of mapping/directory.cfg. -ENOENT: it has none there. */
+int guestconf_find_mapping(const char *text, size_t len, const char *id, const char *node, char **ret);
+/* Whether a word in the text looks like the name of a volume. */
+bool guestconf_may_name_volume(const char *text);
 
-/* Whether both ids name one volume; that of a linked clone may lack its base. False if one is NULL. */
-bool guestconf_is_same_volume(const char *a, const char *b);
 /* Whether that is its "volume" or one of its "aliases". */
 bool guestconf_disk_is(json_object *disk, const char *volid);
 
@@ -37,7 +36,6 @@ enum guestconf_role { GUESTCONF_ABSENT, GUESTCONF_SNAPSHOT, GUESTCONF_UNUSED, GU
 
 /* The highest role that the volume has in the file. */
 enum guestconf_role guestconf_role(const char *text, size_t len, const char *volid);
-bool guestconf_is_in_snapshot(const char *text, size_t len, const char *volid);
 
 typedef struct GuestconfChange {
         const char *from, *to; /* `to` NULL: removes the line */

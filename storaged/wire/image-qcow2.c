@@ -114,6 +114,12 @@ static int read_extensions(const Head *h, uint64_t at, uint64_t end, ImageInfo *
                         return -EBADMSG;
                 if (type == QCOW2_EXT_DATA_FILE)
                         info->has_data_file = true;
+                if (type == QCOW2_EXT_DATA_FILE && len < sizeof(info->data_file)) {
+                        info->data_file[len] = '\0';
+                        r = head_copy(h, info->data_file, len, at);
+                        if (r < 0)
+                                return r;
+                }
                 if (type == QCOW2_EXT_BACKING_FORMAT) {
                         if (len >= sizeof(info->backing_format))
                                 return -EBADMSG;

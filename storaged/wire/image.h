@@ -23,6 +23,7 @@ typedef struct ImageInfo {
         uint64_t bytes;                        /* virtual size */
         char backing[IMAGE_BACKING_MAX];       /* as in the header, or "" */
         char backing_format[IMAGE_FORMAT_MAX]; /* as in the header; "": QEMU would guess it from the content */
+        char data_file[IMAGE_BACKING_MAX];     /* as in the header; "" also if it is too long */
         uint32_t n_snapshots;                  /* inside the image */
         uint64_t snapshots_offset;
         uint64_t metadata_end; /* the file must be at least this long */

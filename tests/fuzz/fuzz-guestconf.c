@@ -17,17 +17,27 @@ static void replace(const char *text, size_t len, const char *from)
 {
         GuestconfChange change = { from, "new:volume", "raw", true };
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        AUTO_JSON *conf = NULL;
 
-        (void) guestconf_read(text, len, &conf);
         assert(guestconf_replace(text, len, &change, &b) == 0);
         assert(guestconf_role(b.data, b.len, change.to) >= guestconf_role(text, len, from));
 }
 
+/* Another node must get the same picture. */
+static void send_and_receive(const Guest *g)
+{
+        AUTO_JSON *sent = guest_to_json(g), *again = NULL;
+        AUTO(guest_deinit) Guest received = { 0 };
+
+        assert(sent && guest_from_json(sent, &received) == 0);
+        again = guest_to_json(&received);
+        assert(json_object_equal(sent, again));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-        AUTO(strlist_deinit) StrList disks = STRLIST_INIT, all = STRLIST_INIT;
-        char name[GUESTCONF_NAME_MAX];
+        AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
+        AUTO(guest_deinit) Guest g = { 0 };
+        AUTO(freep) char *mapped = NULL;
         AUTO(textfile_deinit) TextFile text = TEXTFILE_INIT;
         struct storaged_error err = STORAGED_ERROR_INIT;
         int r = guestconf_disks((const char *) data, size, &disks);
@@ -45,10 +55,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 for (size_t k = 0; k < i; k++)
                         assert(strcmp(disks.items[i], disks.items[k]) != 0);
         }
-        r = guestconf_describe((const char *) data, size, name, &all);
-        assert(!str_has_control(name));
+        r = guestconf_read((const char *) data, size, &g);
+        assert(!g.name || !str_has_control(g.name));
         for (size_t i = 0; r == 0 && i < disks.n; i++)
-                assert(strlist_has(&all, disks.items[i]));
-        replace((const char *) data, size, all.n > 0 ? all.items[0] : "old:volume");
+                assert(guest_find_need(&g, disks.items[i]));
+        send_and_receive(&g);
+        (void) guestconf_find_mapping((const char *) data, size, "share", "n1", &mapped);
+        replace((const char *) data, size,
+                g.needs.n > 0 && g.needs.items[0].volid ? g.needs.items[0].volid : "old:volume");
         return 0;
 }

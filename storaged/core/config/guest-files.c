@@ -16,47 +16,106 @@
 #include "base/str.h"
 #include "base/vec.h"
 
-typedef VEC(uint32_t) VmidVec;
+#define LISTINGS_MAX 8
+
+static const char *const kinds[] = { "qemu-server", "lxc" }; /* by is_container */
 
 static int list_dir(enum guests_patience patience, const char *path, StrList *ret)
 {
         return patience == GUESTS_GLANCE ? fs_glance_dir(path, ret) : fs_list_dir(path, ret);
 }
 
-static int add_node(enum guests_patience patience, const char *nodes, const char *node, const char *kind,
-                    VmidVec *vmids)
+static int add_node(enum guests_patience patience, const char *nodes, const char *node, bool is_container,
+                    GuestFiles *ret)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/%s/%s", nodes, node, kind);
+        int r = str_printf(&path, "%s/%s/%s", nodes, node, kinds[is_container]);
 
         if (r >= 0)
                 r = list_dir(patience, path, &names);
         if (r < 0)
                 return r == -ENOENT || r == -ENOTDIR ? 0 : r;
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                GuestFile file = { .node = node, .is_container = is_container };
                 const char *name = names.items[i];
-                uint32_t vmid;
 
-                if (!str_ends_with(name, ".conf") || parse_vmid(name, strlen(name) - strlen(".conf"), &vmid) < 0)
-                        continue;
-                r = vmids->n >= GUESTS_MAX ? -E2BIG : VEC_PUSH(vmids, vmid);
+                if (str_ends_with(name, ".conf") && parse_vmid(name, strlen(name) - strlen(".conf"), &file.vmid) >= 0)
+                        r = ret->files.n >= GUESTS_MAX ? -E2BIG : VEC_PUSH(&ret->files, file);
         }
         return r;
 }
 
-static int by_number(const void *a, const void *b)
+static int by_vmid(const void *left, const void *right)
 {
-        uint32_t x = *(const uint32_t *) a, y = *(const uint32_t *) b;
+        const GuestFile *a = left, *b = right;
 
-        return x < y ? -1 : x > y;
+        if (a->vmid != b->vmid)
+                return a->vmid < b->vmid ? -1 : 1;
+        return strcmp(a->node, b->node) ?: a->is_container - b->is_container;
+}
+
+static int list_files(const Paths *p, enum guests_patience patience, const char *node, bool with_machines,
+                      GuestFiles *ret)
+{
+        AUTO(freep) char *nodes = NULL;
+        int r = str_printf(&nodes, "%s/nodes", p->cluster);
+
+        if (r >= 0)
+                r = node ? strlist_adds(&ret->nodes, node) : list_dir(patience, nodes, &ret->nodes);
+        if (r == -ENOENT || r == -ENOTDIR)
+                r = 0;
+        for (size_t i = 0; r >= 0 && i < ret->nodes.n; i++) {
+                if (ret->nodes.items[i][0] == '.')
+                        continue;
+                r = add_node(patience, nodes, ret->nodes.items[i], true, ret);
+                if (r >= 0 && with_machines)
+                        r = add_node(patience, nodes, ret->nodes.items[i], false, ret);
+        }
+        if (ret->files.n > 0)
+                qsort(ret->files.items, ret->files.n, sizeof(GuestFile), by_vmid);
+        return r;
+}
+
+static bool are_equal(const GuestFiles *a, const GuestFiles *b)
+{
+        for (size_t i = 0; i < a->files.n && i < b->files.n; i++)
+                if (by_vmid(&a->files.items[i], &b->files.items[i]) != 0)
+                        return false;
+        return a->files.n == b->files.n;
+}
+
+int guest_files_list(const Paths *p, const char *node, GuestFiles *ret)
+{
+        int r = list_files(p, GUESTS_READ, node, true, ret);
+        bool is_stable = node || ret->nodes.n < 2;
+
+        /* One listing misses a guest that migrates to a node whose directory it has already passed. */
+        for (unsigned i = 0; r >= 0 && !is_stable && i < LISTINGS_MAX; i++) {
+                AUTO(guest_files_deinit) GuestFiles before = *ret;
+
+                *ret = (GuestFiles) { 0 };
+                r = list_files(p, GUESTS_READ, node, true, ret);
+                is_stable = are_equal(&before, ret);
+        }
+        return r;
+}
+
+void guest_files_deinit(GuestFiles *f)
+{
+        VEC_DEINIT(&f->files);
+        strlist_deinit(&f->nodes);
+}
+
+int guest_file_path(const Paths *p, const GuestFile *file, char **ret)
+{
+        return str_printf(ret, "%s/nodes/%s/%s/%u.conf", p->cluster, file->node, kinds[file->is_container], file->vmid);
 }
 
 /* 1 and the kind of the guest if it is on the node, else 0; -errno: it can't be read. */
 static int kind_on_node(const Paths *p, enum guests_patience patience, uint32_t vmid, const char *node,
                         const char **ret)
 {
-        static const char *const kinds[] = { "qemu-server", "lxc" };
         int r = 0;
 
         for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]) && r == 0; i++) {
@@ -98,42 +157,29 @@ int guests_find_node(const Paths *p, enum guests_patience patience, uint32_t vmi
         return 0;
 }
 
-static int list_vmids(const Paths *p, enum guests_patience patience, const char *const *kinds, uint32_t **ret,
-                      size_t *ret_n)
+static int list_vmids(const Paths *p, enum guests_patience patience, bool with_machines, uint32_t **ret, size_t *ret_n)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *nodes = NULL;
-        VmidVec vmids = { 0 };
+        AUTO(guest_files_deinit) GuestFiles f = { 0 };
+        int r = list_files(p, patience, NULL, with_machines, &f);
+        uint32_t *vmids = r >= 0 && f.files.n > 0 ? calloc(f.files.n, sizeof(*vmids)) : NULL;
         size_t n = 0;
-        int r = str_printf(&nodes, "%s/nodes", p->cluster);
 
-        if (r >= 0)
-                r = list_dir(patience, nodes, &names);
-        if (r == -ENOENT || r == -ENOTDIR)
-                r = 0;
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
-                for (size_t k = 0; r >= 0 && kinds[k] && names.items[i][0] != '.'; k++)
-                        r = add_node(patience, nodes, names.items[i], kinds[k], &vmids);
-        if (r < 0) {
-                VEC_DEINIT(&vmids);
-                return r;
-        }
-        if (vmids.n > 0)
-                qsort(vmids.items, vmids.n, sizeof(*vmids.items), by_number);
-        for (size_t i = 0; i < vmids.n; i++) /* a guest may be seen on two nodes while it migrates */
-                if (i == 0 || vmids.items[i] != vmids.items[n - 1])
-                        vmids.items[n++] = vmids.items[i];
-        *ret = vmids.items;
+        if (r < 0 || (f.files.n > 0 && !vmids))
+                return r < 0 ? r : -ENOMEM;
+        for (size_t i = 0; i < f.files.n; i++) /* a guest may be seen on two nodes while it migrates */
+                if (i == 0 || f.files.items[i].vmid != vmids[n - 1])
+                        vmids[n++] = f.files.items[i].vmid;
+        *ret = vmids;
         *ret_n = n;
         return 0;
 }
 
 int guests_container_vmids(const Paths *p, enum guests_patience patience, uint32_t **ret, size_t *ret_n)
 {
-        return list_vmids(p, patience, (const char *const[]) { "lxc", NULL }, ret, ret_n);
+        return list_vmids(p, patience, false, ret, ret_n);
 }
 
 int guests_all_vmids(const Paths *p, uint32_t **ret, size_t *ret_n)
 {
-        return list_vmids(p, GUESTS_READ, (const char *const[]) { "lxc", "qemu-server", NULL }, ret, ret_n);
+        return list_vmids(p, GUESTS_READ, true, ret, ret_n);
 }

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* On which node a guest is, and which guests are containers: their disks are listed as 'rootdir'. */
+/* Where the <vmid>.conf files are in the cluster directory. What they say is in core/guest/inventory.h. */
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/paths.h"
+#include "base/str.h"
+#include "base/vec.h"
 
 #define GUEST_NODE_MAX 256
 
@@ -12,6 +15,23 @@
 
 /* How long to wait for the cluster file system: in the event loop only for a glance (base/fs.h). */
 enum guests_patience { GUESTS_READ, GUESTS_GLANCE };
+
+typedef struct GuestFile {
+        const char *node;
+        uint32_t vmid;
+        bool is_container;
+} GuestFile;
+
+/* Zeroed is empty. */
+typedef struct GuestFiles {
+        VEC(GuestFile) files; /* sorted by VMID */
+        StrList nodes;        /* owns their names */
+} GuestFiles;
+
+/* Those of one node, or (NULL) of all. Deinit *ret also after an error. */
+int guest_files_list(const Paths *p, const char *node, GuestFiles *ret);
+void guest_files_deinit(GuestFiles *f);
+int guest_file_path(const Paths *p, const GuestFile *file, char **ret);
 
 /* The ids of all nodes/<node>/lxc/<vmid>.conf, sorted; the caller frees *ret, which is NULL if there are none. */
 int guests_container_vmids(const Paths *p, enum guests_patience patience, uint32_t **ret, size_t *ret_n);

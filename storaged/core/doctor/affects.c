@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "core/config/config.h"
 #include "core/doctor/doctor.h"
-#include "core/volume/guest-list.h"
+#include "core/guest/guest.h"
 #include "wire/json-rows.h"
 
 static const char *storage_in_trouble(const Core *c, json_object *row)
@@ -21,21 +21,22 @@ static const char *storage_in_trouble(const Core *c, json_object *row)
         return doctor_is_problem(row) && config_find(c->config, object) ? object : NULL;
 }
 
-static int add_to_row(const Core *c, const GuestList *guests, json_object *row)
+static int add_to_row(const Core *c, const Inventory *guests, json_object *row)
 {
         json_object *storages = json_get(row, "storages"),
                     *affects = json_ensure(row, "affects", json_object_new_array);
-        int r = guest_list_add_users(guests, storage_in_trouble(c, row), json_get_string(row, "node"), affects);
+        int r = guests_add_users(guests, storage_in_trouble(c, row), json_get_string(row, "node"), affects);
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(storages); i++)
-                r = guest_list_add_users(guests, json_object_get_string(json_get_row(storages, i)), NULL, affects);
+                r = guests_add_users(guests, json_object_get_string(json_get_row(storages, i)), NULL, affects);
         return r;
 }
 
 static int affects_run(Job *j, void *answer, json_object **ret, struct storaged_error *err)
 {
         json_object *rows = json_get(answer, "checks") ? json_get(answer, "checks") : answer;
-        AUTO(guest_list_deinit) GuestList guests = { 0 };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        bool is_read = false;
         const Core *c = job_get_core(j);
 
         for (size_t i = 0; i < json_count_rows(rows); i++) {
@@ -43,10 +44,11 @@ static int affects_run(Job *j, void *answer, json_object **ret, struct storaged_
 
                 if (!json_get(row, "storages") && !storage_in_trouble(c, row))
                         continue;
-                if (!guests.by_vmid && job_read_guests(j, &guests, err) < 0) {
+                if (!is_read && job_inventory_of_configs(j, &guests, err) < 0) {
                         log_debug("%s", err->text); /* the problems themselves must still be shown */
                         break;
                 }
+                is_read = true;
                 if (add_to_row(c, &guests, row) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         }

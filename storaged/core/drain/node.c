@@ -4,7 +4,7 @@
 
 #include "cluster/membership.h"
 #include "core/drain/parts.h"
-#include "core/guest/guest.h"
+#include "core/guest/guard.h"
 #include "core/move/move.h"
 #include "core/nodes/everywhere.h"
 #include "core/volume/volume.h"
@@ -125,33 +125,14 @@ int drain_start_move(Job *j, const Drain *d, json_object *item, uint64_t kib, st
         return json_add(item, "upid", TAKE(upid)) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
 }
 
-/* Unlike job_move_delete_old(), a plain DELETE does not look for guests. */
-static int check_unused(Job *j, json_object *item, struct storaged_error *err)
-{
-        const char *volid = json_get_string(item, "volid");
-        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
-        AUTO_JSON *guests = NULL;
-        int r;
-
-        strbuf_adds(&path, "/guests");
-        r = ask(j, json_get_string(item, "node"), NULL, "GET", &path, &guests, err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(guests); i++) {
-                json_object *guest = json_get_row(guests, i);
-
-                if (guest_get_disk(guest, volid) || guest_has_volume(json_get(guest, "volumes"), volid))
-                        return error_set(err, -EBUSY, "guest %s still refers to volume '%s'",
-                                         json_get_string(guest, "id"), volid);
-        }
-        return r;
-}
-
 int drain_delete_old(Job *j, const Drain *d, json_object *item, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
 
         if (is_here(j, item))
                 return job_move_delete_old(j, json_get_string(item, "volid"), err);
-        if (check_unused(j, item, err) < 0)
+        /* Unlike job_move_delete_old(), a plain DELETE only warns of a stopped guest. */
+        if (job_guard(j, json_get_string(item, "volid"), json_get_string(item, "node"), GUARD_DISCARD, NULL, err) < 0)
                 return err->code;
         add_volume_path(&path, d, item);
         strbuf_adds(&path, "?sync=1");

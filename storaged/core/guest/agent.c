@@ -92,14 +92,14 @@ static enum job_stop stop_call(void *data, bool is_end)
         return JOB_STOP_OVER;
 }
 
-static int call(Job *j, Worker **w, const char *op, json_object *guest, json_object *args, json_object **ret,
-                struct storaged_error *err)
+static int call(Job *j, Worker **w, uint64_t timeout_usec, const char *op, json_object *guest, json_object *args,
+                json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *all = json_object_new_object();
         const char *id = json_get_string(guest, "id");
         WorkerCall request = {
-                .op = op, .args = all, .fd = -1, .timeout_usec = TIMEOUT_USEC, .done = job_call_on_body
+                .op = op, .args = all, .fd = -1, .timeout_usec = timeout_usec, .done = job_call_on_body
         };
         int r;
 
@@ -120,8 +120,8 @@ static int call(Job *j, Worker **w, const char *op, json_object *guest, json_obj
         return id ? error_set(err, r, "guest %s: %s", id, why.text) : error_set(err, r, "%s", why.text);
 }
 
-int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest, json_object *args, json_object **ret,
-              struct storaged_error *err)
+static int call_any(Job *j, enum guest_agent agent, uint64_t timeout_usec, const char *op, json_object *guest,
+                    json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(worker_freep) Worker *w = NULL;
         int r = take_worker(job_get_core(j), agent, &w, err);
@@ -129,7 +129,7 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest
 
         if (r < 0)
                 return r;
-        r = call(j, &w, op, guest, args, ret, err);
+        r = call(j, &w, timeout_usec, op, guest, args, ret, err);
         a = &job_get_core(j)->agents->of[agent];
         if (w && !a->spare) {
                 a->spare = TAKE(w);
@@ -137,6 +137,18 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest
                 (void) sd_event_source_set_enabled(a->idle_timer, SD_EVENT_ONESHOT);
         }
         return r;
+}
+
+int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest, json_object *args, json_object **ret,
+              struct storaged_error *err)
+{
+        return call_any(j, agent, TIMEOUT_USEC, op, guest, args, ret, err);
+}
+
+int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
+                     struct storaged_error *err)
+{
+        return call_any(j, AGENT_QEMU, timeout_usec, op, NULL, args, ret, err);
 }
 
 int job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json_object *args, json_object **ret,
@@ -151,7 +163,7 @@ int job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json
         if (!hold)
                 return job_agent(j, AGENT_QEMU, "qmp", guest, request, ret, err);
         r = hold->worker ? 0 : take_worker(job_get_core(j), AGENT_QEMU, &hold->worker, err);
-        return r < 0 ? r : call(j, &hold->worker, "qmp", guest, request, ret, err);
+        return r < 0 ? r : call(j, &hold->worker, TIMEOUT_USEC, "qmp", guest, request, ret, err);
 }
 
 void qmp_hold_deinit(QmpHold *h)

@@ -26,5 +26,8 @@ int job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json
 /* Any operation of an agent. `guest`, `args` and `ret` may be NULL. */
 int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest, json_object *args, json_object **ret,
               struct storaged_error *err);
+/* An operation of storaged-guest that touches a storage, and may hang with it. -ETIMEDOUT: it did. */
+int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
+                     struct storaged_error *err);
 
 void guest_agents_end(Core *c);

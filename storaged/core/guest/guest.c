@@ -1,12 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Finds the guest of a volume. Every node that can reach the storage is asked, because a guest need not have a lease.
- */
 #include "core/guest/guest.h"
 
-#include "cluster/membership.h"
-#include "core/config/config.h"
-#include "core/nodes/everywhere.h"
-#include "core/volume/guest-list.h"
+#include "core/guest/guard.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -14,7 +9,7 @@
 bool guest_has_volume(json_object *volids, const char *volid)
 {
         for (size_t i = 0; i < json_count_rows(volids); i++)
-                if (guestconf_is_same_volume(json_object_get_string(json_get_row(volids, i)), volid))
+                if (volid_is_same(json_object_get_string(json_get_row(volids, i)), volid))
                         return true;
         return false;
 }
@@ -55,138 +50,157 @@ bool guest_disk_is_exclusive(json_object *disk)
                !json_get_bool(disk, "shareable", false);
 }
 
-static void ask_here(Core *c, void *data, reply_fn fn, void *userdata)
+json_object *guest_to_summary(const Guest *g)
 {
-        (void) data;
-        guests_list_here(c, fn, userdata);
+        AUTO_JSON *o = json_object_new_object();
+
+        if (json_add_uint(o, "vmid", g->vmid) < 0 || json_add_string(o, "node", g->node) < 0 ||
+            json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 || json_add_string(o, "name", g->name) < 0)
+                return NULL;
+        return TAKE(o);
 }
 
-int job_guests_of_nodes(Job *j, const char *storage, json_object **ret, StrList *ret_answered,
-                        struct storaged_error *err)
+static bool needs_storage(const Guest *g, const char *storage)
 {
-        EverywhereCall ask = { .method = "GET", .path = "/guests", .here = ask_here };
-        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        AUTO(answers_deinit) Answers answers = { 0 };
-        AUTO_JSON *guests = json_object_new_array();
-        Core *c = job_get_core(j);
-        const StorageConfig *s = storage ? config_find(c->config, storage) : NULL;
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-        int r = guests ? strlist_adds(&nodes, c->node) : -ENOMEM;
+        GUEST_EACH_NEED (n, g)
+                if (n->volid && (str_skip(n->volid, storage) ?: "")[0] == ':')
+                        return true;
+        return false;
+}
 
-        for (size_t i = 0; r >= 0 && i < n; i++)
-                if (!members[i].is_local && members[i].is_online &&
-                    (!s || (s->is_shared && (s->nodes.n == 0 || strlist_has(&s->nodes, members[i].name)))))
-                        r = strlist_adds(&nodes, members[i].name);
-        if (r < 0)
-                return error_set(err, r, "out of memory");
-        ask.nodes = (const char *const *) nodes.items;
-        r = job_ask(j, &ask, &answers, err);
-        if (answers.n == 0)
-                return r;
-        r = 0;
-        for (const NodeAnswer *a = answers.items; r >= 0 && a < answers.items + answers.n; a++) {
-                const Member *m = membership_find(c->members, a->node);
-                bool lacks_route = a->err.code == -ENOENT || a->err.code == -ENOSYS || a->err.code == -EOPNOTSUPP;
+int guests_add_users(const Inventory *v, const char *storage, const char *node, json_object *rows)
+{
+        size_t n_before = json_count_rows(rows);
+        uint64_t last = 0; /* a guest may be seen on two nodes while it migrates */
 
-                if (a->err.code < 0 && (a->is_local || (m && m->is_online && !lacks_route)))
-                        return error_set(err, a->err.code, "can't list the guests of node %s: %s", a->node,
-                                         a->err.text);
-                if (a->err.code >= 0 && ret_answered)
-                        r = strlist_adds(ret_answered, a->node);
-                for (size_t i = 0; r >= 0 && i < json_count_rows(a->data); i++)
-                        r = json_push(guests, json_object_get(json_get_row(a->data, i)));
+        INVENTORY_EACH (g, v) {
+                bool is_wanted =
+                        storage && g->vmid != last && (!node || str_eq(g->node, node)) && needs_storage(g, storage);
+                json_object *summary;
+
+                for (size_t i = 0; is_wanted && i < n_before; i++)
+                        is_wanted = json_get_uint(json_get_row(rows, i), "vmid", 0) != g->vmid;
+                if (!is_wanted)
+                        continue;
+                summary = rows ? guest_to_summary(g) : NULL;
+                if (!summary || json_push(rows, summary) < 0)
+                        return -ENOMEM;
+                last = g->vmid;
         }
+        return rows ? 0 : -ENOMEM;
+}
+
+static int compare_vmid(const void *key, const void *guest)
+{
+        uint64_t a = *(const uint64_t *) key, b = ((const Guest *) guest)->vmid;
+
+        return a < b ? -1 : a > b;
+}
+
+const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid)
+{
+        return v->guests.n > 0 ? bsearch(&vmid, v->guests.items, v->guests.n, sizeof(Guest), compare_vmid) : NULL;
+}
+
+/* --- lists */
+
+static int list_here(Job *j, const InventoryQuery *q, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        int r = job_inventory_here(j, q, &v, err);
+
+        return r < 0 || (*ret = inventory_to_json(&v)) ? r : error_set(err, -ENOMEM, "out of memory");
+}
+
+int job_guests_here(Job *j, json_object **ret, struct storaged_error *err)
+{
+        return list_here(j, &(InventoryQuery) { INVENTORY_ALL }, ret, err);
+}
+
+int job_guests_visible(Job *j, json_object **ret, struct storaged_error *err)
+{
+        return list_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, ret, err);
+}
+
+static int list_run(Job *j, void *query, json_object **ret, struct storaged_error *err)
+{
+        return query ? list_here(j, query, ret, err) : error_set(err, -ENOMEM, "out of memory");
+}
+
+void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata)
+{
+        InventoryQuery *copy = malloc(sizeof(*copy) + strlen(q->volid ?: "") + 1);
+
+        if (copy)
+                *copy = (InventoryQuery) { q->depth, q->with_layers };
+        if (copy && q->volid)
+                copy->volid = memcpy(copy + 1, q->volid, strlen(q->volid) + 1);
+        job_begin(c, &(JobSpec) { .name = "list", .id = "guests", .run = list_run, .data = copy, .free_data = free },
+                  fn, userdata);
+}
+
+int job_guests_of_nodes(Job *j, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory all = { 0 }, asked = { 0 };
+        int r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL }, &all, err);
+
         if (r < 0)
-                return error_set(err, r, "out of memory");
-        *ret = TAKE(guests);
-        return 0;
-}
-
-/* Of a node that is offline or too old to be asked, only the configurations are known. */
-static int check_silent_nodes(Job *j, const char *storage, const char *volid, const StrList *answered,
-                              struct storaged_error *err)
-{
-        const StorageConfig *s = config_find(job_get_core(j)->config, storage);
-        AUTO(guest_list_deinit) GuestList list = { 0 };
-        int r = s && s->is_shared ? job_read_guests(j, &list, err) : 0;
-        json_object *users = json_get(list.by_storage, storage);
-
-        if (r < 0 || !users)
                 return r;
-        json_object_object_foreach (users, vmid, volumes) {
-                const char *node = json_get_string(json_get(list.by_vmid, vmid), "node");
-
-                if (guest_has_volume(volumes, volid) && !strlist_has(answered, node))
-                        return error_set(err, -EBUSY,
-                                         "volume '%s' belongs to guest %s on node %s, which can't be asked whether it "
-                                         "runs: bring that node online, with this version of storaged",
-                                         volid, vmid, node);
-        }
-        return 0;
+        INVENTORY_EACH (g, &all)
+                if (r >= 0 && !g->is_unasked)
+                        r = inventory_add(&asked, g);
+        return r >= 0 && (*ret = inventory_to_json(&asked)) ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
 
-static const char *text_of(json_object *guest, const char *key)
+/* --- the guest of a volume */
+
+static json_object *make_use(const Guest *g, const char *volid)
 {
-        return json_get_string(guest, key) ?: "?";
+        static const char *const lists[] = { "needs", "disks", "volumes", "open" };
+        const Need *n = guest_find_need(g, volid);
+        AUTO_JSON *use = guest_to_json(g), *row = need_to_json(g, n);
+        bool is_disk = n->is_drive && !n->section, is_in_snapshot = false;
+
+        GUEST_EACH_NEED (other, g)
+                is_in_snapshot |= g->vmid > 0 && other->is_in_snapshot && need_is_on(other, volid);
+        if (!row || json_add_bool01(use, "running", is_disk && n->is_attached) < 0 ||
+            json_copy_members(use, row, (const char *const[]) { "formats", NULL }) < 0 ||
+            (is_in_snapshot && json_add_bool01(use, "is_in_snapshot", true) < 0) ||
+            (is_disk && json_add(use, "disk", TAKE(row)) < 0))
+                return NULL;
+        for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+                json_object_object_del(use, lists[i]);
+        return TAKE(use);
 }
 
-static int make_use(json_object *guest, const char *volid, json_object **ret, struct storaged_error *err)
+static json_object *make_no_use(void)
 {
-        json_object *disk = guest_get_disk(guest, volid);
-        bool is_attached = json_get_bool(disk, "attached", false);
-        bool is_open = guest_has_volume(json_get(guest, "open"), volid);
-        /* swtpm has the TPM state open, and Proxmox VE attaches all other disks that are configured. */
-        bool is_expected = disk && json_get_bool(guest, "running", false) && str_eq(text_of(guest, "owner"), "pve");
-        const char *problem = json_get_string(guest, "problem") ?: json_get_string(guest, "pinned") ?: json_get_string(disk, "pinned");
+        AUTO_JSON *use = json_object_new_object();
 
-        if (problem && (disk || is_open))
-                return error_set(err, -EBUSY, "volume '%s' is in use by guest %s on node %s, but %s", volid,
-                                 text_of(guest, "id"), text_of(guest, "node"), problem);
-        if (!is_attached && (is_open || is_expected))
-                return error_set(
-                        err, -EBUSY,
-                        "volume '%s' is in use by guest %s on node %s, but not as a disk: stop the guest first", volid,
-                        text_of(guest, "id"), text_of(guest, "node"));
-        if (json_add_bool01(guest, "running", is_attached) < 0 ||
-            (disk && json_add(guest, "disk", json_object_get(disk)) < 0))
-                return error_set(err, -ENOMEM, "out of memory");
-        json_object_object_del(guest, "disks");
-        json_object_object_del(guest, "volumes");
-        json_object_object_del(guest, "open");
-        *ret = json_object_get(guest);
-        return 0;
+        return json_add_string(use, "owner", "none") < 0 || json_add_bool01(use, "running", false) < 0 ? NULL
+                                                                                                       : TAKE(use);
 }
 
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList answered = STRLIST_INIT;
-        AUTO_JSON *guests = NULL, *nobody = json_object_new_object();
-        json_object *found = NULL;
-        char storage[STORAGE_ID_MAX];
-        const char *volname;
-        int r = volid_split(volid, storage, &volname, err);
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        const Guest *found = NULL;
+        int r = job_guard(j, volid, NULL, GUARD_MOVE, &v, err);
 
-        if (r >= 0)
-                r = job_guests_of_nodes(j, storage, &guests, &answered, err);
-        if (r >= 0)
-                r = check_silent_nodes(j, storage, volid, &answered, err);
-        if (r < 0)
+        if (r < 0 && r != -EBUSY)
                 return r;
-        for (size_t i = 0; i < json_count_rows(guests); i++) {
-                json_object *guest = json_get_row(guests, i);
-
-                if (!guest_get_disk(guest, volid) && !guest_has_volume(json_get(guest, "volumes"), volid))
+        INVENTORY_EACH (g, &v) {
+                if (guard_judge(g, volid, GUARD_MOVE, NULL, NULL) == GUARD_PASS)
                         continue;
                 if (found)
                         return error_set(err, -EBUSY,
                                          "volume '%s' is used by guest %s on node %s and by guest %s on node %s: "
                                          "remove it from one of them",
-                                         volid, text_of(found, "id"), text_of(found, "node"), text_of(guest, "id"),
-                                         text_of(guest, "node"));
-                found = guest;
+                                         volid, found->id, found->node, g->id, g->node);
+                found = g;
         }
-        if (json_add_string(nobody, "owner", "none") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return make_use(found ?: nobody, volid, ret, err);
+        if (r < 0)
+                return r;
+        *ret = found ? make_use(found, volid) : make_no_use();
+        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
 }

@@ -1,335 +1,235 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * The guests of this node. It begins with the QEMU processes; each definition is then joined with its process, or added
- * as a stopped guest.
+/* The inventory of the cluster. Every node that can reach the storage is asked, because a guest need not have a lease.
  */
-#include "core/guest/guest.h"
+#include "core/guest/inventory.h"
 
-#include <glob.h>
-#include <inttypes.h>
-
-#include "base/parse.h"
-#include "core/guest/agent.h"
-#include "core/guest/places.h"
-#include "core/volume/volume.h"
-#include "wire/guestconf.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/guest/configs.h"
+#include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
-typedef struct Inventory {
-        json_object *places, *guests, *containers;
-} Inventory;
+const char *const inventory_depths[] = {
+        [INVENTORY_PROCESSES] = "processes", [INVENTORY_VISIBLE] = "visible", [INVENTORY_ALL] = "all", NULL
+};
 
-typedef struct ConfFiles {
-        const char *type;
-        char *dir;
-        StrList names;
-        const char *name;  /* the one to read */
-        json_object *conf; /* stays NULL if it is gone */
-} ConfFiles;
+void inventory_deinit(Inventory *v)
+{
+        INVENTORY_EACH (g, v)
+                guest_deinit(g);
+        VEC_DEINIT(&v->guests);
+}
 
-static bool exists_below_root(const Core *c, const char *name)
+int inventory_add(Inventory *v, Guest *g)
+{
+        int r = VEC_PUSH(&v->guests, *g);
+
+        if (r >= 0)
+                *g = (Guest) { 0 };
+        return r;
+}
+
+int inventory_add_json(Inventory *v, json_object *guests)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(guests); i++) {
+                AUTO(guest_deinit) Guest g = { 0 };
+
+                r = guest_from_json(json_get_row(guests, i), &g);
+                if (r >= 0 && !g.id)
+                        r = guest_set_id(&g);
+                if (r >= 0)
+                        r = inventory_add(v, &g);
+        }
+        return r;
+}
+
+json_object *inventory_to_json(const Inventory *v)
+{
+        AUTO_JSON *guests = json_object_new_array();
+
+        INVENTORY_EACH (g, v) {
+                json_object *o = guest_to_json(g);
+
+                if (!o || json_push(guests, o) < 0)
+                        return NULL;
+        }
+        return TAKE(guests);
+}
+
+bool inventory_has_file(const Core *c, const char *name)
 {
         AUTO(freep) char *path = NULL;
 
         return str_printf(&path, "%s%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
 }
 
-/* --- <vmid>.conf */
-
-static void conf_files_deinit(ConfFiles *f)
+const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node)
 {
-        free(f->dir);
-        strlist_deinit(&f->names);
-        json_object_put(f->conf);
-}
+        const Guest *found = NULL;
 
-static int list_confs(Core *c, void *data, struct storaged_error *err)
-{
-        ConfFiles *f = data;
-        int r = fs_list_dir(f->dir, &f->names);
-
-        (void) c;
-        strlist_sort(&f->names);
-        return r >= 0 || r == -ENOENT ? 0 : error_set(err, r, "can't list %s: %s", f->dir, fs_strerror(r));
-}
-
-static int read_conf(Core *c, void *data, struct storaged_error *err)
-{
-        AUTO(freep) char *path = NULL, *text = NULL;
-        ConfFiles *f = data;
-        size_t len = 0;
-        int r = str_printf(&path, "%s/%s", f->dir, f->name);
-
-        (void) c;
-        if (r >= 0)
-                r = fs_read_file(path, GUESTCONF_SIZE_MAX, &text, &len);
-        if (r >= 0)
-                r = guestconf_read(text, len, &f->conf);
-        return r >= 0 || r == -ENOENT ? 0 : error_set(err, r, "can't read %s/%s: %s", f->dir, f->name, fs_strerror(r));
-}
-
-/* A disk may be configured by the path of a volume. A move replaces only volume ids. */
-static int locate_paths(Job *j, json_object *disks, struct storaged_error *err)
-{
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
-                json_object *disk = json_get_row(disks, i);
-
-                if (!json_get(disk, "path"))
-                        continue;
-                r = job_guest_locate(j, json_get_string(disk, "path"), disk, err);
-                if (r >= 0 && json_get(disk, "volume") &&
-                    json_add_string(disk, "pinned", "its configuration has the path: change that to the volume id") < 0)
-                        r = error_set(err, -ENOMEM, "out of memory");
-        }
-        return r;
-}
-
-/* The VMID in the name of its monitor, as Proxmox VE names it; or 0. */
-static uint32_t vmid_of_process(json_object *process)
-{
-        json_object *monitors = json_get(process, "monitors");
-        uint32_t vmid = 0;
-
-        for (size_t i = 0; i < json_count_rows(monitors); i++) {
-                const char *path = json_object_get_string(json_get_row(monitors, i));
-                const char *name = str_skip(strstr(path, "/run/qemu-server/") ?: "", "/run/qemu-server/");
-
-                if (name && str_ends_with(name, ".qmp"))
-                        (void) parse_vmid(name, strlen(name) - strlen(".qmp"), &vmid);
-        }
-        return vmid;
-}
-
-static bool is_process_of(json_object *process, json_object *conf, bool is_pve)
-{
-        json_object *disks = json_get(conf, "disks");
-
-        if (json_get(process, "owner"))
-                return false;
-        if (is_pve || vmid_of_process(process) > 0)
-                return vmid_of_process(process) == json_get_uint(conf, "vmid", 0);
-        for (size_t i = 0; i < json_count_rows(disks); i++) {
-                json_object *disk = json_get_row(disks, i);
-                const char *volid = json_get_string(disk, "volume");
-
-                if (volid && !json_get_bool(disk, "cdrom", false) &&
-                    (guest_get_disk(process, volid) || guest_has_volume(json_get(process, "open"), volid)))
-                        return true;
-        }
-        return false;
-}
-
-static int join_conf(json_object *process, json_object *conf)
-{
-        static const char *const members[] = { "vmid", "name", "owner", "lock", "order", "volumes", NULL };
-        static const char *const of_disk[] = { "key", "volume", "configured", "shared", "pinned", NULL };
-        json_object *disks = json_get(conf, "disks");
-        int r = json_copy_members(process, conf, members);
-
-        for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
-                json_object *disk = json_get_row(disks, i);
-                json_object *live =
-                        guest_get_disk(process, json_get_string(disk, "volume") ?: json_get_string(disk, "path"));
-
-                r = live ? json_copy_members(live, disk, of_disk)
-                         : json_push(json_get(process, "disks"), json_object_get(disk));
-        }
-        return r;
-}
-
-static int add_conf(const Core *c, const Inventory *v, const ConfFiles *f, uint32_t vmid)
-{
-        bool is_pve = exists_below_root(c, GUEST_QM), is_container = str_eq(f->type, "lxc"), is_running = false;
-
-        for (size_t i = 0; is_container && i < json_count_rows(v->containers); i++)
-                is_running |= json_object_get_int64(json_get_row(v->containers, i)) == vmid;
-        if (json_add_uint(f->conf, "vmid", vmid) < 0 || json_add_string(f->conf, "type", f->type) < 0 ||
-            json_add_string(f->conf, "owner", is_pve || is_container ? "pve" : "qemu") < 0 ||
-            json_add_bool01(f->conf, "running", is_running) < 0 ||
-            json_add_string(f->conf, "problem", is_running ? "it is a running container: stop it first" : NULL) < 0)
-                return -ENOMEM;
-        for (size_t i = 0; !is_container && i < json_count_rows(v->guests); i++)
-                if (is_process_of(json_get_row(v->guests, i), f->conf, is_pve))
-                        return join_conf(json_get_row(v->guests, i), f->conf);
-        return json_push(v->guests, json_object_get(f->conf));
-}
-
-static int add_confs(Job *j, const Inventory *v, const char *type, const char *dir, struct storaged_error *err)
-{
-        AUTO(conf_files_deinit) ConfFiles f = { .type = type };
-        const Core *c = job_get_core(j);
-        int r = str_printf(&f.dir, "%s/nodes/%s/%s", c->paths.cluster, c->node, dir);
-
-        if (r >= 0)
-                r = job_aside(j, list_confs, &f, err);
-        for (size_t i = 0; r >= 0 && i < f.names.n; i++) {
-                uint32_t vmid;
-
-                f.name = f.names.items[i];
-                if (!str_ends_with(f.name, ".conf") || parse_vmid(f.name, strlen(f.name) - strlen(".conf"), &vmid) < 0)
-                        continue;
-                json_object_put(TAKE(f.conf));
-                r = job_aside(j, read_conf, &f, err);
-                if (r >= 0)
-                        r = locate_paths(j, json_get(f.conf, "disks"), err);
-                if (r >= 0 && f.conf)
-                        r = add_conf(c, v, &f, vmid);
-        }
-        return r;
-}
-
-/* --- libvirt */
-
-static bool has_definitions(const Core *c)
-{
-        AUTO(freep) char *pattern = NULL;
-        AUTO(globfree) glob_t found = { 0 };
-
-        return str_printf(&pattern, "%s/etc/libvirt/qemu/*.xml", c->paths.root) < 0 ||
-               glob(pattern, GLOB_NOSORT, NULL, &found) != GLOB_NOMATCH;
-}
-
-static int add_domain(json_object *guests, json_object *domain)
-{
-        for (size_t i = 0; json_get_bool(domain, "running", false) && i < json_count_rows(guests); i++) {
-                json_object *process = json_get_row(guests, i);
-
-                if (!str_eq(json_get_string(process, "uuid"), json_get_string(domain, "uuid")))
-                        continue;
-                if (json_copy_members(domain, process, (const char *const[]) { "pid", "started", "open", NULL }) < 0)
-                        return -ENOMEM;
-                (void) json_object_array_del_idx(guests, i, 1);
-                break;
-        }
-        return json_push(guests, json_object_get(domain));
-}
-
-/* Without libvirt's answer, a running guest is still seen as a process, but a stopped one would be overlooked. */
-static int add_domains(Job *j, const Inventory *v, struct storaged_error *err)
-{
-        const Core *c = job_get_core(j);
-        bool is_needed = has_definitions(c);
-        AUTO_JSON *domains = NULL;
-        int r = 0;
-
-        if (is_needed || exists_below_root(c, "/run/libvirt/libvirt-sock") ||
-            exists_below_root(c, "/run/libvirt/virtqemud-sock"))
-                r = job_agent(j, AGENT_LIBVIRT, "list", NULL, v->places, &domains, err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(domains); i++)
-                r = add_domain(v->guests, json_get_row(domains, i));
-        return !is_needed && (r == -ENOPKG || r == -ECONNREFUSED) ? 0 : r;
-}
-
-/* --- all together */
-
-/* An lvm and an lvmthin storage may share a volume group: only one of them has the volume. */
-static int choose_aliases(Job *j, json_object *disks)
-{
-        for (size_t i = 0; i < json_count_rows(disks); i++) {
-                json_object *disk = json_get_row(disks, i), *aliases = json_get(disk, "aliases");
-
-                for (size_t k = 0; k < json_count_rows(aliases); k++) {
-                        const char *volid = json_object_get_string(json_get_row(aliases, k));
-                        struct storaged_error ignored = STORAGED_ERROR_INIT;
-                        char storage[STORAGE_ID_MAX];
-                        VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
-
-                        if (volid_split(volid, storage, &call.volname, &ignored) < 0 ||
-                            job_volume(j, &call, NULL, &ignored) < 0)
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g) {
+                        if (!n->is_configured || (node && !str_eq(g->node, node)) || !need_is_on(n, volid))
                                 continue;
-                        if (json_add_string(disk, "volume", volid) < 0)
-                                return -ENOMEM;
-                        break;
+                        if (n->is_drive && need_is_current(n))
+                                return g;
+                        found = found ?: g;
                 }
+        return found;
+}
+
+const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node)
+{
+        INVENTORY_EACH (g, v) {
+                const Need *n = !node || str_eq(g->node, node) ? guest_find_need(g, volid) : NULL;
+
+                if (n && need_is_in_use(g, n))
+                        return g;
+        }
+        return NULL;
+}
+
+/* Only a guest's own node can tell which volume a path is. */
+static void mark_unasked(Guest *g)
+{
+        g->is_unasked = true;
+        GUEST_EACH_NEED (n, g)
+                if (!n->volid)
+                        n->role = NEED_UNKNOWN;
+}
+
+int job_inventory_of_configs(Job *j, Inventory *ret, struct storaged_error *err)
+{
+        size_t first = ret->guests.n;
+        int r = job_read_configs(j, NULL, ret, err);
+
+        for (size_t i = first; i < ret->guests.n; i++)
+                mark_unasked(&ret->guests.items[i]);
+        return r;
+}
+
+/* --- other nodes */
+
+typedef struct Asking {
+        const InventoryQuery *query;
+        StrList nodes;    /* still to be asked */
+        StrList answered; /* including this node */
+        StrList absent;   /* members that don't have the storage */
+        bool is_shared;
+} Asking;
+
+static void asking_deinit(Asking *a)
+{
+        strlist_deinit(&a->nodes);
+        strlist_deinit(&a->answered);
+        strlist_deinit(&a->absent);
+}
+
+static int choose_nodes(const Core *c, Asking *a)
+{
+        const InventoryQuery *q = a->query;
+        char id[STORAGE_ID_MAX] = "";
+        const char *volname;
+        const StorageConfig *s;
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r = strlist_adds(&a->answered, c->node);
+
+        if (q->volid)
+                (void) volid_split(q->volid, id, &volname, NULL);
+        s = config_find(c->config, q->storage ?: id);
+        a->is_shared = !s || s->is_shared || q->node;
+        for (const Member *m = members; r >= 0 && a->is_shared && m < members + n; m++) {
+                if (m->is_local || (q->node && !str_eq(m->name, q->node)))
+                        continue;
+                if (!q->node && s && s->nodes.n > 0 && !strlist_has(&s->nodes, m->name))
+                        r = strlist_adds(&a->absent, m->name);
+                else if (m->is_online)
+                        r = strlist_adds(&a->nodes, m->name);
+        }
+        return r;
+}
+
+/* Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. */
+static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
+{
+        EverywhereCall ask = { .nodes = (const char *const *) a->nodes.items, .method = "GET", .path = path };
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = a->nodes.n > 0 ? job_ask(j, &ask, &answers, err) : 0;
+
+        if (answers.n == 0)
+                return r;
+        strlist_deinit(&a->nodes);
+        for (const NodeAnswer *answer = answers.items; answer < answers.items + answers.n; answer++) {
+                const Member *m = membership_find(job_get_core(j)->members, answer->node);
+                int code = answer->err.code;
+
+                if (code >= 0)
+                        r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
+                else if (code == -EINVAL && strchr(path, '?'))
+                        r = strlist_adds(&a->nodes, answer->node);
+                else if (!m || !m->is_online || code == -ENOENT || code == -ENOSYS || code == -EOPNOTSUPP)
+                        r = 0; /* it has just left, or lacks the route */
+                else
+                        return error_set(err, code, "can't list the guests of node %s: %s", answer->node,
+                                         answer->err.text);
+                if (r < 0)
+                        return error_set(err, r, "out of memory");
         }
         return 0;
 }
 
-static int add_volumes(json_object *guest)
+static int list_nodes(Core *c, void *names, struct storaged_error *err)
 {
-        json_object *volumes = json_ensure(guest, "volumes", json_object_new_array), *disks = json_get(guest, "disks");
-        json_object *open = json_get(guest, "open");
-        int r = volumes ? 0 : -ENOMEM;
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, "%s/nodes", c->paths.cluster);
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
-                const char *volid = json_get_string(json_get_row(disks, i), "volume");
+        if (r >= 0)
+                r = fs_list_dir(path, names);
+        return r >= 0 || r == -ENOENT || r == -ENOTDIR
+                       ? 0
+                       : error_set(err, r, "can't list %s/nodes: %s", c->paths.cluster, fs_strerror(r));
+}
 
-                if (volid && !guest_has_volume(volumes, volid))
-                        r = json_push_unique(volumes, volid);
+static int add_silent_nodes(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        size_t first = v->guests.n;
+        int r = job_aside(j, list_nodes, &nodes, err);
+
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
+                const char *node = nodes.items[i];
+
+                if (!strlist_has(&a->answered, node) && !strlist_has(&a->absent, node) &&
+                    (!a->query->node || str_eq(a->query->node, node)))
+                        r = job_read_configs(j, node, v, err);
         }
-        for (size_t i = 0; r >= 0 && i < json_count_rows(open); i++) {
-                const char *volid = json_object_get_string(json_get_row(open, i));
-
-                if (!guest_has_volume(volumes, volid) && !guest_get_disk(guest, volid))
-                        r = json_push_unique(volumes, volid);
-        }
+        for (size_t i = first; i < v->guests.n; i++)
+                mark_unasked(&v->guests.items[i]);
         return r;
 }
 
-static int complete(const Core *c, json_object *guest)
+int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
-        const char *name = json_get_string(guest, "name");
-        uint64_t vmid = json_get_uint(guest, "vmid", 0);
-        char id[GUESTCONF_NAME_MAX];
+        AUTO(asking_deinit) Asking a = { .query = q };
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        const Core *c = job_get_core(j);
+        int r = 0;
 
-        if (vmid > 0)
-                (void) snprintf(id, sizeof(id), "%" PRIu64, vmid);
-        else if (name)
-                (void) str_show(name, strlen(name), id, sizeof(id));
-        else
-                (void) snprintf(id, sizeof(id), "pid-%" PRIu64, json_get_uint(guest, "pid", 0));
-        json_object_object_del(guest, "monitors");
-        if (json_add_string(guest, "id", id) < 0 || json_add_string(guest, "node", c->node) < 0 ||
-            json_add_string(guest, "type", json_get(guest, "type") ? NULL : "qemu") < 0 ||
-            json_add_string(guest, "owner", json_get(guest, "owner") ? NULL : "qemu") < 0)
-                return -ENOMEM;
-        return add_volumes(guest);
-}
-
-static int take_inventory(Job *j, bool is_strict, json_object **ret, struct storaged_error *err)
-{
-        AUTO_JSON *places = guest_places(job_get_core(j)), *found = NULL;
-        int r = places ? job_agent(j, AGENT_QEMU, "scan", NULL, places, &found, err) : -ENOMEM;
-        Inventory v = { places, json_get(found, "guests"), json_get(found, "containers") };
-
-        if (r >= 0) {
-                r = add_domains(j, &v, err);
-                for (size_t i = 0; r >= 0 && i < json_count_rows(v.guests); i++)
-                        r = choose_aliases(j, json_get(json_get_row(v.guests, i), "disks"));
-                if (r >= 0 || !is_strict)
-                        r = add_confs(j, &v, "qemu", "qemu-server", err);
-                if (r >= 0)
-                        r = add_confs(j, &v, "lxc", "lxc", err);
-                if (!is_strict)
-                        r = job_check_stop(j, err);
-        }
-        for (size_t i = 0; r >= 0 && i < json_count_rows(v.guests); i++)
-                r = complete(job_get_core(j), json_get_row(v.guests, i));
+        strbuf_addf(&path, "/guests?depth=%s&layers=%d", inventory_depths[q->depth], q->with_layers);
+        if (q->volid)
+                everywhere_add_param(&path, "volume", q->volid);
+        if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!q->node || str_eq(q->node, c->node))
+                r = job_inventory_here(j, q, ret, err);
+        if (r < 0 || !a.is_shared || str_eq(q->node, c->node))
+                return r;
+        r = ask_nodes(j, &a, path.data, ret, err);
         if (r >= 0)
-                *ret = json_object_get(v.guests);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
-}
-
-int job_guests_here(Job *j, json_object **ret, struct storaged_error *err)
-{
-        return take_inventory(j, true, ret, err);
-}
-
-int job_guests_visible(Job *j, json_object **ret, struct storaged_error *err)
-{
-        return take_inventory(j, false, ret, err);
-}
-
-static int run_list(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        (void) data;
-        return job_guests_here(j, ret, err);
-}
-
-void guests_list_here(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "list", .id = "guests", .run = run_list }, fn, userdata);
+                r = ask_nodes(j, &a, "/guests", ret, err);
+        return r < 0 ? r : add_silent_nodes(j, &a, ret, err);
 }

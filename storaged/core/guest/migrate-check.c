@@ -217,7 +217,7 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
                 return error_set(err, -ENOMEM, "out of memory");
         if (!membership_find(job_get_core(j)->members, c.target))
                 return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", c.target);
-        r = job_guests_of_nodes(j, NULL, &guests, NULL, err);
+        r = job_guests_of_nodes(j, &guests, err);
         if (r < 0)
                 return r;
         c.guest = guest_get_by_id(guests, name);

@@ -2,7 +2,7 @@
 /* The open migration tickets. They are read without a lock: each is replaced as a whole. */
 #include <errno.h>
 
-#include "core/volume/guest-list.h"
+#include "core/guest/guest.h"
 #include "core/volume/migrate.h"
 #include "core/volume/ticket.h"
 #include "core/volume/volume.h"
@@ -42,26 +42,30 @@ static int read_tickets(Core *c, void *rows, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't read the migration tickets: %s", fs_strerror(r)) : 0;
 }
 
-static void add_guest(Core *c, const GuestList *guests, json_object *row)
+static void add_guest(Core *c, const Inventory *guests, json_object *row)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *info = NULL;
+        const Guest *guest;
 
         if (volume_info(c, json_get_string(row, "volume"), &info, &why) < 0)
                 return;
         (void) json_copy_members(row, info, (const char *const[]) { "vmid", NULL });
-        (void) json_add_new(row, "guest", json_object_get(guest_list_find(guests, json_get_uint(row, "vmid", 0))));
+        guest = inventory_find_configured(guests, json_get_string(row, "volume"), NULL)
+                        ?: guests_find_vmid(guests, json_get_uint(row, "vmid", 0));
+        if (guest)
+                (void) json_add_new(row, "guest", guest_to_summary(guest));
 }
 
 static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        AUTO(guest_list_deinit) GuestList guests = { 0 };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *rows = json_object_new_array();
         int r = job_aside(j, read_tickets, rows, err);
 
         (void) data;
         if (r >= 0 && json_count_rows(rows) > 0)
-                r = job_read_guests(j, &guests, err);
+                r = job_inventory_of_configs(j, &guests, err);
         if (r < 0)
                 return r;
         for (size_t i = 0; i < json_count_rows(rows); i++)

@@ -4,7 +4,9 @@
 
 #include "core/config/config.h"
 #include "core/guest/agent.h"
+#include "core/volume/volume.h"
 #include "wire/json-rows.h"
+#include "wire/volname.h"
 
 static json_object *add_place(json_object *places, const StorageConfig *s, const char *top, const char *below)
 {
@@ -62,7 +64,15 @@ static int add_directory(const Core *c, json_object *places, const StorageConfig
 
 static int add_storage(const Core *c, json_object *places, const StorageConfig *s)
 {
-        int r;
+        static const struct {
+                const char *key, *dir, *prefix; /* in content-dirs; by default; of the volumes' names */
+        } directories[] = {
+                { "images=", "images", NULL },
+                { "iso=", "template/iso", "iso/" },
+                { "snippets=", "snippets", "snippets/" },
+                { "import=", "import", "import/" },
+        };
+        int r = 0;
 
         if (s->nodes.n > 0 && !strlist_has(&s->nodes, c->node))
                 return 0;
@@ -72,8 +82,9 @@ static int add_storage(const Core *c, json_object *places, const StorageConfig *
                 return add_place(places, s, "/dev", storage_config_get(s, "vgname")) ? 0 : -ENOMEM;
         if (!storage_config_get(s, "path"))
                 return 0;
-        r = add_directory(c, places, s, "images=", "images", NULL);
-        return r < 0 ? r : add_directory(c, places, s, "iso=", "template/iso", "iso/");
+        for (size_t i = 0; r >= 0 && i < sizeof(directories) / sizeof(directories[0]); i++)
+                r = add_directory(c, places, s, directories[i].key, directories[i].dir, directories[i].prefix);
+        return r;
 }
 
 json_object *guest_places(const Core *c)
@@ -87,14 +98,68 @@ json_object *guest_places(const Core *c)
         return r < 0 ? NULL : TAKE(args);
 }
 
+int job_guest_locate_all(Job *j, json_object *names, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = guest_places(job_get_core(j));
+
+        if (json_add(args, "names", json_object_get(names)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_agent(j, AGENT_QEMU, "locate", NULL, args, ret, err);
+}
+
 int job_guest_locate(Job *j, const char *name, json_object *disk, struct storaged_error *err)
 {
-        AUTO_JSON *args = guest_places(job_get_core(j)), *found = NULL;
-        int r = json_add_string(args, "path", name);
+        AUTO_JSON *names = json_object_new_array(), *found = NULL;
+        int r = names ? json_push_unique(names, name ?: "") : -ENOMEM;
 
         if (r >= 0)
-                r = job_agent(j, AGENT_QEMU, "locate", NULL, args, &found, err);
+                r = job_guest_locate_all(j, names, &found, err);
         if (r >= 0)
-                r = json_copy_members(disk, found, (const char *const[]) { "volume", "aliases", NULL });
+                r = json_copy_members(disk, json_get_row(found, 0),
+                                      (const char *const[]) { "volume", "aliases", NULL });
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}
+
+int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
+{
+        for (size_t i = 0; i < n->aliases.n; i++) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+                char storage[STORAGE_ID_MAX];
+                VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
+
+                if (volid_split(n->aliases.items[i], storage, &call.volname, &ignored) < 0 ||
+                    job_volume(j, &call, NULL, &ignored) < 0)
+                        continue;
+                free(n->volid);
+                n->volid = strdup(n->aliases.items[i]);
+                return n->volid ? 0 : error_set(err, -ENOMEM, "out of memory");
+        }
+        return job_check_stop(j, err);
+}
+
+/* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
+static int locate_run(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *place = json_object_new_object(), *info = NULL;
+        AUTO(need_deinit) Need n = { 0 };
+        Core *c = job_get_core(j);
+        int r = name ? job_guest_locate(j, name, place, err) : -ENOMEM;
+
+        if (r >= 0)
+                r = need_from_json(place, &n);
+        if (r >= 0)
+                r = job_guest_choose_volume(j, &n, err);
+        if (r < 0 || !n.volid || volume_info(c, n.volid, &info, &ignored) < 0)
+                return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        *ret = json_object_new_string(n.volid);
+        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
+void guest_locate(Core *c, const char *name, reply_fn fn, void *userdata)
+{
+        job_begin(
+                c,
+                &(JobSpec) { .name = "locate", .id = name, .run = locate_run, .data = strdup(name), .free_data = free },
+                fn, userdata);
 }

@@ -7,7 +7,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/everywhere.h"
-#include "core/volume/guest-list.h"
+#include "core/guest/guest.h"
 #include "core/volume/volume.h"
 #include "wire/catalog.h"
 #include "wire/json-rows.h"
@@ -73,22 +73,24 @@ static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_er
         return answers.n > 0 ? 0 : r;
 }
 
-static int add_guests(const GuestList *guests, const char *storage, json_object *o)
+static int add_guests(const Inventory *guests, const char *storage, json_object *o)
 {
-        json_object *rows = json_ensure(o, "guests", json_object_new_array),
-                    *users = json_get(guests->by_storage, storage);
+        json_object *rows = json_ensure(o, "guests", json_object_new_array);
+        int r = guests_add_users(guests, storage, NULL, rows);
 
-        if (!users)
-                return 0;
-        json_object_object_foreach (users, vmid, volumes)
-                if (json_add(json_get(guests->by_vmid, vmid), "volumes", json_object_get(volumes)) < 0)
-                        return -ENOMEM;
-        return guest_list_add_users(guests, storage, NULL, rows);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+                json_object *row = json_get_row(rows, i), *volumes = json_ensure(row, "volumes", json_object_new_array);
+
+                GUEST_EACH_NEED (n, guests_find_vmid(guests, json_get_uint(row, "vmid", 0)))
+                        if (r >= 0 && n->volid && (str_skip(n->volid, storage) ?: "")[0] == ':')
+                                r = volumes ? json_push_unique(volumes, n->volid) : -ENOMEM;
+        }
+        return r;
 }
 
 static int remains_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
 {
-        AUTO(guest_list_deinit) GuestList guests = { 0 };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *o = json_object_new_object();
         AUTO(freep) char *text = NULL;
         const Core *c = job_get_core(j);
@@ -99,7 +101,7 @@ static int remains_run(Job *j, void *storage, json_object **ret, struct storaged
         if (r >= 0)
                 r = add_volumes(j, storage, o, err);
         if (r >= 0)
-                r = job_read_guests(j, &guests, err);
+                r = job_inventory_of_configs(j, &guests, err);
         if (r < 0)
                 return r;
         if (add_guests(&guests, storage, o) < 0)

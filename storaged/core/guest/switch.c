@@ -82,7 +82,7 @@ static int apply(Edit *e, const GuestSwitch *pair, struct storaged_error *err)
 
 static int rewrite(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO_JSON *conf = NULL;
+        AUTO(guest_deinit) Guest conf = { 0 };
         bool is_changed = false;
         Edit *e = data;
         int r = read_conf(c, e, err);
@@ -96,9 +96,9 @@ static int rewrite(Core *c, void *data, struct storaged_error *err)
         if (!str_eq(e->node, c->node))
                 return error_set(err, -EBUSY, "guest %u belongs to node %s: run the command there", e->vmid, e->node);
         r = guestconf_read(e->text, e->len, &conf);
-        if (r >= 0 && json_get(conf, "lock"))
+        if (r >= 0 && conf.lock)
                 return error_set(err, -EBUSY, "guest %u is locked (%s): try again when that has ended", e->vmid,
-                                 json_get_string(conf, "lock"));
+                                 conf.lock);
         if (r >= 0)
                 r = fs_write_atomic(e->path, e->text, e->len, 0640);
         return r < 0 ? error_set(err, r, "can't write %s: %s", e->path, fs_strerror(r)) : 0;
@@ -205,14 +205,4 @@ int job_guest_which(Job *j, json_object *use, const char *from, const char *to, 
                 return r;
         *ret = r < 0 ? GUEST_NAMES_NEITHER : names_of(&e, from, to);
         return 0;
-}
-
-int job_guest_has_snapshot_of(Job *j, json_object *use, const char *volid, struct storaged_error *err)
-{
-        AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) json_get_uint(use, "vmid", 0) };
-        int r = e.vmid > 0 ? job_aside(j, read_conf, &e, err) : -ENOENT;
-
-        if (r < 0)
-                return r == -ENOENT ? 0 : r;
-        return guestconf_is_in_snapshot(e.text, e.len, volid);
 }

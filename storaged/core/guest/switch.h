@@ -27,9 +27,6 @@ enum guest_names { GUEST_NAMES_NEITHER, GUEST_NAMES_FROM, GUEST_NAMES_TO };
 int job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
                     struct storaged_error *err);
 
-/* 1 if a snapshot in the guest's <vmid>.conf refers to the volume. */
-int job_guest_has_snapshot_of(Job *j, json_object *use, const char *volid, struct storaged_error *err);
-
 /* Takes Proxmox VE's lock of the configuration until *ret_fd is closed. Without Proxmox VE, *ret_fd is untouched. */
 int job_guest_lock(Job *j, json_object *use, int *ret_fd, struct storaged_error *err);
 /* libvirt's view of its guest (guest/libvirt/domain.h). *ret is untouched if the domain no longer exists. */

@@ -9,7 +9,7 @@
 
 #include "base/log.h"
 #include "core/config/config.h"
-#include "core/volume/guest-list.h"
+#include "core/guest/guest.h"
 #include "core/volume/lease.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
@@ -102,38 +102,76 @@ static int read_leases(Core *c, void *data, struct storaged_error *err)
 
 /* --- guests */
 
-static bool is_mentioned(const GuestList *guests, json_object *row)
-{
-        const char *volname = volname_of(row), *slash = strrchr(volname, '/');
+/* For lists of thousands of volumes. */
+typedef struct Index {
+        Inventory guests;
+        json_object *owners; /* {VOLID: the index of a guest that names it} */
+        json_object *words;  /* {WORD: 1} for each word of a configuration that may be the name of a disk */
+} Index;
 
-        return json_get(guests->mentioned, slash ? slash + 1 : volname) != NULL;
+static void index_deinit(Index *x)
+{
+        inventory_deinit(&x->guests);
+        json_object_put(x->owners);
+        json_object_put(x->words);
 }
 
-static int add_guest(const Listing *l, const GuestList *guests, bool is_complete, json_object *row)
+static int index_words(const Index *x, const char *text)
 {
-        json_object *guest = guest_list_find(guests, json_get_uint(row, "vmid", 0));
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        int r = strlist_split(&words, text, GUEST_WORD_ENDS "\n");
 
-        if (!guest && is_disk(row))
-                guest = json_get(guests->by_volume, json_get_string(row, "volid"));
+        for (size_t i = 0; r >= 0 && i < words.n; i++)
+                r = json_add_bool01(x->words, words.items[i], true);
+        return r;
+}
+
+/* A disk may also be named by its path, through another storage, or in a line that was commented out. */
+static int index_guests(const Index *x)
+{
+        int r = 0;
+
+        INVENTORY_EACH (g, &x->guests) {
+                GUEST_EACH_NEED (n, g) {
+                        if (r >= 0 && n->volid && n->role != NEED_BACKING)
+                                r = json_add_uint(x->owners, n->volid, (uint64_t) (g - x->guests.guests.items));
+                        if (r >= 0)
+                                r = index_words(x, n->volid ?: n->path);
+                }
+                for (size_t i = 0; r >= 0 && i < g->comments.n; i++)
+                        r = index_words(x, g->comments.items[i]);
+        }
+        return r;
+}
+
+static int add_guest(const Listing *l, const Index *x, bool is_complete, json_object *row)
+{
+        const Guest *guest = guests_find_vmid(&x->guests, json_get_uint(row, "vmid", 0));
+        const char *volid = json_get_string(row, "volid") ?: "";
+
+        if (!guest && is_disk(row) && json_get(x->owners, volid))
+                guest = &x->guests.guests.items[json_get_uint(x->owners, volid, 0)];
         if (guest)
-                return json_add(row, "guest", json_object_get(guest));
-        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") ||
-            json_object_object_length(guests->by_vmid) == 0 || has_lease(l, row) || is_mentioned(guests, row))
+                return json_add_new(row, "guest", guest_to_summary(guest));
+        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") || x->guests.guests.n == 0 || has_lease(l, row) ||
+            json_get(x->words, volid_get_file_name(volid)))
                 return 0;
         return json_add_bool01(row, "orphan", true);
 }
 
 static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
 {
-        AUTO(guest_list_deinit) GuestList guests = { 0 };
-        int r = job_read_guests(j, &guests, err);
+        AUTO(index_deinit) Index x = { .owners = json_object_new_object(), .words = json_object_new_object() };
+        int r = job_inventory_of_configs(j, &x.guests, err);
 
         if (r == -ECANCELED)
                 return r;
         if (r < 0)
                 log_debug("%s", err->text); /* one unreadable configuration must not hide all volumes */
+        if (index_guests(&x) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
         for (size_t i = 0; i < json_count_rows(l->rows); i++)
-                if (add_guest(l, &guests, r >= 0, json_get_row(l->rows, i)) < 0)
+                if (add_guest(l, &x, r >= 0, json_get_row(l->rows, i)) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         return 0;
 }

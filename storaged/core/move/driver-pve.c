@@ -19,6 +19,7 @@
 #include "core/volume/volume.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
+#include "wire/volname.h"
 
 #define RETRY_USEC (200 * USEC_PER_MSEC)
 
@@ -51,7 +52,7 @@ static int read_slot(Job *j, const MirrorDisk *d, Slot *ret, struct storaged_err
 
         if (r >= 0 && !guest) { /* it has migrated while storaged was down */
                 json_object_put(TAKE(ret->guests));
-                r = job_guests_of_nodes(j, NULL, &ret->guests, NULL, err);
+                r = job_guests_of_nodes(j, &ret->guests, err);
                 guest = guest_get_by_id(ret->guests, id_of(d));
         }
         if (r >= 0 && json_get(guest, "problem"))
@@ -144,7 +145,7 @@ static int start_disk(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_er
 
         if (r >= 0)
                 r = read_slot(j, d, &slot, err);
-        if (r >= 0 && !guestconf_is_same_volume(slot.configured, d->from))
+        if (r >= 0 && !volid_is_same(slot.configured, d->from))
                 return error_set(err, -ESTALE, "guest %s: its configuration does not have '%s' as %s", id_of(d),
                                  d->from, key_of(d));
         if (r >= 0)
@@ -275,7 +276,7 @@ static int check_result(Job *j, const MirrorDisk *d, json_object *status, struct
         (void) fault_point("guest.pve.ended");
         if (r < 0)
                 return r;
-        if (guestconf_is_same_volume(slot.live ?: slot.configured ?: d->from, d->from))
+        if (volid_is_same(slot.live ?: slot.configured ?: d->from, d->from))
                 return error_set(err, -EIO, "guest %s: qm disk move failed: %s", id_of(d),
                                  json_get_string(status, "last") ?: "it ended without a message");
         return json_add_bool01(d->notes, "ended", true) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
@@ -360,7 +361,7 @@ static int settle_on_source(Job *j, Mirror *m, const MirrorDisk *d, const Slot *
                 return error_set(err, -EBUSY,
                                  "guest %s was switched to '%s', but runs on the outdated '%s': shut it down", id_of(d),
                                  json_get_string(d->notes, "live"), d->from);
-        if (slot->configured && !guestconf_is_same_volume(slot->configured, d->from))
+        if (slot->configured && !volid_is_same(slot->configured, d->from))
                 return error_set(err, -EBUSY, "guest %s runs on '%s', but its configuration has '%s' as %s: correct it",
                                  id_of(d), d->from, slot->configured, key_of(d));
         r = list_new(j, d, &volids, err);
@@ -381,7 +382,7 @@ static int settle_disk(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_e
         if (r < 0)
                 return r;
         pair.to = slot.live ?: json_get_string(d->notes, "live") ?: slot.configured ?: d->from;
-        if (guestconf_is_same_volume(pair.to, d->from))
+        if (volid_is_same(pair.to, d->from))
                 return settle_on_source(j, m, d, &slot, err) ?: MIRROR_SOURCE;
         volname = str_skip(pair.to, d->storage);
         if (!volname || volname[0] != ':' || guest_has_volume(json_get(d->notes, "before"), pair.to)) {

@@ -7,7 +7,7 @@
 #include "base/fs.h"
 #include "core/move/driver.h"
 #include "core/volume/lease.h"
-#include "wire/guestconf.h"
+#include "wire/volname.h"
 
 #define JOURNAL_VERSION 1
 #define JOURNAL_SIZE_MAX (4u << 20)
@@ -119,7 +119,7 @@ const Move *move_find(const char *volid)
 
         LIST_FOREACH (m, &moves, entry)
                 MOVE_EACH_DISK (d, m)
-                        if (guestconf_is_same_volume(json_get_string(d, "from"), volid) ||
+                        if (volid_is_same(json_get_string(d, "from"), volid) ||
                             volid_is_same(json_get_string(d, "to"), volid))
                                 return m;
         return NULL;

@@ -4,7 +4,7 @@
 #include "core/move/parts.h"
 
 #include "core/config/config.h"
-#include "core/guest/guest.h"
+#include "core/guest/guard.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/call-lock.h"
 #include "core/volume/mark.h"
@@ -218,7 +218,7 @@ void move_list(Core *c, reply_fn fn, void *userdata)
 
 int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
 {
-        AUTO_JSON *row = NULL, *mark = NULL, *use = NULL;
+        AUTO_JSON *row = NULL, *mark = NULL;
         int r;
 
         if (!move_find_storage(j, volid, err))
@@ -231,10 +231,7 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
                 return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
                                  volid);
         if (r >= 0)
-                r = job_guest_find(j, volid, &use, err);
-        if (r >= 0 && json_get_string(use, "id"))
-                return error_set(err, -EBUSY, "guest %s still refers to volume '%s'", json_get_string(use, "id"),
-                                 volid);
+                r = job_guard(j, volid, NULL, GUARD_DISCARD, NULL, err);
         if (r >= 0 && json_get_bool(row, "protected", false)) /* its copy is protected now */
                 r = move_call(j, VOLUME_SET_ATTRIBUTES, volid,
                               move_with(json_object_new_object(), "protected", json_object_new_boolean(false)), NULL,

@@ -9,7 +9,7 @@
 #include "core/guest/switch.h"
 #include "core/move/driver.h"
 #include "core/storage/storage.h"
-#include "wire/guestconf.h"
+#include "wire/volname.h"
 
 #define RECOVERY_WAIT_USEC (60 * USEC_PER_SEC)
 #define SETTLE_ATTEMPTS 3
@@ -92,7 +92,7 @@ static int plan_all(Job *j, const MoveSpec *spec, json_object *disks, struct sto
                 int r;
 
                 for (size_t k = 0; k < i; k++)
-                        if (guestconf_is_same_volume(spec->volumes[k], spec->volumes[i]))
+                        if (volid_is_same(spec->volumes[k], spec->volumes[i]))
                                 return error_set(err, -EINVAL, "volume '%s' is given twice", spec->volumes[i]);
                 r = plan_disk(j, spec, spec->volumes[i], &d, err);
                 if (r >= 0)

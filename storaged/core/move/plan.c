@@ -126,6 +126,16 @@ static bool check_storage(Plan *p)
         return true;
 }
 
+static bool guest_accepts(const Plan *p, const char *format)
+{
+        json_object *formats = json_get(p->use, "formats");
+
+        for (size_t i = 0; i < json_count_rows(formats); i++)
+                if (str_eq(json_object_get_string(json_get_row(formats, i)), format))
+                        return true;
+        return !formats || str_eq(format, p->old_format);
+}
+
 static bool choose_format(Plan *p)
 {
         const char *wish = p->spec->format;
@@ -138,13 +148,17 @@ static bool choose_format(Plan *p)
         p->format = wish ? wish : p->old_format;
         if (!is_disk)
                 p->stream = source_is_image(p->source) ? "tar+size" : "raw+size";
-        else if (!wish && p->n_snapshots > 0 && has_feature(p->to, "qcow2", STORAGED_FEATURE_SNAPSHOT))
+        else if (!wish && p->n_snapshots > 0 && has_feature(p->to, "qcow2", STORAGED_FEATURE_SNAPSHOT) &&
+                 guest_accepts(p, "qcow2"))
                 p->format = "qcow2";
         else if (!wish && !has_format(p->to, p->format))
                 p->format = format_to_string(p->to->type->default_format);
         if (source_is_image(p->source) && !has_format(p->to, p->format))
                 return refuse(p, "format", "choose another format or storage", "storage '%s' has no format '%s'",
                               p->to->id, p->format);
+        if (is_disk && !guest_accepts(p, p->format))
+                return refuse(p, "format", "leave the format out", "guest %s can't use it in format '%s'",
+                              json_get_string(p->use, "id"), p->format);
         return true;
 }
 

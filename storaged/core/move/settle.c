@@ -8,6 +8,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "core/guest/guest.h"
+#include "core/volume/managed.h"
 #include "core/nodes/nodes.h"
 
 #define RETRY_FIRST_USEC (100 * USEC_PER_MSEC)
@@ -151,16 +152,25 @@ static bool is_mirror(const Move *m)
 
 /* --- leases and marks. A volume without our mark is done, or has been taken over by the administrator. */
 
-/* Leaves the live copy active if the source was. Proxmox VE would never end a lease, so its guests get none. */
+/*
+ * Leaves the live copy active if the source was. On a storage that is not managed, Proxmox VE would never end a lease,
+ * so its guests get none there.
+ */
 static int restore_activation(Job *j, const Move *m, json_object *disk, const char *volid, struct storaged_error *err)
 {
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        int r;
+
         if (json_get_bool(disk, "was_active", false))
                 return 0;
         if (!is_mirror(m))
                 return move_do(j, VOLUME_DEACTIVATE, volid, err);
-        if (str_eq(json_get_string(json_get(disk, "use"), "owner"), "pve"))
-                return move_call(j, VOLUME_DEACTIVATE, volid, TEXTS("only_lease", "1"), NULL, err);
-        return 0;
+        if (!str_eq(json_get_string(json_get(disk, "use"), "owner"), "pve"))
+                return 0;
+        r = storage ? job_managed_get(j, storage, err) : move_check_memory(-ENOMEM, err);
+        if (r != 0)
+                return r < 0 ? r : move_do(j, VOLUME_ACTIVATE, volid, err);
+        return move_call(j, VOLUME_DEACTIVATE, volid, TEXTS("only_lease", "1"), NULL, err);
 }
 
 static int release_target(Job *j, Move *m, json_object *disk, struct storaged_error *err)

@@ -6,8 +6,7 @@
 
 #include "core/config/config.h"
 #include "core/guest/guest.h"
-#include "core/guest/places.h"
-#include "wire/guestconf.h"
+#include "wire/volname.h"
 
 bool source_is_image(json_object *source)
 {
@@ -84,40 +83,14 @@ int source_check_unchanged(Job *j, json_object *source, struct storaged_error *e
         return move_check_memory(json_add(source, "row", TAKE(row)), err);
 }
 
-/* Two storages may contain the same volume. A configuration that has its other id would not be switched. */
-static int check_aliases(Job *j, const char *volid, struct storaged_error *err)
-{
-        AUTO_JSON *place = json_object_new_object();
-        int r = move_note_path(j, volid, place, "path", err);
-
-        if (r >= 0)
-                r = job_guest_locate(j, json_get_string(place, "path"), place, err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(json_get(place, "aliases")); i++) {
-                const char *alias = json_object_get_string(json_get_row(json_get(place, "aliases"), i));
-                AUTO_JSON *use = NULL;
-
-                if (guestconf_is_same_volume(alias, volid))
-                        continue;
-                r = job_guest_find(j, alias, &use, err);
-                if (json_get(use, "vmid") &&
-                    !guestconf_is_same_volume(json_get_string(json_get(use, "disk"), "volume"), volid))
-                        return error_set(err, -EBUSY, "guest %s knows it as '%s'", json_get_string(use, "id"), alias);
-        }
-        return r;
-}
-
 static int read_use(Job *j, const char *volid, json_object *source, struct storaged_error *err)
 {
         AUTO_JSON *use = NULL;
         int r = job_guest_find(j, volid, &use, err);
 
-        if (r >= 0)
-                r = check_aliases(j, volid, err);
         if (r == -EBUSY)
                 return move_check_memory(json_add_string(source, "problem", err->text), err);
-        if (r >= 0 && json_count_rows(json_get(source, "snapshots")) > 0)
-                r = job_guest_has_snapshot_of(j, use, volid, err);
-        if (r > 0)
+        if (json_get(use, "is_in_snapshot") && json_count_rows(json_get(source, "snapshots")) > 0)
                 r = move_check_memory(json_add_bool01(source, "is_in_guest_snapshot", true), err);
         return r < 0 ? r : move_check_memory(json_add(source, "use", TAKE(use)), err);
 }
@@ -130,7 +103,7 @@ static bool is_backed_by(json_object *row, json_object *source)
         uint64_t vmid = json_get_uint(json_get(source, "name"), "vmid", 0);
         char tail[STORAGED_VOLNAME_MAX + 24];
 
-        if (guestconf_is_same_volume(json_get_string(row, "volid"), volid))
+        if (volid_is_same(json_get_string(row, "volid"), volid))
                 return false;
         if (str_eq(str_skip(parent, "./") ?: parent, name + 1))
                 return json_get_uint(row, "vmid", 0) == vmid;

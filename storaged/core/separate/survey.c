@@ -5,15 +5,14 @@
  */
 #include "core/guest/guest.h"
 #include "core/separate/parts.h"
-#include "core/volume/guest-list.h"
 #include "core/volume/ticket.h"
 #include "core/volume/volume.h"
-#include "wire/guestconf.h"
+#include "wire/volname.h"
 
 typedef struct Survey {
         Core *core;
         json_object *plan, *guests;
-        GuestList everyone;
+        Inventory everyone;
         const char *storage;  /* the one that is being looked at */
         json_object *content; /* its volumes */
 } Survey;
@@ -23,7 +22,7 @@ static void survey_deinit(Survey *v)
         json_object_put(v->plan);
         json_object_put(v->guests);
         json_object_put(v->content);
-        guest_list_deinit(&v->everyone);
+        inventory_deinit(&v->everyone);
 }
 
 static json_object *find_volume(json_object *rows, const char *volid)
@@ -31,7 +30,7 @@ static json_object *find_volume(json_object *rows, const char *volid)
         json_object *row;
 
         EACH_ROW (row, rows)
-                if (guestconf_is_same_volume(row_text(row, "volid"), volid))
+                if (volid_is_same(row_text(row, "volid"), volid))
                         return row;
         return NULL;
 }
@@ -76,7 +75,7 @@ static bool is_related(const Survey *v, json_object *volume)
 /* Its base, and the guests of other nodes that use it or a clone of it. */
 static int add_relatives(const Survey *v, json_object *row)
 {
-        json_object *with = row_list(row, "shared_with"), *users = json_get(v->everyone.by_storage, v->storage), *other;
+        json_object *with = row_list(row, "shared_with"), *other;
         const char *volid = row_text(row, "volid");
         int r = with ? 0 : -ENOMEM;
 
@@ -90,17 +89,18 @@ static int add_relatives(const Survey *v, json_object *row)
                         finding_add(v->plan, "FULL_CLONE", "linked clone '%s' takes a copy of its base's data along",
                                     volid);
         }
-        if (r < 0 || !users)
+        if (r < 0)
                 return r;
-        json_object_object_foreach (users, vmid, volids) {
-                other = json_get(v->everyone.by_vmid, vmid);
-                if (row_is(other, "node", v->core->node) || !guest_has_volume(volids, volid))
+        INVENTORY_EACH (g, &v->everyone) {
+                const Need *n = str_eq(g->node, v->core->node) ? NULL : guest_find_need(g, volid);
+
+                if (!n || n->role == NEED_BACKING) /* its clone is listed above */
                         continue;
-                if (json_push(with, json_object_get(json_get(other, "vmid"))) < 0)
+                if (json_push(with, json_object_new_uint64(g->vmid)) < 0)
                         return -ENOMEM;
                 if (row_is(row, "action", "move"))
                         finding_add(v->plan, "VOLUME_SHARED", "volume '%s' is also used by guest %s on node '%s'",
-                                    volid, vmid, row_text(other, "node"));
+                                    volid, g->id, g->node);
         }
         return 0;
 }
@@ -313,7 +313,7 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         if (r >= 0)
                 r = job_guests_here(j, &v.guests, err);
         if (r >= 0)
-                r = job_read_guests(j, &v.everyone, err);
+                r = job_inventory_of_configs(j, &v.everyone, err);
         if (r >= 0 &&
             (json_add_string(v.plan, "node", v.core->node) < 0 || add_guests(&v) < 0 || check_ceph_daemons(&v) < 0))
                 r = no_memory(err);

@@ -64,7 +64,11 @@ static char *path_in_pool(virConnect *connection, const xmlNode *source)
 
 int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *places, json_object *ret)
 {
-        const xmlNode *source = xml_child(disk, "source");
+        return disk_xml_locate_source(connection, xml_child(disk, "source"), places, ret);
+}
+
+int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret)
+{
         const char *protocol = xml_get(source, "protocol");
         AUTO(freep) char *pooled = xml_get(source, "pool") ? path_in_pool(connection, source) : NULL;
         AUTO(strbuf_deinit) StrBuf name = STRBUF_INIT;

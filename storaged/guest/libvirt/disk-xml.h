@@ -22,5 +22,6 @@ char *xml_to_text(xmlDoc *doc);
 
 /* place_describe() for the source of a <disk> or <mirror>. */
 int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *places, json_object *ret);
+int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret);
 /* Points the disk to `target`: {"to": volume id, "path", "format", "slice"?: use only this many bytes}. */
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);

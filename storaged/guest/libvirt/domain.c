@@ -4,6 +4,7 @@
 #include <libvirt/virterror.h>
 #include <libxml/parser.h>
 
+#include "guest/libvirt/needs.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
 
@@ -131,8 +132,10 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
             (stored && add_disks(domain, stored, "configured", places, disks) < 0) ||
             (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0))
                 return -ENOMEM;
-        *ret = TAKE(guest);
-        return 0;
+        r = needs_add(domain, is_running ? live : NULL, stored, places, guest, err);
+        if (r >= 0)
+                *ret = TAKE(guest);
+        return r;
 }
 
 static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *places, json_object *pair,

@@ -8,7 +8,7 @@ DEFINE_CLEANUP(virDomain *, virDomainFree)
 /* Reports libvirt's last error. -ESRCH: there is no such domain. */
 int domain_fail(const char *action, struct storaged_error *err);
 /*
- * The domain as a guest (core/guest/guest.h), with "persistent". Its disks also have "configured": the persistent
+ * The domain as a guest (wire/guest.h), with "persistent". Its disks also have "configured": the persistent
  * definition has it, and "mirror"?: {"volume"?, "aliases"?, "ready"?: "yes", "pivot" or "abort"}.
  */
 int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err);

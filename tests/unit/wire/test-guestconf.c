@@ -149,11 +149,13 @@ static void replacing_skips_no_break_spaces(void **state)
         static const char text[] = "scsi0:\xc2\xa0st:vm-1\xa0,size=1G\nscsi1: st:vm-1\xc3\xa0\n"
                                    "\xa0[old]\n\xa0scsi0:\xa0st:vm-1\xc2\xa0\n";
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        AUTO(guest_deinit) Guest g = { 0 };
         GuestconfChange change = { "st:vm-1", "to:new", .in_snapshots = true };
 
         (void) state;
         assert_int_equal(guestconf_role(text, strlen(text), change.from), GUESTCONF_CURRENT);
-        assert_true(guestconf_is_in_snapshot(text, strlen(text), change.from));
+        assert_int_equal(guestconf_read(text, strlen(text), &g), 0);
+        assert_true(g.needs.items[2].is_in_snapshot && need_is_on(&g.needs.items[2], change.from));
         assert_int_equal(guestconf_role(text, strlen(text), "st:vm-1à"), GUESTCONF_CURRENT);
         assert_int_equal(guestconf_replace(text, strlen(text), &change, &b), 0);
         assert_string_equal(b.data, "scsi0:\xc2\xa0to:new\xa0,size=1G\nscsi1: st:vm-1\xc3\xa0\n"

@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The guests as their <vmid>.conf files describe them. For this room only; others include inventory.h. */
+#include "core/guest/inventory.h"
+
+/* Appends those of one node, or (NULL) of all, by VMID. They are not running, and their paths are not looked up. */
+int job_read_configs(Job *j, const char *node, Inventory *ret, struct storaged_error *err);

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Image locks prove nothing: the QEMU of Proxmox VE takes none, and neither does a container. */
+#include "core/guest/guard.h"
+
+#include "core/nodes/fenced.h"
+#include "wire/volname.h"
+
+#define SLOT_MAX 160
+
+static const char *describe_slot(const Need *n, char buf[static SLOT_MAX])
+{
+        static const char *const prefixes[NEED_ROLE_MAX] = {
+                [NEED_BACKING] = "backing file of ", [NEED_DATA_FILE] = "data file of "
+        };
+
+        (void) snprintf(buf, SLOT_MAX, "%s%.60s%s%.60s", prefixes[n->role] ?: "", n->slot,
+                        n->is_in_snapshot ? " in snapshot " : "", n->is_in_snapshot ? n->section ?: "" : "");
+        return buf;
+}
+
+static enum guard_verdict refuse_in_use(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+{
+        char slot[SLOT_MAX];
+
+        if (g->is_unasked)
+                (void) error_set(
+                        err, -EBUSY,
+                        "volume '%s' belongs to guest %s (%s) on node %s, which can't be asked whether it runs: "
+                        "bring that node online, fence it, or move the guest's configuration to another node",
+                        volid, g->id, describe_slot(n, slot), g->node);
+        else
+                (void) error_set(
+                        err, -EBUSY,
+                        "volume '%s' is in use by guest %s (%s) on node %s: stop the guest, or detach the volume",
+                        volid, g->id, describe_slot(n, slot), g->node);
+        return GUARD_REFUSE;
+}
+
+static enum guard_verdict refuse(const Guest *g, const Need *n, const char *volid, const char *why,
+                                 struct storaged_error *err)
+{
+        char slot[SLOT_MAX];
+
+        (void) error_set(err, -EBUSY, "volume '%s' is needed by guest %s (%s) on node %s: %s", volid, g->id,
+                         describe_slot(n, slot), g->node, why);
+        return GUARD_REFUSE;
+}
+
+static bool is_layer(const Need *n)
+{
+        return n->role == NEED_BACKING || n->role == NEED_DATA_FILE;
+}
+
+/* Why the volume must not vanish or change its content, even though the guest is stopped; or NULL. */
+static const char *why_it_must_stay(const Need *n)
+{
+        if (n->role == NEED_UNKNOWN)
+                return "that line may refer to it in a way that storaged does not understand; remove the reference "
+                       "first";
+        return is_layer(n) ? "detach it with `qemu-img rebase` or `qemu-img convert`, or remove that disk first" : NULL;
+}
+
+/* Why the guest's configuration can't be given the volume's new name; or NULL. */
+static const char *why_it_cant_switch(const Guest *g, const Need *n, const char *volid)
+{
+        bool is_volume = n->is_drive || n->role == NEED_UNUSED || n->role == NEED_MEMORY;
+
+        if (why_it_must_stay(n))
+                return why_it_must_stay(n);
+        if (!is_volume || (g->owner == GUEST_LIBVIRT && !n->is_drive))
+                return "storaged can't change that reference; remove it first";
+        if (n->pinned || g->pinned)
+                return n->pinned ?: g->pinned;
+        if (g->vmid > 0 && n->is_configured && !volid_is_same(n->volid, volid))
+                return "its configuration knows it by its id on another storage; use that id";
+        return NULL;
+}
+
+static enum guard_verdict judge_move(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+{
+        const char *why = why_it_cant_switch(g, n, volid);
+        bool is_expected = g->is_running && g->owner == GUEST_PVE && n->is_drive && need_is_current(n);
+
+        /* A template is copied first. The old one stays until its clones have followed. */
+        if (n->is_readonly && !n->is_drive && str_skip(volid_get_file_name(volid), "base"))
+                return GUARD_PASS;
+        if (g->is_unasked)
+                return refuse_in_use(g, n, volid, err);
+        if (n->is_drive && g->problem)
+                return refuse(g, n, volid, g->problem, err);
+        if ((need_is_in_use(g, n) || is_expected) && !(n->is_drive && n->is_attached))
+                return refuse_in_use(g, n, volid, err);
+        return why ? refuse(g, n, volid, why, err) : GUARD_SWITCH;
+}
+
+static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *volid, enum guard_intent intent,
+                                     struct storaged_error *err)
+{
+        const char *why = NULL;
+
+        if (intent == GUARD_MOVE)
+                return judge_move(g, n, volid, err);
+        /* Guests that only read a volume need no lease, and share it. */
+        if (intent == GUARD_RELEASE && (n->is_readonly || n->role == NEED_HOOK || n->role == NEED_SNIPPET))
+                return GUARD_PASS;
+        if (need_is_in_use(g, n))
+                return refuse_in_use(g, n, volid, err);
+        switch (intent) {
+        case GUARD_REWRITE:
+                why = is_layer(n) ? why_it_must_stay(n) : NULL;
+                return why ? refuse(g, n, volid, why, err) : GUARD_PASS;
+        case GUARD_FREE:
+                why = why_it_must_stay(n);
+                return why ? refuse(g, n, volid, why, err) : GUARD_WARN;
+        case GUARD_RENAME:
+                why = why_it_cant_switch(g, n, volid);
+                return why ? refuse(g, n, volid, why, err) : GUARD_SWITCH;
+        case GUARD_DISCARD:
+                return refuse(g, n, volid, "it still refers to this old copy; remove that reference first", err);
+        default:
+                return GUARD_PASS;
+        }
+}
+
+enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_intent intent, const Need **ret_need,
+                               struct storaged_error *err)
+{
+        const Need *first = guest_find_need(g, volid), *gravest = first;
+        enum guard_verdict verdict = first ? judge_need(g, first, volid, intent, err) : GUARD_PASS;
+
+        GUEST_EACH_NEED (n, g) {
+                enum guard_verdict other = verdict < GUARD_REFUSE && n != first && need_is_on(n, volid)
+                                                   ? judge_need(g, n, volid, intent, err)
+                                                   : GUARD_PASS;
+
+                if (other > verdict) {
+                        verdict = other;
+                        gravest = n;
+                }
+        }
+        if (ret_need)
+                *ret_need = gravest;
+        return verdict;
+}
+
+int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err)
+{
+        INVENTORY_EACH (g, v)
+                if (guard_judge(g, volid, intent, NULL, err) == GUARD_REFUSE)
+                        return -EBUSY;
+        return 0;
+}
+
+static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
+{
+        return fenced_load(&c->paths, nodes, err);
+}
+
+/* A node that is cut off the storage can't use the volume, whatever runs there. */
+static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged_error *err)
+{
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO_JSON *fenced = NULL;
+
+        INVENTORY_EACH (g, v) {
+                int r = storage && g->is_unasked && !fenced ? job_aside(j, read_fenced, &fenced, err) : 0;
+
+                if (r < 0)
+                        return r;
+                if (fenced && json_get_bool(fenced_get_row(fenced, g->node, storage), "fenced", false))
+                        g->is_unasked = false;
+        }
+        return 0;
+}
+
+int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, Inventory *ret,
+              struct storaged_error *err)
+{
+        static const InventoryQuery queries[] = {
+                [GUARD_RELEASE] = { INVENTORY_PROCESSES },
+                [GUARD_CHANGE] = { INVENTORY_VISIBLE },
+                [GUARD_REWRITE] = { INVENTORY_VISIBLE, .with_layers = true },
+                [GUARD_FREE] = { INVENTORY_VISIBLE, .with_layers = true },
+                [GUARD_RENAME] = { INVENTORY_ALL, .with_layers = true },
+                [GUARD_MOVE] = { INVENTORY_ALL, .with_layers = true },
+                [GUARD_DISCARD] = { INVENTORY_ALL, .with_layers = true },
+        };
+        AUTO(inventory_deinit) Inventory own = { 0 };
+        InventoryQuery q = queries[intent];
+        Inventory *v = ret ?: &own;
+        int r;
+
+        q.volid = volid;
+        q.node = intent == GUARD_RELEASE ? job_get_core(j)->node : node;
+        r = job_inventory(j, &q, v, err);
+        if (r >= 0 && intent != GUARD_MOVE)
+                r = trust_fences(j, volid, v, err);
+        return r < 0 ? r : guard_check(v, volid, intent, err);
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The inventory of guests: which exist, who owns them, and what they need from the storages (wire/guest.h). Its sources
+ * are the <vmid>.conf files in the cluster directory, the processes of a node, libvirt, and the headers of images. A
+ * volume's name is never taken as evidence. Read it once for a command, and pass it on.
+ */
+#include "core/job/job.h"
+#include "wire/guest.h"
+
+#define GUEST_QM "/usr/sbin/qm" /* below the root: Proxmox VE is installed */
+
+/* Zeroed is empty. */
+typedef struct Inventory {
+        VEC(Guest) guests;
+} Inventory;
+
+#define INVENTORY_EACH(g, v) for (Guest *g = (v)->guests.items; g && g < (v)->guests.items + (v)->guests.n; g++)
+
+enum inventory_depth {
+        INVENTORY_PROCESSES, /* what runs. It never calls libvirt, so libvirt's hook may wait for it */
+        INVENTORY_VISIBLE,   /* also the stopped guests, unless libvirt or the cluster file system is down */
+        INVENTORY_ALL,       /* fails rather than overlook a guest */
+};
+
+extern const char *const inventory_depths[]; /* their names in the API; NULL ends */
+
+/* The texts are borrowed, and may be NULL. */
+typedef struct InventoryQuery {
+        enum inventory_depth depth;
+        bool with_layers;    /* reads the headers of stopped guests' images */
+        const char *volid;   /* only this volume matters: other guests may be left out, other needs be incomplete */
+        const char *storage; /* asks only the nodes that share it; default: that of `volid`, else all nodes */
+        const char *node;    /* asks only this node */
+} InventoryQuery;
+
+void inventory_deinit(Inventory *v);
+/* Takes over what `g` owns, and zeroes it, unless it fails. */
+int inventory_add(Inventory *v, Guest *g);
+int inventory_add_json(Inventory *v, json_object *guests);
+
+/* These append to *ret, which has what was read until then after an error. */
+
+/* The <vmid>.conf files of all nodes, without asking anybody: each guest is_unasked. Unchanged files are cached. */
+int job_inventory_of_configs(Job *j, Inventory *ret, struct storaged_error *err);
+/* The guests of this node. */
+int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
+/*
+ * The guests of all nodes that the query selects. It fails if one of them is online and does not answer. Of a node that
+ * is offline, too old or no member, it has the <vmid>.conf files, as guests that are is_unasked.
+ */
+int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
+
+/* A guest on `node` (NULL: on any) whose configuration names the volume; a current disk first. Borrowed, or NULL. */
+const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node);
+/* A guest on `node` (NULL: on any) that uses the volume now, or may do so: need_is_in_use(). Borrowed, or NULL. */
+const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node);
+/* New reference; NULL: out of memory. */
+json_object *inventory_to_json(const Inventory *v);
+
+/* Whether the file exists below the root. */
+bool inventory_has_file(const Core *c, const char *name);
+void inventory_end(Core *c);

@@ -1,0 +1,472 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The inventory of this node. It begins with the QEMU processes. The definitions of libvirt and the <vmid>.conf
+ * files are then joined with their processes, or added as stopped guests.
+ */
+#include "core/guest/inventory.h"
+
+#include <glob.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/parse.h"
+#include "core/config/config.h"
+#include "core/guest/agent.h"
+#include "core/guest/configs.h"
+#include "core/guest/places.h"
+#include "core/storage/storage.h"
+#include "wire/guestconf.h"
+#include "wire/json-rows.h"
+#include "wire/volname.h"
+
+#define HEADERS_BATCH 32
+#define HEADERS_TIMEOUT_USEC (5 * USEC_PER_SEC)
+
+typedef struct Local {
+        const InventoryQuery *query;
+        json_object *args; /* for the agents: the places of the storages */
+        json_object *scan; /* the answer of storaged-guest */
+        Inventory found;
+} Local;
+
+static void local_deinit(Local *l)
+{
+        json_object_put(l->args);
+        json_object_put(l->scan);
+        inventory_deinit(&l->found);
+}
+
+static void move_text(char **to, char **from)
+{
+        if (!*from)
+                return;
+        free(*to);
+        *to = TAKE(*from);
+}
+
+/* --- libvirt */
+
+static bool has_definitions(const Core *c)
+{
+        AUTO(freep) char *pattern = NULL;
+        AUTO(globfree) glob_t found = { 0 };
+
+        return str_printf(&pattern, "%s/etc/libvirt/qemu/*.xml", c->paths.root) < 0 ||
+               glob(pattern, GLOB_NOSORT, NULL, &found) != GLOB_NOMATCH;
+}
+
+/* The command line is outdated after a disk was unplugged or moved, so only the open files add to what libvirt says. */
+static int join_domain(Guest *process, Guest *domain)
+{
+        Guest old = *process;
+        int r = 0;
+
+        *process = *domain;
+        *domain = old;
+        process->pid = old.pid;
+        move_text(&process->started, &domain->started);
+        GUEST_EACH_NEED (n, domain) {
+                Need *known = n->volid ? (Need *) guest_find_need(process, n->volid) : NULL;
+
+                if (r < 0 || !n->volid || n->role == NEED_ARGUMENT)
+                        continue;
+                if (known && known->is_attached)
+                        known->is_written |= n->is_written;
+                else
+                        r = guest_add_need(process, n);
+        }
+        return r;
+}
+
+static int add_domain(Inventory *v, Guest *domain)
+{
+        INVENTORY_EACH (process, v)
+                if (domain->is_running && domain->uuid && str_eq(process->uuid, domain->uuid))
+                        return join_domain(process, domain);
+        return inventory_add(v, domain);
+}
+
+/* Without libvirt's answer, a running guest is still seen as a process, but a stopped one would be overlooked. */
+static int add_domains(Job *j, Local *l, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(inventory_deinit) Inventory domains = { 0 };
+        AUTO_JSON *answer = NULL;
+        bool is_needed;
+        int r = 0;
+
+        if (l->query->depth == INVENTORY_PROCESSES)
+                return 0;
+        is_needed = has_definitions(c);
+        if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
+            inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
+                r = job_agent(j, AGENT_LIBVIRT, "list", NULL, l->args, &answer, err);
+        if (r < 0 && (l->query->depth == INVENTORY_VISIBLE || (!is_needed && (r == -ENOPKG || r == -ECONNREFUSED))))
+                return job_check_stop(j, err);
+        if (r >= 0)
+                r = inventory_add_json(&domains, answer);
+        INVENTORY_EACH (domain, &domains)
+                if (r >= 0)
+                        r = add_domain(&l->found, domain);
+        return r;
+}
+
+/* --- <vmid>.conf, of Proxmox VE and of plain QEMU */
+
+/* Of the paths that are on no storage, only the drives stay, and those that still look like a volume. */
+static int take_location(json_object *place, Need *n)
+{
+        AUTO(need_deinit) Need found = { 0 };
+        int r = need_from_json(place, &found);
+
+        move_text(&n->volid, &found.volid);
+        n->aliases = found.aliases;
+        found.aliases = STRLIST_INIT;
+        if (r >= 0 && n->volid)
+                return str_printf(&n->pinned, "its configuration has the path: change that to the volume id");
+        if (!n->is_drive && guestconf_may_name_volume(n->path))
+                n->role = NEED_UNKNOWN;
+        return r;
+}
+
+static bool has_path(const Need *n)
+{
+        return n->path && n->path[0] == '/';
+}
+
+static bool is_irrelevant(const Need *n)
+{
+        return !n->volid && !n->is_drive && (n->role == NEED_UNKNOWN || n->role == NEED_ARGUMENT) &&
+               !guestconf_may_name_volume(n->path ?: "");
+}
+
+static int locate_paths(Job *j, Inventory *confs, struct storaged_error *err)
+{
+        AUTO_JSON *names = json_object_new_array(), *places = NULL;
+        size_t next = 0;
+        int r = names ? 0 : -ENOMEM;
+
+        INVENTORY_EACH (g, confs)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && has_path(n))
+                                r = json_push(names, json_object_new_string(n->path));
+        if (r >= 0 && json_count_rows(names) > 0)
+                r = job_guest_locate_all(j, names, &places, err);
+        INVENTORY_EACH (g, confs) {
+                size_t kept = 0;
+
+                GUEST_EACH_NEED (n, g) {
+                        if (r >= 0 && has_path(n))
+                                r = take_location(json_get_row(places, next++), n);
+                        if (is_irrelevant(n))
+                                need_deinit(n);
+                        else
+                                g->needs.items[kept++] = *n;
+                }
+                g->needs.n = kept;
+        }
+        return r;
+}
+
+/* The VMID in the name of its monitor, as Proxmox VE names it; or 0. */
+static uint32_t vmid_of_process(const Local *l, const Guest *process)
+{
+        json_object *processes = json_get(l->scan, "guests"), *monitors = NULL;
+        uint32_t vmid = 0;
+
+        for (size_t i = 0; !monitors && i < json_count_rows(processes); i++)
+                if (json_get_uint(json_get_row(processes, i), "pid", 0) == process->pid)
+                        monitors = json_get(json_get_row(processes, i), "monitors");
+        for (size_t i = 0; i < json_count_rows(monitors); i++) {
+                const char *path = json_object_get_string(json_get_row(monitors, i));
+                const char *name = str_skip(strstr(path, "/run/qemu-server/") ?: "", "/run/qemu-server/");
+
+                if (name && str_ends_with(name, ".qmp"))
+                        (void) parse_vmid(name, strlen(name) - strlen(".qmp"), &vmid);
+        }
+        return vmid;
+}
+
+static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf)
+{
+        if (process->owner == GUEST_LIBVIRT || process->vmid > 0)
+                return false;
+        if (conf->owner == GUEST_PVE || vmid > 0)
+                return vmid == conf->vmid;
+        GUEST_EACH_NEED (n, conf) {
+                const Need *live = n->volid && n->is_drive && !n->section && !n->is_cdrom
+                                           ? guest_find_need(process, n->volid)
+                                           : NULL;
+
+                if (live && (live->is_drive || live->is_written))
+                        return true;
+        }
+        return false;
+}
+
+/* The same need as the running guest has it: as a drive, as a layer, or only as a file if QEMU was not asked. */
+static Need *find_live(const Guest *process, const Need *n)
+{
+        GUEST_EACH_NEED (live, process) {
+                bool is_like = live->role == NEED_FILE || live->role == n->role || (live->is_drive && n->is_drive);
+
+                if (is_like && !live->is_configured && need_is_current(n) &&
+                    (n->volid ? need_is_on(live, n->volid) : str_eq(live->path, n->path)))
+                        return live;
+        }
+        return NULL;
+}
+
+/* The configuration's slot replaces QEMU's name of the drive, also in the layers below it. */
+static int join_need(Guest *process, Need *live, Need *n)
+{
+        if (live->role == NEED_FILE) {
+                live->is_attached &= !n->is_drive; /* QEMU has not listed it as a drive */
+                live->is_cdrom = n->is_cdrom;
+        }
+        GUEST_EACH_NEED (layer, process) {
+                if (!live->is_drive || layer == live || !str_eq(layer->slot, live->slot))
+                        continue;
+                free(layer->slot);
+                layer->slot = strdup(n->slot);
+                if (!layer->slot)
+                        return -ENOMEM;
+        }
+        live->role = n->role;
+        live->is_drive = n->is_drive;
+        live->is_configured = true;
+        live->is_everywhere = n->is_everywhere;
+        move_text(&live->slot, &n->slot);
+        move_text(&live->volid, &n->volid);
+        move_text(&live->pinned, &n->pinned);
+        return 0;
+}
+
+static int join_conf(Guest *process, Guest *conf)
+{
+        int r = 0;
+
+        process->vmid = conf->vmid;
+        process->owner = conf->owner;
+        process->order = conf->order;
+        process->has_order = conf->has_order;
+        move_text(&process->id, &conf->id);
+        move_text(&process->name, &conf->name);
+        move_text(&process->lock, &conf->lock);
+        GUEST_EACH_NEED (n, conf) {
+                Need *live = find_live(process, n);
+
+                if (r >= 0)
+                        r = live ? join_need(process, live, n) : guest_add_need(process, n);
+        }
+        return r;
+}
+
+static int add_conf(Local *l, const uint32_t *vmids, size_t n_processes, Guest *conf)
+{
+        json_object *containers = json_get(l->scan, "containers");
+
+        for (size_t i = 0; !conf->is_container && i < n_processes; i++)
+                if (is_process_of(&l->found.guests.items[i], vmids[i], conf))
+                        return join_conf(&l->found.guests.items[i], conf);
+        for (size_t i = 0; conf->is_container && i < json_count_rows(containers); i++)
+                conf->is_running |= json_object_get_uint64(json_get_row(containers, i)) == conf->vmid;
+        if (conf->is_running && str_printf(&conf->problem, "it is a running container: stop it first") < 0)
+                return -ENOMEM;
+        return inventory_add(&l->found, conf);
+}
+
+static int add_confs(Job *j, Local *l, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory confs = { 0 };
+        size_t n_processes = json_count_rows(json_get(l->scan, "guests"));
+        AUTO(freep) uint32_t *vmids = calloc(n_processes + 1, sizeof(*vmids));
+        bool has_containers = json_count_rows(json_get(l->scan, "containers")) > 0;
+        int r;
+
+        if (l->query->depth == INVENTORY_PROCESSES && n_processes == 0 && !has_containers)
+                return 0;
+        r = vmids ? job_read_configs(j, job_get_core(j)->node, &confs, err) : -ENOMEM;
+        /* Only its configuration says what a container has. */
+        if (r < 0 && vmids && l->query->depth != INVENTORY_ALL && !(has_containers && l->query->volid))
+                r = job_check_stop(j, err);
+        if (r >= 0)
+                r = locate_paths(j, &confs, err);
+        for (size_t i = 0; r >= 0 && i < n_processes; i++)
+                vmids[i] = vmid_of_process(l, &l->found.guests.items[i]);
+        INVENTORY_EACH (conf, &confs)
+                if (r >= 0)
+                        r = add_conf(l, vmids, n_processes, conf);
+        return r;
+}
+
+/* --- the layers of disks that no process has open */
+
+static bool may_have_layers(const Need *n)
+{
+        const char *name = n->volid ?: n->path;
+        bool is_image = n->role == NEED_DISK || n->role == NEED_EFI || n->role == NEED_UNUSED;
+
+        if (!is_image || !name || n->is_attached)
+                return false;
+        if (n->format)
+                return str_eq(n->format, "qcow2") || str_eq(n->format, "vmdk");
+        return str_ends_with(name, ".qcow2") || str_ends_with(name, ".vmdk");
+}
+
+/* A disk, by index, because adding a layer moves the others. */
+typedef struct Image {
+        Guest *guest;
+        size_t index;
+        char storage[STORAGE_ID_MAX];
+} Image;
+
+typedef VEC(Image) Images;
+
+static void images_deinit(Images *images)
+{
+        VEC_DEINIT(images);
+}
+
+static int by_storage(const void *a, const void *b)
+{
+        return strcmp(((const Image *) a)->storage, ((const Image *) b)->storage);
+}
+
+static int add_layer(const Image *image, json_object *row)
+{
+        AUTO(need_deinit) Need layer = { 0 };
+        const Need *disk = &image->guest->needs.items[image->index];
+        int r = need_from_json(row, &layer);
+
+        GUEST_EACH_NEED (known, image->guest)
+                if (known->role == layer.role &&
+                    (layer.volid ? need_is_on(known, layer.volid) : str_eq(known->path, layer.path)))
+                        return r;
+        free(layer.slot);
+        layer.slot = strdup(disk->slot);
+        /* Like its disk, it is not current. */
+        if (r >= 0 && !need_is_current(disk))
+                r = str_printf(&layer.section, "%s", disk->section ?: "unused");
+        return r < 0 ? r : guest_add_need(image->guest, &layer);
+}
+
+static int read_headers(Job *j, const Local *l, const Image *images, size_t n, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object(), *chains = NULL;
+        json_object *disks = json_ensure(args, "disks", json_object_new_array);
+        int r = json_copy_members(args, l->args, (const char *const[]) { "places", NULL });
+
+        for (size_t i = 0; r >= 0 && i < n; i++) {
+                json_object *disk = need_to_json(images[i].guest, &images[i].guest->needs.items[images[i].index]);
+
+                r = disk ? json_push(disks, disk) : -ENOMEM;
+        }
+        if (r >= 0)
+                r = job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
+        for (size_t i = 0; r >= 0 && i < n; i++)
+                for (size_t k = 0; r >= 0 && k < json_count_rows(json_get_row(chains, i)); k++)
+                        r = add_layer(&images[i], json_get_row(json_get_row(chains, i), k));
+        return r;
+}
+
+static bool is_unresponsive(Core *c, const char *storage)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+
+        return s && core_find_usable(c, storage, NULL) && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE;
+}
+
+/* A storage that does not answer is left out, or it would stop the work on all others. */
+static int add_layers(Job *j, Local *l, struct storaged_error *err)
+{
+        AUTO(images_deinit) Images images = { 0 };
+        const char *silent = NULL;
+        int r = 0;
+
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g) {
+                        Image image = { g, (size_t) (n - g->needs.items) };
+                        const char *volname;
+
+                        if (n->volid)
+                                (void) volid_split(n->volid, image.storage, &volname, NULL);
+                        if (r >= 0 && l->query->with_layers && may_have_layers(n))
+                                r = VEC_PUSH(&images, image);
+                }
+        if (images.n > 0)
+                qsort(images.items, images.n, sizeof(Image), by_storage);
+        for (size_t first = 0, n; r >= 0 && first < images.n; first += n) {
+                const Image *batch = images.items + first;
+
+                for (n = 1; n < HEADERS_BATCH && first + n < images.n && by_storage(batch, batch + n) == 0;)
+                        n++;
+                if (str_eq(silent, batch->storage) || is_unresponsive(job_get_core(j), batch->storage))
+                        continue;
+                r = read_headers(j, l, batch, n, err);
+                if (r == -ETIMEDOUT) {
+                        log_warning("can't read the headers of the images on storage '%s': %s", batch->storage,
+                                    err->text);
+                        silent = batch->storage;
+                        r = 0;
+                }
+        }
+        return r;
+}
+
+/* --- all together */
+
+static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
+{
+        int r = 0;
+
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && l->query->depth != INVENTORY_PROCESSES &&
+                            (!l->query->volid || need_is_on(n, l->query->volid)))
+                                r = job_guest_choose_volume(j, n, err);
+        return r;
+}
+
+/* A configuration may name the volume through another storage that contains it, too. */
+static int add_aliases(const Local *l, Guest *g)
+{
+        json_object *aliases = json_get(l->scan, "aliases");
+        int r = 0;
+
+        GUEST_EACH_NEED (n, g)
+                for (size_t i = 0; r >= 0 && i < json_count_rows(aliases); i++)
+                        if (!need_is_on(n, l->query->volid) &&
+                            need_is_on(n, json_object_get_string(json_get_row(aliases, i))))
+                                r = strlist_adds(&n->aliases, l->query->volid);
+        return r;
+}
+
+static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
+        add_domains,
+        choose_volumes, /* before the configurations, whose word counts */
+        add_confs,
+        add_layers,
+};
+
+int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(local_deinit) Local l = { .query = q, .args = guest_places(job_get_core(j)) };
+        int r = json_add_string(l.args, "volume", q->volid);
+
+        if (r >= 0)
+                r = job_agent(j, AGENT_QEMU, "scan", NULL, l.args, &l.scan, err);
+        if (r >= 0)
+                r = inventory_add_json(&l.found, json_get(l.scan, "guests"));
+        for (size_t i = 0; r >= 0 && i < sizeof(stages) / sizeof(stages[0]); i++)
+                r = stages[i](j, &l, err);
+        INVENTORY_EACH (g, &l.found) {
+                if (r >= 0 && q->volid)
+                        r = add_aliases(&l, g);
+                if (r >= 0 && !g->node)
+                        r = str_printf(&g->node, "%s", job_get_core(j)->node);
+                if (r >= 0 && (!q->volid || guest_find_need(g, q->volid)))
+                        r = inventory_add(ret, g);
+        }
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}

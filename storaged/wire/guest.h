@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* A guest and everything that it needs from a storage, with their JSON form (api/answers/guests.answers). Pure. */
+#include <stdint.h>
+
+#include "base/vec.h"
+#include "wire/json.h"
+
+#define GUEST_WORD_ENDS " \t:/,;=@'\"" /* what may stand beside the name of a volume in a configuration */
+
+enum guest_owner { GUEST_QEMU, GUEST_LIBVIRT, GUEST_PVE, GUEST_OWNER_MAX };
+
+enum need_role {
+        NEED_UNKNOWN, /* a reference that is not understood; `path` has its text */
+        NEED_DISK,
+        NEED_BACKING,   /* a layer below a disk */
+        NEED_DATA_FILE, /* of a qcow2 image */
+        NEED_UNUSED,
+        NEED_MEMORY, /* saved by a snapshot or by hibernation */
+        NEED_EFI,
+        NEED_TPM,
+        NEED_NVRAM,
+        NEED_DIRECTORY, /* shared with the guest */
+        NEED_MEDIUM,    /* an ISO image */
+        NEED_CLOUDINIT, /* the drive */
+        NEED_SNIPPET,   /* of cloud-init */
+        NEED_HOOK,
+        NEED_ARGUMENT, /* a path on QEMU's command line */
+        NEED_SCRATCH,  /* a backup's fleecing image */
+        NEED_FILE,     /* any other: a kernel, a device of a container, something that its process has open */
+        NEED_ROLE_MAX,
+};
+
+/* Texts that are not known are NULL. */
+typedef struct Need {
+        enum need_role role;
+        char *slot;      /* scsi0, vda, hookscript, or QEMU's device; never NULL */
+        char *section;   /* the snapshot, PENDING or special:… that has it; NULL: the current state */
+        char *volid;     /* NULL: it is on none of the storages */
+        StrList aliases; /* its ids, if several storages contain it */
+        char *path, *format;
+        char *pinned;                                /* why it can't move */
+        char *io_status, *device, *qdev, *node_name; /* from QEMU's query-block */
+        uint64_t size;
+        json_object *mirror; /* libvirt is copying it: guest/libvirt/domain.h */
+        bool is_drive;       /* the guest sees it as a device or mount point of its own */
+        bool is_configured;  /* the configuration names it */
+        bool is_attached;    /* the running guest has it */
+        bool is_written;     /* its process has it open for writing */
+        bool is_in_snapshot;
+        bool is_readonly, is_cdrom, is_shareable;
+        bool is_everywhere; /* the configuration says that the path exists on all nodes */
+} Need;
+
+typedef struct Guest {
+        char *id; /* its VMID, else its name, else pid-N */
+        char *name, *uuid, *node;
+        uint64_t vmid; /* 0: it has no <vmid>.conf */
+        enum guest_owner owner;
+        bool is_container;
+        bool is_running;    /* also while it is paused */
+        bool is_unasked;    /* only its configuration was read, so it may be running */
+        bool is_persistent; /* libvirt has its definition */
+        char *state;        /* QEMU's run state */
+        uint64_t pid;
+        char *started, *qmp; /* identifies the process; its monitor's socket */
+        char *problem;       /* why it can't be controlled */
+        char *pinned;        /* why its disks can't move */
+        char *lock;          /* from <vmid>.conf */
+        uint64_t order;
+        bool has_order;
+        VEC(Need) needs;
+        StrList comments; /* of its configuration */
+} Guest;
+
+#define GUEST_EACH_NEED(need, g) \
+        for (Need *need = (g)->needs.items; need && need < (g)->needs.items + (g)->needs.n; need++)
+
+typedef struct GuestOwner {
+        const char *name;
+        uint32_t formats[NEED_ROLE_MAX];           /* enum storaged_format; 0: it must stay as it is */
+        uint32_t container_formats[NEED_ROLE_MAX]; /* the same for its containers */
+} GuestOwner;
+
+extern const GuestOwner guest_owners[GUEST_OWNER_MAX];
+
+void need_deinit(Need *n);
+void guest_deinit(Guest *g);
+/* Gives a guest without a <vmid>.conf its id. */
+int guest_set_id(Guest *g);
+/* Takes over what `n` owns, also on failure, and zeroes it. 0 or -ENOMEM. */
+int guest_add_need(Guest *g, Need *n);
+
+/* The last part of its name: vm-100-disk-0.raw. Borrowed. */
+const char *volid_get_file_name(const char *volid);
+const char *need_role_to_string(enum need_role role);
+/* The formats in which the guest's owner accepts it. */
+uint32_t need_get_formats(const Guest *g, const Need *n);
+/* Whether it is that volume. A reference that is not understood counts if it has the volume's name. */
+bool need_is_on(const Need *n, const char *volid);
+/* Whether the guest would use it if it ran: unlike an unused disk, or one that only a snapshot has. */
+bool need_is_current(const Need *n);
+/* Whether the guest uses it now, or may do so because its node was not asked. */
+bool need_is_in_use(const Guest *g, const Need *n);
+/* Whether it is a disk that only this guest may use, so that it needs a lease. */
+bool need_is_exclusive(const Need *n);
+/* The guest's most pressing need of the volume: one in use, else a current one, else any. Borrowed, or NULL. */
+const Need *guest_find_need(const Guest *g, const char *volid);
+
+/* Also reads what a node of 0.2.0 sends, which has no "needs". 0 or -ENOMEM; deinit *ret in both cases. */
+int guest_from_json(json_object *o, Guest *ret);
+int need_from_json(json_object *o, Need *ret);
+/* New references; NULL: out of memory. */
+json_object *guest_to_json(const Guest *g);
+json_object *need_to_json(const Guest *g, const Need *n);
