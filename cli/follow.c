@@ -27,7 +27,7 @@ typedef struct Follow {
         Cli *cli;
         const char *upid;
         StrBuf path; /* of the task in the API */
-        FILE *log;
+        FILE *log;   /* NULL: only its warnings are shown */
         Progress progress;
         uint64_t seen;    /* number of the last status */
         uint64_t n_lines; /* of the log, printed */
@@ -130,13 +130,13 @@ static void print_lines(Follow *f, json_object *lines)
                 const char *text = json_get_string(json_object_array_get_idx(lines, i), "t");
 
                 f->n_lines++;
-                if (!text || is_end_line(text))
+                if (!text || is_end_line(text) || (!f->log && !str_skip(text, "WARN: ")))
                         continue;
                 progress_clear(&f->progress);
-                output_text(f->log, text);
-                (void) fputc('\n', f->log);
+                output_text(f->log ?: stderr, text);
+                (void) fputc('\n', f->log ?: stderr);
         }
-        (void) fflush(f->log);
+        (void) fflush(f->log ?: stderr);
 }
 
 /* Prints the new lines of the log. Errors are ignored: the task may still succeed. */
@@ -243,7 +243,7 @@ static int follow_run(Follow *f, json_object **ret_result)
                 if (r > 0)
                         return r;
                 is_over = r == 0 && str_eq(json_get_string(a.data, "status"), "stopped");
-                if (r == 0 && f->log && (is_over || f->seen != before))
+                if (r == 0 && (is_over || (f->log && f->seen != before)))
                         r = show_log(f);
                 if (r == -EINTR && on_signal(f))
                         return CLI_FAILED;

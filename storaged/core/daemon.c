@@ -407,6 +407,7 @@ static bool may_change_limit(Core *c, const char *user, const char *storage)
 
 static const CoreEvents events = {
         .may_change_limit = may_change_limit,
+        .guard_volume = guard_volume,
         .job_waited = on_job_waited,
         .config_changed = on_config_changed,
         .cluster_answers = on_cluster_answers,

@@ -141,6 +141,8 @@ const CatalogEntry catalog_entries[] = {
         { "VOLUME_NOT_FOUND", "{type} storage \"{storage}\" has no volume \"{value}\"" },
         { "VOLUME_HELD", "volume '{volume}' is active on node '{node}' since {text}: deactivate it there, or migrate "
                          "it with `pvesm migrate`" },
+        { "VOLUME_IN_USE", "volume '{volume}' is in use by guest {value} ({text}) on node {node}: stop the guest, or "
+                           "detach the volume" },
         { "VOLUME_HAS_CLONE",
           "volume \"{volume}\" is the template of the linked clone \"{clone}\"; remove or copy the clone first" },
         { "BACKUP_PROTECTED", "backup \"{volume}\" is protected; remove the protection first" },

@@ -105,7 +105,8 @@ class Monitor:
 
 
 class QemuGuest:
-    """Ends with the test. `qmp` is a monitor that storaged can't see. With a VMID as its name, its socket is where Proxmox VE has it."""
+    """Ends with the test. `qmp` is a monitor that storaged can't see. With a VMID as its name, it is like a guest of Proxmox VE:
+    its socket is in the same place, and it takes no image locks."""
 
     def __init__(self, test, daemon, name, paths, drive="", more=(), monitor=True, wrapper=()):
         folder = f"{daemon.root}/run/qemu-server"
@@ -115,7 +116,8 @@ class QemuGuest:
                 "-name", str(name), "-pidfile", f"{folder}/{name}.pid", *more,
                 "-drive", f"if=floppy,format=raw,readonly=on,file={counter_image(test.tmp)}"]
         for i, path in enumerate(paths):
-            argv += ["-drive", f"if=virtio,id=drive-virtio{i},format={format_of(path)},cache=writethrough,file={path.replace(',', ',,')}{drive}"]
+            locking = ",file.locking=off" if str(name).isdigit() and path.startswith("/") else ""
+            argv += ["-drive", f"if=virtio,id=drive-virtio{i},format={format_of(path)},cache=writethrough,file={path.replace(',', ',,')}{locking}{drive}"]
         if monitor:
             argv += ["-qmp", f"unix:{self.socket},server=on,wait=off"]
         with socket.socket(socket.AF_UNIX) as private:

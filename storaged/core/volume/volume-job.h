@@ -62,10 +62,14 @@ struct VolumeJob {
         int stream_fd;          /* the worker's end of a stream from or to another node; or -EBADF */
         Activation *activation; /* with OP_LEASED; without it only while the lease is checked or removed */
         char *body;             /* the worker's answer, kept while the lease is removed */
+        reply_fn before_end;    /* or NULL; gets the result while the lock is held, and calls volume_job_end() again */
+        void *before_end_data;
 };
 
 /* Releases the lock, ends the task, answers unless that has happened, and frees the job. */
 void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_error *err);
+/* The guard (CoreEvents) has no objection. */
+void volume_job_proceed(VolumeJob *j);
 /* Only frees it. */
 void volume_job_free(VolumeJob *j);
 /* Callbacks for its worker; userdata is the job. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Operations on volumes. The steps: check the storage, the volume's name and the plugin → task → lock → worker →
- * answer. The table in volume-op.c says which of them an operation takes. These are callbacks and no Job
- * (core/job/job.h), because short operations come by the thousand a second.
+ * Operations on volumes. The steps: check the storage, the volume's name and the plugin → task → lock → the guests'
+ * guard → worker → answer. The table in volume-op.c says which of them an operation takes. These are callbacks and no
+ * Job (core/job/job.h), because short operations come by the thousand a second.
  */
 #include "core/volume/volume-job.h"
 
@@ -73,7 +73,12 @@ static void job_report(const VolumeJob *j, json_object *result)
 void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_error *err)
 {
         Reply reply = { .data = result };
+        reply_fn before_end = TAKE(j->before_end);
 
+        if (before_end) {
+                before_end(j->before_end_data, &reply, err);
+                return;
+        }
         if (volume_op_has(j->op, OP_USAGE))
                 storage_touch(j->core, j->storage);
         if (!err)
@@ -248,10 +253,22 @@ static void job_work(VolumeJob *j)
 
 static void attributes_begin(VolumeJob *j);
 
-/* No other node holds the volume. */
-static void job_write(VolumeJob *j)
+void volume_job_proceed(VolumeJob *j)
 {
-        volume_leave_elsewhere(j, job_work);
+        if (volume_op_has(j->op, OP_LEASED))
+                activation_begin(j);
+        else
+                volume_leave_elsewhere(j, job_work);
+}
+
+static void job_ask_guard(VolumeJob *j)
+{
+        const CoreEvents *events = j->core->events;
+
+        if (events && events->guard_volume)
+                events->guard_volume(j);
+        else
+                volume_job_proceed(j);
 }
 
 static void job_go(VolumeJob *j)
@@ -261,13 +278,13 @@ static void job_go(VolumeJob *j)
         if (j->op == &volume_ops[VOLUME_SET_ATTRIBUTES])
                 attributes_begin(j);
         else if (volume_op_has(j->op, OP_LEASED))
-                activation_begin(j);
+                job_ask_guard(j);
         else if (!volume_op_has(j->op, OP_WRITES))
                 job_work(j);
         else if (volume_use_check(j->core, j->storage, j->volname, &err) < 0)
                 volume_job_end(j, NULL, &err);
         else
-                activation_check_writer(j, job_write);
+                activation_check_writer(j, job_ask_guard);
 }
 
 static void on_locked(void *userdata, ClusterLock *lock, const struct storaged_error *err)

@@ -154,6 +154,11 @@ export const storage: ReasonTexts = {
     "卷 '{volume}' 自 {text} 起在节点 '{node}' 上活动：请在该节点停用，或用 `pvesm migrate` 迁移",
     "том '{volume}' активний на вузлі '{node}' від {text}: деактивуйте його там або перенесіть через `pvesm migrate`",
   ],
+  VOLUME_IN_USE: [
+    "Volume '{volume}' wird von Gast {value} ({text}) auf Knoten {node} benutzt: den Gast stoppen oder das Volume abhängen",
+    "卷 '{volume}' 正被节点 {node} 上的客户机 {value}（{text}）使用：请停止该客户机或分离该卷",
+    "том '{volume}' використовує гість {value} ({text}) на вузлі {node}: зупиніть гостя або від'єднайте том",
+  ],
   VOLUME_HAS_CLONE: [
     'Volume "{volume}" ist die Vorlage des verknüpften Klons "{clone}"; zuerst den Klon entfernen oder kopieren',
     '卷 "{volume}" 是链接克隆 "{clone}" 的模板；请先移除或复制该克隆',

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The guard before the operations of core/volume, under their lock. For a rename, the configurations of the stopped
+ * guests are locked before it and changed after it, so that Proxmox VE starts no guest in between.
+ */
+#include "core/guest/guard.h"
+
+#include "base/log.h"
+#include "core/config/config.h"
+#include "core/guest/records.h"
+#include "core/guest/switch.h"
+#include "core/job/task.h"
+#include "core/volume/managed.h"
+#include "core/volume/volume-job.h"
+#include "wire/json-rows.h"
+
+typedef struct Guarded {
+        VolumeJob *request;
+        char *volid;
+        json_object *followers; /* the guests whose configurations follow the volume, as `use` of switch.h */
+        VEC(int) locks;
+        json_object *renamed; /* the volume's new id */
+} Guarded;
+
+static void guarded_free(Guarded *g)
+{
+        for (size_t i = 0; i < g->locks.n; i++)
+                closep(&g->locks.items[i]);
+        VEC_DEINIT(&g->locks);
+        json_object_put(g->followers);
+        json_object_put(g->renamed);
+        free(g->volid);
+        free(g);
+}
+
+static bool is_op(const VolumeJob *request, enum volume_op op)
+{
+        return request->op == &volume_ops[op];
+}
+
+static void report(const VolumeJob *request, const char *line)
+{
+        if (request->task)
+                task_log(request->task, "%s", line);
+        log_info("%s", line);
+}
+
+/* --- changes */
+
+static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *n, struct storaged_error *err)
+{
+        json_object *use = guest_to_json(guest);
+        int fd = -EBADF, r;
+
+        if (!use || json_push(g->followers, use) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!str_eq(guest->node, job_get_core(j)->node))
+                return error_set(
+                        err, -EBUSY,
+                        "volume '%s' is needed by guest %s (%s) on node %s: run the command there, so that its "
+                        "configuration changes with the volume",
+                        g->volid, guest->id, n->slot, guest->node);
+        if (guest->lock)
+                return error_set(
+                        err, -EBUSY,
+                        "volume '%s' is needed by guest %s (%s) on node %s: the guest is locked (%s); try again "
+                        "when that has ended",
+                        g->volid, guest->id, n->slot, guest->node, guest->lock);
+        r = guest->vmid > 0 ? job_guest_lock(j, use, &fd, err) : 0;
+        if (fd >= 0 && VEC_PUSH(&g->locks, fd) < 0) {
+                closep(&fd);
+                return error_set(err, -ENOMEM, "out of memory");
+        }
+        return r;
+}
+
+static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        bool follows = json_get_bool(g->request->args, "update-guest", true);
+        int r = job_guard(j, g->volid, NULL, intent, &v, err);
+
+        INVENTORY_EACH (guest, &v) {
+                const Need *n = NULL;
+                enum guard_verdict verdict = r < 0 ? GUARD_PASS : guard_judge(guest, g->volid, intent, &n, err);
+                AUTO(freep) char *line = NULL;
+
+                if (verdict == GUARD_SWITCH && follows)
+                        r = prepare_follower(j, g, guest, n, err);
+                if (verdict == GUARD_WARN &&
+                    str_printf(
+                            &line,
+                            "WARN: guest %s on node %s still has volume '%s' as %s: remove that from its configuration",
+                            guest->id, guest->node, g->volid, n->slot) >= 0)
+                        report(g->request, line);
+        }
+        /* The task that had the lock may have started the guest. */
+        return r < 0 || g->locks.n == 0 ? r : job_guard(j, g->volid, NULL, intent, NULL, err);
+}
+
+static enum guard_intent intent_of(const VolumeJob *request)
+{
+        if (is_op(request, VOLUME_FREE))
+                return GUARD_FREE;
+        if (volume_op_has(request->op, OP_ENDS_VOLUME))
+                return GUARD_RENAME;
+        if (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) || is_op(request, VOLUME_RESIZE))
+                return GUARD_CHANGE;
+        return GUARD_REWRITE;
+}
+
+/* --- leases */
+
+/* A guest that was started without storaged has no lease. Its <vmid>.conf says which node to ask. */
+static int check_activation(Job *j, const Guarded *g, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory confs = { 0 }, there = { 0 };
+        AUTO(freep) VolumeRecords *records = NULL;
+        InventoryQuery q = { INVENTORY_PROCESSES, .volid = g->volid };
+        const Core *c = job_get_core(j);
+        int r = job_managed_get(j, g->request->storage, err);
+
+        if (r != 0)
+                return r < 0 ? r : 0;
+        r = job_read_records(j, g->volid, &records, err);
+        if (r < 0 || lease_is_held(&records->lease))
+                return r;
+        r = job_inventory_of_configs(j, &confs, err);
+        INVENTORY_EACH (guest, &confs) {
+                const Need *n = guest_find_need(guest, g->volid);
+
+                q.node = guest->node;
+                if (r >= 0 && n && need_is_current(n) && need_is_exclusive(n) && !str_eq(q.node, c->node))
+                        r = job_inventory(j, &q, &there, err);
+        }
+        return r < 0 ? r : guard_check(&there, g->volid, GUARD_RELEASE, err);
+}
+
+/* After a migration the source's QEMU is paused for good, and after a failed one the target's has never run. */
+static int check_handover(Job *j, const Guarded *g, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        AUTO(freep) VolumeRecords *records = NULL;
+        const char *step = json_get_string(g->request->args, "step"), *leaver;
+        int r = job_read_records(j, g->volid, &records, err);
+
+        if (r < 0 || !ticket_is_for(&records->ticket, &records->lease))
+                return r;
+        if (records->ticket.state == TICKET_PREPARED)
+                leaver = str_eq(step, "commit")  ? records->ticket.source
+                         : str_eq(step, "abort") ? records->ticket.target
+                                                 : "";
+        else
+                leaver = records->ticket.state == TICKET_COMMITTING ? records->ticket.source : records->ticket.target;
+        if (!str_eq(leaver, job_get_core(j)->node) || !lease_is_shared(&records->lease))
+                return 0;
+        r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = g->volid }, &v, err);
+        INVENTORY_EACH (guest, &v)
+                if (r >= 0 && str_eq(guest->state, "running") &&
+                    guard_judge(guest, g->volid, GUARD_RELEASE, NULL, err) == GUARD_REFUSE)
+                        r = -EBUSY;
+        return r;
+}
+
+static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Guarded *g = data;
+
+        (void) ret;
+        if (is_op(g->request, VOLUME_ACTIVATE))
+                return check_activation(j, g, err);
+        if (is_op(g->request, VOLUME_HANDOVER))
+                return check_handover(j, g, err);
+        if (is_op(g->request, VOLUME_DEACTIVATE))
+                return job_guard(j, g->volid, NULL, GUARD_RELEASE, NULL, err);
+        return check_change(j, g, intent_of(g->request), err);
+}
+
+/* --- after a rename */
+
+static int follow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const Guarded *g = data;
+        GuestSwitch pair = { .from = g->volid, .to = json_object_get_string(g->renamed), .with_snapshots = true };
+        VolumeCall call = { .op = VOLUME_PATH, .storage = g->request->storage, .volname = strchr(pair.to, ':') + 1 };
+        AUTO_JSON *path = NULL;
+        int r;
+
+        (void) ret;
+        job_undo(j);
+        r = job_volume(j, &call, &path, &why);
+        pair.to_path = json_get_string(path, "path");
+        for (size_t i = 0; i < json_count_rows(g->followers); i++) {
+                json_object *use = json_get_row(g->followers, i);
+                AUTO(freep) char *line = NULL;
+
+                if (r >= 0)
+                        r = job_guest_switch_locked(j, use, &pair, 1, &why);
+                if (r < 0)
+                        return error_set(err, r,
+                                         "volume '%s' is now '%s', but guest %s still has the old name: change its "
+                                         "configuration by hand (%s)",
+                                         pair.from, pair.to, json_get_string(use, "id"), why.text);
+                if (str_printf(&line, "guest %s now has '%s'", json_get_string(use, "id"), pair.to) >= 0)
+                        report(g->request, line);
+        }
+        return 0;
+}
+
+static void on_followed(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Guarded *g = userdata;
+        VolumeJob *request = g->request;
+        AUTO_JSON *renamed = TAKE(g->renamed);
+
+        (void) reply;
+        guarded_free(g);
+        volume_job_end(request, renamed, err);
+}
+
+static void on_renamed(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Guarded *g = userdata;
+
+        g->renamed = json_object_get(reply->data);
+        if (err || !g->renamed)
+                on_followed(g, NULL, err);
+        else
+                job_begin(g->request->core,
+                          &(JobSpec) { .name = "follow", .id = g->volid, .run = follow_run, .data = g }, on_followed,
+                          g);
+}
+
+static void on_checked(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Guarded *g = userdata;
+        VolumeJob *request = g->request;
+
+        (void) reply;
+        if (!err && json_count_rows(g->followers) > 0) {
+                request->before_end = on_renamed;
+                request->before_end_data = g;
+        } else {
+                guarded_free(g);
+        }
+        if (err)
+                volume_job_end(request, NULL, err);
+        else
+                volume_job_proceed(request);
+}
+
+/* --- which operations it concerns */
+
+/* The storage grows a raw device, and takes its snapshots, beneath the guest: nobody else writes to the image. */
+static bool is_harmless(const VolumeJob *request, const StorageConfig *s)
+{
+        struct storaged_volname name;
+
+        if (volname_parse(s->type->naming, request->volname, &name, NULL) < 0)
+                return false;
+        if (name.content == STORAGED_CONTENT_BACKUP) /* no guest runs on one, and they are pruned by the thousand */
+                return true;
+        return intent_of(request) == GUARD_CHANGE && s->type->naming != STORAGED_NAMING_FILE &&
+               str_eq(name.format, "raw");
+}
+
+static bool is_concerned(const VolumeJob *request)
+{
+        const StorageConfig *s = config_find(request->core->config, request->storage);
+        json_object *args = request->args;
+
+        /* A move has asked the guard for its source, and its target is its own. */
+        if (!s || !s->type || request->is_move || volume_op_has(request->op, OP_LIVE))
+                return false;
+        if (is_op(request, VOLUME_ACTIVATE))
+                return s->is_shared && !json_get(args, "snapshot") && !json_get_bool(args, "force", false) &&
+                       !str_eq(json_get_string(args, "mode"), "read-only");
+        if (is_op(request, VOLUME_HANDOVER))
+                return s->is_shared && !str_eq(json_get_string(args, "step"), "prepare");
+        if (is_op(request, VOLUME_DEACTIVATE))
+                return !json_get(args, "snapshot") && !json_get(args, "only_lease");
+        return volume_op_has(request->op, OP_WRITES) && !is_harmless(request, s);
+}
+
+void guard_volume(VolumeJob *request)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Guarded *g;
+
+        if (!is_concerned(request)) {
+                volume_job_proceed(request);
+                return;
+        }
+        g = calloc(1, sizeof(*g));
+        if (!g || str_printf(&g->volid, "%s:%s", request->storage, request->volname) < 0) {
+                free(g);
+                (void) error_set(&err, -ENOMEM, "out of memory");
+                volume_job_end(request, NULL, &err);
+                return;
+        }
+        g->request = request;
+        g->followers = json_object_new_array();
+        job_begin(request->core, &(JobSpec) { .name = "guard", .id = g->volid, .run = check_run, .data = g },
+                  on_checked, g);
+}
