@@ -4,6 +4,7 @@
 import importlib.machinery
 import importlib.util
 import os
+import pathlib
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import Daemon, DaemonTest, REPO, main, run, wait_until
@@ -125,36 +126,37 @@ class Hook(DaemonTest):
         self.hook("n1", "release", "end", "shutdown")
         self.assertEqual(self.held(), ([], []))
 
-    def test_rbd_images_and_devices_are_found(self):
+    def volumes_of(self, disks):
         loader = importlib.machinery.SourceFileLoader("libvirt_hook", REPO + "/hooks/libvirt/qemu")
         hook = importlib.util.module_from_spec(importlib.util.spec_from_loader("libvirt_hook", loader))
         loader.exec_module(hook)
-        paths = {"ceph:vm-100-disk-9": "rbd:rbd/vm-100-disk-9:conf=/etc/ceph/ceph.conf", "ns:vm-100-disk-1": "rbd:kube/a/vm-100-disk-1:id=x",
-                 "san:vm-100-disk-0": "/dev/vg-one/vm-100-disk-0"}
-        storages = [{"type": "rbd", "storage": "ceph"}, {"type": "rbd", "storage": "ns", "pool": "kube", "namespace": "a"},
-                    {"type": "lvm", "storage": "san", "vgname": "vg-one"}]
+        hook.ROOT = self.tmp + "/n1"
+        return [v for v, _ in hook.volumes_of(f"<domain><devices>{disks}</devices></domain>")]
 
-        def call(method, path, **params):
-            if path == "/storage":
-                return storages
-            if params["volume"] not in paths:
-                raise hook.Refused("no such volume")
-            return {"path": paths[params["volume"]]}
-        hook.call = call
+    def test_rbd_images_and_devices_are_found(self):
+        with open(self.tmp + "/cluster/storage.cfg", "a") as f:
+            f.write("\nrbd: ceph\n\tdisable\n\nrbd: ns\n\tpool kube\n\tnamespace a\n\tdisable\n\nlvm: san\n\tvgname vg-one\n\tdisable\n")
+        wait_until(lambda: "san" in [s["storage"] for s in self.nodes["n1"].get("/storage")], "n1 knows the storages")
         disks = "".join(f"<disk type='network' device='disk'><source protocol='{p}' name='{n}'/></disk>" for p, n in
                         (("rbd", "rbd/vm-100-disk-9"), ("rbd", "kube/a/vm-100-disk-1"), ("rbd", "kube/vm-100-disk-1"),
                          ("iscsi", "rbd/vm-100-disk-9"), ("rbd", "other/vm-100-disk-9")))
-        disks += "<disk type='block' device='disk'><source dev='/dev/mapper/vg--one-vm--100--disk--0'/></disk>"
-        found = hook.volumes_of(f"<domain><devices>{disks}</devices></domain>")
-        self.assertEqual([v for v, _ in found], list(paths))
+        disks += "".join(f"<disk type='block' device='disk'><source dev='{d}'/></disk>" for d in
+                         ("/dev/mapper/vg--one-vm--100--disk--0", "/dev/vg-one/root"))
+        self.assertEqual(self.volumes_of(disks), ["ceph:vm-100-disk-9", "ns:vm-100-disk-1", "san:vm-100-disk-0"])
 
-        def call_until_stopped(method, path, **params):
-            if path == "/storage":
-                return storages
-            raise hook.Unavailable("storaged is stopping")
-        hook.call = call_until_stopped
-        with self.assertRaises(hook.Unavailable):
-            hook.volumes_of(f"<domain><devices>{disks}</devices></domain>", must_know=True)
+    def test_pools_content_dirs_and_data_files_are_found(self):
+        d = self.nodes["n1"]
+        d.add_dir("own", self.tmp + "/own", content_dirs="images=vm")
+        own = d.alloc("own")
+        pool = pathlib.Path(self.tmp, "n1/run/libvirt/storage/vms.xml")
+        pool.parent.mkdir(parents=True)
+        pool.write_text(f"<poolstate><pool type='dir'><target><path>{self.top}/images/100</path></target></pool></poolstate>")
+        pooled = "<disk type='volume'><source pool='{}' volume='vm-100-disk-0.raw'/></disk>"
+        layered = f"<disk type='file'><source file='{d.path(own)}'><dataStore><source file='{d.path(TWO)}'/></dataStore></source></disk>"
+        self.assertEqual(self.volumes_of(pooled.format("vms") + layered), [ONE, own, TWO])
+        r = self.hook("n1", "prepare", "begin", "-", xml=f"<domain><devices>{pooled.format('lost')}</devices></domain>", check=False)
+        self.assertEqual(r.rc, 1)
+        self.assertIn("no definition of pool 'lost'", r.err)
 
     def test_what_is_not_ours(self):
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain><devices/></domain>").rc, 0)
