@@ -12,6 +12,7 @@ from lablvm import LvmWords
 from labkit import san
 
 LOADED = json.dumps({"api": 15, "plugin": "0.3.0", "types": {"lvm": 1}, "problems": []})
+CHECK = "/usr/share/storaged/pve-check"
 NODES = (1, 2)
 
 
@@ -23,7 +24,7 @@ class Manage(LvmWords, LabCase):
         first, second = (os.path.basename(san.device(i)) for i in (1, 2))
         for n in NODES:
             self.must(n, "touch /usr/sbin/qm; sed -i /use_lvmlockd/d /etc/lvm/lvm*.conf")
-            self.must(n, "install -D /dev/stdin /usr/share/storaged/pve-check", stdin=f"#!/bin/sh\necho '{LOADED}'\n".encode())
+            self.must(n, f"mkdir -p {os.path.dirname(CHECK)} && cat > {CHECK} && chmod +x {CHECK}", stdin=f"#!/bin/sh\necho '{LOADED}'\n".encode())
         self.on_lun(1, NODES, f"pvesm lun create-vg {first} --vgname ibm --locking dlm")
         self.must(2, "lvcreate -qq -y -L 4M -n vm-100-disk-0 ibm", timeout=120)
         self.assertEqual(self.active(2), ["vm-100-disk-0"])
@@ -41,7 +42,7 @@ class Manage(LvmWords, LabCase):
 
         self.on_lun(1, NODES, f"pvesm lun create-vg {second} --vgname old --locking none")
         self.must(1, "pvesm add lvm old --vgname old && pvesm unmanage old && pvesm vg convert old --locking dlm", timeout=240)
-        self.assertRegex(self.must(2, "cat /etc/pve/storage.cfg"), r"lvm: old\n(\t.*\n)*\tshared 1\n")
+        self.assertRegex(self.must(2, "cat /etc/pve/storage.cfg"), r"lvm: old\n(\t.*\n)*\tshared 1")
         self.assertEqual(self.must(2, "ls /etc/pve/priv/storaged/managed").split(), ["ibm", "old"])
 
 

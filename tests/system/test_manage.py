@@ -76,7 +76,7 @@ class Definitions(Pve):
         changes = (("add", "multipath", "mp", "--disable", 1), ("add", "rbd", "more", *RBD, "--auto-repair", 0), ("set", "ceph", "--auto-repair", 1))
         for words in changes:
             self.fails_with("install the package storaged-pve", *words, "--force")
-        self.assertIn("Proxmox VE deletes", self.d.post("/storage", dry_run=1, type="multipath")["errors"]["storage"])
+        self.assertIn("own code deletes", self.d.post("/storage", dry_run=1, type="multipath")["errors"]["storage"])
         install_plugin(self.root, problems=["it is too old"])
         self.fails_with("it is too old", *changes[0])
         self.assertIn("is not managed", self.d.pvesm("add", "dir", "st", "--path", self.tmp + "/st").err)

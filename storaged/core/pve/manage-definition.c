@@ -29,10 +29,12 @@ static int find_need(const Defining *d, struct storaged_error *ret)
 {
         if (d->is_new && str_eq(d->storage->type_name, PVE_ADDED_TYPE))
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
-                                       "Proxmox VE deletes storages of type '" PVE_ADDED_TYPE "' from storage.cfg");
+                                       "Proxmox VE's own code deletes storages of type '" PVE_ADDED_TYPE
+                                       "' from storage.cfg");
         if (pairs_get(d->given, PVE_ADDED_PROPERTY))
                 return error_set_param(ret, -EOPNOTSUPP, PVE_ADDED_PROPERTY,
-                                       "Proxmox VE deletes the property '" PVE_ADDED_PROPERTY "' from storage.cfg");
+                                       "Proxmox VE's own code deletes the property '" PVE_ADDED_PROPERTY
+                                       "' from storage.cfg");
         if (d->is_new && d->sharing->locking[0])
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
                                        "Proxmox VE's own code can't migrate guests on a storage with %s locks",
@@ -57,8 +59,7 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
                 return 0;
         r = job_pve_require(j, d->storage->type_name, is_needed && !d->is_forced ? NULL : &offline, &why);
         if (r < 0 && is_needed)
-                return error_set_param(err, r, need.param,
-                                       "storage '%s': %.200s without storaged's plugin, and %.600s%s", d->id, need.text,
+                return error_set_param(err, r, need.param, "storage '%s': %.200s, and %.600s%s", d->id, need.text,
                                        why.text, r == -EHOSTDOWN ? ", or use --force" : "");
         if (r < 0)
                 warn(d, "storage '%s' is not managed, because %.600s. Then run `pvesm manage %s`", d->id, why.text,
