@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "cluster/membership.h"
-#include "core/guest/guest.h"
+#include "core/guest/inventory.h"
 #include "core/job/thread.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"

@@ -10,7 +10,7 @@
 #include "base/fault.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
-#include "core/guest/guest.h"
+#include "core/guest/inventory.h"
 #include "core/pve/manage.h"
 #include "core/storage/call-lock.h"
 #include "core/volume/lease.h"
@@ -22,7 +22,7 @@
 typedef struct Settle {
         char storage[STORAGE_ID_MAX];
         bool is_managed, is_shared;
-        json_object *guests;
+        Inventory guests;
         StrList leased; /* volume ids */
         json_object *result;
 } Settle;
@@ -31,7 +31,7 @@ static void settle_free(void *data)
 {
         Settle *s = data;
 
-        json_object_put(s->guests);
+        inventory_deinit(&s->guests);
         strlist_deinit(&s->leased);
         json_object_put(s->result);
         free(s);
@@ -69,35 +69,21 @@ static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_ob
         return job_volume(j, &c, ret, err);
 }
 
-/* The running guest that has the volume; borrowed, or NULL. */
-static json_object *find_user(const Settle *s, const char *volid)
-{
-        json_object *g;
-
-        for (size_t i = 0; (g = json_get_row(s->guests, i)); i++)
-                if (json_get_bool(g, "running", false) &&
-                    (guest_get_disk(g, volid) || guest_has_volume(json_get(g, "open"), volid)))
-                        return g;
-        return NULL;
-}
-
 /* --- manage */
 
-static void take_leases(Job *j, const Settle *s, json_object *g)
+static void take_leases(Job *j, const Settle *s, const Guest *g)
 {
-        json_object *n;
-
-        for (size_t i = 0; json_get_bool(g, "running", false) && (n = json_get_row(json_get(g, "disks"), i)); i++) {
-                VolumeCall activate = { .op = VOLUME_ACTIVATE, .volname = name_of(s, json_get_string(n, "volume")) };
+        GUEST_EACH_NEED (n, g) {
+                VolumeCall activate = { .op = VOLUME_ACTIVATE, .volname = name_of(s, n->volid) };
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (!activate.volname || !json_get(n, "configured") || !guest_disk_is_exclusive(n))
+                if (!activate.volname || !n->is_configured || !need_is_in_use(g, n) ||
+                    !(need_is_exclusive(n) || n->role == NEED_CLOUDINIT))
                         continue;
                 if (call(j, s, activate, "reclaim", NULL, &why) < 0)
-                        note(s, "failed", "guest %s has no lease for %s: %s", json_get_string(g, "id"),
-                             json_get_string(n, "key"), why.text);
+                        note(s, "failed", "guest %s has no lease for %s: %s", g->id, n->slot, why.text);
                 else
-                        note(s, "done", "guest %s holds %s", json_get_string(g, "id"), json_get_string(n, "volume"));
+                        note(s, "done", "guest %s holds %s", g->id, n->volid);
                 (void) fault_point("manage.leased");
         }
 }
@@ -150,7 +136,7 @@ static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 int n;
 
-                if (!name_of(s, volid) || find_user(s, volid))
+                if (!name_of(s, volid) || inventory_find_user(&s->guests, volid, NULL))
                         continue;
                 n = deactivate_leftover(j, s, name_of(s, volid), &why);
                 if (n > 0)
@@ -202,11 +188,11 @@ static int read_leases(Core *c, void *data, struct storaged_error *err)
 static void drop_lease(Job *j, const Settle *s, const char *volid)
 {
         VolumeCall deactivate = { .op = VOLUME_DEACTIVATE, .volname = name_of(s, volid) };
-        json_object *user = find_user(s, volid);
+        const Guest *user = inventory_find_user(&s->guests, volid, NULL);
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (user && !str_eq(json_get_string(user, "owner"), "pve"))
-                note(s, "kept", "%s keeps its lease for guest %s", volid, json_get_string(user, "id"));
+        if (user && user->owner != GUEST_PVE)
+                note(s, "kept", "%s keeps its lease for guest %s", volid, user->id);
         else if ((!user && call(j, s, deactivate, NULL, NULL, &why) >= 0) ||
                  call(j, s, deactivate, "only_lease", NULL, &why) >= 0)
                 note(s, "done", "dropped the lease of %s", volid);
@@ -231,13 +217,13 @@ static int settle_run(Job *j, void *data, json_object **ret, struct storaged_err
                 return err->code;
         activates = type_has_op(config->type, SCHEMA_OP_DEACTIVATE_VOLUME);
         s->is_shared = config->is_shared;
-        r = job_guests_here(j, &s->guests, err);
+        r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_ALL }, &s->guests, err);
         if (r >= 0 && !s->is_managed)
                 r = job_aside(j, read_leases, s, err);
         for (size_t i = 0; r >= 0 && i < s->leased.n; i++)
                 drop_lease(j, s, s->leased.items[i]);
-        for (size_t i = 0; r >= 0 && s->is_managed && i < json_count_rows(s->guests); i++)
-                take_leases(j, s, json_get_row(s->guests, i));
+        for (size_t i = 0; r >= 0 && s->is_managed && i < s->guests.guests.n; i++)
+                take_leases(j, s, &s->guests.guests.items[i]);
         return r >= 0 && s->is_managed && activates ? deactivate_leftovers(j, s, err) : r;
 }
 
