@@ -257,6 +257,28 @@ class Nodes(ClusterTest):
         d.pvesm("unmanage", "st")
         self.assertEqual(leases(d, disk), [])
 
+    @needs_program("losetup")
+    def test_guests_on_a_group_with_locks_migrate_only_if_it_is_managed(self):
+        os.mkdir(self.tmp + "/lvm")
+        lockd = Lockd(self.tmp + "/lvm")
+        self.addCleanup(lockd.stop)
+        lockd.group("ibm")
+        lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", "vm-100-disk-0", "ibm")
+        for n in self.nodes:
+            put(n.root, "/usr/sbin/qm")
+            install_plugin(n.root)
+        put(self.shared, "/storage.cfg", "lvm: ibm\n\tvgname ibm\n\tshared 1\n")
+        write_conf(self.shared, 100, "scsi0: ibm:vm-100-disk-0\n")
+        d = self.start_all(env=lockd.env)[0].d
+        wait_until(lambda: all(d.request("GET", f"/nodes/{n.name}/pve").status == 200 for n in self.nodes), "all answer")
+
+        def verdict():
+            disk, = d.pvesm("migrate", "check", 100, "--target", "n2", "--output-format", "json", check=False).json["disks"]
+            return disk["possible"], disk.get("code")
+        self.assertEqual(verdict(), (0, "locks"))
+        put(self.shared, "/priv/storaged/managed/ibm")  # `manage` would need device-mapper
+        self.assertEqual(verdict(), (1, None))
+
 
 if __name__ == "__main__":
     main(namespace=True)

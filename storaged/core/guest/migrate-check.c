@@ -8,6 +8,8 @@
 #include "core/guest/records.h"
 #include "core/nodes/everywhere.h"
 #include "core/storage/preflight.h"
+#include "core/storage/sharing.h"
+#include "core/volume/managed.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 
@@ -52,6 +54,25 @@ static int check_enabled(Job *j, Check *c, struct storaged_error *err)
         return error_set(err, -ENODEV,
                          "storage '%s' is not enabled on node %s: check its properties 'nodes' and 'disable'",
                          c->storage, c->target);
+}
+
+/* Proxmox VE's own code activates a volume exclusively on the target, which the source's lock prevents. */
+static int check_locks(Job *j, Check *c, struct storaged_error *err)
+{
+        const StorageConfig *s;
+        Sharing sharing;
+        int r = str_eq(json_get_string(c->guest, "owner"), "pve") ? job_managed_get(j, c->storage, err) : 1;
+
+        s = config_find(job_get_core(j)->config, c->storage);
+        if (r != 0 || !s)
+                return r;
+        r = job_ask_sharing(j, s, &sharing, err);
+        if (r < 0 || !sharing.locking[0])
+                return r;
+        return error_set(
+                err, -ENOLCK,
+                "storage '%s' has %s locks, which Proxmox VE's own code can't hand over: run 'pvesm manage %s'",
+                c->storage, sharing.locking, c->storage);
 }
 
 static int check_io(Job *j, Check *c, struct storaged_error *err)
@@ -134,9 +155,9 @@ static const struct {
         const char *code;
         int (*run)(Job *j, Check *c, struct storaged_error *err);
 } checks[] = {
-        { "unmanaged", check_managed }, { "local", check_shared },          { "disabled", check_enabled },
-        { "io-error", check_io },       { "unreachable", check_reachable }, { "different", check_identity },
-        { "lease", check_lease },
+        { "unmanaged", check_managed },  { "local", check_shared }, { "disabled", check_enabled },
+        { "locks", check_locks },        { "io-error", check_io },  { "unreachable", check_reachable },
+        { "different", check_identity }, { "lease", check_lease },
 };
 
 /* 1 if it can migrate, 0 if not, or -ENOMEM. */
