@@ -18,7 +18,7 @@ use Socket qw(MSG_NOSIGNAL);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 # Seconds to wait for an answer.
-my %SECONDS = (
+our %SECONDS = (
     status => 2,      # pvestatd has 10 s for all storages
     list   => 10,
     alive  => 30,     # storaged may be restarting
@@ -171,6 +171,21 @@ sub must_change {
     return data_of(try_change(@request));
 }
 
+sub switch_path {
+    my ($storeid) = @_;
+    return PVE::Storage::Custom::Storaged::Client::root() . "/etc/pve/priv/storaged/managed/$storeid";
+}
+
+# A later storage of this id must not be managed unchecked. No call to storaged: storage.cfg is locked.
+sub on_delete_hook {
+    my ($builtin, $storeid, @more) = @_;
+    my ($switch) = switch_path($storeid) =~ m{\A(.*/[\w.-]+)\z} or die "invalid storage id '$storeid'\n";
+    my $result   = $builtin->on_delete_hook($storeid, @more);
+
+    unlink $switch or warn "can't remove '$switch': $!\n";
+    return $result;
+}
+
 # --- status and lists
 
 # One request for all storages of a round. There is no row if storaged does not answer, or has not looked yet.
@@ -236,6 +251,9 @@ sub is_disk {
     return ($builtin->parse_volname($volname))[0] =~ /^(?:images|rootdir)$/;
 }
 
+# A lease is not reclaimed while the process that has activated it lives. Tasks and commands end; these don't.
+sub is_daemon { return $0 =~ /\Apve(?:daemon|statd|scheduler)\b/ }
+
 sub activate_volume {
     my ($builtin, $storeid, $scfg, $volname, $snapname, @more) = @_;
 
@@ -243,7 +261,7 @@ sub activate_volume {
     must_change(
         POST => 'activate', $storeid, $volname,
         snapname        => $snapname || undef,
-        pid             => $$,
+        pid             => is_daemon() ? undef : $$,
         'migrated-from' => $ENV{PVE_MIGRATED_FROM} || undef,
     );
     return 1;
@@ -423,7 +441,7 @@ use Symbol qw(qualify_to_ref);
 # Where the storage's id is among a method's arguments.
 my %STOREID_AT = (
     (map { $_ => 0 } qw(check_connection activate_storage status list_images activate_volume deactivate_volume)),
-    (map { $_ => 0 } qw(alloc_image free_image create_base)),
+    (map { $_ => 0 } qw(alloc_image free_image create_base on_delete_hook)),
     (map { $_ => 1 } qw(volume_size_info clone_image rename_volume volume_resize volume_import)),
     (map { $_ => 1 } qw(volume_snapshot_info rename_snapshot)),
     (map { $_ => 1 } qw(volume_snapshot volume_snapshot_delete volume_snapshot_rollback volume_rollback_is_possible)),
@@ -445,7 +463,7 @@ sub is_managed {
     my ($storeid) = @_;
 
     return $delegates{$storeid} if defined $delegates{$storeid};
-    return 1 if -e PVE::Storage::Custom::Storaged::Client::root() . "/etc/pve/priv/storaged/managed/$storeid";
+    return 1 if -e PVE::Storage::Custom::Storaged::Managed::switch_path($storeid);
     return 0 if $! == ENOENT || $! == EACCES; # pveproxy is not root, and changes nothing
     die "can't tell whether storaged manages storage '$storeid': $!\n";
 }
