@@ -61,6 +61,13 @@ class Release(unittest.TestCase):
             self.assertIn("storagectl ", r.out + r.err)
             self.assertNotIn("pvesm", r.out + r.err)
 
+    def test_plugin_for_proxmox_ve_only_adds_files_and_reloads_its_daemons(self):
+        (deb,) = glob.glob(debs.current() + "/storaged-pve_*.deb")
+        run("dpkg-deb", "--raw-extract", deb, self.dir / "pve")
+        files = [path for path in run("find", "usr", "-type", "f", cwd=self.dir / "pve").lines if not path.startswith("usr/share/doc/")]
+        self.assertEqual(sorted(files), ["usr/share/perl5/PVE/Storage/Custom/StoragedPlugin.pm", "usr/share/storaged/pve-check"])
+        self.assertIn("activate-noawait pve-api-updates\n", (self.dir / "pve/DEBIAN/triggers").read_text())
+
     def test_pvecm_has_its_own_completion(self):
         run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged-pvesm_*.deb"), self.dir)
         script = '. ./pvecm; . ./pvesm; COMP_WORDS=(pvecm del) COMP_CWORD=1 COMP_LINE="pvecm del" COMP_POINT=9; _pvecm; echo ${COMPREPLY[*]}'
