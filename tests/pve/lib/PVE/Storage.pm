@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Stands in for Proxmox VE's PVE::Storage: it loads our plugin, and turns a function's arguments into those of a method.
+package PVE::Storage;
+
+use strict;
+use warnings;
+
+use Sub::Util qw(set_subname);
+use Symbol qw(qualify_to_ref);
+
+use PVE::Storage::Plugin;
+
+sub APIVER { return $ENV{PVE_APIVER} // 15 }
+
+require(__FILE__ =~ s{tests/pve/lib/PVE/Storage\.pm\z}{pve/StoragedPlugin.pm}r);
+PVE::Storage::Custom::StoragedPlugin->register();
+$PVE::Storage::Custom::Storaged::Client::SECONDS{alive} = 1 if $ENV{PVE_IMPATIENT};
+
+# A function's method, the order of the storage's id and section among its arguments, and whether it takes the lock.
+my %FUNCTIONS = (
+    vdisk_alloc       => [qw(alloc_image id locked)],
+    vdisk_free        => [qw(free_image id locked)],
+    vdisk_create_base => [qw(create_base id locked)],
+    vdisk_clone       => [qw(clone_image section locked)],
+    other_allocator   => [qw(alloc_image id locked)], # as a later version of Proxmox VE may have
+    on_delete_hook    => [qw(on_delete_hook id)],
+    (map { $_ => [ $_, qw(section locked) ] } qw(rename_volume rename_snapshot)),
+    (map { $_ => [ $_, 'section' ] } qw(volume_resize volume_size_info volume_snapshot volume_snapshot_info)),
+    (map { $_ => [ $_, 'section' ] } qw(volume_snapshot_delete volume_snapshot_rollback volume_rollback_is_possible)),
+);
+
+sub find {
+    my ($config, $volid)   = @_;
+    my ($id,     @volname) = split /:/, $volid, 2;
+    my $section = $config->{ids}{$id} or die "no storage '$id'\n";
+
+    return (PVE::Storage::Plugin->private()->{plugins}{ $section->{type} }, $id, $section, @volname);
+}
+
+sub activate {
+    my ($config, $volid, $cache) = @_;
+    my ($class, $id, $section) = my @found = find($config, $volid);
+
+    $class->check_connection($id, $section) or die "storage '$id' is offline\n";
+    $class->activate_storage($id, $section, $cache // {});
+    return @found;
+}
+
+for my $name (keys %FUNCTIONS) {
+    my ($method, $first, $is_locked) = $FUNCTIONS{$name}->@*;
+
+    *{ qualify_to_ref($name) } = set_subname "PVE::Storage::$name", sub {
+        my ($config, $volid, @args) = @_;
+        my ($class, $id, $section, @volname) = $is_locked ? activate($config, $volid) : find($config, $volid);
+        my $call = sub { $class->$method($first eq 'id' ? ($id, $section) : ($section, $id), @volname, @args) };
+
+        return $call->() if !$is_locked;
+        my $result = $class->cluster_lock_storage($id, $section->{shared}, undef, $call);
+        return $result && $method =~ /^(?:alloc|create|clone)_/ ? "$id:$result" : $result;
+    };
+}
+
+sub activate_volumes {
+    my ($config, $volids, $snapname) = @_;
+    my %cache;
+
+    for my $volid (@$volids) {
+        my ($class, @args) = activate($config, $volid, \%cache);
+        $class->activate_volume(@args, $snapname, \%cache);
+    }
+    return;
+}
+
+sub deactivate_volumes {
+    my ($config, $volids, $snapname) = @_;
+
+    for my $volid (@$volids) {
+        my ($class, @args) = find($config, $volid);
+        $class->deactivate_volume(@args, $snapname, {});
+    }
+    return;
+}
+
+sub volume_import {
+    my ($config, undef, $volid) = @_;
+    my ($class, $id, $section, $volname) = find($config, $volid);
+
+    return $class->volume_import($section, $id, undef, $volname);
+}
+
+sub vdisk_list {
+    my ($config, $storeid, $vmid, $volids) = @_;
+    my ($class, $id, $section) = activate($config, $storeid);
+
+    return { $id => $class->list_images($id, $section, $vmid, $volids, {}) };
+}
+
+# One round of pvestatd.
+sub storage_info {
+    my ($config) = @_;
+    my (%cache, %info);
+
+    for my $id (keys $config->{ids}->%*) {
+        my ($class, undef, $section) = eval { activate($config, $id, \%cache) };
+
+        warn $@ if !$class; ## no critic (RequireCarping)
+        $info{$id}->@{qw(total avail used active)} = $class ? $class->status($id, $section, \%cache) : (0) x 4;
+    }
+    return \%info;
+}
+
+1;

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Stands in for the registry of types, and for each built-in type. Such a type does nothing but record its calls.
+package PVE::Storage::Plugin;
+
+use strict;
+use warnings;
+
+use Symbol qw(qualify_to_ref);
+
+our @SHARED_STORAGE = qw(nfs rbd);
+
+my $registry = { plugins => { map { $_ => __PACKAGE__ } qw(dir nfs lvm rbd) } };
+my @calls;
+
+my %ANSWERS = (
+    alloc_image          => 'builtin',
+    list_images          => [],
+    volume_snapshot_info => {},
+    map { $_ => 1 } qw(check_connection activate_storage activate_volume deactivate_volume unmap_volume free_image),
+    qw(volume_resize volume_size_info volume_snapshot volume_rollback_is_possible on_delete_hook),
+);
+for my $name (keys %ANSWERS) {
+    *{ qualify_to_ref($name) } = sub { push @calls, $name; return $ANSWERS{$name} };
+}
+
+sub take_calls { return splice @calls }
+sub private    { return $registry }
+
+sub register {
+    my ($class) = @_;
+    return $registry->{plugins}{ $class->type() } = $class;
+}
+
+sub parse_config {
+    my (undef, undef, $text) = @_;
+    my %storages;
+
+    for my $section (split /\n\n+/, $text) {
+        my ($type, $id) = $section =~ /^(\w+): (\S+)/m or next;
+        $storages{$id} = { type => $type, $section =~ /^\t(\S+) ?(.*)$/mg };
+    }
+    return { ids => \%storages };
+}
+
+sub parse_volname {
+    my (undef, $volname) = @_;
+    my ($folder) = $volname =~ m{^(iso|backup)/};
+    my ($name, $prefix, $vmid) = $volname =~ m{((vm|base)-(\d+)-[^/]+)\z};
+
+    return $folder if $folder;
+    return ('images', $name, $vmid, undef, undef, $prefix eq 'base', $name =~ /\.qcow2\z/ ? 'qcow2' : 'raw');
+}
+
+sub status {
+    push @calls, 'status';
+    return (3, 2, 1, 1);
+}
+
+sub volume_import {
+    my (undef, undef, $storeid, undef, $volname) = @_;
+
+    push @calls, 'volume_import';
+    return "$storeid:$volname";
+}
+
+# The real lock of a shared storage, so that storaged waits for it.
+sub cluster_lock_storage {
+    my (undef, $storeid, undef, undef, $code) = @_;
+    my ($lock) = (($ENV{STORAGED_ROOT} // '') . "/etc/pve/priv/lock/storage-$storeid") =~ /(.*)/;
+
+    push @calls, 'lock';
+    mkdir $lock or die "$lock: $!\n";
+    my $result;
+    my $is_done = eval { $result = $code->(); 1 };
+    rmdir $lock;
+    return $is_done ? $result : die $@; ## no critic (RequireCarping)
+}
+
+1;
