@@ -4,9 +4,7 @@
 
 The tests of a class run in the order of their names.
 """
-import json
 import os
-import re
 import shutil
 import sys
 import time
@@ -14,60 +12,13 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import REPO, main, wait_until
 from labcase import LabCase
-from lablvm import LvmWords
 from laboracle import Oracle, finds
+from labfence import ALL, FenceWords
 from labkit import cluster, san
 from release import first_release
 
-ALL = (1, 2, 3)
-LUN = san.device(1)
 
-
-class Words(LvmWords):
-    def create_group(self, locking):
-        self.on_lun(1, ALL, f"pvesm lun create-vg {san.wwid(1)} --vgname ibm --locking {locking}")
-        self.must(1, "pvesm add lvm ibm --vgname ibm --shared 1", timeout=120)
-        wait_until(lambda: len(set(self.keys())) == 3 and len(self.keys()) >= 12, "a key on each path of each node", 120, 1)
-        self.assertFalse(self.is_reserved())
-        self.tell("before", f"keys {sorted(set(self.keys()))}, no reservation")
-
-    def keys(self):
-        return re.findall(r"^\s+(0x\w+)$", self.must(1, f"sg_turs -n 16 {LUN}; sg_persist -n -k {LUN}"), re.M)
-
-    def is_reserved(self):
-        return "all registrants" in self.must(1, f"sg_turs -n 16 {LUN}; sg_persist -n -r {LUN}")
-
-    def writable_paths(self, n):
-        """Writes to the unused end of the LUN."""
-        write = "dd if=/dev/zero of=$d bs=4096 seek=262143 count=1 oflag=direct 2> /dev/null"
-        return self.on(n, f"for d in /dev/sd?; do {write} && echo ok; done")[1].count("ok")
-
-    def fencing(self):
-        return {row["node"]: row for row in json.loads(self.must(1, "pvesm fence-status --output-format json"))["nodes"]}
-
-    def start_writer(self, n, vmid):
-        volume = self.alloc(n, vmid)
-        self.must(n, f"pvesm activate {volume}", timeout=120)
-        oracle = Oracle(self.lab, f"v{vmid}", f"/dev/ibm/{volume.split(':')[1]}", blocks=64, pause=100)
-        return volume, oracle, oracle.write(n)
-
-    def take_over(self, volume, oracle):
-        self.tell("during", f"activate --force took {self.timed(1, f'pvesm activate {volume} --force'):.1f} s")
-        self.assertEqual(finds(oracle.verify(1)), {})
-
-    def boot_and_unfence(self):
-        self.fault("boot", 3)
-        boot = self.boot_id(3)
-        wait_until(lambda: boot in self.must(1, "cat /etc/pve/priv/storaged/fencing/node-n3.json"), "the reboot is recorded", 120, 1)
-        self.state(3)  # activates the storage, which would register
-        self.assertEqual(self.writable_paths(3), 0)
-        self.must(1, "pvesm unfence n3", timeout=180)
-        self.assertEqual((self.writable_paths(3), self.is_reserved()), (4, False))
-        wait_until(lambda: len(set(self.keys())) == 3 and self.state(3)[0] == "active", "n3 registers and uses the storage", 240, 2)
-        self.tell("after", "n3 could not write after its reboot, and can after unfence")
-
-
-class Sanlock(Words, LabCase):
+class Sanlock(FenceWords, LabCase):
     KIND = "fs"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "sanlock", "--storaged")
 
@@ -126,7 +77,7 @@ lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.2; done
 """
 
 
-class Dlm(Words, LabCase):
+class Dlm(FenceWords, LabCase):
     KIND = "fd"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
 
