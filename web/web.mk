@@ -13,8 +13,8 @@ web: $(WEB)/index.html ## build the web interface into build/web (needs Node.js 
 
 web-types: $(WEB_TYPES) ## generate the web interface's types from the OpenAPI document
 
-check-web: all web ## tests of the web interface, in Chromium
-	$(Q)$(RUN_TESTS) web
+check-web: all web ## tests of the web interface, in Chromium; also compares the screenshots of docs/web
+	$(Q)COMPARE_SCREENSHOTS=1 $(RUN_TESTS) web
 
 soak-tests: $(if $(HAVE_NPM),web)
 soak-lab: $(if $(HAVE_NPM),web)

@@ -4,7 +4,7 @@
 
 Clients on three nodes take, renew, release and abandon locks (locks.py) while clusterfs is restarted, killed and cut off, the node
 with the lowest id, which decides what has expired, first and most often. LOCK_SEED=N repeats a run; COUNT_SCALE of 60 faults are
-made, others each time: `make soak` makes all.
+made. `make soak` makes all, with a new seed.
 """
 import errno
 import os
@@ -17,10 +17,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from cluster import is_errno, wait_until
 from clustercase import SCALE, ClusterCase, scaled
-from harness import main
+from harness import main, seed
 from locks import LockRecorder
 
-SEED = int(os.environ.get("LOCK_SEED", time.time_ns() % 100000))
+SEED = seed("LOCK_SEED")
 LIFE = 3
 
 

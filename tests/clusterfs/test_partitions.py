@@ -4,7 +4,7 @@
 
 While the network is broken and healed clients on all nodes read and write. At the end every register was one (recorder.py),
 no acknowledged write is lost, all trees are the same, and every node can write. COUNT_SCALE of the cases are run (at
-least one of each kind), others each time: the seed is printed, PARTITION_SEED=N repeats it; `make soak` runs all.
+least one of each kind), chosen by PARTITION_SEED=N; `make soak` runs all.
 """
 import errno
 import itertools
@@ -18,11 +18,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from cluster import is_errno, wait_until
 from clustercase import SCALE, ClusterCase, get, put, scaled
-from harness import main
+from harness import main, seed
 from recorder import Recorder
 from yardstick import Yardstick
 
-SEED = int(os.environ.get("PARTITION_SEED", time.time_ns() % 100000))
+SEED = seed("PARTITION_SEED")
 
 
 def some(cases, rng):

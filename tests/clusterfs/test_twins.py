@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What was answered with yes is kept: random calls on clusterfs and on a plain directory (twins.py), and shells beside a full tree.
 
-COUNT_SCALE of 10000 calls are made on one node, and of 5000 in a cluster; other ones each time: TWINS_SEED=N repeats them.
+COUNT_SCALE of 10000 calls are made on one node, and of 5000 in a cluster. TWINS_SEED=N chooses others.
 """
 import os
 import random
@@ -10,17 +10,16 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from clustercase import SCALE, ClusterCase, cluster_why_not, get, put, scaled
-from harness import main
+from harness import main, seed as seed_of
 from test_local import Local
 from twins import Twins
 
-SEED = int(os.environ.get("TWINS_SEED", time.time_ns() % 100000))
+SEED = seed_of("TWINS_SEED")
 STEPS = 500  # on one pair of directories
 
 

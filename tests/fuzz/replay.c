@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Stands in for libFuzzer: passes the empty input, then each file that is named, to a fuzz target. Nothing is random, and any compiler
- * can build it. */
+/* Stands in for libFuzzer: passes the empty input, then each file that is named, to a fuzz target. Nothing is random,
+ * and any compiler can build it. */
 #include <err.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -9,7 +9,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void replay(const char *path) {
+static void replay(const char *path)
+{
         FILE *file = fopen(path, "re");
         struct stat st;
 
@@ -26,7 +27,8 @@ static void replay(const char *path) {
         free(data);
 }
 
-int main(int argc, char **argv) {
+int main(int argc, char **argv)
+{
         if (argc < 2)
                 errx(EXIT_FAILURE, "no corpus: add inputs to tests/fuzz/corpus/");
         replay("/dev/null");

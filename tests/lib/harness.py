@@ -20,6 +20,7 @@ import hashlib
 import http.client
 import json
 import os
+import random
 import re
 import shutil
 import signal
@@ -51,6 +52,12 @@ libc = ctypes.CDLL(None, use_errno=True)
 
 def die_with_parent():
     libc.prctl(1, signal.SIGKILL, 0, 0, 0)
+
+
+def seed(variable="SEED"):
+    """Fixed, so that a failure can be repeated. Only a run at the full counts tries new ones."""
+    is_soak = float(os.environ.get("COUNT_SCALE", "0")) >= 1
+    return int(os.environ.setdefault(variable, str(time.time_ns() % 100000 if is_soak else 1)))
 
 
 def needs_root(reason="needs root"):
@@ -696,6 +703,9 @@ def main(namespace=False):
         enter_namespace()
     # An idle terminal or an administrator's locale must not change what the programs print.
     os.environ.update(LC_ALL="C.UTF-8", TZ=os.environ.get("TZ", "UTC"))
+    random.seed(seed())
+    if seed() != 1:
+        print(f"      SEED={seed()}", flush=True)
     module = sys.modules["__main__"]
     file = os.path.basename(sys.argv[0]).removesuffix(".py").removeprefix("test_")
     wanted = [a for a in sys.argv[1:] if not a.startswith("-")]

@@ -8,6 +8,7 @@ import time
 import unittest
 
 from harness import KEPT, REPO, wait_until
+from yardstick import OnTime
 
 sys.path.insert(0, os.path.join(REPO, "tests", "lab"))
 from labkit import machine, node  # noqa: E402
@@ -24,7 +25,7 @@ def scaled(count):
 
 
 @unittest.skipIf(machine.missing(), machine.missing())
-class LabCase(unittest.TestCase):
+class LabCase(OnTime, unittest.TestCase):
     """UP: the arguments of `lab up`. KIND: first letters of the lab's name. self.lab is a labkit Lab."""
     UP = ()
     KIND = "t"

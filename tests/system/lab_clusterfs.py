@@ -110,6 +110,7 @@ class Clusterfs(LabCase):
 
     # --- the stories
     def test_added_on_node_1_is_active_on_node_3(self):
+        yard = self.yard()
         took = {}
         for storage, words in (("dir", f"dir more --path {SHELF}/more --shared 1"),
                                ("nfs", f"nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --path /mnt/pve/filer --options vers=4.2")):
@@ -121,7 +122,7 @@ class Clusterfs(LabCase):
                 took[storage] = max(0.0, seen.result() - added)
             self.assertIn(name, self.must(3, "pvesm status"))
         self.tell("told", "active on node 3 " + ", ".join(f"{s * 1000:.0f} ms after `pvesm add {name}` on node 1" for name, s in took.items()))
-        self.assertLess(max(took.values()), 1.0 * BUSY)
+        self.assertLess(max(took.values()), yard.allows(1.0 * BUSY))
         self.must(2, "pvesm remove filer")
         for n in NODES:
             wait_until(lambda n=n: self.on(n, "grep ' /mnt/pve/filer ' /proc/self/mounts")[0] != 0, f"filer is unmounted on node {n}", 30, 0.1)
@@ -154,12 +155,13 @@ class Clusterfs(LabCase):
         self.fault("split", "1,2", "3")
         cluster.wait_quorum(self.lab, 3, False, [3])
         wait_until(lambda: self.api(3, "GET", "/cluster/status")[1]["data"][0]["quorate"] == 0, "storaged on node 3 knows that it is alone", 60, 0.1)
+        yard = self.yard()
         seconds = self.refused(3, scaled(200))
         nothing = [s for _status, _message, s in self.api(3, "--times", str(scaled(200)), "GET", "/version")]
         self.tell("during", f"a call that does nothing at all, on the machine as it is: p99 {p99(nothing) * 1000:.1f} ms, longest {max(nothing) * 1000:.1f} ms")
         self.tell("during", f"node 3 alone: {len(seconds)} writes refused with `no quorum`, p50 {sorted(seconds)[len(seconds) // 2] * 1000:.1f} ms, "
                             f"p99 {p99(seconds) * 1000:.1f} ms, longest {max(seconds) * 1000:.1f} ms")
-        self.assertLess(p99(seconds), 0.1 * BUSY)
+        self.assertLess(p99(seconds), yard.allows(0.1 * BUSY))
         status, text = self.on(3, "timeout 20 sh -c 'echo x > /etc/pve/story/alone'")
         self.assertNotEqual(status, 0, text)
         self.assertEqual(self.must(3, "cat /etc/pve/story/before"), "before")
@@ -218,10 +220,11 @@ class Clusterfs(LabCase):
     def test_killed_and_frozen_daemons_are_got_over(self):
         self.must(2, "kill -STOP $(pidof clusterfs)")
         self.addCleanup(self.on, 2, "kill -CONT $(pidof clusterfs)")
+        yard = self.yard()
         rows = self.api(2, "--times", "20", "GET", "/nodes/n2/storage")
         slow = max(s for _status, _message, s in rows)
         self.assertEqual({status for status, _m, _s in rows}, {200})
-        self.assertLess(slow, 0.5 * BUSY)
+        self.assertLess(slow, yard.allows(0.5 * BUSY))
         answer = self.api(2, "POST", "/storage", "storage=frozen", "type=dir", "path=/tmp")
         self.assertNotEqual(answer[0], 200, answer)
         self.tell("during", f"clusterfs of node 2 stands still: its storages' status within {slow * 1000:.0f} ms; a write: {answer[1]['message']}")

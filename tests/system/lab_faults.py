@@ -133,19 +133,20 @@ class Faults(LabCase):
         return "/dev/mapper/lun2", seconds
 
     def test_lun_slow(self):
+        yard = self.yard()
         device, seconds = self.over()
-        self.assertLess(seconds, 2.5)
+        self.assertLess(seconds, yard.allows(2.5))
         self.tell("before", f"a block is read in {seconds:.2f} s")
         self.fault("lun-slow", 1, 2, 3000)
         works, seconds = self.reads(1, device)
         self.assertTrue(works)
         self.assertGreater(seconds, 2.5)
-        self.assertLess(self.reads(2, san.device(2))[1], 2.5)
+        self.assertLess(self.reads(2, san.device(2))[1], yard.allows(2.5))
         self.tell("during", f"lun-slow 1 2 3000: {seconds:.2f} s; node 2 is as quick as before")
         self.fault("lun-good", 1, 2)
         works, seconds = self.reads(1, device)
         self.assertTrue(works)
-        self.assertLess(seconds, 2.5)
+        self.assertLess(seconds, yard.allows(2.5))
         self.tell("after", f"{seconds:.2f} s")
 
     def test_lun_fails(self):

@@ -103,6 +103,7 @@ class Luns(LabCase):
         """From the kernel's event to the answer, measured in the node by one clock."""
         _, wwid = self.new_lun()
         dev = self.row(wwid)["nodes"]["n1"]["paths"][0]["dev"]
+        yard = self.yard()
         out = self.must(1, f"python3 - <<'X'\n{ASK}\n" + rf"""
 import subprocess
 def usable():
@@ -123,7 +124,7 @@ while usable() != 4:
     assert time.monotonic() - begin < 60
 """ + "X\n", timeout=120)
         self.tell("during", f"path {dev} failed; in the API after {float(out) * 1000:.0f} ms")
-        self.assertLess(float(out), 10)  # promised: 1 s; the machine is shared
+        self.assertLess(float(out), yard.allows(10))  # promised: 1 s; the machine is shared
 
     def test_a_pulled_cable_is_seen_on_that_node_only(self):
         _, wwid = self.new_lun()

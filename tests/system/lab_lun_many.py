@@ -53,11 +53,12 @@ class Many(LabCase):
     def test_all_are_found_and_listed_quickly(self):
         wait_until(lambda: len(self.luns()) == LUNS, f"{LUNS} LUNs of {PATHS} paths", 400, 1)
         wait_until(lambda: {r["state"] for r in self.luns()} == {"ok"}, "all to have their maps", 400, 1)
+        yard = self.yard()
         m = json.loads(self.must(1, f"python3 - <<'X'\n{MEASURE}\nX\n", timeout=120))
         self.tell("figures", f"{m['luns']} LUNs: first {m['first'] * 1000:.0f} ms, known {m['warm'] * 1000:.0f} ms, "
                              f"looked anew {m['look'] * 1000:.0f} ms")
-        self.assertLess(m["warm"], 1.0)  # promised: 100 ms; this kernel's system calls cost twenty times a real one's, and it shares the machine
-        self.assertLess(m["look"], 10.0)
+        self.assertLess(m["warm"], yard.allows(1.0))  # promised: 100 ms; this kernel's system calls cost twenty times a real one's, and it shares the machine
+        self.assertLess(m["look"], yard.allows(10.0))
 
 
 if __name__ == "__main__":

@@ -105,7 +105,9 @@ class Lvm(LvmWords, Moves, LabCase):
         self.refused(1, f"{create} --force 1 --wipe-signature ext4", "swap")
         self.refused(1, f"{create} --wipe-signature swap", "--force")
         self.assertEqual([self.on(n, "vgs ibm")[0] for n in NODES], [5, 5, 5])
+        yard = self.yard()
         type(self).seconds = self.on_lun(1, NODES, f"{create} --force 1 --wipe-signature swap")
+        type(self).allowance = yard.allows(20)
         self.tell("during", f"create-vg on three nodes took {self.seconds:.1f} s")
         for n in NODES:
             self.assertEqual(self.must(n, "vgs --noheadings -o vg_lock_type,vg_autoactivation ibm"), "dlm")
@@ -119,7 +121,7 @@ class Lvm(LvmWords, Moves, LabCase):
             self.must(n, "vgchange --lock-stop bare", timeout=60)
         self.must(1, f"vgremove -q bare; pvremove -q {san.device(2)}", timeout=60)
         self.tell("during", f"create-vg took {self.seconds:.1f} s, vgcreate and lock-start on three nodes {bare:.1f} s: {self.seconds - bare:+.1f} s")
-        self.assertLess(self.seconds, bare + 20)  # 2 s are promised
+        self.assertLess(self.seconds, bare + self.allowance)  # 2 s are promised
 
     def test_1_c_a_group_without_locks_becomes_shared(self):
         """As Proxmox VE makes them: leases alone stand between two nodes, and that is said; then LVM's locks do."""

@@ -10,7 +10,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import main, wait_until
+from harness import main, seed, wait_until
 from labcase import LabCase, scaled
 from labguest import GUEST, Counter
 from lablvm import LvmWords
@@ -50,19 +50,18 @@ class Deaths(LvmWords, Moves, LabCase):
         self.path = f"/dev/ibm/{self.name}"
 
     def nodes_die_on_the_way(self):
-        seed = os.environ.get("SEED", str(os.getpid()))
         count = int(os.environ.get("DEATHS", scaled(50)))
         for i in range(count):
-            case = random.Random(f"{seed}-{i // len(DEATHS)}").sample(DEATHS, len(DEATHS))[i % len(DEATHS)]
-            self.die_on_the_way(random.Random(f"{seed}-{i}"), i, *case, f"SEED={seed}, {i + 1} of {count}")
+            case = random.Random(f"{seed()}-{i // len(DEATHS)}").sample(DEATHS, len(DEATHS))[i % len(DEATHS)]
+            self.die_on_the_way(random.Random(f"{seed()}-{i}"), i, *case, f"SEED={seed()}, {i + 1} of {count}")
 
     def moves_and_deaths(self):
         """As clusters live: a guest moves back and forth, and every now and then a node dies on such a way."""
-        seed, count = os.environ.get("SEED", str(os.getpid())), scaled(50)
+        count = scaled(50)
         self.activations, guest = [], None
         deaths = [i for i in range(count) if i % MOVES_TO_DEATH == MOVES_TO_DEATH - 1]
         for i in range(count):
-            rng, which = random.Random(f"{seed}-{i}"), f"SEED={seed}, {i + 1} of {count}"
+            rng, which = random.Random(f"{seed()}-{i}"), f"SEED={seed()}, {i + 1} of {count}"
             if i in deaths:
                 self.end_well(guest)
                 guest = self.die_on_the_way(rng, i, *rng.choice(DEATHS), which)
@@ -76,7 +75,7 @@ class Deaths(LvmWords, Moves, LabCase):
             guest.moves(guest.n, which)
             self.tell("during", f"{which}: it is on node {guest.n}; prepare and commit {seconds:.2f} s, it stood still {stood} ms")
         self.end_well(guest)
-        self.tell("after", f"SEED={seed}: {count} migrations, in {len(deaths)} of them a node died: nothing lost, torn or doubled, one owner")
+        self.tell("after", f"SEED={seed()}: {count} migrations, in {len(deaths)} of them a node died: nothing lost, torn or doubled, one owner")
 
     def end_well(self, guest):
         if not guest:

@@ -175,6 +175,7 @@ class Nfs(LabCase):
         for _round in range(scaled(10)):
             before = {n: self.quickness(n) for n in NODES}
             self.tell("before", f"a call to another storage takes {told(before)}")
+            yard = self.yard()
             self.fault("nfs-stop", 1)
             begun = time.monotonic()
             for n in NODES:
@@ -182,9 +183,9 @@ class Nfs(LabCase):
             seconds = time.monotonic() - begun
             during = {n: self.quickness(n) for n in NODES}
             self.tell("during", f"nfs-stop 1: unresponsive on all nodes after {seconds:.1f} s; another storage takes {told(during)}")
-            self.assertLess(seconds, 12, "unresponsive within 5 s, on a machine that does nothing else")
+            self.assertLess(seconds, yard.allows(12), "unresponsive within 5 s, on a machine that does nothing else")
             for n in NODES:
-                self.assertLess(during[n], before[n] * 3 + 0.3)
+                self.assertLess(during[n], yard.allows(before[n] * 3 + 0.3))
                 status, words = self.on(n, "pvesm list vm 2>&1 > /dev/null", timeout=20)
                 self.assertNotEqual(status, 0)
                 self.assertIn("unresponsive", words)
@@ -210,9 +211,7 @@ class Nfs(LabCase):
         wait_until(lambda: self.workers()["abandoned"] or self.workers()["running"] < before["running"],
                    "the import's worker is gone, or counted as abandoned", 30, 0.2)
         self.tell("during", f"task stopped; workers' states {states}, counted a little later: {self.workers()}")
-        begun = time.monotonic()
-        self.must(1, "pvesm list local")
-        self.assertLess(time.monotonic() - begun, 5)
+        self.within(5, lambda: self.must(1, "pvesm list local"))
         self.fault("nfs-resume", 1)
         self.wait_state("active")
         wait_until(lambda: self.workers()["abandoned"] == 0, "no worker is counted as abandoned any more", 60, 0.2)

@@ -54,6 +54,7 @@ class San(LabCase):
 
     def test_a_fabric_lost_and_back(self):
         """The writer's cable to fabric A, then to fabric B: two paths at once."""
+        yard = self.yard()
         story = self.begin("fabric", 2)
         for _round in range(scaled(10)):
             for fabric in (net.FABRIC_A, net.FABRIC_B):
@@ -64,7 +65,7 @@ class San(LabCase):
                 san.wait_paths(self.lab, WRITER, 4, [2])
         wrote = self.conclude(*story)
         # noop 2+2 s and replacement_timeout 5 s, and a busy machine
-        self.assertLess(wrote["longest_stall_ms"], 30000)
+        self.assertLess(wrote["longest_stall_ms"] / 1000, yard.allows(30))
 
     def test_writer_loses_its_power(self):
         """Whatever it was told is written is there for the node that takes over."""

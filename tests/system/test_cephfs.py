@@ -180,10 +180,11 @@ class Files(CephFsTest):
         wait_until(lambda: self.d.request("GET", self.d.at("files", "/content")).status == 200, "a list", 60)
 
     def replace_worker(self):
+        yard = self.yard()
         begun = time.monotonic()
         self.kill_workers()
         self.put("b.iso")  # needs what the dead client held
-        self.assertLess(time.monotonic() - begun, 20)
+        self.assertLess(time.monotonic() - begun, yard.allows(20))
 
 
 class Faults(CephFsTest):
@@ -196,21 +197,22 @@ class Faults(CephFsTest):
         self.d.settled("files", "active")
 
     def out_and_back(self, stop, resume, *words):
+        yard = self.yard()
         stop()
         try:
             begun = time.monotonic()
             wait_until(lambda: self.d.status("files")["state"] == "unresponsive", "files is unresponsive", 60)
             noticed = time.monotonic() - begun
-            self.assertLess(noticed, BUSY)
+            self.assertLess(noticed, yard.allows(BUSY))
             wait_until(lambda: any(w in self.d.status("files").get("reason", "") for w in words), f"one of {words}", 60)
             begun = time.monotonic()
             said = self.fails(self.d.request("GET", self.d.at("files", "/content"), timeout=60))
-            self.assertLess(time.monotonic() - begun, BUSY)
+            self.assertLess(time.monotonic() - begun, yard.allows(BUSY))
             self.assertRegex(said, "|".join(words) + "|unresponsive")
             begun = time.monotonic()
             self.d.done(self.d.delete(self.d.at("other", "/content/" + self.d.alloc("other", vmid=100, size="1024"))))
             self.d.pvesm("status")
-            self.assertLess(time.monotonic() - begun, SOON)
+            self.assertLess(time.monotonic() - begun, yard.allows(SOON))
         finally:
             resume()
         begun = time.monotonic()
@@ -234,9 +236,7 @@ class Faults(CephFsTest):
         self.d.stop()
         ceph.mds_stop(self.lab, "a")
         try:
-            begun = time.monotonic()
-            self.d = self.start_daemon()
-            self.assertLess(time.monotonic() - begun, 8)
+            self.d = self.within(8, self.start_daemon)
             self.d.settled("files", "unresponsive", deadline=60)
         finally:
             ceph.mds_resume(self.lab, "a")

@@ -106,10 +106,11 @@ class OneOfEach(FaultCase):
             self.mon(f"osd set-{ratio}-ratio", ratio=1e-7)
         try:
             wait_until(lambda: "OSD_FULL" in ceph.checks(self.lab), "the cluster is full", 30, 0.2)
+            yard = self.yard()
             begun = time.monotonic()
             words = wait_until(lambda: (lambda w: w if "osd full" in w else None)(self.d_alloc_reason()), "osd full", 60)
             self.assertIn("osd full", words)
-            self.assertLess(time.monotonic() - begun, 60)
+            self.assertLess(time.monotonic() - begun, yard.allows(60))
         finally:
             for ratio, value in (("full", 0.95), ("backfillfull", 0.90), ("nearfull", 0.85)):
                 self.mon(f"osd set-{ratio}-ratio", ratio=value)

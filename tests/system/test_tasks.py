@@ -213,10 +213,11 @@ class Tasks(DaemonTest):
 
     def test_other_calls_go_on_meanwhile(self):
         upid, peer = self.begin_import()
+        yard = self.yard()
         begun = time.monotonic()
         for i in range(20):
             self.d.alloc("st", 100, "", "4")
-        self.assertLess(time.monotonic() - begun, 10)
+        self.assertLess(time.monotonic() - begun, yard.allows(10))
         self.assertEqual(len(self.d.volids("st", vmid=100)), 20)
         self.assertEqual(self.d.get(self.d.task(upid) + "/status")["status"], "running")
         peer.connection.sendall(b"y" * 7 * MiB)

@@ -19,6 +19,7 @@
 #include "base/fs.h"
 #include "base/guard.h"
 #include "tests/unit/scratch.h"
+#include "../yardstick.h"
 
 int __wrap_statfs(const char *path, struct statfs *st);
 
@@ -129,7 +130,7 @@ static void hang_costs_one_timeout_and_recovers(void **state)
         begun = now_usec();
         for (int i = 0; i < 100; i++)
                 assert_int_equal(fs_glance(path_of("a"), &seen), -ETIMEDOUT);
-        assert_true(ms_since(begun) < 100 * GUARD_GLANCE_USEC / 1000 / 4);
+        assert_true(ms_since(begun) < yardstick_allows_ms(100 * GUARD_GLANCE_USEC / 1000 / 4));
         assert_true(guard_get_silence_usec() >= GUARD_GLANCE_USEC);
         is_hanging = false;
         wait_idle();
@@ -193,7 +194,7 @@ static void a_waiting_caller_does_not_sleep_until_its_timeout(void **state)
                 assert_int_equal(pthread_create(&other, NULL, call_once, NULL), 0);
                 (void) call_once(NULL);
                 assert_int_equal(pthread_join(other, NULL), 0);
-                assert_in_range(ms_since(begun), 0, 9000);
+                assert_in_range(ms_since(begun), 0, yardstick_allows_ms(9000));
         }
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/offload.h"
+#include "../yardstick.h"
 
 static atomic_bool is_held;
 static atomic_uint n_run;
@@ -101,7 +102,7 @@ static void hung_work_is_abandoned(void **state)
         is_held = true;
         o = begin(&event, w, 2);
         assert_true(offload_end(o, 50 * USEC_PER_MSEC));
-        assert_true(now_usec() - begun < 10 * USEC_PER_SEC);
+        assert_true(now_usec() - begun < yardstick_allows_ms(10000) * USEC_PER_MSEC);
         is_held = false;
         (void) sd_event_unref(event);
 }

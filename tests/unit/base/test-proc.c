@@ -21,6 +21,7 @@
 #include "base/parse.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "../yardstick.h"
 
 #define SH(text) ((const char *[]) { "sh", "-c", text, NULL })
 
@@ -142,7 +143,8 @@ static void killed_at_the_deadline(void **state)
 
                 assert_int_equal(run(&spec, &r), -ETIMEDOUT);
                 assert_true(r.timed_out);
-                assert_in_range(now_usec() - begun, spec.deadline_ms * USEC_PER_MSEC, 30 * USEC_PER_SEC);
+                assert_in_range(now_usec() - begun, spec.deadline_ms * USEC_PER_MSEC,
+                                yardstick_allows_ms(30000) * USEC_PER_MSEC);
                 if (!strstr(err.text, "waiting") || now_usec() - begun > (spec.deadline_ms + 1600) * USEC_PER_MSEC)
                         continue;
                 if (spec.deadline_ms == 300)
@@ -166,7 +168,7 @@ static void sigkill_after_ignored_sigterm(void **state)
                 seconds = (now_usec() - begun - spec.deadline_ms * USEC_PER_MSEC) / USEC_PER_SEC;
                 if (!strstr(err.text, "ignored"))
                         continue;
-                assert_in_range(seconds, 2, 10);
+                assert_in_range(seconds, 2, yardstick_allows_ms(10000) / 1000);
                 return;
         }
         fail_msg("the shell never began: %s", err.text);
@@ -326,7 +328,7 @@ static void grandchild_is_not_waited_for(void **state)
 
         (void) state;
         assert_int_equal(run(&spec, &r), 0);
-        assert_in_range(now_usec() - begun, 0, 30 * USEC_PER_SEC);
+        assert_in_range(now_usec() - begun, 0, yardstick_allows_ms(30000) * USEC_PER_MSEC);
         r.out[strcspn(r.out, "\n")] = '\0';
         assert_int_equal(parse_u64(r.out, &pid), 0);
         (void) kill((pid_t) pid, SIGKILL);

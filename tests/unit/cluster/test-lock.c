@@ -26,6 +26,7 @@
 #include "cluster/lock.h"
 #include "wire/json.h"
 #include "tests/unit/scratch.h"
+#include "../yardstick.h"
 
 #define PATIENCE_USEC (30 * USEC_PER_SEC) /* for what takes a millisecond, on a machine that is busy */
 
@@ -261,7 +262,7 @@ static void waiters_are_served_in_order(void **state)
                 assert_true(i == 0 || r[i].turn == r[i - 1].turn + 1);
         }
         assert_false(exists(f->dir));
-        assert_true(now_usec() - begin < USEC_PER_SEC);
+        assert_true(now_usec() - begin < yardstick_allows_ms(1000) * USEC_PER_MSEC);
 }
 
 static void the_other_daemon_gets_its_turn(void **state)
@@ -346,7 +347,7 @@ static void acquired_soon_after_remote_release(void **state)
         begin = now_usec();
         run_until(f, &b, PATIENCE_USEC);
         assert_non_null(b.lock);
-        assert_true(now_usec() - begin < 500 * USEC_PER_MSEC);
+        assert_true(now_usec() - begin < yardstick_allows_ms(500) * USEC_PER_MSEC);
 }
 
 static void dead_holders_lock_is_taken_over(void **state)
@@ -692,7 +693,7 @@ static void a_file_system_that_hangs_keeps_nobody_waiting(void **state)
         run_until(f, &local, PATIENCE_USEC);
         assert_non_null(local.lock);
         run_until(f, &r, PATIENCE_USEC);
-        assert_true(is_hanging && now_usec() - begin < 4 * USEC_PER_SEC);
+        assert_true(is_hanging && now_usec() - begin < yardstick_allows_ms(4000) * USEC_PER_MSEC);
         assert_int_equal(r.code, -ETIMEDOUT);
         assert_non_null(strstr(r.err.text, "does not answer"));
         is_hanging = false; /* the directory is made after all, and nobody is there who wanted it */

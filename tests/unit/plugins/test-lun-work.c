@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 
 #include "../scratch.h"
+#include "../yardstick.h"
 
 #define DEADLINE_MS 300
 #define LATE_MS 20000 /* the machine may be busy; without the deadline this would be for ever */
@@ -57,7 +58,7 @@ static void test_one_that_hangs_costs_its_deadline(void **state)
 
         (void) state;
         assert_int_equal(work_run(works, n, 2, DEADLINE_MS), 0);
-        assert_in_range(work_now_ms() - begun, DEADLINE_MS, LATE_MS);
+        assert_in_range(work_now_ms() - begun, DEADLINE_MS, yardstick_allows_ms(LATE_MS));
         assert_int_equal(works[0].result, -ETIMEDOUT);
         assert_string_equal(works[0].out, "begun"); /* what was told before is worth something */
         assert_int_equal(works[1].result, 0);
@@ -81,7 +82,7 @@ static void test_a_write_that_never_comes_back(void **state)
         (void) snprintf(path, sizeof(path), "%s/scan", dir);
         assert_int_equal(mkfifo(path, 0600), 0);
         assert_int_equal(work_write(path, "- - -", DEADLINE_MS, &err), -ETIMEDOUT);
-        assert_in_range(work_now_ms() - begun, DEADLINE_MS, LATE_MS);
+        assert_in_range(work_now_ms() - begun, DEADLINE_MS, yardstick_allows_ms(LATE_MS));
         assert_non_null(strstr(err.text, path));
         (void) snprintf(path, sizeof(path), "%s/nothing", dir);
         assert_int_equal(work_write(path, "1", LATE_MS, &err), -ENOENT);

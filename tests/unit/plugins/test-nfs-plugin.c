@@ -14,6 +14,7 @@
 #include "nfs/nfs-wait.c"
 #include "nfs/nfs.c"
 #include "wire/volname.h"
+#include "../yardstick.h"
 
 /* --- a host */
 
@@ -227,7 +228,7 @@ static void scan_tells_what_is_wrong(void **state)
         server_does("pause");
         t0 = wait_now_ms();
         assert_int_equal(scan("127.0.0.1", lab_port, lab_mount_port, got, &err), -ETIMEDOUT);
-        assert_in_range(wait_now_ms() - t0, 1000, 3000);
+        assert_in_range(wait_now_ms() - t0, 1000, yardstick_allows_ms(3000));
         server_does("resume");
 }
 
@@ -428,19 +429,19 @@ static void dead_server_is_reported_and_recovers(void **state)
                 server_does("pause");
                 t0 = wait_now_ms();
                 assert_int_equal(nfs_plugin.status(s.self, &st, &err), -ETIMEDOUT);
-                assert_in_range(wait_now_ms() - t0, 1000, 3000);
+                assert_in_range(wait_now_ms() - t0, 1000, yardstick_allows_ms(3000));
                 assert_non_null(strstr(err.text, "127.0.0.1"));
                 assert_non_null(strstr(err.text, "/x"));
                 t0 = wait_now_ms();
                 assert_int_equal(nfs_plugin.list(s.self, &all, collect_volume, &rows, &err), -ETIMEDOUT);
-                assert_in_range(wait_now_ms() - t0, 1000, 3000);
+                assert_in_range(wait_now_ms() - t0, 1000, yardstick_allows_ms(3000));
                 assert_int_equal(nfs_plugin.status(s.self, &st, &err), -ETIMEDOUT);
                 server_does("resume");
                 assert_int_equal(nfs_plugin.status(s.self, &st, NULL), 0);
                 server_does("kill");
                 t0 = wait_now_ms();
                 assert_int_equal(nfs_plugin.status(s.self, &st, &err), -ECONNREFUSED);
-                assert_true(wait_now_ms() - t0 < 2000);
+                assert_true(wait_now_ms() - t0 < yardstick_allows_ms(2000));
                 assert_int_equal(nfs_plugin.activate_storage(s.self, &err), -ECONNREFUSED);
                 server_does("start");
                 rows = (Rows) { 0 };

@@ -11,6 +11,7 @@
 #include "nfs/nfs-server.c"
 #include "nfs/nfs-tree.c"
 #include "nfs/nfs-wait.c"
+#include "../yardstick.h"
 
 /* --- a host whose resolver says what the test wants */
 
@@ -440,7 +441,7 @@ static void silent_address_ends_at_the_deadline(void **state)
         assert_int_equal(server_init(&s, &host, "127.0.0.1", "", NULL), 0);
         t0 = wait_now_ms();
         assert_int_equal(server_connect(&s, ntohs(a.sin_port), "NFS", t0 + 300, &got, &err), -ETIMEDOUT);
-        assert_in_range(wait_now_ms() - t0, 250, 2000);
+        assert_in_range(wait_now_ms() - t0, 250, yardstick_allows_ms(2000));
         assert_non_null(strstr(err.text, "127.0.0.1"));
         for (size_t i = 0; i < 4; i++)
                 (void) close(fillers[i]);
@@ -559,7 +560,7 @@ static void stopped_server_times_out_and_comes_back(void **state)
                 for (int k = 0; k < 2; k++) { /* on a standing connection, then on a new one */
                         t0 = wait_now_ms();
                         assert_int_equal(link_check(&l, &err), -ETIMEDOUT);
-                        assert_in_range(wait_now_ms() - t0, 1000, 3000);
+                        assert_in_range(wait_now_ms() - t0, 1000, yardstick_allows_ms(3000));
                         assert_non_null(strstr(err.text, "127.0.0.1"));
                         assert_null(l.nfs);
                 }
@@ -584,7 +585,7 @@ static void killed_server_is_refused_and_comes_back(void **state)
                 server_does("kill");
                 t0 = wait_now_ms();
                 assert_int_equal(link_check(&l, &err), -ECONNREFUSED);
-                assert_true(wait_now_ms() - t0 < 2000);
+                assert_true(wait_now_ms() - t0 < yardstick_allows_ms(2000));
                 server_does("start");
                 if (link_check(&l, &err) != 0)
                         fail_msg("%s: %s", versions[i], err.text);
@@ -624,7 +625,7 @@ static void exports_of_a_stopped_server_time_out(void **state)
         server_does("pause");
         t0 = wait_now_ms();
         assert_int_equal(exports_list(&s, t0 + WAIT_SILENCE_MS, collect_export, got, &err), -ETIMEDOUT);
-        assert_in_range(wait_now_ms() - t0, 1000, 3000);
+        assert_in_range(wait_now_ms() - t0, 1000, yardstick_allows_ms(3000));
         server_does("resume");
         assert_int_equal(exports_list(&s, wait_now_ms() + WAIT_SILENCE_MS, collect_export, got, &err), 0);
         assert_string_equal(got, "/x=*;/y=*;");
