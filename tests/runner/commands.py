@@ -31,7 +31,7 @@ def make(parts: list[Part], lanes: int) -> bool:
         goals += ["asan-programs", "ASAN_GOALS=" + " ".join(sanitized)]
     # The emulated machines of the Fibre Channel SAN have deadlines, and need both processors.
     stages = [goals, ["lab-fc"]] if "fc" in needs else [goals]
-    return all(subprocess.run(["make", "--no-print-directory", f"-j{lanes}", *stage], stdin=subprocess.DEVNULL, check=False).returncode == 0
+    return all(subprocess.run(["make", "-s", f"-j{lanes}", *stage], stdin=subprocess.DEVNULL, check=False).returncode == 0
                for stage in stages)
 
 

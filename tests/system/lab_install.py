@@ -75,10 +75,13 @@ class OneNode(InstallCase):
                    self.plugin_from_a_signed_repository, self.upgrade_under_a_writer, self.removal)
 
     def first_commands(self):
-        readme = blocks("Start", "README.md")[1]
-        self.assertIn(blocks("One node")[0], readme)
+        install, use = blocks("Install", "README.md")
+        after_the_build = install.split("cd build/deb\n")[1]
+        self.assertLessEqual(set(blocks("One node")[0].splitlines()), set((install + use).splitlines()))
         self.assertNotIn("qemu-utils", self.installed())
-        self.assertIn(f"successfully created '{VOLUME}'", self.sh(readme, cwd="/share"))
+        self.sh(after_the_build.replace("pvesm passwd", "echo long-enough | pvesm passwd"))
+        self.assertIn('"ticket"', self.sh("curl -sSfk -d username=admin@pve -d password=long-enough https://localhost:8006/api2/json/access/ticket"))
+        self.assertIn(f"successfully created '{VOLUME}'", self.sh(use))
         self.assertNotIn("librados2", self.installed())
         self.sh("pvesm doctor")
 
