@@ -10,7 +10,8 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import openapi
 from clusterfs import clusterfs_is_possible
-from harness import BUILD, DaemonTest, as_unit, main, run, wait_until
+from harness import BUILD, DaemonTest, main, run, wait_until
+from logins import SANDBOX
 from machines import DEBIAN_CONF, MachinesTest, writing
 
 # As Proxmox VE writes it.
@@ -82,7 +83,7 @@ class Growing(MachinesTest):
     def setUp(self):
         super().setUp()
         for n in self.nodes:
-            openapi.watch(n.boot(wrapper=as_unit("storaged")))
+            openapi.watch(n.boot(wrapper=SANDBOX))
             n.d.add_dir(f"of-{n.name}")
 
     def test_one_to_three_nodes(self):
