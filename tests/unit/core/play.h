@@ -31,9 +31,10 @@ enum play_cut {
 typedef struct Play {
         char root[SCRATCH_MAX];
         Core core;
-        StrBuf calls;         /* a line for each call */
-        const char *fails[3]; /* calls whose line begins like one of these fail with "played" */
-        int fail_code;        /* 0: -EIO */
+        StrBuf calls;              /* a line for each call */
+        const char *fails[3];      /* calls whose line begins like one of these fail with "played" */
+        int fail_code;             /* 0: -EIO */
+        unsigned fail_at, n_calls; /* the call of play_call() that fails, counted from 1 */
         enum play_cut cut;
         unsigned cut_at, n_waits; /* the wait at which it is cut off, counted from 1 */
         unsigned n_replies;
@@ -131,6 +132,41 @@ static inline __attribute__((format(printf, 4, 5))) void play_reply(reply_fn fn,
                 abort();
 }
 
+/* For a replaced function that returns its result at once. Notes the line, and fails like play_reply(). */
+static inline __attribute__((format(printf, 2, 3))) int play_call(struct storaged_error *err, const char *fmt, ...)
+{
+        AUTO(freep) char *line = NULL;
+        bool fails = ++play->n_calls == play->fail_at;
+        va_list ap;
+
+        va_start(ap, fmt);
+        if (str_vprintf(&line, fmt, ap) < 0)
+                abort();
+        va_end(ap);
+        strbuf_addf(&play->calls, "%s\n", line);
+        for (const char **prefix = play->fails; *prefix; prefix++)
+                fails = fails || str_skip(line, *prefix);
+        return fails ? error_set(err, play->fail_code ? play->fail_code : -EIO, "played") : 0;
+}
+
+/* A new object from JSON that has ' in place of ". */
+static inline __attribute__((format(printf, 1, 2))) json_object *play_json(const char *fmt, ...)
+{
+        AUTO(freep) char *text = NULL;
+        json_object *o = NULL;
+        va_list ap;
+
+        va_start(ap, fmt);
+        if (str_vprintf(&text, fmt, ap) < 0)
+                abort();
+        va_end(ap);
+        for (char *quote = text; (quote = strchr(quote, '\''));)
+                *quote = '"';
+        if (json_parse(text, strlen(text), &o) < 0)
+                abort();
+        return o;
+}
+
 /* --- a job from its beginning to its end */
 
 static void play_on_end(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -173,6 +209,23 @@ static inline void play_run(void (*begin)(Core *c))
         (void) snprintf(play->text, sizeof(play->text), "%s", json_get_string(status, "exitstatus"));
         json_object_put(play->result);
         play->result = json_object_get(json_get(status, "result"));
+}
+
+static int (*play_function)(Job *j, void *data, json_object **ret, struct storaged_error *err);
+
+static inline void play_begin_function(Core *c)
+{
+        job_begin(c, &(JobSpec) { .name = "play", .id = "", .run = play_function }, play_on_end, NULL);
+}
+
+/* Runs a function as a job. Returns the lines of the calls that it has made. */
+static inline const char *play_job(int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err))
+{
+        strbuf_deinit(&play->calls);
+        play->n_calls = 0;
+        play_function = run;
+        play_run(play_begin_function);
+        return play->calls.data ? play->calls.data : "";
 }
 
 static int play_setup(void **state)

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether and how a volume can move to a storage. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include <errno.h>
+
+#include "core/move/parts.h"
+#include "core/storage/status.h"
+#include "tests/unit/core/play.h"
+
+#define MIB (1 << 20)
+#define RAW "'row':{'format':'raw','size':104857600,'used':10485760}"
+#define QCOW2 "'row':{'format':'qcow2','size':104857600,'used':10485760}"
+#define RUNS(owner, disk) "'use':{'id':'100','type':'qemu','running':true,'owner':'" owner "','disk':{" disk "}}"
+
+static MoveSpec spec;
+static json_object *source;
+static int avail_mib;
+
+void __wrap_status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userdata);
+void __wrap_status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userdata)
+{
+        AUTO_JSON *rows = play_json("[{'storage':'%s','active':true,'avail':%d}]", filter->storage, avail_mib * MIB);
+
+        (void) c;
+        play_reply(fn, userdata, json_text(rows), "status");
+}
+
+static void add_type(const char *name, const char *naming, const char *features)
+{
+        AUTO_JSON *type = play_json("{'abi':1,'name':'%s','naming':'%s','sharing':'flag','contents':['images','iso'],"
+                                    "'default-contents':['images'],'formats':['raw','qcow2'],'default-format':'raw',"
+                                    "'operations':['alloc','rename','clone'],'features':[%s],"
+                                    "'properties':[{'name':'snapshot-as-volume-chain','type':'standard'}]}",
+                                    name, naming, features);
+
+        assert_int_equal(schema_add_plugin(play->core.schema, "/played.so", type, NULL), 0);
+}
+
+static int setup(void **state)
+{
+        (void) play_setup(state);
+        add_type("files", "file",
+                 "{'format':'raw','snap':[],'current':['sparseinit']},"
+                 "{'format':'qcow2','snap':[],'current':['snapshot','sparseinit'],'exports-with-snapshots':['qcow2+"
+                 "size']}");
+        add_type("group", "lvm",
+                 "{'format':'raw','snap':[],'current':[]},{'format':'qcow2','snap':[],'current':['snapshot']}");
+        play_storages(&play->core,
+                      "files: from\n\nfiles: files\n\nfiles: isos\n\tcontent iso\n\nfiles: off\n\tdisable\n\n"
+                      "group: thick\n\ngroup: chains\n\tsnapshot-as-volume-chain 1\n");
+        spec = (MoveSpec) { 0 };
+        avail_mib = 1000;
+        return 0;
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return plan_make(j, &spec, source, ret, err);
+}
+
+/* `members` describe the volume; see source_read(). */
+static json_object *plan(const char *storage, const char *members)
+{
+        AUTO_JSON *volume =
+                play_json("{'volid':'from:100/vm-100-disk-0','name':{'vtype':'images','vmid':100},%s}", members);
+
+        (void) json_ensure(volume, "snapshots", json_object_new_array);
+        source = volume;
+        spec.storage = storage;
+        (void) play_job(run);
+        assert_string_equal(play->text, "");
+        return json_get_row(play->result, 0);
+}
+
+static const char *text(json_object *row, const char *key)
+{
+        return json_get_string(row, key) ?: "";
+}
+
+static void each_obstacle_has_its_code_and_a_remedy(void **state)
+{
+        static const struct {
+                const char *storage, *volume, *code;
+        } cases[] = {
+                { "files", RAW, "" },
+                { "from", RAW, "same-storage" },
+                { "off", RAW, "unusable" },
+                { "isos", RAW, "content" },
+                { "files", "'row':{'format':'invalid'}", "format" },
+                { "files", RAW ",'mark':{'state':'moved','to':'x:y'}", "moved" },
+                { "files", RAW ",'mark':{'state':'moved','to':'x:y','identity':7}", "changed" },
+                { "files", RAW ",'mark':{'state':'switching','node':'n2'}", "moving" },
+                { "files", RAW ",'overlay':'from:100/other.qcow2'", "backing" },
+                { "files", "'row':{'format':'qcow2','parent':'/srv/foreign.raw'}", "backing" },
+                { "files", RAW ",'holder':'n2'", "elsewhere" },
+                { "files", RAW ",'holder':'n1'", "" },
+                { "files", RAW ",'use':{'id':'100','node':'n2'}", "elsewhere" },
+                { "files", RAW ",'use':{'id':'100','lock':'backup'}", "in-use" },
+                { "files", RAW ",'problem':'two guests use it'", "in-use" },
+                { "files", RAW ",'use':{'id':'100','disk':{'format':'qcow2'}}", "format" },
+                { "files", RAW "," RUNS("qemu", ""), "" },
+                { "files", RAW "," RUNS("unknown", ""), "in-use" },
+                { "files", RAW "," RUNS("qemu", "'readonly':true"), "in-use" },
+                { "files", RAW "," RUNS("qemu", "'shareable':true"), "in-use" },
+                { "files", RAW "," RUNS("pve", "'key':'tpmstate0'"), "in-use" },
+                { "files", RAW "," RUNS("pve", "'key':'scsi0','size':131072"), "in-use" },
+                { "files", RAW "," RUNS("pve", "'key':'efidisk0','size':131072"), "" },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                json_object *row = plan(cases[i].storage, cases[i].volume);
+
+                if (!str_eq(text(row, "code"), cases[i].code))
+                        fail_msg("%s to %s: %s", cases[i].volume, cases[i].storage, json_text(row));
+                assert_int_equal(json_get_bool(row, "possible", false), !*cases[i].code);
+                assert_int_equal(*text(row, "reason") && *text(row, "remedy"), !!*cases[i].code);
+        }
+}
+
+static void format_stays_where_the_target_has_it(void **state)
+{
+        (void) state;
+        assert_string_equal(text(plan("files", QCOW2), "format"), "qcow2");
+        assert_string_equal(text(plan("thick", QCOW2), "format"), "raw");
+        assert_string_equal(text(plan("chains", RAW ",'snapshots':['s1']"), "format"), "qcow2");
+        spec.format = "qcow2";
+        assert_string_equal(text(plan("files", RAW), "format"), "qcow2");
+        assert_string_equal(text(plan("thick", RAW), "code"), "format");
+}
+
+static void snapshots_are_lost_only_on_request(void **state)
+{
+        static const struct {
+                const char *storage, *volume, *fate, *stream;
+        } cases[] = {
+                { "files", QCOW2 ",'snapshots':['s1'],'has_vmstate':1", "moved", "qcow2+size" },
+                { "chains", QCOW2 ",'snapshots':['s1']", "moved", "" },
+                { "chains", QCOW2 ",'snapshots':['s1'],'has_vmstate':1", "lost", "" },
+                { "chains", QCOW2 ",'snapshots':['1 2']", "lost", "" },
+                { "thick", QCOW2 ",'snapshots':['s1']", "lost", "" },
+                { "files", QCOW2 ",'snapshots':['s1']," RUNS("qemu", ""), "lost", "" },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < 2 * sizeof(cases) / sizeof(cases[0]); i++) {
+                json_object *row;
+
+                spec.drop_snapshots = i % 2;
+                row = plan(cases[i / 2].storage, cases[i / 2].volume);
+                assert_string_equal(text(json_get(row, "snapshots"), "fate"), cases[i / 2].fate);
+                assert_string_equal(text(row, "stream"), cases[i / 2].stream);
+                assert_string_equal(text(row, "code"),
+                                    str_eq(cases[i / 2].fate, "lost") && !spec.drop_snapshots ? "snapshots" : "");
+        }
+}
+
+static void thick_targets_need_the_whole_size_of_each_snapshot(void **state)
+{
+        (void) state;
+        assert_int_equal(json_get_int(plan("files", RAW), "needed", 0), 10 * MIB);
+        assert_int_equal(json_get_int(plan("chains", QCOW2 ",'snapshots':['s1','s2']"), "needed", 0), 300 * MIB);
+        avail_mib = 100;
+        assert_string_equal(text(plan("thick", RAW), "code"), "");
+        avail_mib = 99;
+        assert_string_equal(text(plan("thick", RAW), "code"), "space");
+        assert_string_equal(text(plan("files", "'row':{'format':'raw','size':104857600}"), "code"), "");
+}
+
+static void stopped_clone_stays_linked_where_its_template_is(void **state)
+{
+        (void) state;
+        assert_string_equal(text(plan("files", QCOW2 ",'base':'files:9/base-9-disk-0.raw'"), "linked"), "kept");
+        assert_string_equal(text(plan("files", QCOW2 ",'base':'files2:9/base-9-disk-0.raw'"), "linked"), "");
+        assert_string_equal(
+                text(plan("files", QCOW2 ",'base':'files:9/base-9-disk-0.raw'," RUNS("qemu", "")), "linked"), "");
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(each_obstacle_has_its_code_and_a_remedy, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(format_stays_where_the_target_has_it, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(snapshots_are_lost_only_on_request, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(thick_targets_need_the_whole_size_of_each_snapshot, setup,
+                                                play_teardown),
+                cmocka_unit_test_setup_teardown(stopped_clone_stays_linked_where_its_template_is, setup, play_teardown),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The end of a move, from each state that a crash can leave, and with a failure at each call. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include <errno.h>
+
+#include "core/move/parts.h"
+#include "tests/unit/core/play.h"
+
+#define FROM "aa:vm-100-disk-0"
+#define TO "bb:vm-100-disk-0"
+
+/* What is outside of storaged. */
+typedef struct World {
+        enum guest_names config;
+        const char *from_mark, *to_mark;
+        bool is_from_active, is_to_active, has_target, has_journal;
+} World;
+
+static World world;
+static Move move;
+
+static const char **mark_of(const char *volid)
+{
+        return str_eq(volid, FROM) ? &world.from_mark : &world.to_mark;
+}
+
+int __wrap_marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err);
+int __wrap_marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err)
+{
+        (void) j, (void) m;
+        if (++play->n_calls == play->fail_at)
+                return error_set(err, -EIO, "played");
+        return *mark_of(volid) && !str_eq(*mark_of(volid), "moved");
+}
+
+int __wrap_marks_set(Job *j, const Move *m, json_object *disk, const char *side, const char *state,
+                     struct storaged_error *err);
+int __wrap_marks_set(Job *j, const Move *m, json_object *disk, const char *side, const char *state,
+                     struct storaged_error *err)
+{
+        int r = play_call(err, "mark %s %s", side, state ?: "none");
+
+        (void) j, (void) m;
+        if (r >= 0)
+                *mark_of(json_get_string(disk, side)) = state;
+        return r;
+}
+
+int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err);
+int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)
+{
+        int r = play_call(err, "%s %s",
+                          op == VOLUME_ACTIVATE     ? "activate"
+                          : op == VOLUME_DEACTIVATE ? "deactivate"
+                                                    : "other",
+                          str_eq(volid, FROM) ? "from" : "to");
+
+        (void) j;
+        if (r >= 0)
+                *(str_eq(volid, FROM) ? &world.is_from_active : &world.is_to_active) = op == VOLUME_ACTIVATE;
+        return r;
+}
+
+int __wrap_job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
+                           struct storaged_error *err);
+int __wrap_job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
+                           struct storaged_error *err)
+{
+        (void) j, (void) use, (void) from, (void) to;
+        *ret = world.config;
+        return play_call(err, "read config");
+}
+
+int __wrap_job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
+int __wrap_job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
+{
+        int r = play_call(err, "switch config");
+
+        (void) j, (void) use, (void) n;
+        if (r >= 0)
+                world.config = str_eq(pairs->to, TO) ? GUEST_NAMES_TO : GUEST_NAMES_FROM;
+        return r;
+}
+
+int __wrap_target_remove(Job *j, Move *m, json_object *disk, struct storaged_error *err);
+int __wrap_target_remove(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+{
+        int r = play_call(err, "remove target");
+
+        (void) j, (void) m, (void) disk;
+        if (r >= 0) {
+                world.has_target = world.is_to_active = false;
+                world.to_mark = NULL;
+        }
+        return r;
+}
+
+int __wrap_move_save(Job *j, Move *m, const char *state, struct storaged_error *err);
+int __wrap_move_save(Job *j, Move *m, const char *state, struct storaged_error *err)
+{
+        int r = play_call(err, "save %s", state);
+
+        (void) j;
+        return r < 0 ? r : json_add_string(m->journal, "state", state);
+}
+
+int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err);
+int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err)
+{
+        int r = play_call(err, "remove journal");
+
+        (void) j, (void) m;
+        world.has_journal = r < 0;
+        return r;
+}
+
+static int settle(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return move_settle(j, &move, err);
+}
+
+/* Returns the journal of a copy that was cut off in this state. `more` are members of its disk. */
+static json_object *crash(const char *state, enum guest_names config, const char *more)
+{
+        json_object *journal = play_json("{'method':'copy','state':'%s',%s'disks':[{'from':'" FROM "','to':'" TO "',%s"
+                                         "'use':{'id':'100','vmid':100},'source':{'name':{'vtype':'images'}}}]}",
+                                         state, str_eq(state, "copying") ? "" : "'was_announced':1,", more);
+
+        world = (World) { config, "source", "target", true, true, true, true };
+        move = (Move) { .journal = journal, .disks = json_get(journal, "disks") };
+        return journal;
+}
+
+static void before_the_switch_the_source_is_released_first(void **state)
+{
+        AUTO_JSON *journal = crash("copying", GUEST_NAMES_FROM, "");
+
+        (void) state;
+        assert_string_equal(play_job(settle),
+                            "save settled\ndeactivate from\nmark from none\nremove target\nremove journal\n");
+}
+
+static void after_the_switch_the_source_is_kept_and_marked(void **state)
+{
+        AUTO_JSON *journal = crash("switching", GUEST_NAMES_TO, "");
+
+        (void) state;
+        assert_string_equal(play_job(settle),
+                            "read config\nsave settled\ndeactivate to\nmark to none\ndeactivate from\n"
+                            "mark from moved\nremove journal\n");
+}
+
+static void nothing_changes_if_the_guest_names_neither_volume(void **state)
+{
+        AUTO_JSON *journal = crash("switching", GUEST_NAMES_NEITHER, "");
+
+        (void) state;
+        assert_string_equal(play_job(settle), "read config\n");
+        assert_int_equal(play->code, -ESTALE);
+}
+
+static void late_write_of_the_configuration_is_undone_before_the_target_goes(void **state)
+{
+        AUTO_JSON *journal = crash("settled", GUEST_NAMES_TO, "'side':'from',");
+
+        (void) state;
+        assert_non_null(strstr(play_job(settle), "switch config\nremove target\n"));
+        assert_int_equal(world.config, GUEST_NAMES_FROM);
+}
+
+static void volumes_that_were_unmarked_are_left_alone(void **state)
+{
+        AUTO_JSON *journal = crash("settled", GUEST_NAMES_TO, "'side':'to',");
+
+        (void) state;
+        world.from_mark = world.to_mark = NULL;
+        assert_string_equal(play_job(settle), "save settled\nremove journal\n");
+}
+
+/* False once there is no such call. */
+static bool fail_and_repeat(bool has_switched, bool was_active, unsigned at)
+{
+        AUTO_JSON *journal = crash("switching", has_switched ? GUEST_NAMES_TO : GUEST_NAMES_FROM,
+                                   was_active ? "'was_active':true," : "");
+
+        play->fail_at = at;
+        (void) play_job(settle);
+        if (play->n_calls < at)
+                return false;
+        assert_int_equal(play->code, -EIO);
+        assert_true(world.has_journal);
+        play->fail_at = 0;
+        (void) play_job(settle);
+        assert_int_equal(play->code, 0);
+        assert_false(world.has_journal);
+        assert_int_equal(world.config, has_switched ? GUEST_NAMES_TO : GUEST_NAMES_FROM);
+        assert_int_equal(world.has_target, has_switched);
+        assert_string_equal(world.from_mark ?: "none", has_switched ? "moved" : "none");
+        assert_null(world.to_mark);
+        assert_int_equal(world.is_from_active, was_active && !has_switched);
+        assert_int_equal(world.is_to_active, was_active && has_switched);
+        return true;
+}
+
+static void repeating_it_after_any_failure_leaves_one_live_copy(void **state)
+{
+        (void) state;
+        for (unsigned kind = 0; kind < 4; kind++) {
+                unsigned at = 1;
+
+                while (fail_and_repeat(kind & 1, kind & 2, at))
+                        at++;
+                assert_true(at > 8);
+        }
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(before_the_switch_the_source_is_released_first, play_setup,
+                                                play_teardown),
+                cmocka_unit_test_setup_teardown(after_the_switch_the_source_is_kept_and_marked, play_setup,
+                                                play_teardown),
+                cmocka_unit_test_setup_teardown(nothing_changes_if_the_guest_names_neither_volume, play_setup,
+                                                play_teardown),
+                cmocka_unit_test_setup_teardown(late_write_of_the_configuration_is_undone_before_the_target_goes,
+                                                play_setup, play_teardown),
+                cmocka_unit_test_setup_teardown(volumes_that_were_unmarked_are_left_alone, play_setup, play_teardown),
+                cmocka_unit_test_setup_teardown(repeating_it_after_any_failure_leaves_one_live_copy, play_setup,
+                                                play_teardown),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
