@@ -62,7 +62,10 @@ static int run(Job *j, void *changes, json_object **ret, struct storaged_error *
         if (json_copy_members(u.policy, changes, members) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = cluster_lock_prove(job_get_lock(j), &u.fence, err);
-        return r < 0 ? r : job_aside(j, store, &u, err);
+        if (r >= 0)
+                r = job_aside(j, store, &u, err);
+        fence_deinit(&u.fence);
+        return r;
 }
 
 void policy_update(Core *c, json_object *changes, reply_fn fn, void *userdata)
