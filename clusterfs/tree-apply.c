@@ -159,9 +159,9 @@ static Content *content_written(const Content *old, const Op *op)
 
         if (!c)
                 return NULL;
-        if (op->flags & OP_REPLACE)
+        if ((op->flags & OP_REPLACE) && op->data_len > 0)
                 memcpy(c->data, op->data, op->data_len);
-        if (op->flags & OP_APPEND)
+        if ((op->flags & OP_APPEND) && op->data_len > 0)
                 memcpy(c->data + old->size, op->data, op->data_len);
         for (size_t i = 0; i < op->n_extents; i++) {
                 memcpy(c->data + op->extents[i].offset, p, op->extents[i].len);
@@ -224,7 +224,8 @@ static int apply_put(Tree *t, const Op *op, uint64_t term, uint64_t *ret_ino)
         c = content_new(op->data_len);
         if (!c)
                 return -ENOMEM;
-        memcpy(c->data, op->data, op->data_len);
+        if (op->data_len > 0)
+                memcpy(c->data, op->data, op->data_len);
         return n ? set_content(t, op, term, n, c, ret_ino) : add_node(t, op, term, NODE_FILE, c, ret_ino);
 }
 
