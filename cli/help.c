@@ -25,7 +25,7 @@ static const struct {
         { "Copies", "copy, clone, template, snapshot, snapshots, rollback, delsnapshot" },
         { "Transfer", "move, moves, unmark, export, import, upload" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
-        { "Access", "activate, deactivate, holders, guest" },
+        { "Access", "activate, deactivate, holders, share, unshare, shared-disks, guest" },
         { "Nodes", "separate, fence, fence-status, unfence" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Alarms", "alarm, notify, monitor" },

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Commands for volumes and storages that Proxmox VE does not have. */
+#include <stdio.h>
+
 #include "cli/run.h"
 #include "cli/show.h"
 #include "cli/verbs.h"
+#include "wire/json-rows.h"
 
 #define P_SNAPNAME { .name = "snapname", .flags = POS, .text = "Name of the snapshot." }
 
@@ -52,6 +55,9 @@ static const Param activate_params[] = {
           .type = PARAM_LIST,
           .complete = "node",
           .text = "With --force: the dead node, which can no longer write. This is logged." },
+        { .name = "reclaim",
+          .type = PARAM_BOOLEAN,
+          .text = "Release it first on a node that holds it but does not use it." },
         P_NODE_END,
 };
 
@@ -126,6 +132,13 @@ static const Param info_params[] = {
         { .name = "volume", .flags = POS, .complete = "volume", .text = "Volume id: STORAGE:NAME." },
         P_NODE_END,
 };
+
+static void show_shared_disks(Cli *c, json_object *data)
+{
+        (void) c;
+        for (size_t i = 0; i < json_count_rows(data); i++)
+                (void) puts(json_get_string(json_get_row(data, i), "volume"));
+}
 
 const Verb volume_verbs[] = {
         { .name = "info",
@@ -212,6 +225,22 @@ const Verb volume_verbs[] = {
           .method = "GET",
           .path = STORAGE "/holders",
           .show = show_holders },
+        { .name = "share",
+          .text = "Let guests on several nodes use a disk at once, without a lease. They must coordinate their writes.",
+          .params = volume_params,
+          .method = "POST",
+          .path = STORAGE "/share" },
+        { .name = "unshare",
+          .text = "Limit a shared disk to one node again.",
+          .params = volume_params,
+          .method = "POST",
+          .path = STORAGE "/unshare" },
+        { .name = "shared-disks",
+          .text = "List the disks of a storage that take no lease.",
+          .params = health_params,
+          .method = "GET",
+          .path = STORAGE "/shared-disks",
+          .show = show_shared_disks },
         { .name = "migrate prepare",
           .text = "Let a second node activate the volume. Needed to migrate a running guest there.",
           .params = prepare_params,

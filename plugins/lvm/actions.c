@@ -20,6 +20,7 @@
 #include "common-lvm/dm.h"
 #include "common-lvm/lockd.h"
 #include "lvm/cutoff.h"
+#include "lvm/dlm.h"
 #include "lvm/fencing.h"
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
@@ -379,6 +380,13 @@ static void on_cut_off(void *userdata, const char *lv, const struct storaged_err
 }
 
 /* The storage or its locks are lost: makes sure that this node no longer writes, and releases the locks. */
+/* Also for lockspaces that are not LVM's: the node was reset. Without DLM there is nobody to tell. */
+static int dlm_fenced(Act *a)
+{
+        (void) dlm_report_fenced(arg(a, "node-id"), NULL);
+        return 0;
+}
+
 static int cut_off_all(Act *a)
 {
         int r = cut_off(a->vg, on_cut_off, a, a->err);
@@ -452,6 +460,12 @@ static const struct storaged_property p_vg_locking[] = { P_VG, P_LOCKING, P_HOST
 static const struct storaged_property p_create[] = { P_VG, P_DEVICE, P_LOCKING, P_HOST_ID, P_WIPE, { 0 } };
 static const struct storaged_property p_extend[] = { P_VG, P_DEVICE, P_WIPE, { 0 } };
 static const struct storaged_property p_device[] = { P_VG, P_DEVICE, { 0 } };
+static const struct storaged_property p_node[] = { { .name = "node-id",
+                                                     .type = STORAGED_PROPERTY_STRING,
+                                                     .flags = STORAGED_PROPERTY_REQUIRED,
+                                                     .description = "The node's id in Corosync." },
+                                                   { 0 } };
+
 static const struct storaged_property p_volume[] = { { .name = "volume",
                                                        .type = STORAGED_PROPERTY_STRING,
                                                        .flags = STORAGED_PROPERTY_REQUIRED,
@@ -487,6 +501,7 @@ static const struct {
         { "lock-stop", lock_stop, .is_changing = true },
         { "pv-resize", pv_resize },
         { "cut-off", cut_off_all },
+        { "dlm-fenced", dlm_fenced },
         { "forget", forget },
         { "wipe", wipe },
         { "reap", reap },
@@ -509,6 +524,7 @@ const struct storaged_action lvm_actions[] = {
         { "pv-resize", "Extend a volume group to the new size of its LUN.", SLOW, p_device },
         { "cut-off", "After the storage or its locks are lost: make all I/O of this node to the volume group fail.",
           SLOW, p_vg },
+        { "dlm-fenced", "Tell DLM that a node was reset or powered off, so that its locks are released.", 0, p_node },
         { "forget", "Remove the stale device of a volume that another node removed or changed.", STORAGE, p_volume },
         { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
           p_none },

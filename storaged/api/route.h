@@ -44,7 +44,7 @@ extern const Route storage_routes[], node_routes[], content_routes[], volume_rou
         cluster_routes[], cert_routes[], vg_routes[];
 extern const Route guest_routes[];
 extern const Route move_routes[];
-extern const Route chain_routes[];
+extern const Route chain_routes[], claim_routes[];
 extern const Route drain_routes[];
 extern const Route manage_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[], keys_routes[];

@@ -10,6 +10,7 @@
 #include "api/visible.h"
 #include "api/volume-permission.h"
 #include "base/parse.h"
+#include "core/pve/claim.h"
 #include "wire/json.h"
 
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args)
@@ -22,9 +23,14 @@ void volume_handle_args(Request *r, enum volume_op op, const char *volname, json
                 .user = r->user,
                 .is_sync = params_get_bool(&r->params, "sync", false),
         };
+        ClaimOptions options = {
+                .reclaim = params_get_bool(&r->params, "reclaim", false),
+                .settle = params_get_bool(&r->params, "settle", false),
+                .peer = request_get(r, "migrated-from"),
+        };
 
         if (args)
-                volume_call(r->core, &call, op == VOLUME_LIST ? request_on_volumes : request_on_reply, r);
+                claim_call(r->core, &call, &options, op == VOLUME_LIST ? request_on_volumes : request_on_reply, r);
         else
                 request_fail(r, -ENOMEM, NULL);
         (void) json_object_put(args);
@@ -290,7 +296,7 @@ static const ParamSpec activate_params[] = {
         { .name = "migrated-from",
           .type = PARAM_NAME,
           .max_length = 63,
-          .description = "The guest is migrating from this node: get a ticket there first. Needs reclaim." },
+          .description = "The guest is migrating from this node: get a ticket there first." },
         { .name = "pid",
           .type = PARAM_INTEGER,
           .min = 1,

@@ -42,6 +42,7 @@
 #include "core/nodes/gather.h"
 #include "core/nodes/links.h"
 #include "core/nodes/stream.h"
+#include "core/pve/claim.h"
 #include "core/pve/manage.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun.h"
@@ -377,6 +378,7 @@ static void on_members_changed(Core *c)
         monitor_on_members(c);
         renewal_look(c);
         fencing_on_members(c);
+        claim_on_members(c);
 }
 
 static void on_status_known(Core *c, const char *storage)
@@ -499,7 +501,10 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 return error_set(err, r, "can't resume removals of LUNs: %s", strerror(-r));
         moves_recover(c);
         r = recovery_new(&c->recovery, c);
-        return r < 0 ? error_set(err, r, "can't resume migrations: %s", strerror(-r)) : 0;
+        if (r < 0)
+                return error_set(err, r, "can't resume migrations: %s", strerror(-r));
+        recovery_set_locator(c->recovery, job_claim_locate);
+        return 0;
 }
 
 int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct storaged_error *err)

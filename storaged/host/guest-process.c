@@ -26,7 +26,7 @@ static int read_proc(pid_t pid, const char *name, char **ret, size_t *ret_len)
         return r == -ENOENT ? -ESRCH : r;
 }
 
-static int read_start(pid_t pid, char **ret)
+int guest_process_get_start(pid_t pid, char **ret)
 {
         AUTO(strlist_deinit) StrList fields = STRLIST_INIT;
         AUTO(freep) char *stat = NULL, *boot = NULL;
@@ -49,7 +49,7 @@ bool guest_process_has_ended(json_object *process, int wait_ms)
         pid_t pid = (pid_t) json_get_int(process, "pid", 0);
         AUTO(closep) int fd = (int) syscall(SYS_pidfd_open, pid, 0);
         AUTO(freep) char *start = NULL;
-        int r = pid > 0 ? read_start(pid, &start) : -EINVAL;
+        int r = pid > 0 ? guest_process_get_start(pid, &start) : -EINVAL;
 
         if (r < 0)
                 return r == -ESRCH;
@@ -101,7 +101,7 @@ static int add_process(pid_t pid, const char *root, json_object *rows)
         AUTO(freep) char *cmdline = NULL, *start = NULL;
         AUTO_JSON *row = NULL;
         size_t len = 0;
-        int r = read_start(pid, &start);
+        int r = guest_process_get_start(pid, &start);
 
         if (r >= 0)
                 r = read_proc(pid, "cmdline", &cmdline, &len);

@@ -10,6 +10,8 @@
  * monitor or pid file below it, or STORAGED_ROOT=root in their environment.
  */
 int guest_process_list_qemu(const char *root, json_object *rows);
+/* The "started" of a process, which tells it from a later one with the same id. -ESRCH: it has ended. */
+int guest_process_get_start(pid_t pid, char **ret);
 /* Whether there may be one. On the real system (root ""), it reads nothing that a hung process could block. */
 bool guest_process_any_qemu(const char *root);
 /* Appends the VMIDs of Proxmox VE's running containers. */

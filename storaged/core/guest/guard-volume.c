@@ -123,7 +123,7 @@ static int check_activation(Job *j, const Guarded *g, struct storaged_error *err
         if (r != 0)
                 return r < 0 ? r : 0;
         r = job_read_records(j, g->volid, &records, err);
-        if (r < 0 || lease_is_held(&records->lease))
+        if (r < 0 || lease_is_held(&records->lease) || records->is_shared_disk)
                 return r;
         r = job_inventory_of_configs(j, &confs, err);
         INVENTORY_EACH (guest, &confs) {

@@ -3,12 +3,13 @@
 #include "core/job/job.h"
 #include "core/volume/ticket.h"
 
-/* What the cluster directory says about a volume of a shared storage. */
+/* What the records say about a volume. */
 typedef struct VolumeRecords {
         const char *volid; /* borrowed */
         Lease lease;
         Ticket ticket;
-        bool is_moving;
+        bool is_local; /* its storage is not shared */
+        bool is_moving, is_shared_disk;
 } VolumeRecords;
 
 /* The caller frees *ret. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Shared by activation.c, handover.c and takeover.c: a volume's records and the job that changes them. */
+/* Shared by activation.c, handover.c, share.c and takeover.c: a volume's records and the job that changes them. */
 #include "cluster/lock.h"
 #include "core/job/aside.h"
 #include "core/volume/activation.h"
@@ -16,6 +16,7 @@ struct Activation {
         json_object *mark;          /* mark.h; or NULL */
         json_object *given;         /* the caller's arguments; those of the job are the plugin's */
         enum ticket_state decision; /* of commit and abort */
+        bool is_shared_disk;        /* shared-disk.h */
         bool is_renewed;            /* prepare: there was a ticket already */
         bool is_taken_over;         /* from `before`, which is restored if the plugin refuses */
         json_object *fenced;        /* core/nodes/fenced.h; only to activate a shared volume */
@@ -32,9 +33,11 @@ struct Activation {
 
 const char *activation_here(const Activation *a);
 uint64_t activation_wall_s(void);
-/* Both write the record as it is in `a`. Then they call `next`, or end the job, also if the storage's lock was lost. */
+/* These write the record as it is in `a`. Then they call `next`, or end the job, also if the storage's lock was lost.
+ */
 void activation_store_lease(Activation *a, activation_fn next);
 void activation_store_ticket(Activation *a, enum ticket_state state, activation_fn next);
+void activation_store_shared_disk(Activation *a, bool is_shared, activation_fn next);
 /* Makes the other nodes read the ticket again; calls `next` in any case. */
 void activation_touch_ticket(Activation *a, activation_fn next);
 /* mode NULL: deactivate. Calls `then`, or ends the job. */
@@ -44,6 +47,7 @@ void activation_fail(Activation *a, const struct storaged_error *err);
 
 /* handover.c: prepare, commit, abort, recover. */
 void handover_begin(Activation *a);
-enum ticket_step handover_next_step(Core *c, const char *storage, const char *volname, const Lease *l, const Ticket *t);
+/* share.c: share, unshare, unshare-and-hold. */
+void share_begin(Activation *a);
 /* takeover.c: takes the lease from holders that are gone, and activates the volume exclusively. */
 void takeover_begin(Activation *a);

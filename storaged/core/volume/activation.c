@@ -18,6 +18,8 @@
 #include "cluster/lock.h"
 #include "core/volume/mark.h"
 #include "core/nodes/fenced.h"
+#include "core/volume/shared-disk.h"
+#include "host/guest-process.h"
 #include "wire/json.h"
 
 Activation *activation_free(Activation *a)
@@ -120,6 +122,9 @@ static void load_run(Aside *work)
         Activation *a = work->userdata;
 
         a->result = records_load(a, &a->failure);
+        if (a->result >= 0 && a->ticket_path)
+                a->result = shared_disk_get(&work->core->paths, a->volid, &a->failure);
+        a->is_shared_disk = a->ticket_path && a->result > 0;
         /* If this fails, no node counts as fenced: takeovers wait, and the storages still refuse a fenced node. */
         if (a->result >= 0 && a->ticket_path && a->job->op == &volume_ops[VOLUME_ACTIVATE])
                 (void) fenced_load(&work->core->paths, &a->fenced, NULL);
@@ -150,6 +155,15 @@ static void ticket_run(Aside *work)
         a->result = check_lock(a);
         if (a->result >= 0)
                 a->result = ticket_store(a->ticket_path, &a->ticket, &a->fence, &a->failure);
+}
+
+static void shared_disk_run(Aside *work)
+{
+        Activation *a = work->userdata;
+
+        a->result = check_lock(a);
+        if (a->result >= 0)
+                a->result = shared_disk_set(&work->core->paths, a->volid, a->is_shared_disk, &a->fence, &a->failure);
 }
 
 /* `next` checks the result itself. */
@@ -205,6 +219,12 @@ void activation_store_ticket(Activation *a, enum ticket_state state, activation_
 {
         a->ticket.state = state;
         store_begin(a, ticket_run, work_done_well, next);
+}
+
+void activation_store_shared_disk(Activation *a, bool is_shared, activation_fn next)
+{
+        a->is_shared_disk = is_shared;
+        store_begin(a, shared_disk_run, work_done_well, next);
 }
 
 static void touch_run(Aside *work)
@@ -335,6 +355,33 @@ static void entered(Activation *a)
         activation_call_plugin(a, is_shared ? "shared" : "exclusive", activation_finish);
 }
 
+/* True: the lease has changed. A process that has ended already needs no protection. */
+static bool note_process(Activation *a)
+{
+        uint32_t pid = (uint32_t) json_get_uint(a->given, "pid", 0);
+        AUTO(freep) char *started = NULL;
+
+        return pid > 0 && guest_process_get_start((pid_t) pid, &started) >= 0 &&
+               lease_set_process(&a->lease, activation_here(a), pid, started);
+}
+
+/* This node holds the lease already. */
+static void enter_again(Activation *a)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        /* A guest must not start on a volume that the recovery is about to deactivate. */
+        if (json_get(a->given, "reclaim") &&
+            ticket_next(&a->ticket, &a->lease, activation_here(a), NULL, 0) == TICKET_LEAVE) {
+                (void) lease_refuse(&a->lease, &err);
+                activation_fail(a, &err);
+        } else if (note_process(a)) {
+                activation_store_lease(a, entered);
+        } else {
+                entered(a);
+        }
+}
+
 static int enter(Activation *a, const char *mode, struct storaged_error *err)
 {
         int r;
@@ -388,13 +435,16 @@ static void activate(Activation *a)
                         activation_call_plugin(a, "read-only", activation_finish);
         } else if (check_mark(a, is_forced ? MARK_TO_TAKE_OVER : MARK_TO_USE, &err) < 0) {
                 activation_fail(a, &err);
+        } else if (a->is_shared_disk) {
+                activation_call_plugin(a, "shared", activation_finish);
         } else if (is_forced && lease_is_held(&a->lease) && (!is_mine || lease_is_shared(&a->lease))) {
                 takeover_begin(a);
         } else if (is_mine) {
-                entered(a);
+                enter_again(a);
         } else if (enter(a, mode, &err) < 0) {
                 activation_fail(a, &err);
         } else {
+                (void) note_process(a);
                 activation_store_lease(a, entered);
         }
 }
@@ -575,11 +625,14 @@ static void forgotten(Activation *a)
 
 static void unmark_run(Aside *work)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         Activation *a = work->userdata;
 
         load_run(work);
         if (a->mark && fs_unlink(a->mark_path) < 0)
                 log_warning("can't remove %s", a->mark_path);
+        if (a->is_shared_disk && shared_disk_set(&work->core->paths, a->volid, false, FENCE_NONE, &why) < 0)
+                log_warning("%s", why.text);
 }
 
 static void forget(Activation *a)
@@ -623,13 +676,7 @@ int volume_records_load(const Paths *p, const char *volid, VolumeRecords *ret, s
 
 enum ticket_step activation_look(Core *c, const VolumeRecords *records)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        char storage[STORAGE_ID_MAX];
-        const char *volname = NULL;
-
-        if (volid_split(records->volid, storage, &volname, &err) < 0)
-                return TICKET_WAIT;
         if (records->ticket.state == TICKET_NONE && records->ticket.is_unsynced)
                 return TICKET_DROP; /* 0.2.0 has removed only one of its files */
-        return handover_next_step(c, storage, volname, &records->lease, &records->ticket);
+        return ticket_next(&records->ticket, &records->lease, c->node, NULL, 0);
 }

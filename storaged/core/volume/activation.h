@@ -24,5 +24,5 @@ typedef struct VolumeRecords {
 
 /* May be called by a thread. */
 int volume_records_load(const Paths *p, const char *volid, VolumeRecords *ret, struct storaged_error *err);
-/* What this node has to do for a volume with a ticket. */
+/* What this node has to do for a volume with a ticket, apart from its expiry. */
 enum ticket_step activation_look(Core *c, const VolumeRecords *records);

@@ -12,7 +12,6 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "core/config/guest-files.h"
 #include "wire/json.h"
 
 static void advance(Activation *a);
@@ -20,7 +19,8 @@ static void advance(Activation *a);
 static int handover_row(const Activation *a, json_object **ret)
 {
         AUTO_JSON *o = json_object_new_object();
-        const char *state = a->ticket.state != TICKET_NONE     ? ticket_state_to_string(a->ticket.state)
+        const char *state = a->is_shared_disk                  ? "shared"
+                            : a->ticket.state != TICKET_NONE   ? ticket_state_to_string(a->ticket.state)
                             : a->decision == TICKET_COMMITTING ? "committed"
                                                                : "aborted";
         int r = json_add_string(o, "volume", a->volid);
@@ -99,36 +99,20 @@ static void settled(Activation *a)
         }
 }
 
-/* On which node the guest of an expired ticket is. -ENOENT: nobody knows; other errors: it can't be read now. */
-static int find_guest(Core *c, const char *storage, const char *volname, const Ticket *t,
-                      char ret_node[static GUEST_NODE_MAX])
+/* Only the recovery decides an expired ticket, because it has looked where the guest is. */
+static enum ticket_step next_step(const Activation *a)
 {
-        const StorageConfig *s = config_find(c->config, storage);
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        struct storaged_volname v;
+        int64_t guest = json_get_int(a->given, "guest", TICKET_GUEST_MIGRATING);
 
-        if (t->state != TICKET_PREPARED || !s || !s->type || volname_parse(s->type->naming, volname, &v, &err) < 0 ||
-            v.vmid == 0)
-                return -ENOENT;
-        return guests_find_node(&c->paths, GUESTS_GLANCE, v.vmid, t->source, ret_node, NULL);
-}
-
-enum ticket_step handover_next_step(Core *c, const char *storage, const char *volname, const Lease *l, const Ticket *t)
-{
-        char node[GUEST_NODE_MAX];
-        uint64_t now_s = activation_wall_s();
-        int r = now_s < t->expires ? -ENOENT : find_guest(c, storage, volname, t, node);
-
-        if (r < 0 && r != -ENOENT)
-                return TICKET_WAIT; /* a hung cluster file system must not decide it */
-        return ticket_next(t, l, c->node, r < 0 ? NULL : node, now_s);
+        return ticket_next(&a->ticket, &a->lease, activation_here(a),
+                           guest == TICKET_GUEST_ARRIVED ? a->ticket.target : NULL,
+                           guest == TICKET_GUEST_MIGRATING ? 0 : activation_wall_s());
 }
 
 /* Does what the records ask of this node, until it is the other node's turn. */
 static void advance(Activation *a)
 {
-        const VolumeJob *j = a->job;
-        enum ticket_step step = handover_next_step(j->core, j->storage, j->volname, &a->lease, &a->ticket);
+        enum ticket_step step = next_step(a);
 
         switch (step) {
         case TICKET_WAIT:
@@ -205,6 +189,17 @@ static void decide(Activation *a)
                 advance(a);
 }
 
+static void recover(Activation *a)
+{
+        if (json_get_int(a->given, "guest", TICKET_GUEST_STAYED) != TICKET_GUEST_MIGRATING ||
+            !ticket_is_expiring(&a->ticket, &a->lease, activation_here(a), activation_wall_s())) {
+                advance(a);
+                return;
+        }
+        a->ticket.expires = activation_wall_s() + TICKET_RENEWAL_S;
+        activation_store_ticket(a, TICKET_PREPARED, finish_row);
+}
+
 void handover_begin(Activation *a)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -217,10 +212,14 @@ void handover_begin(Activation *a)
                                        "migrated",
                                        a->job->storage);
                 activation_fail(a, &err);
+        } else if (str_eq(step, "share") || str_skip(step, "unshare")) {
+                share_begin(a);
+        } else if (str_eq(step, "recover")) {
+                recover(a);
+        } else if (a->is_shared_disk) {
+                finish_row(a);
         } else if (str_eq(step, "prepare")) {
                 prepare(a);
-        } else if (str_eq(step, "recover")) {
-                advance(a);
         } else {
                 decide(a);
         }

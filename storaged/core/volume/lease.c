@@ -69,6 +69,7 @@ bool lease_leave(Lease *l, const char *node)
                         (void) memcpy(l->from, l->node, sizeof(l->from));
                 (void) memcpy(l->node, l->partner, sizeof(l->node));
                 (void) memcpy(l->client, l->partner_client, sizeof(l->client));
+                l->pid = 0;
         }
         l->partner[0] = l->partner_client[0] = '\0';
         l->is_split = false;
@@ -126,6 +127,15 @@ bool lease_set_client(Lease *l, const char *node, const char *client)
         if (!lease_holds(l, node) || strcmp(mine, client) == 0 || strlen(client) >= STORAGED_CLIENT_MAX)
                 return false;
         (void) snprintf(mine, STORAGED_CLIENT_MAX, "%s", client);
+        return true;
+}
+
+bool lease_set_process(Lease *l, const char *node, uint32_t pid, const char *started)
+{
+        if (!str_eq(l->node, node) || (l->pid == pid && str_eq(l->started, started)))
+                return false;
+        l->pid = pid;
+        (void) snprintf(l->started, sizeof(l->started), "%s", started);
         return true;
 }
 
@@ -273,8 +283,11 @@ static int lease_from_json(json_object *o, Lease *ret)
                 r = get_client(o, "client", l.client);
         if (r >= 0)
                 r = get_client(o, "partner_client", l.partner_client);
+        if (r >= 0)
+                r = record_get_text(o, "started", false, l.started, sizeof(l.started));
         if (r < 0)
                 return r;
+        l.pid = (uint32_t) json_get_uint(o, "pid", 0);
         l.since = json_get_uint(o, "since", 0);
         l.generation = json_get_uint(o, "generation", 0);
         l.is_split = lease_is_shared(&l) && json_get_bool(o, "split", false);
@@ -346,6 +359,10 @@ static int lease_write(const char *path, const Lease *l, const Fence *fence)
                 r = json_add_uint(o, "since", l->since);
         if (r >= 0)
                 r = json_add_uint(o, "generation", l->generation);
+        if (r >= 0 && l->pid > 0)
+                r = json_add_uint(o, "pid", l->pid);
+        if (r >= 0 && l->pid > 0)
+                r = json_add_string(o, "started", l->started);
         if (r >= 0 && l->is_split)
                 r = json_add_bool01(o, "split", true);
         if (r >= 0)

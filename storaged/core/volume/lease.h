@@ -19,6 +19,7 @@
 
 #define NODE_NAME_MAX 64                                      /* with the NUL */
 #define VOLID_MAX (STORAGE_ID_MAX + 1 + STORAGED_VOLNAME_MAX) /* with the NUL */
+#define LEASE_STARTED_MAX 64
 
 typedef struct Lease {
         char volume[VOLID_MAX];      /* its id; for a linked clone the alias, if that is known (alias.h) */
@@ -26,9 +27,11 @@ typedef struct Lease {
         char partner[NODE_NAME_MAX]; /* if shared, the target; else "" */
         /* what node and partner are to the storage: JSON objects from their plugin's `get_client`, or "" */
         char client[STORAGED_CLIENT_MAX], partner_client[STORAGED_CLIENT_MAX];
-        char from[NODE_NAME_MAX]; /* the source of the last migration, until the next one begins; or "" */
-        uint64_t since;           /* seconds since 1970 */
-        uint64_t generation;      /* new for each owner that did not get it by a migration */
+        char from[NODE_NAME_MAX];        /* the source of the last migration, until the next one begins; or "" */
+        uint64_t since;                  /* seconds since 1970 */
+        uint64_t generation;             /* new for each owner that did not get it by a migration */
+        uint32_t pid;                    /* the process on `node` that activated it last; or 0 */
+        char started[LEASE_STARTED_MAX]; /* tells that process from a later one (host/guest-process.h) */
         bool is_split; /* no migration: 0.2.0 gave node and partner a lease each, under the two ids of a linked clone */
         bool is_unsynced; /* its files need to be written again (alias.h) */
 } Lease;
@@ -62,6 +65,8 @@ int lease_merge(Lease *l, const Lease *other, uint64_t generation);
 const char *lease_get_client(const Lease *l, const char *node);
 /* True: it changed. */
 bool lease_set_client(Lease *l, const char *node, const char *client);
+/* True: it changed. Only for the holder, not for the target of a migration, whose ticket protects it. */
+bool lease_set_process(Lease *l, const char *node, uint32_t pid, const char *started);
 /* Returns -EBUSY; `err` says who holds it and since when. */
 int lease_refuse(const Lease *l, struct storaged_error *err);
 

@@ -27,6 +27,7 @@
 #include "wire/json.h"
 
 #define RECOVERY_PAUSE_USEC USEC_PER_SEC
+#define AWAIT_PAUSE_USEC (50 * USEC_PER_MSEC)
 
 typedef struct Migration {
         const char *step; /* prepare, commit, abort */
@@ -35,6 +36,7 @@ typedef struct Migration {
         uint64_t life_s;
         uint32_t vmid; /* all disks of this guest; 0: one volume */
         StrList volumes;
+        const enum ticket_guest *guest; /* recover: where it is, if its ticket is about to expire; or NULL */
 } Migration;
 
 static void migration_free(void *data)
@@ -64,11 +66,50 @@ static int hand_over(Job *j, const Migration *m, const char *step, const char *v
                 r = json_add_string(args, "target", m->target);
         if (r >= 0 && m->life_s > 0)
                 r = json_add_uint(args, "life", m->life_s);
+        if (r >= 0 && m->guest)
+                r = json_add_int(args, "guest", *m->guest);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         call.storage = storage;
         call.args = args;
         return job_volume(j, &call, ret, err);
+}
+
+typedef struct Awaited {
+        const char *volid;
+        bool is_decided;
+} Awaited;
+
+/* A ticket that can't be read is reported by whatever comes next. */
+static int read_state(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        Ticket t = TICKET_INIT;
+        Awaited *a = data;
+        int r = ticket_path(&c->paths, a->volid, &path);
+
+        (void) err;
+        a->is_decided = r >= 0 && ticket_load(path, a->volid, &t, NULL) >= 0 &&
+                        (t.state == TICKET_COMMITTING || t.state == TICKET_ABORTING);
+        return 0;
+}
+
+int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_error *err)
+{
+        uint64_t end_usec = now_usec() + usec;
+        Awaited a = { .volid = volid };
+
+        for (;;) {
+                int r = job_aside(j, read_state, &a, err);
+
+                if (r < 0 || !a.is_decided)
+                        return r;
+                if (now_usec() >= end_usec)
+                        return MIGRATE_E_UNSETTLED;
+                r = job_sleep(j, AWAIT_PAUSE_USEC, err);
+                if (r < 0)
+                        return r;
+        }
 }
 
 static bool is_local(const Core *c, const char *volid)
@@ -100,7 +141,9 @@ static int migrate_one(Job *j, const Migration *m, const char *volid, json_objec
 
         if (m->vmid && is_local(job_get_core(j), volid))
                 return add_local(rows, volid) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
-        r = hand_over(j, m, m->step, volid, &row, err);
+        r = str_eq(m->step, "prepare") ? job_await_ticket(j, volid, MIGRATE_SETTLE_USEC, err) : 0;
+        if (r >= 0)
+                r = hand_over(j, m, m->step, volid, &row, err);
         if (r < 0)
                 return r;
         assert(row);
@@ -205,6 +248,7 @@ void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata)
 
 struct Recovery {
         Core *core;
+        recovery_locate_fn locate;
         sd_event_source *timer; /* the next check of the tickets */
         sd_event_source *watch; /* of their directory */
         bool is_blind;          /* changes by other nodes are not reported here (pmxcfs): check every second */
@@ -218,6 +262,11 @@ static void look_after(Recovery *r, uint64_t usec)
 {
         (void) sd_event_source_set_time_relative(r->timer, usec);
         (void) sd_event_source_set_enabled(r->timer, SD_EVENT_ONESHOT);
+}
+
+void recovery_set_locator(Recovery *r, recovery_locate_fn fn)
+{
+        r->locate = fn;
 }
 
 void recovery_look(Recovery *r)
@@ -251,10 +300,27 @@ static int read_tickets(Core *c, void *data, struct storaged_error *err)
         return t->items ? 0 : -ENOMEM;
 }
 
+static int recover_one(Job *j, const Recovery *r, const VolumeRecords *records, struct storaged_error *err)
+{
+        uint64_t now_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
+        enum ticket_guest guest;
+        Migration m = { .step = "recover" };
+
+        if (r->locate && ticket_is_expiring(&records->ticket, &records->lease, r->core->node, now_s)) {
+                int n = r->locate(j, &records->ticket, &guest, err);
+
+                if (n < 0 || (guest != TICKET_GUEST_MIGRATING && now_s < records->ticket.expires))
+                        return n;
+                m.guest = &guest;
+        } else if (activation_look(r->core, records) == TICKET_WAIT) {
+                return 0;
+        }
+        return hand_over(j, &m, m.step, records->volid, NULL, err);
+}
+
 /* Continues after a failure, and returns the first one. */
 static int recover(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        static const Migration any = { .step = "recover" };
         AUTO(tickets_deinit) Tickets tickets = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
         Recovery *r = data;
@@ -262,8 +328,7 @@ static int recover(Job *j, void *data, json_object **ret, struct storaged_error 
         (void) ret;
         r->has_tickets = job_aside(j, read_tickets, &tickets, &why) < 0 || tickets.n_all > 0;
         for (size_t i = 0; i < tickets.n; i++) {
-                if (activation_look(r->core, &tickets.items[i]) == TICKET_WAIT ||
-                    hand_over(j, &any, any.step, tickets.items[i].volid, NULL, &why) >= 0)
+                if (recover_one(j, r, &tickets.items[i], &why) >= 0)
                         continue;
                 if (why.code == -ECANCELED || err->code == 0)
                         *err = why;

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Migration of all disks of a guest, and the recovery of migrations that a crash interrupted. */
+#include "base/clock.h"
 #include "core/core.h"
+#include "core/volume/ticket.h"
 
 typedef struct Recovery Recovery;
 
@@ -33,8 +35,16 @@ void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata)
 /* migrate-list.c. Reply: [{"volume", "state", "source", "target", "created", "expires", "vmid"?, "guest"?}]. */
 void migrate_list(Core *c, reply_fn fn, void *userdata);
 
+#define MIGRATE_SETTLE_USEC (3 * USEC_PER_SEC) /* on pmxcfs the other node needs up to a second */
+enum { MIGRATE_E_UNSETTLED = 1 };
+/* Waits while the volume has a ticket that is decided, but at most that long. Don't hold the storage's lock. */
+int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_error *err);
+
 /* Does what tickets ask of this node: it checks them now, when they change, and every second while there are some. */
 int recovery_new(Recovery **ret, Core *c);
+/* Until it has this function, which is in a room above, no ticket expires. */
+typedef int (*recovery_locate_fn)(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
+void recovery_set_locator(Recovery *r, recovery_locate_fn fn);
 /* A ticket may have changed: checks them in the next iteration of the event loop. */
 void recovery_look(Recovery *r);
 /* NULL is fine; returns NULL. */

@@ -35,9 +35,15 @@ static json_object *find_fence(const Activation *a, const char *node)
         return fenced_has(a->fenced, node) && json_get_int(row, "fenced", 0) == 1 ? json_get(row, "params") : NULL;
 }
 
+/* Proxmox VE's HA has fenced it, as core/pve/claim-ha.c has found under this lock. No API parameter sets this. */
+static bool was_reset(const Activation *a, const char *node)
+{
+        return json_get(json_get(a->given, "reset_nodes"), node) != NULL;
+}
+
 static int check_gone(const Activation *a, const char *node, struct storaged_error *err)
 {
-        return find_fence(a, node) ? NODE_E_GONE : node_check_gone(a->job->core, node, err);
+        return find_fence(a, node) || was_reset(a, node) ? NODE_E_GONE : node_check_gone(a->job->core, node, err);
 }
 
 /* The caller listed no dead nodes: the cluster must know that the holders are gone. */
@@ -93,6 +99,7 @@ static void taken(Activation *a)
                     lease_is_shared(&a->before) ? " and " : "", a->before.partner, activation_here(a), a->job->user,
                     names                           ? "given as dead: "
                     : find_fence(a, a->before.node) ? "it is fenced"
+                    : was_reset(a, a->before.node)  ? "Proxmox VE's HA has fenced it"
                                                     : "the cluster knows that it is gone",
                     names ? names : "");
         activation_call_plugin(a, "exclusive", activation_finish);

@@ -53,6 +53,12 @@ enum ticket_step ticket_next(const Ticket *t, const Lease *l, const char *node, 
         return strcmp(node, l->node) == 0 ? TICKET_SETTLE : TICKET_WAIT;
 }
 
+bool ticket_is_expiring(const Ticket *t, const Lease *l, const char *node, uint64_t now_s)
+{
+        return t->state == TICKET_PREPARED && ticket_is_for(t, l) && lease_holds(l, node) &&
+               now_s + TICKET_RENEWAL_S / 3 >= t->expires;
+}
+
 static int refuse_other(const Ticket *t, struct storaged_error *err)
 {
         return error_set_param(err, -EBUSY, "volume", "volume '%s': its migration from node '%s' to '%s' is %s",

@@ -6,7 +6,8 @@
  */
 #include "core/volume/lease.h"
 
-#define TICKET_LIFE_S 3600u /* by default */
+#define TICKET_LIFE_S 3600u  /* by default */
+#define TICKET_RENEWAL_S 60u /* added while its guest is still migrating */
 
 enum ticket_state {
         TICKET_NONE,       /* no record */
@@ -36,11 +37,20 @@ enum ticket_step {
         TICKET_DROP,   /* its lease no longer exists: remove it */
 };
 
+/* What the configurations say about the guest of a ticket. */
+enum ticket_guest {
+        TICKET_GUEST_STAYED,    /* it is not on the target, or there is none */
+        TICKET_GUEST_ARRIVED,   /* it is on the target */
+        TICKET_GUEST_MIGRATING, /* it has `lock: migrate`, wherever it is */
+};
+
 /* --- decisions; pure */
 /* False: the ticket is void, because it was written for an earlier lease. */
 bool ticket_is_for(const Ticket *t, const Lease *l);
 /* `guest_node`: where the guest's configuration is, NULL if nobody knows. */
 enum ticket_step ticket_next(const Ticket *t, const Lease *l, const char *node, const char *guest_node, uint64_t now_s);
+/* Whether `node` has to look at the guest now: to renew the ticket in time, or to decide it. */
+bool ticket_is_expiring(const Ticket *t, const Lease *l, const char *node, uint64_t now_s);
 /* Fills the ticket in, or renews it. `node` must be the only holder. 0, -EBUSY, -EINVAL. */
 int ticket_prepare(Ticket *t, const Lease *l, const char *node, const char *target, uint64_t now_s, uint64_t life_s,
                    struct storaged_error *err);

@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Getting a volume that something is in the way of. Each round clears one obstacle (claim_next()), and then looks
+ * again, so a round that is interrupted or overtaken by another node does no harm.
+ */
+#include "core/pve/claim-parts.h"
+
+#include <errno.h>
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/volume/migrate.h"
+#include "wire/json-rows.h"
+
+#define SETTLE_WAIT_USEC (10 * USEC_PER_SEC)
+#define BOOT_WAIT_USEC (30 * USEC_PER_SEC)
+#define CLEARINGS_MAX 8 /* another node may take the volume again and again */
+
+/* Results of a round. */
+enum { ROUND_DONE, ROUND_CLEARED, ROUND_WAITED };
+
+static bool is_online(const Core *c, const char *node)
+{
+        const Member *m = membership_find(c->members, node);
+
+        return m && m->is_online && !m->is_local;
+}
+
+static uint64_t elapsed_usec(const Claim *c)
+{
+        return now_usec() - c->begin_usec;
+}
+
+static int wait_round(Job *j, struct storaged_error *err)
+{
+        int r;
+
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        r = job_sleep(j, USEC_PER_SEC, err);
+        return r < 0 ? r : ROUND_WAITED;
+}
+
+/* A node that HA has reset may be back in Corosync, with its storaged still starting, just when its guest starts here.
+ */
+static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
+{
+        int r;
+
+        v->lock = cluster_lock_release(v->lock);
+        r = claim_ask(j, c, v->records->lease.node, "release", NULL, err);
+        if (r != -EHOSTDOWN)
+                return r < 0 ? r : ROUND_CLEARED;
+        if (inventory_find_configured(&v->configs, c->volid, c->core->node) && elapsed_usec(c) < BOOT_WAIT_USEC)
+                return wait_round(j, err);
+        return err->code = -EBUSY;
+}
+
+/* Unless HA has fenced the holders, the takeover has its own rules, and refuses until they count as gone. */
+static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
+{
+        const char *const holders[] = { v->records->lease.node, v->records->lease.partner };
+        AUTO_JSON *args = json_object_new_object();
+        json_object *reset = json_ensure(args, "reset_nodes", json_object_new_object);
+        int r = reset ? json_add_bool01(args, "force", true) : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < 2; i++)
+                if (job_claim_judge_ha(j, holders[i]) == HA_FENCED)
+                        r = json_add_bool01(reset, holders[i], true);
+        if (r < 0)
+                return error_set(err, r, "out of memory");
+        r = claim_run(j, c, v, VOLUME_ACTIVATE, args, err);
+        if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC)
+                return r < 0 ? r : ROUND_CLEARED;
+        v->lock = cluster_lock_release(v->lock);
+        return wait_round(j, err);
+}
+
+static enum claim_step look(const Claim *c, const ClaimView *v)
+{
+        const Lease *l = &v->records->lease;
+        const Ticket *t = &v->records->ticket;
+
+        return claim_next(&(ClaimFacts) {
+                .lease = l,
+                .ticket = t,
+                .here = c->core->node,
+                .target = c->options.kind == CLAIM_HANDOFF ? c->peer : NULL,
+                .guest = ticket_is_for(t, l) ? claim_locate(&v->configs, t) : TICKET_GUEST_STAYED,
+                .is_configured_here = inventory_find_configured(&v->configs, c->volid, c->core->node),
+                .is_other_online = is_online(c->core, l->node) || is_online(c->core, l->partner),
+        });
+}
+
+static int clear_one(Job *j, const Claim *c, struct storaged_error *err)
+{
+        AUTO(claim_view_deinit) ClaimView v = { 0 };
+        int r = claim_view_open(j, c, &v, err);
+
+        if (r < 0)
+                return r;
+        switch (look(c, &v)) {
+        case CLAIM_PROCEED:
+                return ROUND_DONE;
+        case CLAIM_TAKE_OVER:
+                return take_over(j, c, &v, err);
+        case CLAIM_DECIDE:
+                r = claim_decide_ticket(j, c, &v, err);
+                break;
+        case CLAIM_ASK:
+                return ask_holder(j, c, &v, err);
+        case CLAIM_AWAIT:
+                v.lock = cluster_lock_release(v.lock);
+                r = job_await_ticket(j, c->volid, SETTLE_WAIT_USEC, err);
+                if (r == MIGRATE_E_UNSETTLED)
+                        return ROUND_DONE;
+                break;
+        }
+        return r < 0 ? r : ROUND_CLEARED;
+}
+
+static int clear(Job *j, const Claim *c, struct storaged_error *err)
+{
+        int r = ROUND_CLEARED;
+
+        for (unsigned n = 0; r > ROUND_DONE && n < CLEARINGS_MAX; n += r == ROUND_CLEARED)
+                r = clear_one(j, c, err);
+        return r < 0 ? r : 0;
+}
+
+/* Has the other nodes deactivate the volume, which they may have active without a lease. */
+static int release_elsewhere(Job *j, const Claim *c, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const StorageConfig *s = config_find(c->core->config, c->storage);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->core->members, &n);
+        int r = 0;
+
+        for (size_t i = 0; s && i < n; i++)
+                if (is_online(c->core, members[i].name) && storage_config_is_enabled_on(s, members[i].name) &&
+                    strlist_adds(&nodes, members[i].name) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < nodes.n && r != -ECANCELED; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                r = claim_ask(j, c, nodes.items[i], "release", NULL, &why);
+                if (r < 0) /* it may not have it active at all; the storage will tell */
+                        log_info("%s", why.text);
+        }
+        return job_check_stop(j, err);
+}
+
+/* Our own move marks the disk, and then runs `qm disk move`, which activates it once more. 1: that is the case. */
+static int is_moving_under_guest(Job *j, const Claim *c, struct storaged_error *err)
+{
+        InventoryQuery q = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(freep) VolumeRecords *records = NULL;
+        int r = job_read_records(j, c->volid, &records, err);
+
+        if (r < 0 || !records->is_moving || !str_eq(records->lease.node, c->core->node) ||
+            lease_is_shared(&records->lease))
+                return r < 0 ? r : 0;
+        r = job_inventory_here(j, &q, &guests, err);
+        return r < 0 ? r : inventory_find_user(&guests, c->volid, c->core->node) != NULL;
+}
+
+static int acquire(Job *j, const Claim *c, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *records = NULL;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        int r = clear(j, c, err);
+
+        if (r < 0)
+                return r;
+        r = claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+        if (r != -EBUSY || job_read_records(j, c->volid, &records, &ignored) < 0 || lease_is_held(&records->lease))
+                return r;
+        /* No lease is in the way, so it is the storage that refuses: LVM, if a volume was activated without us. */
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        r = release_elsewhere(j, c, err);
+        return r < 0 ? r : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+}
+
+/*
+ * 1: the source has prepared a ticket. 0: the volume does not come from there. It was allocated here for a local disk,
+ * or the source is in another cluster.
+ */
+static int ask_source(Job *j, const Claim *c, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory configs = { 0 };
+        int r = job_inventory_of_configs(j, &configs, err);
+
+        if (r < 0 || str_eq(c->peer, c->core->node) || !inventory_find_configured(&configs, c->volid, c->peer))
+                return r < 0 ? r : 0;
+        r = claim_ask(j, c, c->peer, "handoff", c->core->node, err);
+        return r < 0 ? r : 1;
+}
+
+int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Claim *c = data;
+        int r = c->refusal.code < 0 ? is_moving_under_guest(j, c, err) : ask_source(j, c, err);
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        if (r > 0)
+                return c->refusal.code < 0 ? 0 : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+        if (c->options.reclaim && c->is_shared)
+                return acquire(j, c, err);
+        *err = c->refusal;
+        return err->code;
+}
+
+int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        AUTO(freep) VolumeRecords *records = NULL;
+        const Claim *c = data;
+        int r = job_read_records(j, c->volid, &records, err);
+
+        (void) ret;
+        /* A guest that was started before its storage became managed has no lease yet. */
+        if (r >= 0 && (!str_eq(records->lease.node, c->core->node) || records->ticket.state != TICKET_NONE))
+                r = acquire(j, c, err);
+        if (r < 0)
+                return r;
+        if (json_add_string(args, "step", "prepare") < 0 || json_add_string(args, "target", c->peer) < 0 ||
+            json_add_uint(args, "life", TICKET_RENEWAL_S) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return claim_run(j, c, NULL, VOLUME_HANDOVER, args, err);
+}
+
+int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *records = NULL;
+        const Claim *c = data;
+        int r;
+
+        (void) ret;
+        if (!c->options.reclaim) {
+                r = job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err);
+                return r < 0 ? r : 0;
+        }
+        r = job_read_records(j, c->volid, &records, err);
+        if (r < 0 || !lease_is_held(&records->lease) ||
+            (str_eq(records->lease.node, c->core->node) && records->ticket.state == TICKET_NONE))
+                return r;
+        r = clear(j, c, err);
+        if (r < 0)
+                log_info("%s", err->text);
+        return r;
+}

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Giving a volume up: because its guest is done with it here, or because another node asks for it. */
+#include "core/pve/claim-parts.h"
+
+#include <errno.h>
+
+#include "base/log.h"
+#include "core/volume/volume-job.h"
+#include "host/guest-process.h"
+
+/* Proxmox VE deactivates right after it has sent SIGTERM to QEMU. After a migration the other node has a step, too. */
+#define ENDING_WAIT_USEC (3 * USEC_PER_SEC)
+#define MIGRATION_WAIT_USEC (10 * USEC_PER_SEC)
+#define PAUSE_USEC (100 * USEC_PER_MSEC)
+
+static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, struct storaged_error *err)
+{
+        AUTO(claim_view_deinit) ClaimView v = { 0 };
+        const char *here = c->core->node;
+        const Ticket *t;
+        int r;
+
+        if (!c->is_shared || json_get(c->call.args, "snapshot"))
+                return claim_run(j, c, NULL, VOLUME_DEACTIVATE, c->call.args, err);
+        r = claim_view_open(j, c, &v, err);
+        if (r < 0)
+                return r;
+        t = &v.records->ticket;
+        if (!ticket_is_for(t, &v.records->lease) || !(str_eq(t->source, here) || str_eq(t->target, here))) {
+                r = claim_run(j, c, &v, VOLUME_DEACTIVATE, c->call.args, err);
+                return r == -EBUSY && v.records->is_shared_disk ? 0 : r; /* another guest here still uses it */
+        }
+        *patience_usec = MIGRATION_WAIT_USEC;
+        r = claim_check_unused(j, c, here, err); /* else its migration has not ended */
+        if (r >= 0)
+                r = t->state == TICKET_PREPARED ? claim_decide_ticket(j, c, &v, err)
+                                                : claim_run_step(j, c, &v, "recover", err);
+        return r < 0 ? r : claim_run(j, c, NULL, VOLUME_DEACTIVATE, c->call.args, err);
+}
+
+int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Claim *c = data;
+        uint64_t patience_usec = ENDING_WAIT_USEC;
+
+        (void) ret;
+        for (uint64_t pause_usec = PAUSE_USEC;; pause_usec += PAUSE_USEC) {
+                int r = deactivate_once(j, c, &patience_usec, err);
+
+                if (r != -EBUSY || now_usec() - c->begin_usec >= patience_usec)
+                        return r;
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+                r = job_sleep(j, pause_usec, err);
+                if (r < 0)
+                        return r;
+        }
+}
+
+static bool is_activator_running(const Lease *l, const char *here)
+{
+        AUTO_JSON *process = json_object_new_object();
+
+        if (l->pid == 0 || !str_eq(l->node, here))
+                return false;
+        return json_add_uint(process, "pid", l->pid) < 0 || json_add_string(process, "started", l->started) < 0 ||
+               !guest_process_has_ended(process, 0);
+}
+
+int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(claim_view_deinit) ClaimView v = { 0 };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        const Claim *c = data;
+        const char *here = c->core->node;
+        const Guest *user, *configured;
+        ReleaseFacts facts = { 0 };
+        int r = claim_view_open(j, c, &v, err);
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        /* The process first: by the time it ends, its guest is running. */
+        facts.pid = is_activator_running(&v.records->lease, here) ? v.records->lease.pid : 0;
+        r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_ALL, .volid = c->volid }, &guests, err);
+        if (r < 0)
+                return r;
+        user = inventory_find_user(&guests, c->volid, here);
+        configured = inventory_find_configured(&guests, c->volid, here);
+        facts.user = user ? user->id : NULL;
+        facts.configured = configured && lease_holds(&v.records->lease, here) ? configured->id : NULL;
+        facts.is_migrating = ticket_is_for(&v.records->ticket, &v.records->lease);
+        facts.is_moving = v.records->is_moving;
+        r = claim_check_release(&facts, c->volid, here, err);
+        if (r >= 0)
+                r = volume_use_check(c->core, c->storage, c->call.volname, err);
+        if (r >= 0)
+                r = claim_run(j, c, &v, VOLUME_DEACTIVATE, NULL, err);
+        if (r >= 0 && lease_holds(&v.records->lease, here))
+                log_info("volume '%s': released for another node, because nothing here uses it", c->volid);
+        return r;
+}

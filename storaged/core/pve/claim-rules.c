@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Proxmox VE moves a guest's configuration when a migration has succeeded, or when HA recovers the guest. So the place
+ * of the configuration says which node should have a volume. It never shows that another node has stopped writing: only
+ * that node can say so, or its fencing.
+ */
+#include "core/pve/claim-rules.h"
+
+#include <errno.h>
+
+#define HA_STATUS_AGE_S 60 /* an agent writes its status every 10 s, and Corosync needs some time to miss a node */
+#define HA_LOCK_LIFE_S 100 /* 120 s from its last renewal, which comes up to a round before the status */
+
+enum claim_step claim_next(const ClaimFacts *f)
+{
+        const Lease *l = f->lease;
+        const Ticket *t = f->ticket;
+
+        if (!lease_is_held(l) || l->is_split)
+                return CLAIM_PROCEED;
+        if ((lease_is_shared(l) || !lease_holds(l, f->here)) && !f->is_other_online)
+                return f->is_configured_here ? CLAIM_TAKE_OVER : CLAIM_PROCEED;
+        if (!ticket_is_for(t, l))
+                return lease_holds(l, f->here) ? CLAIM_PROCEED : CLAIM_ASK;
+        if (t->state != TICKET_PREPARED)
+                return CLAIM_AWAIT;
+        if (!f->is_configured_here)
+                return CLAIM_PROCEED;
+        /* A guest has one migration at a time: if one begins, its lock is not that of an earlier ticket. */
+        if (f->target)
+                return str_eq(t->source, f->here) && str_eq(t->target, f->target) ? CLAIM_PROCEED : CLAIM_DECIDE;
+        return f->guest == TICKET_GUEST_MIGRATING ? CLAIM_PROCEED : CLAIM_DECIDE;
+}
+
+enum ticket_state claim_decide(const Ticket *t, const Lease *l, bool is_on_source, bool is_on_target, const char *here)
+{
+        if (!lease_is_shared(l) || !is_on_target)
+                return TICKET_ABORTING;
+        /* If guests on both nodes name it, the node that is done with it leaves. */
+        return is_on_source && !str_eq(here, t->source) ? TICKET_ABORTING : TICKET_COMMITTING;
+}
+
+#define HELD "volume '%s' is active on node '%s', "
+
+int claim_check_release(const ReleaseFacts *f, const char *volid, const char *here, struct storaged_error *err)
+{
+        if (f->user)
+                return error_set(err, -EBUSY,
+                                 HELD "where guest %s is running on it: stop that guest, or use `pvesm share` if "
+                                      "the guests are meant to share the disk",
+                                 volid, here, f->user);
+        if (f->is_migrating || f->is_moving)
+                return error_set(err, -EBUSY, HELD "and is being %s: wait for that to end", volid, here,
+                                 f->is_moving ? "moved" : "migrated");
+        if (f->pid > 0)
+                return error_set(err, -EBUSY, HELD "where process %u has activated it: wait for that process to end",
+                                 volid, here, f->pid);
+        if (f->configured)
+                return error_set(err, -EBUSY,
+                                 HELD "where the configuration of guest %s names it: deactivate it there, or use "
+                                      "`pvesm share` if the guests are meant to share the disk",
+                                 volid, here, f->configured);
+        return 0;
+}
+
+/*
+ * A node's agent feeds the watchdog only while it renews its lock. The manager takes that lock when it has expired,
+ * long after the watchdog has reset the node. But it gets the lock at once from an agent that was idle or shutting
+ * down, and had closed its watchdog; and the node's state is "unknown" both before and after. So none of the three is
+ * enough.
+ */
+enum ha_verdict claim_judge_ha(const HaFacts *f)
+{
+        const char *state = json_get_string(json_get(f->manager, "node_status"), f->node);
+        uint64_t last_s = json_get_uint(f->agent, "timestamp", 0);
+
+        if (!str_eq(json_get_string(f->agent, "state"), "active") ||
+            !str_eq(json_get_string(f->agent, "mode"), "active") || last_s + HA_STATUS_AGE_S < f->left_s)
+                return HA_UNARMED;
+        if (f->lock_s <= f->left_s || f->lock_s < last_s + HA_LOCK_LIFE_S)
+                return HA_PENDING;
+        return str_eq(state, "unknown") || str_eq(state, "gone") ? HA_FENCED : HA_PENDING;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Volumes for a guest manager that does not keep its leases in order. Proxmox VE often does not deactivate, tells only
+ * the target of a migration, and never says how that ended. A claim works it out from the guests' configurations.
+ */
+#include "core/job/job.h"
+#include "core/volume/ticket.h"
+#include "core/volume/volume.h"
+
+enum claim_kind {
+        CLAIM_CALL,    /* the call itself; the others ignore its `op` */
+        CLAIM_RELEASE, /* deactivate for another node, unless this one needs the volume */
+        CLAIM_HANDOFF, /* on the source of a migration: get the volume, and write a ticket for `peer` */
+        CLAIM_SHARE,   /* the volume becomes a shared disk */
+        CLAIM_UNSHARE,
+};
+
+typedef struct ClaimOptions {
+        enum claim_kind kind;
+        bool reclaim;     /* clear leases that are in the way; templates and other content take none */
+        bool settle;      /* VOLUME_DEACTIVATE: decide the ticket first */
+        const char *peer; /* VOLUME_ACTIVATE: the source of the guest's migration; or NULL */
+} ClaimOptions;
+
+/* Like volume_call(), which is all that it does if nothing is in the way. Copies everything. */
+void claim_call(Core *c, const VolumeCall *call, const ClaimOptions *options, reply_fn fn, void *userdata);
+/* Reply: [{"volume"}], the shared disks of a storage. */
+void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata);
+
+/* Where the guest of a ticket is, by the configurations that name its volume. */
+int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
+/* The members have changed: tells DLM when Proxmox VE's HA has fenced one that left. */
+void claim_on_members(Core *c);

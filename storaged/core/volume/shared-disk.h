@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * A shared disk is a volume that guests on several nodes use at once, on purpose, such as for a cluster file system. It
+ * takes no lease and needs no ticket. A record in the cluster directory says so; it changes under the storage's lock.
+ */
+#include "core/volume/lease.h"
+
+int shared_disk_path(const Paths *p, const char *volid, char **ret);
+/* These may block. 1, 0, or -errno. */
+int shared_disk_get(const Paths *p, const char *volid, struct storaged_error *err);
+int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fence *fence, struct storaged_error *err);
+/* Appends the ids of all shared disks, sorted. */
+int shared_disk_list(const Paths *p, StrList *ret, struct storaged_error *err);
