@@ -151,6 +151,12 @@ class Guests(Pve):
             self.assertEqual((is_managed(self.d, "st"), self.held()), (False, []))
         counts(self.d.path(self.disks[0]))
 
+    def test_a_shared_disk_gets_no_lease(self):
+        install_plugin(self.root)
+        self.d.pvesm("share", self.disks[1])
+        self.d.pvesm("manage", "st")
+        self.assertEqual(self.held(), self.disks[:1])
+
     def test_it_is_repeated_after_a_kill(self):
         install_plugin(self.root)
         for verb, point, left, wanted in (("manage", "switched", [], self.disks), ("unmanage", "switched", self.disks, []),
@@ -246,6 +252,7 @@ class Nodes(ClusterTest):
         self.cli_refused(d.pvesm("manage", "st", check=False), text="node 'n3' lacks")
         self.assertFalse(is_managed(d, "st"))
         disk = d.alloc("st", 100)
+        d.pvesm("activate", disk)  # a lease that the guest's node has to reclaim
         write_conf(self.shared, 100, f"virtio0: {disk}\n", node="n2")
         QemuGuest(self, n2.d, 100, [d.path(disk)], drive=",file.locking=off")
         n3.d.stop()

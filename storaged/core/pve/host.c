@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The plugin takes the place of built-in classes, which Proxmox VE does not document. So an installed package proves
- * nothing: pve-check loads Proxmox VE's library and looks. That takes a second, so a good answer is kept until a
- * package or a plugin changes, for some minutes at most. A bad one is never kept, so that a repair counts at once.
+ * nothing: pve-check loads Proxmox VE's library and looks. That takes a second, so a good answer is kept until that
+ * library or a plugin changes, for some minutes at most. A bad one is never kept, so that a repair counts at once.
  */
 #include "core/pve/host.h"
 
@@ -43,8 +43,8 @@ bool pve_has_package(const Core *c)
 /* Changes when the answer of pve-check may change. The caller frees it; NULL: out of memory. */
 static char *make_stamp(const Core *c)
 {
-        static const char *const names[] = { PVE_CHECK, "/var/lib/dpkg/status", "/usr/share/perl5/PVE/Storage.pm",
-                                             "/usr/share/perl5/PVE/Storage/Custom",
+        static const char *const names[] = { PVE_CHECK, "/usr/share/perl5/PVE/Storage/Plugin.pm",
+                                             "/usr/share/perl5/PVE/Storage.pm", "/usr/share/perl5/PVE/Storage/Custom",
                                              "/usr/share/perl5/PVE/Storage/Custom/StoragedPlugin.pm" };
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 

@@ -11,6 +11,7 @@
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
+#include "core/pve/claim.h"
 #include "core/pve/manage.h"
 #include "core/storage/call-lock.h"
 #include "core/volume/lease.h"
@@ -71,19 +72,35 @@ static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_ob
 
 /* --- manage */
 
+/* As the plugin does when a guest starts. */
+static int activate(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        VolumeCall c = { .op = VOLUME_ACTIVATE, .storage = s->storage, .volname = volname, .args = args };
+        JobCall *wait;
+
+        if (!args)
+                return error_set(err, -ENOMEM, "out of memory");
+        wait = job_call_new(j, err, "activating %s", volname);
+        if (!wait)
+                return err->code;
+        claim_call(job_get_core(j), &c, &(ClaimOptions) { .reclaim = true }, job_call_on_reply, wait);
+        return job_call_wait(wait, job_stop_at_end, NULL, NULL, err);
+}
+
 static void take_leases(Job *j, const Settle *s, const Guest *g)
 {
         GUEST_EACH_NEED (n, g) {
-                VolumeCall activate = { .op = VOLUME_ACTIVATE, .volname = name_of(s, n->volid) };
+                const char *volname = name_of(s, n->volid);
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (!activate.volname || !n->is_configured || !need_is_in_use(g, n) ||
+                if (!volname || !n->is_configured || !need_is_in_use(g, n) ||
                     !(need_is_exclusive(n) || n->role == NEED_CLOUDINIT))
                         continue;
-                if (call(j, s, activate, "reclaim", NULL, &why) < 0)
+                if (activate(j, s, volname, &why) < 0)
                         note(s, "failed", "guest %s has no lease for %s: %s", g->id, n->slot, why.text);
                 else
-                        note(s, "done", "guest %s holds %s", g->id, n->volid);
+                        note(s, "done", "activated %s for guest %s", n->volid, g->id);
                 (void) fault_point("manage.leased");
         }
 }
