@@ -140,7 +140,7 @@ static int check_lease(Job *j, Check *c, struct storaged_error *err)
                 return r;
         if (v->is_moving || json_get(c->disk, "mirror"))
                 return error_set(err, -EBUSY, "it is being moved to another storage: wait until that has ended");
-        if (!guest_disk_is_exclusive(c->disk))
+        if (!guest_disk_is_exclusive(c->disk) || v->is_shared_disk)
                 return 0;
         if (lease_is_held(&v->lease))
                 return ticket_prepare(&v->ticket, &v->lease, c->source, c->target, 0, 0, err); /* it is not stored */
