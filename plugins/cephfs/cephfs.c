@@ -488,7 +488,7 @@ static struct storaged_plugin cephfs_plugin = {
         .act = cephstore_act,
         FILESTORE_OPERATIONS,
         /* ceph-fuse needs this, too. */
-        .capabilities = STORAGED_CAPABILITIES_FILES " CAP_SYS_ADMIN",
+        .capabilities = STORAGED_CAPABILITIES_FILES " CAP_SYS_ADMIN" FILESTORE_CAPABILITIES,
 };
 
 STORAGED_REGISTER(cephfs_plugin)

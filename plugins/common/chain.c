@@ -47,8 +47,7 @@ int chain_path(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static TR
         return r < 0 ? r : layout_image_path(fs, vol->vmid, file, ret, err);
 }
 
-/* The name in snap-<name>-<file>; false: not a snapshot of that file. */
-static bool snap_name(STORAGED_VOL, const char *file, char ret[static TREE_NAME_MAX])
+bool chain_snap_name(STORAGED_VOL, const char *file, char ret[static TREE_NAME_MAX])
 {
         size_t n = strlen(file), n_vol = strlen(vol->name);
 
@@ -60,7 +59,23 @@ static bool snap_name(STORAGED_VOL, const char *file, char ret[static TREE_NAME_
         return true;
 }
 
+const char *chain_backing(const FileStore *fs, uint32_t vmid, const ImageInfo *info)
+{
+        const char *slash = strrchr(info->backing, '/');
+        char rel[TREE_PATH_MAX], path[TREE_PATH_MAX];
+
+        if (!slash || !layout_is_snapshot_file(slash + 1) || layout_image_path(fs, vmid, slash + 1, rel, NULL) < 0 ||
+            store_absolute(fs, rel, path, NULL) < 0)
+                return info->backing;
+        return strcmp(path, info->backing) == 0 ? slash + 1 : info->backing;
+}
+
 int chain_read(FileStore *fs, STORAGED_VOL, Chain *ret, struct storaged_error *err)
+{
+        return chain_read_from(fs, fs->control, vol, ret, err);
+}
+
+int chain_read_from(FileStore *fs, Tree *tree, STORAGED_VOL, Chain *ret, struct storaged_error *err)
 {
         AUTO(chain_deinit) Chain c = { 0 };
         char rel[TREE_PATH_MAX], file[TREE_NAME_MAX];
@@ -68,7 +83,7 @@ int chain_read(FileStore *fs, STORAGED_VOL, Chain *ret, struct storaged_error *e
         int r = layout_path(fs, vol, rel, err);
 
         if (r == 0)
-                r = image_read(fs->control, rel, STORAGED_FORMAT_QCOW2, &info);
+                r = image_read(tree, rel, STORAGED_FORMAT_QCOW2, &info);
         if (r < 0)
                 return store_fail_volume(fs, err, r, "read", vol, rel);
         c.bytes = info.bytes;
@@ -76,17 +91,17 @@ int chain_read(FileStore *fs, STORAGED_VOL, Chain *ret, struct storaged_error *e
         c.links = calloc(CHAIN_MAX, sizeof(*c.links));
         if (!c.links)
                 return -ENOMEM;
-        while (c.n < CHAIN_MAX && snap_name(vol, info.backing, c.links[c.n].snap)) {
+        while (c.n < CHAIN_MAX && chain_snap_name(vol, chain_backing(fs, vol->vmid, &info), c.links[c.n].snap)) {
                 ChainLink *link = &c.links[c.n];
                 TreeAttr attr;
 
-                (void) snprintf(file, sizeof(file), "%.*s", TREE_NAME_MAX - 1, info.backing);
+                (void) snprintf(file, sizeof(file), "%.*s", TREE_NAME_MAX - 1, chain_backing(fs, vol->vmid, &info));
                 memcpy(link->file, file, sizeof(file));
                 r = layout_image_path(fs, vol->vmid, file, rel, err);
                 if (r == 0)
-                        r = fs->control->ops->stat(fs->control, rel, &attr);
+                        r = tree->ops->stat(tree, rel, &attr);
                 if (r == 0)
-                        r = image_read(fs->control, rel, STORAGED_FORMAT_QCOW2, &info);
+                        r = image_read(tree, rel, STORAGED_FORMAT_QCOW2, &info);
                 if (r == -ENOENT || r == -EBADMSG) {
                         c.is_broken = true;
                         break;
@@ -126,7 +141,7 @@ static int make_overlay(FileStore *fs, const char *rel, const char *backing, uin
         return r < 0 ? store_fail(fs, err, r, "set the mode of", rel) : 0;
 }
 
-static int refuse_broken(STORAGED_VOL, const Chain *c, struct storaged_error *err)
+int chain_refuse_broken(STORAGED_VOL, const Chain *c, struct storaged_error *err)
 {
         if (!c->is_broken)
                 return 0;
@@ -153,7 +168,7 @@ int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
 {
         AUTO(store_tmp_dropp) StoreTmp tmp = { 0 };
         char rel[TREE_PATH_MAX], snap_rel[TREE_PATH_MAX], file[TREE_NAME_MAX];
-        int r = refuse_broken(vol, c, err);
+        int r = chain_refuse_broken(vol, c, err);
 
         if (r == 0)
                 r = layout_path(fs, vol, rel, err);
@@ -206,7 +221,7 @@ int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
         AUTO(store_tmp_dropp) StoreTmp tmp = { 0 };
         char rel[TREE_PATH_MAX], blockers[256] = "";
         size_t at = 0, used = 0;
-        int r = refuse_broken(vol, c, err);
+        int r = chain_refuse_broken(vol, c, err);
 
         if (r == 0)
                 r = find_link(vol, c, snap, &at, err);
@@ -314,7 +329,7 @@ static int check_use(void *userdata, const char *name, const TreeAttr *attr)
         ImageInfo info;
 
         if (attr->type != TREE_FILE || layout_image_path(u->fs, u->vmid, name, rel, NULL) < 0 ||
-            image_read(u->fs->control, rel, STORAGED_FORMAT_QCOW2, &info) < 0 || strcmp(info.backing, u->file) != 0)
+            image_read(u->fs->control, rel, STORAGED_FORMAT_QCOW2, &info) < 0 || !strstr(info.backing, u->file))
                 return 0;
         u->is_used = true;
         return 1;
@@ -359,8 +374,7 @@ void chain_finish_deletion(FileStore *fs, const char *intent_rel)
                               fs->storage, rel);
 }
 
-/* Removes the file of a snapshot whose deletion was interrupted after the merge; no file depends on it any more. */
-static int remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err)
+int chain_remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         char file[TREE_NAME_MAX], rel[TREE_PATH_MAX], dir[TREE_PATH_MAX];
         Use use = { .fs = fs, .vmid = vol->vmid, .file = file };
@@ -383,6 +397,9 @@ static int remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct s
                 return error_set_param(err, -ENOENT, "snapshot",
                                        "volume \"%s\" has no snapshot \"%s\": %s belongs to another volume",
                                        vol->volname, snap, file);
+        r = store_may_commit(fs, err);
+        if (r < 0)
+                return r;
         r = fs->data->ops->unlink(fs->data, rel);
         return r < 0 ? store_fail(fs, err, r, "remove", rel) : 0;
 }
@@ -391,12 +408,12 @@ int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, 
 {
         char rel[TREE_PATH_MAX], child_rel[TREE_PATH_MAX];
         size_t at = 0;
-        int r = refuse_broken(vol, c, err);
+        int r = chain_refuse_broken(vol, c, err);
 
         if (r < 0)
                 return r;
         if (find_link(vol, c, snap, &at, NULL) < 0)
-                return remove_orphan(fs, vol, snap, err);
+                return chain_remove_orphan(fs, vol, snap, err);
         r = layout_image_path(fs, vol->vmid, c->links[at].file, rel, err);
         if (r == 0)
                 r = at == 0 ? layout_path(fs, vol, child_rel, err)

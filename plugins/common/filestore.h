@@ -104,6 +104,8 @@ int filestore_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 int filestore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int filestore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int filestore_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
+int filestore_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
+int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *spec, STORAGED_ERR);
 int filestore_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid,
                     char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
 int filestore_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
@@ -129,7 +131,11 @@ int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGE
         .clone = filestore_clone, .template = filestore_template, .rename = filestore_rename,                   \
         .export_stream = filestore_export_stream, .import_stream = filestore_import_stream,                     \
         .upload = filestore_upload, .partial = filestore_partial, .set_notes = filestore_set_notes,             \
-        .set_protected = filestore_set_protected
+        .set_protected = filestore_set_protected, .list_chain = filestore_list_chain,                           \
+        .step_chain = filestore_step_chain
+
+/* To see which images QEMU has open. */
+#define FILESTORE_CAPABILITIES " CAP_SYS_PTRACE"
 
 /* The feature tables; nfs has no subvol. */
 extern const struct storaged_feature_row filestore_features[];

@@ -83,7 +83,7 @@ static int descend(const Walk *w, Level *l, struct storaged_error *err)
                                  w->vol->volname, l->rel);
         if (!info.backing[0] || w->is_alone)
                 return 0;
-        file = info.backing;
+        file = chain_backing(w->fs, vmid, &info);
         if (layout_is_snapshot_file(file) && !strchr(file, '/'))
                 format = STORAGED_FORMAT_QCOW2;
         else if (layout_parse_base(info.backing, &vmid, &file))

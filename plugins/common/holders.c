@@ -110,7 +110,6 @@ int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32
         TreeAttr attr;
         int r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
 
-        (void) mode;
         if (r < 0)
                 return r;
         r = snap && fs->has_chain ? chain_path(fs, vol, snap, rel, err) : layout_path(fs, vol, rel, err);
@@ -122,7 +121,9 @@ int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32
         if (r < 0)
                 return snap ? store_fail(fs, err, r, "activate", rel)
                             : store_fail_volume(fs, err, r, "activate", vol, rel);
-        return 0;
+        return fs->has_chain && layout_is_image(vol) && mode == STORAGED_ACTIVATION_EXCLUSIVE
+                       ? chain_settle_rename(fs, vol, err)
+                       : 0;
 }
 
 int filestore_deactivate_volume(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)

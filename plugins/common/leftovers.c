@@ -72,13 +72,18 @@ int store_each_leftover(FileStore *fs, LeftoverFn fn, void *userdata)
         return 0;
 }
 
+static int is_volume_with_inode(void *userdata, const char *name, const TreeAttr *attr)
+{
+        return attr->inode == *(uint64_t *) userdata && name[0] != '.' && !layout_is_snapshot_file(name);
+}
+
 /*
  * Undoes an interrupted chain snapshot: `rel` is its overlay, whose backing file is the second name of the image. Only
  * for our own temporaries: on shared storage another node may be taking a snapshot right now.
  */
 static void undo_snapshot(FileStore *fs, const char *rel)
 {
-        char snap_rel[TREE_PATH_MAX];
+        char snap_rel[TREE_PATH_MAX], dir[TREE_PATH_MAX];
         ImageInfo info;
         TreeAttr attr;
         const char *slash = strrchr(rel, '/');
@@ -89,6 +94,10 @@ static void undo_snapshot(FileStore *fs, const char *rel)
         r = snprintf(snap_rel, sizeof(snap_rel), "%.*s/%s", (int) (slash - rel), rel, info.backing);
         if (r < 0 || (size_t) r >= sizeof(snap_rel) || fs->control->ops->stat(fs->control, snap_rel, &attr) < 0 ||
             attr.type != TREE_FILE || attr.n_links < 2)
+                return;
+        /* The other name may be a .nfs file, if a guest had the image open: then this is the only lasting one. */
+        (void) snprintf(dir, sizeof(dir), "%.*s", (int) (slash - rel), rel);
+        if (fs->control->ops->list(fs->control, dir, 0, is_volume_with_inode, &attr.inode) != 1)
                 return;
         r = fs->control->ops->unlink(fs->control, snap_rel);
         fs->host->log(fs->host->handle, r < 0 ? STORAGED_LOG_WARNING : STORAGED_LOG_INFO,

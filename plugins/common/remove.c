@@ -46,8 +46,12 @@ static int remove_subvol(FileStore *fs, const char *rel, struct storaged_error *
 static int remove_chain(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
 {
         AUTO(chain_deinit) Chain c = { 0 };
-        int r = chain_read(fs, vol, &c, NULL);
+        int r;
 
+        if (fs->data)
+                (void) chain_settle_rename(fs, vol, NULL); /* else the snapshots below the gap stay */
+        chain_forget_rename(fs, vol);
+        r = chain_read(fs, vol, &c, NULL);
         if (r == -EBADMSG)
                 return 0; /* the chain of a damaged image is unknown */
         for (size_t i = c.n; r == 0 && i > 0; i--) {

@@ -42,6 +42,8 @@ static int begin(FileStore *fs, STORAGED_VOL, const char *snap, unsigned planes,
         r = snap ? check_name(snap, err) : 0;
         if (r == 0)
                 r = store_reach(fs, planes, err);
+        if (r == 0 && snap)
+                r = chain_settle_rename(fs, vol, err);
         return r < 0 ? r : chain_read(fs, vol, ret, err);
 }
 

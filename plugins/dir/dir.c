@@ -326,7 +326,7 @@ static struct storaged_plugin dir_plugin = {
         .status = filestore_status,
         .identify = dir_identify,
         FILESTORE_OPERATIONS,
-        .capabilities = STORAGED_CAPABILITIES_FILES,
+        .capabilities = STORAGED_CAPABILITIES_FILES FILESTORE_CAPABILITIES,
 };
 
 STORAGED_REGISTER(dir_plugin)

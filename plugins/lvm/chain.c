@@ -50,8 +50,7 @@ int lvm_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_M
         return 0;
 }
 
-/* Whether a snapshot of that volume can have this name; `buf` gets the snapshot's name. */
-static bool is_snapshot_of(const char *lv, const char *volume, char buf[static LVM_NAME_MAX])
+bool chain_is_snapshot_of(const char *lv, const char *volume, char buf[static LVM_NAME_MAX])
 {
         size_t stem = 0, n = strlen(lv), k = strlen(SUFFIX);
 
@@ -69,7 +68,7 @@ int lvm_each_snapshot(Lvm *l, STORAGED_VOL, LvmChainFn fn, void *userdata)
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < l->state.n_lvs; i++)
-                if (is_snapshot_of(l->state.lvs[i].name, vol->name, snap) &&
+                if (chain_is_snapshot_of(l->state.lvs[i].name, vol->name, snap) &&
                     owner_may_be(l, &l->state.lvs[i], vol->name))
                         r = fn(userdata, &l->state.lvs[i], snap);
         return r;
@@ -178,7 +177,8 @@ static enum Overlay judge_overlay(Lvm *l, const char *name, const char *volume)
         char on[LVM_NAME_MAX], snap[LVM_NAME_MAX];
         bool has_volume = vg_find(&l->state, volume) != NULL, has_snapshot;
 
-        if (!lv || !strstr(lv->tags, LVM_SIZE_TAG) || !links_read_one(l, name, on) || !is_snapshot_of(on, volume, snap))
+        if (!lv || !strstr(lv->tags, LVM_SIZE_TAG) || !links_read_one(l, name, on) ||
+            !chain_is_snapshot_of(on, volume, snap))
                 return OVERLAY_FOREIGN;
         has_snapshot = vg_find(&l->state, on) != NULL;
         return has_volume && !has_snapshot   ? OVERLAY_UNUSED
@@ -208,16 +208,12 @@ static int clear_way(Lvm *l, STORAGED_VOL, const char *fresh, struct storaged_er
                          l->storage, vol->name, l->vg, fresh);
 }
 
-int lvm_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, struct storaged_error *err)
 {
-        Lvm *l = self;
         char lv[LVM_NAME_MAX], fresh[LVM_NAME_MAX];
-        AUTO(freep) Links *all = NULL;
         struct timespec now;
-        int r = begin(l, vol, &all, err);
+        int r = lvm_snapshot_name(vol, snap, lv, err);
 
-        if (r == 0)
-                r = lvm_snapshot_name(vol, snap, lv, err);
         if (r < 0)
                 return r;
         if (vg_find(&l->state, lv))
@@ -249,6 +245,14 @@ int lvm_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_err
             !vg_find(&l->state, fresh))
                 r = 0;
         return r;
+}
+
+int lvm_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+        int r = begin(self, vol, &all, err);
+
+        return r < 0 ? r : chain_add_overlay(self, vol, all, snap, err);
 }
 
 static int rollback_now(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error *err)
@@ -343,7 +347,7 @@ int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct stora
         if (r == 0)
                 r = lvm_fault(l, "snapshot.detached", err);
         chain_let_go(&hold);
-        return r == 0 ? lvm_remove(l, k->lv, err) : r;
+        return r == 0 ? lvm_discard(l, k->lv, err) : r;
 }
 
 int lvm_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, struct storaged_error *err)
@@ -423,7 +427,7 @@ int chain_repair(Lvm *l, struct storaged_error *err)
         return 0;
 }
 
-int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
+static int settle_overlay(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
 {
         const VgLv *lv = vg_find(&l->state, vol->name), *fresh;
         bool is_rollback = lv && vg_has_tag(lv->tags, ROLLBACK_TAG);
@@ -449,4 +453,11 @@ int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *er
                               "storaged for the reason",
                               l->storage, vol->name);
         return r;
+}
+
+int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
+{
+        int r = settle_overlay(l, vol, may_write, err);
+
+        return r < 0 ? r : chain_settle_steps(l, vol, may_write, err);
 }

@@ -15,6 +15,11 @@ typedef struct ChainHold {
 int chain_hold(Lvm *l, const char *volume, const Links *all, ChainHold *ret, STORAGED_ERR);
 void chain_let_go(ChainHold *h);
 
+/* Whether a snapshot of that volume can have this name; `buf` gets the snapshot's name. */
+bool chain_is_snapshot_of(const char *lv, const char *volume, char buf[static LVM_NAME_MAX]);
+/* Makes the volume's LV the snapshot. The new overlay has the volume's name, and is not active. */
+int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, STORAGED_ERR);
+
 /* Finishes snapshots and rollbacks that were interrupted by a crash. */
 int chain_repair(Lvm *l, STORAGED_ERR);
 /*
@@ -22,5 +27,7 @@ int chain_repair(Lvm *l, STORAGED_ERR);
  * here. `may_write`: only this node uses the volume; else an interrupted rollback gives -EBUSY.
  */
 int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
+/* The part of it for the steps of chain-live.c. */
+int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
 /* Removes what an interrupted snapshot left of a volume that is being removed. */
 void chain_drop_unused(Lvm *l, const char *volume);

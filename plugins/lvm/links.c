@@ -148,7 +148,8 @@ static void complain(Links *all, const char *fmt, ...)
         va_end(ap);
 }
 
-static bool read_on(Lvm *l, json_object *rows, const char *lv, Links *all, char ret[static LVM_NAME_MAX])
+static bool read_on(Lvm *l, json_object *rows, const char *lv, Links *all, char ret[static LVM_NAME_MAX],
+                    uint64_t *ret_bytes)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Place p = place_of(l, rows, lv);
@@ -163,8 +164,10 @@ static bool read_on(Lvm *l, json_object *rows, const char *lv, Links *all, char 
                 complain(all,
                          "the backing file of the image on %s/%s is \"%.200s\", which isn't a volume of this group",
                          l->vg, lv, info.has_data_file ? "a data file" : info.backing);
-        else
+        else {
+                *ret_bytes = info.bytes;
                 return true;
+        }
         return false;
 }
 
@@ -271,7 +274,7 @@ bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX])
         ret[0] = '\0';
         if (!none || read_places(l, &report, &rows, NULL) < 0)
                 return false;
-        read_on(l, rows, lv, none, ret);
+        read_on(l, rows, lv, none, ret, &none->bytes);
         json_object_put(report);
         return !none->why[0];
 }
@@ -285,11 +288,12 @@ static int read_headers(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < all->n; i++)
-                all->links[i].is_sound = read_on(l, rows, all->links[i].lv, all, all->links[i].on);
+                all->links[i].is_sound =
+                        read_on(l, rows, all->links[i].lv, all, all->links[i].on, &all->links[i].bytes);
         if (lv && vg_has_tag(lv->tags, ROLLBACK_TAG))
                 stand_on_newest(all);
         else
-                read_on(l, rows, vol->name, all, all->on);
+                read_on(l, rows, vol->name, all, all->on, &all->bytes);
         json_object_put(report);
         links_sort(all);
         return 0;

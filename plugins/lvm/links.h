@@ -11,6 +11,7 @@ typedef struct Link {
         char lv[LVM_NAME_MAX], snap[LVM_NAME_MAX];
         char on[LVM_NAME_MAX]; /* the LV of its backing file; "" */
         bool is_sound;         /* its header is valid and names nothing outside of the volume group */
+        uint64_t bytes;        /* virtual size */
         int64_t time_ms;       /* only for display */
 } Link;
 
@@ -18,6 +19,7 @@ typedef struct Links {
         Link links[LINKS_MAX]; /* first those that aren't in the volume's chain, then the chain, oldest first */
         size_t n;
         char on[LVM_NAME_MAX]; /* the LV of the volume's own backing file */
+        uint64_t bytes;        /* the virtual size of the volume; 0: its header is not sound */
         char why[400];         /* why the chain is unknown; or "" */
 } Links;
 

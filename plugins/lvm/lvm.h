@@ -18,11 +18,15 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
                STORAGED_ERR);
 /* The virtual size of a qcow2 image on an active LV. All its data must be in the image and its chain. */
 int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
+/* Makes the LV at least that large. */
+int lvm_extend(Lvm *l, const VgLv *lv, uint64_t bytes, STORAGED_ERR);
 /* Records the size of a qcow2 volume for listings. */
 void lvm_note_size(Lvm *l, const char *name, uint64_t bytes);
 
 /* --- remove.c */
 int lvm_free(void *self, STORAGED_VOL, STORAGED_ERR);
+/* Removes an LV with a guest's data; with saferemove it only takes its name, and leaves the rest to lvm_wipe(). */
+int lvm_discard(Lvm *l, const char *name, STORAGED_ERR);
 
 /* Overwrites what this node removed with zeroes; *ret: the names, separated by commas. Needs no lock of the storage. */
 int lvm_wipe(Lvm *l, json_object **ret, STORAGED_ERR);
@@ -43,6 +47,10 @@ int lvm_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_M
 /* Calls fn for the LV of each snapshot of the volume. */
 typedef int (*LvmChainFn)(void *userdata, const VgLv *lv, const char *snap);
 int lvm_each_snapshot(Lvm *l, STORAGED_VOL, LvmChainFn fn, void *userdata);
+
+/* --- chain-live.c: under a running guest */
+int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
+int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *spec, STORAGED_ERR);
 
 /* --- stream.c */
 int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots,

@@ -128,6 +128,11 @@ static int free_safely(Lvm *l, const char *name, struct storaged_error *err)
         return r == 0 ? lvm_fault(l, "free.renamed", err) : r;
 }
 
+int lvm_discard(Lvm *l, const char *name, struct storaged_error *err)
+{
+        return l->is_saferemove ? free_safely(l, name, err) : lvm_remove(l, name, err);
+}
+
 /* --- the actions `wipe` and `reap` */
 
 static bool is_removed(const Lvm *l, const VgLv *lv)
@@ -253,10 +258,10 @@ int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
                 return r;
         chain_drop_unused(l, vol->name);
         (void) lvm_each_snapshot(l, vol, add_link, links);
-        r = l->is_saferemove ? free_safely(l, vol->name, err) : lvm_remove(l, vol->name, err);
+        r = lvm_discard(l, vol->name, err);
         if (r == 0)
                 r = lvm_fault(l, "free.removed", err);
         for (size_t i = 0; r == 0 && i < links->n; i++) /* only this volume uses its snapshots */
-                r = l->is_saferemove ? free_safely(l, links->names[i], err) : lvm_remove(l, links->names[i], err);
+                r = lvm_discard(l, links->names[i], err);
         return r;
 }

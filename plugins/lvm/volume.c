@@ -195,6 +195,18 @@ static int check_size(Lvm *l, const VgLv *lv, bool is_qcow2, uint64_t bytes, str
         return 0;
 }
 
+int lvm_extend(Lvm *l, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
+{
+        int r;
+
+        if (lv->bytes >= bytes)
+                return 0;
+        r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y -L %llub %s/%s", (unsigned long long) bytes, l->vg,
+                    lv->name);
+        vg_forget(&l->state);
+        return r;
+}
+
 int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *err)
 {
         Lvm *l = self;
@@ -216,11 +228,8 @@ int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *
                 r = find_chain(l, vol, &all, err);
         if (r == 0)
                 r = lvm_before(l, "resize.before", err);
-        if (r == 0 && lv->bytes < lv_bytes) {
-                r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y -L %llub %s/%s",
-                            (unsigned long long) lv_bytes, l->vg, vol->name);
-                vg_forget(&l->state);
-        }
+        if (r == 0)
+                r = lvm_extend(l, lv, lv_bytes, err);
         if (r == 0)
                 r = lvm_fault(l, "resize.extended", err);
         if (r == 0 && all)

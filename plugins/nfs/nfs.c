@@ -619,7 +619,7 @@ static struct storaged_plugin nfs_plugin = {
          * itself.
          */
         .capabilities = "CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_NET_BIND_SERVICE CAP_SETGID CAP_SETPCAP CAP_SETUID "
-                        "CAP_SYS_ADMIN",
+                        "CAP_SYS_ADMIN" FILESTORE_CAPABILITIES,
 };
 
 STORAGED_REGISTER(nfs_plugin)

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <limits.h>
 
+#include "wire/volname.h"
+
 typedef struct Listing {
         Call *call;
         STORAGED_VOL;
@@ -55,6 +57,22 @@ static int get_step(Call *c, uint32_t *ret)
         return error_set_param(c->err, -EINVAL, "step", "step must be add, drop, rename or resize");
 }
 
+static int check_names(Call *c, const struct storaged_chain_spec *spec)
+{
+        bool is_rename = spec->step == STORAGED_CHAIN_RENAME;
+        const char *name = is_rename ? spec->target : spec->image;
+
+        if (is_rename && str_eq(spec->image, STORAGED_CHAIN_TOP))
+                return error_set_param(c->err, -EINVAL, "snapname",
+                                       "only snapshots can be renamed; use the step 'add'");
+        if ((!is_rename && spec->step != STORAGED_CHAIN_ADD) || (name && snapshot_name_is_valid(name)) ||
+            (is_rename && str_eq(name, STORAGED_CHAIN_TOP)))
+                return 0;
+        return error_set_param(
+                c->err, -EINVAL, is_rename ? "target" : "snapname",
+                "invalid snapshot name '%s': use 2 to 40 letters, digits, - or _, beginning with a letter", name ?: "");
+}
+
 int call_step_chain(Call *c)
 {
         struct storaged_chain_spec spec = { .size = sizeof(spec), .target = json_get_string(c->args, "target") };
@@ -67,7 +85,7 @@ int call_step_chain(Call *c)
                 r = args_snapshot(c->args, true, &spec.image, c->err);
         if (r >= 0 && spec.step == STORAGED_CHAIN_RESIZE)
                 r = args_size(c->args, false, &spec.bytes, c->err);
-        if (r >= 0 && spec.step == STORAGED_CHAIN_RENAME && !(spec.target && args_is_snapshot(spec.target)))
-                r = error_set_param(c->err, -EINVAL, "target", "target must be a snapshot's name, or 'current'");
+        if (r >= 0)
+                r = check_names(c, &spec);
         return r < 0 ? r : c->ops->step_chain(c->self, &vol, &spec, c->err);
 }

@@ -19,7 +19,9 @@ import statistics
 import subprocess
 import sys
 import time
+import urllib.parse
 
+from livechain import TOP, LiveChain
 from locklog import LockLog
 
 BUILD, VG, DISK, GUEST_DISK = "/build", "contract", "/dev/ram0", "/dev/ram1"
@@ -732,20 +734,128 @@ def resize():
 
 # --- the group's own lock
 
-def locks():
-    """What the storage does to a shared group; lvmlockd runs without a lock manager and says who had the lock. Afterwards the group can't
-    be used without it: this story is the last of its boot."""
+@contextlib.contextmanager
+def shared_group():
+    """lvmlockd runs without a lock manager. Afterwards the group can't be used without it: such a story is the last of its boot."""
     lvm_conf("global {\n use_lvmlockd = 1\n event_activation = 0\n use_lvmpolld = 0\n}\ndevices {\n use_devicesfile = 0\n"
              f" global_filter = [ \"a|^{DISK}$|\", \"r|.*|\" ]\n}}\nactivation {{\n monitoring = 0\n}}\n")
     with open("/run/lvmlockd.log", "wb") as log, subprocess.Popen(["lvmlockd", "--test", "-f", "-g", "dlm"], stdout=log, stderr=log) as lockd:
         try:
             wait("lvmlockd", lambda: subprocess.run(["lvmlockctl", "--info"], capture_output=True, check=False).returncode == 0)
             run("vgchange", "-y", "--locktype", "dlm", VG)
-            with daemon():
-                pvesm("add", "lvm", "san", "--vgname", VG, "--snapshot-as-volume-chain", "1", "--saferemove", "1")
-                locked_operations()
+            yield
         finally:
             lockd.kill()
+
+
+class LiveGuest:
+    """A QEMU that counts on a chain of LVs."""
+
+    def __init__(self, chain):
+        self.chain = chain
+        pvesm("activate", CHAIN)
+        chain.restart_count(chain.image(TOP)["path"])
+        ours, theirs = socket.socketpair()
+        with ours, theirs:
+            self.p = subprocess.Popen(["qemu-system-x86_64", "-accel", "tcg,tb-size=16", "-m", "16", "-nodefaults", "-display", "none", "-boot", "a",
+                                       "-drive", "if=floppy,format=raw,readonly=on,file=/run/counter.img", *chain.options(),
+                                       "-chardev", f"socket,id=qmp,fd={theirs.fileno()}", "-mon", "qmp,mode=control"],
+                                      stdin=subprocess.DEVNULL, pass_fds=[theirs.fileno()])
+            self.file = ours.makefile("rwb")
+        chain.qmp = self.qmp
+        self.qmp("qmp_capabilities")
+
+    def qmp(self, command, **arguments):
+        self.file.write(json.dumps({"execute": command, "arguments": {k.replace("_", "-"): v for k, v in arguments.items()}}).encode())
+        self.file.flush()
+        reply = next(r for r in map(json.loads, self.file) if "return" in r or "error" in r)
+        assert "return" in reply, (command, reply)
+        return reply["return"]
+
+    def end(self):
+        self.chain.writes()
+        self.qmp("stop")
+        self.p.kill()
+        self.p.wait()
+
+
+def post_step(**params):
+    c = Api()
+    c.request("POST", "/api2/json/nodes/n1/storage/san/chain", urllib.parse.urlencode({"volume": CHAIN, **params}),
+              {"Content-Type": "application/x-www-form-urlencoded"})
+    r = c.getresponse()
+    return r.status, r.read().decode()
+
+
+def live():
+    """The chain of a running guest, in a shared group. The first step of each kind is killed at every point, and then repeated."""
+    points = {("add", False): ["snapshot.prepared", "snapshot.renamed", "chain.done"], ("rename", False): ["chain.tagged", "chain.done"],
+              ("drop", True): ["chain.tagged", "chain.removed", "chain.promoted"], ("drop", False): ["chain.before", "chain.done"]}
+    running = []
+
+    def restart(faults=""):
+        if running:
+            running.pop().stop()
+        running.append(Daemon(faults))
+
+    def step(**params):
+        kills = points.pop((params["step"], params["snapname"] == TOP), [])
+        for point in kills:
+            restart(f"lvm.{point}=kill")
+            assert post_step(**params)[0] != 200, (point, params)
+        if kills:
+            restart()
+        answer = post_step(**params)
+        assert answer[0] == 200, (params, answer)
+
+    with open("/share/counter.img", "rb") as f, open("/run/counter.img", "wb") as paced:
+        paced.write(f.read(509) + b"\1" + f.read()[1:])
+    with shared_group():
+        restart()
+        try:
+            live_steps(LiveChain(lambda: get(f"/nodes/n1/storage/san/chain?volume={CHAIN}"), step, "host_device"))
+        finally:
+            running.pop().stop()
+    assert not points, points
+    tell("snapshots taken and deleted under a guest, the worker killed at each point: nothing is lost, nothing left")
+
+
+def live_steps(chain):
+    name = CHAIN.split(":")[1]
+    pvesm("add", "lvm", "san", "--vgname", VG, "--snapshot-as-volume-chain", "1", "--saferemove", "1")
+    pvesm("alloc", "san", "140", name, "8M", "--format", "qcow2")
+    qemu = LiveGuest(chain)
+    chain.snapshot("aa")
+    chain.resize(32 * MIB)
+    chain.snapshot("bb")
+    chain.snapshot("cc")
+    for image in (TOP, "aa"):
+        assert "is still open" in post_step(step="drop", snapname=image)[1]
+    assert [(i["name"], i["size"] // MIB) for i in chain.chain()] == [(TOP, 32), ("cc", 32), ("bb", 32), ("aa", 8)], chain.chain()
+    assert {row[0] for row in lvs("lv_active_exclusively")} == {"active exclusively"}
+    chain.lap()
+    chain.delete("cc")
+    chain.delete("aa", finish=False)
+    pvesm("activate", CHAIN)
+    assert "_aa.qcow2" in run("qemu-img", "info", "-U", f"/dev/{VG}/{name}"), "the header was changed under the guest"
+    qemu.end()
+    pvesm("deactivate", CHAIN)
+    qemu = LiveGuest(chain)
+    assert chain.names() == [TOP, "bb"], chain.names()
+    chain.delete("bb")
+    qemu.end()
+    chain.check(f"/dev/{VG}/{name}")
+    run("qemu-img", "dd", "-f", "qcow2", "bs=32k", "count=1", f"if=/dev/{VG}/{name}", f"of={GUEST_DISK}")
+    assert json.loads(guest("damage", GUEST_DISK)) == [] and int(guest("count", GUEST_DISK)) > 2
+    assert [(lv, set(tags.split(","))) for lv, tags in lvs("lv_name", "lv_tags")] == \
+        [(name, {"pve-vm-140", "pve-" + name, f"storaged-size/{32 * MIB}"})], lvs("lv_name", "lv_tags")
+
+
+def locks():
+    """What the storage does to a shared group; lvmlockd says who had the lock."""
+    with shared_group(), daemon():
+        pvesm("add", "lvm", "san", "--vgname", VG, "--snapshot-as-volume-chain", "1", "--saferemove", "1")
+        locked_operations()
     tell("each operation on a volume had the group's lock, whatever its worker had done before")
 
 
@@ -956,7 +1066,7 @@ def main():
     global options
     a = argparse.ArgumentParser()
     a.add_argument("names", nargs="+", choices=["thin", "guard", "hints", "zeroing", "chain", "crash", "resize", "locks", "lost", "bench",
-                                                "names", "thin_names", "headers"])
+                                                "names", "thin_names", "headers", "live"])
     a.add_argument("--volumes", type=int, default=100)
     a.add_argument("--rounds", type=int, default=5)
     a.add_argument("--all", action="store_true", help="each point of a crash, not only the worst")

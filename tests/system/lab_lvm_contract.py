@@ -45,6 +45,9 @@ class Contract(unittest.TestCase):
     def test_volumes_with_similar_names_are_left_alone(self):
         self.assertIn("      thin_names: ok\n", self.kernel("names thin_names"))
 
+    def test_the_chain_changes_under_a_running_guest(self):
+        self.assertIn("      live: ok\n", self.kernel("live"))
+
     def test_no_image_leads_out_of_its_volume(self):
         self.assertIn("      headers: ok\n", self.kernel("headers"))
 

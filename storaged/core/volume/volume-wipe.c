@@ -107,13 +107,19 @@ static void on_wiped(void *userdata, const char *body, size_t len, const struct 
                 end_with(j, r, "can't request the storage's lock");
 }
 
+static bool removes_data(const VolumeJob *j)
+{
+        return j->op == &volume_ops[VOLUME_FREE] || j->op == &volume_ops[VOLUME_DELETE_SNAPSHOT] ||
+               (j->op == &volume_ops[VOLUME_STEP_CHAIN] && str_eq(json_get_string(j->args, "step"), "drop"));
+}
+
 bool volume_wipe_begin(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const StorageConfig *s = config_find(j->core->config, j->storage);
         const char *value = s ? storage_config_get(s, "saferemove") : NULL;
 
-        if (j->op != &volume_ops[VOLUME_FREE] || !value || !str_eq(value, "1") || !type_find_action(s->type, "wipe"))
+        if (!removes_data(j) || !value || !str_eq(value, "1") || !type_find_action(s->type, "wipe"))
                 return false;
         storage_touch(j->core, j->storage);
         j->lock = cluster_lock_release(j->lock);

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Proxmox VE changes the chain of a running guest in these steps. What QEMU does is in brackets.
+ *
+ *   take snapshot S                add S, [open the overlay]
+ *   delete S, not the oldest       [stream S into the image above, close S], drop S
+ *   delete the oldest, S           resize S, [commit the image above, C, into S, close C], drop C, rename S to C,
+ *                                  [name C in the header above it]
+ *
+ * Its QEMU takes no locks. The evidence that QEMU has done its part is in the headers, and in which images it has open.
+ * If C is the volume's own image, `drop` also gives S the volume's name, so that the volume never vanishes.
+ */
+#include "common/chain-step.h"
+
+#include <errno.h>
+#include <string.h>
+
+bool chain_is_top(const char *name)
+{
+        return strcmp(name, STORAGED_CHAIN_TOP) == 0;
+}
+
+const LiveImage *chain_find_image(const LiveChain *c, const char *name)
+{
+        for (size_t i = 0; i < c->n; i++)
+                if (strcmp(c->images[i].name, name) == 0)
+                        return &c->images[i];
+        return NULL;
+}
+
+static bool is_open(const LiveImage *image)
+{
+        return image && image->holder != HOLDER_NONE;
+}
+
+static bool is_written(const LiveImage *image)
+{
+        return image && image->holder == HOLDER_WRITER;
+}
+
+static int refuse_missing(const LiveChain *c, const char *name, struct storaged_error *err)
+{
+        if (chain_is_top(name))
+                return error_set_param(err, -ENOENT, "volume", "volume \"%s\" does not exist", c->volume);
+        return error_set_param(err, -ENOENT, "snapname", "volume \"%s\" has no snapshot \"%s\"", c->volume, name);
+}
+
+static int refuse_taken(const LiveChain *c, const char *param, const char *name, struct storaged_error *err)
+{
+        return error_set_param(err, -EEXIST, param, "volume \"%s\" already has an image \"%s\"", c->volume, name);
+}
+
+static int refuse_unseen(const LiveChain *c, const char *name, struct storaged_error *err)
+{
+        return error_set(err, -EBUSY,
+                         "volume \"%s\": no process on this node uses its image \"%s\", so nothing shows that QEMU "
+                         "has merged the data; if the guest is stopped, delete the snapshot instead",
+                         c->volume, name);
+}
+
+/* If the chain has a gap, an image that seems unused may be the missing one. */
+static int need_whole(const LiveChain *c, struct storaged_error *err)
+{
+        const LiveImage *image = chain_find_image(c, STORAGED_CHAIN_TOP);
+
+        if (!image)
+                return refuse_missing(c, STORAGED_CHAIN_TOP, err);
+        for (size_t i = 0; i < c->n; i++) {
+                const char *on = image->on;
+
+                if (!on[0])
+                        return 0;
+                image = chain_find_image(c, on);
+                if (!image)
+                        return error_set(err, -EIO, "volume \"%s\": its snapshot \"%s\" is missing; restore it first",
+                                         c->volume, on);
+        }
+        return error_set(err, -EIO, "volume \"%s\": its snapshots are based on each other", c->volume);
+}
+
+static int judge_add(const LiveChain *c, const LiveImage *top, const char *name, struct storaged_error *err)
+{
+        bool is_bypassed = !is_open(top) && is_written(chain_find_image(c, top->on));
+
+        if (is_bypassed && strcmp(top->on, name) == 0)
+                return CHAIN_STEP_E_DONE;
+        if (chain_find_image(c, name))
+                return refuse_taken(c, "snapname", name, err);
+        if (is_bypassed)
+                return error_set(
+                        err, -EBUSY,
+                        "volume \"%s\": the guest writes to snapshot \"%s\", as an earlier change of the chain "
+                        "was interrupted; finish it with the step 'drop' for 'current'",
+                        c->volume, top->on);
+        return 0;
+}
+
+static int judge_drop(const LiveChain *c, const LiveImage *top, const char *name, struct storaged_error *err)
+{
+        const LiveImage *image = chain_find_image(c, name);
+
+        if (!image || (image == top && is_open(top) && !top->on[0]))
+                return CHAIN_STEP_E_DONE;
+        if (is_open(image))
+                return error_set(err, -EBUSY,
+                                 "volume \"%s\": its image \"%s\" is still open; QEMU must merge and close it first",
+                                 c->volume, name);
+        if (image == top)
+                return is_written(chain_find_image(c, top->on)) ? 0
+                                                                : refuse_unseen(c, top->on[0] ? top->on : name, err);
+        for (size_t i = 0; i < c->n; i++)
+                if (strcmp(c->images[i].on, name) == 0)
+                        return error_set(err, -EBUSY,
+                                         "volume \"%s\": its image \"%s\" is based on snapshot \"%s\"; QEMU must merge "
+                                         "them first",
+                                         c->volume, c->images[i].name, name);
+        return is_open(top) ? 0 : refuse_unseen(c, STORAGED_CHAIN_TOP, err);
+}
+
+static int judge_rename(const LiveChain *c, const char *from, const char *to, struct storaged_error *err)
+{
+        const LiveImage *source = chain_find_image(c, from), *target = chain_find_image(c, to);
+
+        if (!source)
+                return is_open(target) ? CHAIN_STEP_E_DONE : refuse_missing(c, from, err);
+        if (target)
+                return refuse_taken(c, "target", to, err);
+        if (!chain_is_top(to))
+                return is_open(source) ? need_whole(c, err) : refuse_unseen(c, from, err);
+        for (size_t i = 0; i < c->n; i++)
+                if (strcmp(c->images[i].on, from) == 0)
+                        return error_set(err, -EBUSY, "volume \"%s\": snapshot \"%s\" is not its newest image",
+                                         c->volume, from);
+        return is_written(source) ? 0 : refuse_unseen(c, from, err);
+}
+
+static int judge_resize(const LiveChain *c, const char *name, uint64_t bytes, struct storaged_error *err)
+{
+        const LiveImage *image = chain_find_image(c, name);
+
+        if (!image)
+                return refuse_missing(c, name, err);
+        if (bytes < image->bytes)
+                return error_set_param(err, -EINVAL, "bytes",
+                                       "volume \"%s\": its image \"%s\" has %llu bytes and can't be shrunk", c->volume,
+                                       name, (unsigned long long) image->bytes);
+        return 0;
+}
+
+int chain_step_judge(const LiveChain *c, const struct storaged_chain_spec *spec, struct storaged_error *err)
+{
+        const LiveImage *top = chain_find_image(c, STORAGED_CHAIN_TOP);
+        int r;
+
+        if (spec->step == STORAGED_CHAIN_RENAME)
+                return judge_rename(c, spec->image, spec->target, err);
+        r = need_whole(c, err);
+        if (r < 0)
+                return r;
+        if (spec->step == STORAGED_CHAIN_ADD)
+                return judge_add(c, top, spec->image, err);
+        if (spec->step == STORAGED_CHAIN_DROP)
+                return judge_drop(c, top, spec->image, err);
+        return judge_resize(c, spec->image, spec->bytes, err);
+}

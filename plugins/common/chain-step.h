@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Decides whether a step may be taken on a chain that QEMU has open. The same for files and for LVs. */
+#include "common/chain.h"
+#include "common/holders.h"
+
+typedef struct LiveImage {
+        char name[TREE_NAME_MAX]; /* a snapshot's, or STORAGED_CHAIN_TOP */
+        char on[TREE_NAME_MAX];   /* the snapshot that its header names as backing file; or "" */
+        uint64_t bytes;
+        enum HolderState holder; /* on this node */
+} LiveImage;
+
+/* All images of a volume, in any order; also those that are no longer part of its chain. */
+typedef struct LiveChain {
+        const char *volume;
+        LiveImage images[CHAIN_MAX + 1];
+        size_t n;
+} LiveChain;
+
+enum {
+        CHAIN_STEP_E_DONE = 1, /* the chain is already as the step would leave it */
+};
+
+bool chain_is_top(const char *name);
+const LiveImage *chain_find_image(const LiveChain *c, const char *name);
+/* 0: take the step; CHAIN_STEP_E_DONE; or a negative errno. */
+int chain_step_judge(const LiveChain *c, const struct storaged_chain_spec *spec, STORAGED_ERR);

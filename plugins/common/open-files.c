@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads /proc/PID/fd. Files are compared by inode, as QEMU may have opened them under a name that they no longer have.
+ */
+#include "common/open-files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#define GROWTH 1024
+
+DEFINE_CLEANUP(DIR *, closedir)
+
+struct OpenFile {
+        uint64_t dev, inode; /* of a block device: its number, and 0 */
+        bool is_written;
+};
+
+/* Uses only what the kernel has cached: the descriptor may be on a dead NFS server. */
+static bool identify(int dir, const char *name, OpenFile *ret)
+{
+        struct statx st;
+
+        if (statx(dir, name, AT_STATX_DONT_SYNC | AT_EMPTY_PATH, STATX_TYPE | STATX_INO, &st) < 0)
+                return false;
+        *ret = S_ISBLK(st.stx_mode) ? (OpenFile) { makedev(st.stx_rdev_major, st.stx_rdev_minor) }
+                                    : (OpenFile) { makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino };
+        return S_ISBLK(st.stx_mode) || S_ISREG(st.stx_mode);
+}
+
+static int add_process(OpenFiles *o, const char *pid)
+{
+        AUTO(closedirp) DIR *d = NULL;
+        const struct dirent *e;
+        char path[64];
+
+        (void) snprintf(path, sizeof(path), "/proc/%.20s/fd", pid);
+        d = opendir(path);
+        while (d && (e = readdir(d))) {
+                struct stat link;
+                OpenFile f;
+
+                if (!identify(dirfd(d), e->d_name, &f) || fstatat(dirfd(d), e->d_name, &link, AT_SYMLINK_NOFOLLOW) < 0)
+                        continue;
+                if (o->n % GROWTH == 0) {
+                        OpenFile *more = reallocarray(o->files, o->n + GROWTH, sizeof(*more));
+
+                        if (!more)
+                                return -ENOMEM;
+                        o->files = more;
+                }
+                f.is_written = link.st_mode & S_IWUSR; /* the link has the mode of the descriptor */
+                o->files[o->n++] = f;
+        }
+        return 0;
+}
+
+void open_files_deinit(OpenFiles *o)
+{
+        free(o->files);
+        *o = (OpenFiles) { 0 };
+}
+
+int open_files_read(OpenFiles *ret, struct storaged_error *err)
+{
+        AUTO(open_files_deinit) OpenFiles o = { 0 };
+        AUTO(closedirp) DIR *d = opendir("/proc");
+        const struct dirent *e;
+        int r = d ? 0 : -errno;
+
+        while (r == 0 && (e = readdir(d)))
+                if (atoi(e->d_name) > 0 && atoi(e->d_name) != getpid())
+                        r = add_process(&o, e->d_name);
+        if (r < 0)
+                return error_set(err, r, "can't read the open files of processes in /proc: %s", strerror(-r));
+        *ret = o;
+        o.files = NULL;
+        return 0;
+}
+
+int open_files_query(const OpenFiles *o, const char *path, struct storaged_error *err)
+{
+        AUTO(closep) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        int state = HOLDER_NONE;
+        OpenFile f;
+
+        if (fd < 0)
+                return errno == ENOENT ? HOLDER_NONE
+                                       : error_set(err, -errno, "can't open %s: %s", path, strerror(errno));
+        if (!identify(fd, "", &f))
+                return error_set(err, -EINVAL, "%s is neither a file nor a block device", path);
+        for (size_t i = 0; i < o->n && state != HOLDER_WRITER; i++)
+                if (o->files[i].dev == f.dev && o->files[i].inode == f.inode)
+                        state = o->files[i].is_written ? HOLDER_WRITER : HOLDER_READER;
+        if (state != HOLDER_NONE && fdatasync(fd) < 0)
+                return error_set(err, -errno, "can't flush %s: %s", path, strerror(errno));
+        return state;
+}

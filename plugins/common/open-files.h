@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The files and block devices that other processes on this node have open, whether or not they lock them. */
+#include "common/holders.h"
+
+typedef struct OpenFile OpenFile;
+
+typedef struct OpenFiles {
+        OpenFile *files;
+        size_t n;
+} OpenFiles;
+
+/* Without CAP_SYS_PTRACE it sees only some processes. */
+int open_files_read(OpenFiles *ret, STORAGED_ERR);
+void open_files_deinit(OpenFiles *o);
+/*
+ * How they have the file at `path` open: enum HolderState, or a negative errno. What they wrote is flushed, so that a
+ * header that is read afterwards is current and survives a crash.
+ */
+int open_files_query(const OpenFiles *o, const char *path, STORAGED_ERR);
