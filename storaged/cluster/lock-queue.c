@@ -14,14 +14,17 @@
 #include "cluster/lock-queue.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
 #include "base/guard.h"
 #include "base/log.h"
+#include "base/str.h"
 #include "cluster/membership.h"
 
 #define RETRY_FIRST_USEC (50 * USEC_PER_MSEC)
@@ -48,6 +51,8 @@ static LockQueue *queue_free(LockQueue *q)
         (void) sd_event_source_disable_unref(q->renew);
         (void) lock_dir_drop(&q->dir);
         lock_dir_deinit(&q->dir);
+        closep(&q->file_fd);
+        free(q->file);
         free(q->name);
         free(q);
         return NULL;
@@ -110,7 +115,10 @@ static void queue_fail_all(LockQueue *q, int error)
         while (!TAILQ_EMPTY(&q->waiting)) {
                 ClusterLock *lock = TAILQ_FIRST(&q->waiting);
 
-                if (error == -EROFS && !lock_queue_is_quorate(q, &lock->error))
+                if (q->file)
+                        (void) error_set(&lock->error, error, "can't take lock '%s' in %s: %s", q->name, q->file,
+                                         strerror(-error));
+                else if (error == -EROFS && !lock_queue_is_quorate(q, &lock->error))
                         ; /* it has set the error */
                 else if (error == -EROFS)
                         (void) error_set(&lock->error, -EROFS,
@@ -205,12 +213,17 @@ static void on_renewed(LockQueue *q, int r)
                 renew_after(q, renew_usec(q));
 }
 
+static void queue_try_later(LockQueue *q)
+{
+        queue_try_after(q, q->pause_usec);
+        q->pause_usec = q->pause_usec * 3 / 2 > RETRY_MAX_USEC ? RETRY_MAX_USEC : q->pause_usec * 3 / 2;
+}
+
 /* Returns an error that all waiters must get. */
 static int on_taken(LockQueue *q, int r)
 {
         if (r == LOCK_DIR_E_BUSY) {
-                queue_try_after(q, q->pause_usec);
-                q->pause_usec = q->pause_usec * 3 / 2 > RETRY_MAX_USEC ? RETRY_MAX_USEC : q->pause_usec * 3 / 2;
+                queue_try_later(q);
                 return 0;
         }
         if (r < 0)
@@ -325,6 +338,34 @@ int lock_error_lost(const char *name, bool is_alive, struct storaged_error *err)
 
 /* --- the line */
 
+/* Takes Proxmox VE's lock of a local storage. It is on a tmpfs, so nothing here blocks. -EAGAIN: it is held. */
+static int queue_lock_file(LockQueue *q)
+{
+        AUTO(closep) int fd = -EBADF;
+        int r;
+
+        if (!q->file)
+                return 0;
+        r = fs_mkdir_p(q->locks->pve_dir, 0755);
+        if (r < 0)
+                return r;
+        fd = open(q->file, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0644);
+        if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
+                return -errno;
+        q->file_fd = TAKE_FD(fd);
+        q->pause_usec = RETRY_FIRST_USEC;
+        return 0;
+}
+
+/* Unlocks it explicitly, as a child that was just forked has a copy of the descriptor. */
+static void queue_unlock_file(LockQueue *q)
+{
+        if (q->file_fd >= 0)
+                (void) flock(q->file_fd, LOCK_UN);
+        closep(&q->file_fd);
+        q->file_fd = -EBADF;
+}
+
 static int on_step(sd_event_source *source, uint64_t usec, void *userdata)
 {
         LockQueue *q = userdata;
@@ -351,6 +392,13 @@ static int on_step(sd_event_source *source, uint64_t usec, void *userdata)
                 queue_begin(q, LOCK_WORK_TAKE);
                 return 0;
         }
+        r = queue_lock_file(q);
+        if (r == -EAGAIN)
+                queue_try_later(q);
+        else if (r < 0)
+                queue_fail_all(q, r);
+        if (r < 0)
+                return 0;
         TAILQ_REMOVE(&q->waiting, lock, entry);
         q->holder = lock;
         lock->deadline = sd_event_source_disable_unref(lock->deadline);
@@ -374,6 +422,10 @@ static void error_set_timeout(const LockQueue *q, ClusterLock *lock)
                                  q->name, waited,
                                  (unsigned long long) (now_usec() - q->holder->held_usec) / USEC_PER_SEC,
                                  q->holder->reason ? " for: " : "", q->holder->reason ? q->holder->reason : "");
+        else if (q->file)
+                (void) error_set(&lock->error, -ETIMEDOUT,
+                                 "lock '%s' was not free within %llu s: held by Proxmox VE (%s); try again later",
+                                 q->name, waited, q->file);
         else if (is_hanging)
                 (void) error_set(&lock->error, -ETIMEDOUT,
                                  "lock '%s' was not taken within %llu s: the cluster file system does not answer (%s); "
@@ -413,6 +465,7 @@ int lock_queue_new(ClusterLocks *l, const char *name, bool is_local, LockQueue *
                 return -ENOMEM;
         q->locks = l;
         q->is_local = is_local;
+        q->file_fd = -EBADF;
         q->pause_usec = RETRY_FIRST_USEC;
         TAILQ_INIT(&q->waiting);
         q->job = (OffloadJob) { .run = work_run, .done = work_done, .userdata = q };
@@ -423,6 +476,9 @@ int lock_queue_new(ClusterLocks *l, const char *name, bool is_local, LockQueue *
         q->dir.life_sec = l->life_sec;
         q->name = strdup(name);
         if (!q->name)
+                return -ENOMEM;
+        if (is_local && l->pve_dir && str_skip(name, "storage-") &&
+            str_printf(&q->file, "%s/pve-%s", l->pve_dir, name) < 0)
                 return -ENOMEM;
         r = sd_event_add_time(l->event, &q->step, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_step, q);
         if (r >= 0)
@@ -451,8 +507,11 @@ void lock_queue_release(LockQueue *q)
         bool keeps = q->is_local || (q->n_handed_over < HAND_OVERS_MAX && queue_look(q) > 0);
 
         q->holder = NULL;
+        queue_unlock_file(q);
         if (TAILQ_EMPTY(&q->waiting)) {
                 lock_queue_tidy(q);
+        } else if (q->file) { /* a process that waits in flock() needs a moment to wake up */
+                queue_try_after(q, ++q->n_handed_over % HAND_OVERS_MAX == 0 ? PAUSE_USEC : 0);
         } else if (keeps || q->work != LOCK_WORK_NONE) {
                 q->n_handed_over++;
                 queue_try_after(q, 0);

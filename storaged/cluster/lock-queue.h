@@ -35,6 +35,8 @@ struct LockQueue {
         ClusterLocks *locks;
         char *name;
         bool is_local;
+        char *file;  /* of a local storage beside Proxmox VE: the holder also has a flock() on it */
+        int file_fd; /* while it does */
         LockDir dir;
         enum lock_work work;
         OffloadJob job;
@@ -55,6 +57,7 @@ struct LockQueue {
 
 struct ClusterLocks {
         char *cluster_dir, *state_dir, *node;
+        char *pve_dir; /* where Proxmox VE locks local storages; or NULL */
         sd_event *event;
         Offload *offload;
         bool may_block;      /* the directory is on FUSE, where system calls may hang */

@@ -91,6 +91,11 @@ void cluster_locks_watch(ClusterLocks *l, void (*fn)(void *userdata), void *user
         l->userdata = userdata;
 }
 
+int cluster_locks_share_with_pve(ClusterLocks *l, const char *root)
+{
+        return str_printf(&l->pve_dir, "%s/var/lock/pve-manager", root);
+}
+
 void cluster_locks_set_life(ClusterLocks *l, unsigned seconds)
 {
         l->life_sec = seconds;
@@ -151,6 +156,7 @@ ClusterLocks *cluster_locks_free(ClusterLocks *l)
         free(l->cluster_dir);
         free(l->state_dir);
         free(l->node);
+        free(l->pve_dir);
         free(l);
         return NULL;
 }

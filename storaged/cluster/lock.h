@@ -39,6 +39,9 @@ void cluster_locks_set_membership(ClusterLocks *l, const Membership *m);
 /* `fn` is called when a lock is requested, taken or released. It must not use the locks. */
 void cluster_locks_watch(ClusterLocks *l, void (*fn)(void *userdata), void *userdata);
 
+/* From now on, the lock of a local storage includes the flock() that Proxmox VE takes for it. */
+int cluster_locks_share_with_pve(ClusterLocks *l, const char *root);
+
 /* How long a lock on a plain directory lives without being renewed; must be the same on all nodes. Default: 120 s. */
 void cluster_locks_set_life(ClusterLocks *l, unsigned seconds);
 
@@ -48,7 +51,7 @@ typedef void (*cluster_lock_fn)(void *userdata, ClusterLock *lock, const struct 
 /*
  * Requests a lock. fn is called from the event loop, never before this returns. It is not called if this fails: -EINVAL
  * (bad name), -ENOMEM, -ECANCELED (the daemon stops).
- * - is_local: only a queue in this daemon, without a directory, for a storage of one node.
+ * - is_local: only a queue in this daemon, without a directory, for a storage of one node; but see above.
  * - reason: shown to those who wait.
  * - deadline_usec: CLOCK_MONOTONIC.
  * - *ret_waiting: the handle, valid until the lock is released or fn was called with an error.

@@ -48,6 +48,7 @@
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
 #include "core/separate/separate.h"
+#include "core/pve/host.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
 #include "core/volume/migrate.h"
@@ -464,6 +465,8 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = cluster_locks_new(&c->locks, c->paths.cluster, c->paths.lib, c->node, c->event, err);
         if (r < 0)
                 return r;
+        if (pve_is_host(c) && cluster_locks_share_with_pve(c->locks, c->paths.root) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
         cluster_locks_set_membership(c->locks, c->members);
         if (o->lock_life_s > 0)
                 cluster_locks_set_life(c->locks, o->lock_life_s);

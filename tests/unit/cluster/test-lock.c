@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
@@ -243,6 +244,34 @@ static void local_makes_no_directory(void **state)
         assert_int_equal(b.n_calls, 0);
         run(f, 5000);
         assert_non_null(b.lock);
+}
+
+static void local_storage_shares_the_flock_of_proxmox(void **state)
+{
+        Fixture *f = *state;
+        Request first = { 0 }, late = { 0 }, patient = { 0 };
+        AUTO(closep) int fd = -EBADF;
+        char path[160];
+
+        assert_int_equal(cluster_locks_share_with_pve(f->a, f->root), 0);
+        ask(f->a, true, PATIENCE_USEC, &first);
+        run_until(f, &first, PATIENCE_USEC);
+        (void) snprintf(path, sizeof(path), "%s/var/lock/pve-manager/pve-storage-x", f->root);
+        fd = open(path, O_WRONLY | O_CLOEXEC);
+        assert_true(fd >= 0);
+        assert_int_equal(flock(fd, LOCK_EX | LOCK_NB), -1);
+        (void) cluster_lock_release(first.lock);
+        assert_int_equal(flock(fd, LOCK_EX | LOCK_NB), 0);
+
+        ask(f->a, true, 100 * USEC_PER_MSEC, &late);
+        ask(f->a, true, PATIENCE_USEC, &patient);
+        run_until(f, &late, PATIENCE_USEC);
+        assert_int_equal(late.code, -ETIMEDOUT);
+        assert_non_null(strstr(late.err.text, "held by Proxmox VE"));
+        assert_int_equal(patient.n_calls, 0);
+        assert_int_equal(flock(fd, LOCK_UN), 0);
+        run_until(f, &patient, PATIENCE_USEC);
+        assert_non_null(patient.lock);
 }
 
 static void waiters_are_served_in_order(void **state)
@@ -769,6 +798,7 @@ int main(void)
                 TEST(acquire_and_release),
                 TEST(deadline_of_now_still_gets_a_free_one),
                 TEST(local_makes_no_directory),
+                TEST(local_storage_shares_the_flock_of_proxmox),
                 TEST(waiters_are_served_in_order),
                 TEST(the_other_daemon_gets_its_turn),
                 TEST(hand_over_keeps_the_directory),
