@@ -27,7 +27,8 @@ int fence_check(const Fence *f)
 
         if (!f || !f->path)
                 return 0;
-        if (clock_usec(CLOCK_BOOTTIME) >= f->ends_usec || fileid_look(f->path, &now) < 0 || !fileid_equal(&now, &f->id))
+        /* The clock last: the file system may be slow, and on pmxcfs only the clock tells two locks apart. */
+        if (fileid_look(f->path, &now) < 0 || !fileid_equal(&now, &f->id) || clock_usec(CLOCK_BOOTTIME) >= f->ends_usec)
                 return -ESTALE;
         return 0;
 }

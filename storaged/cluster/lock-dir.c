@@ -8,6 +8,10 @@
  * the waiters do this, one at a time under a flock() on the parent. Renewing and removing take the same flock(), so
  * nobody removes a lock that was just renewed, or one that somebody else has just made.
  *
+ * The identity means nothing on pmxcfs: a lock that is made again gets the same inode number, and has no time of birth.
+ * So on a cluster file system a lock is only ours while it can't have expired. The note's own mtime is the time of the
+ * last renewal.
+ *
  * Invariant: a directory is removed only if a check just before shows that it is still the expected one.
  */
 #include "cluster/lock-dir.h"
@@ -27,12 +31,15 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs-parts.h"
 #include "base/guard.h"
 #include "base/str.h"
 
 #define NOTE_MAX 256
+#define NOTE_DELAY_SEC 2 /* from making a lock to noting it */
+#define MARGIN_SEC 10    /* for the removal to reach the cluster */
 
 int lock_dir_init(LockDir *d, const char *cluster_dir, const char *state_dir, const char *name)
 {
@@ -111,13 +118,18 @@ static void plain_expire(const LockDir *d)
                 (void) rmdir(d->path);
 }
 
-/* Asks for the removal of another holder's expired lock. The next mkdir() shows whether it worked. */
-static void lock_dir_expire(const LockDir *d)
+static void shared_expire(const char *path)
 {
         static const struct timespec zero[2];
 
+        (void) utimensat(AT_FDCWD, path, zero, AT_SYMLINK_NOFOLLOW);
+}
+
+/* Asks for the removal of another holder's expired lock. The next mkdir() shows whether it worked. */
+static void lock_dir_expire(const LockDir *d)
+{
         if (d->is_shared)
-                (void) utimensat(AT_FDCWD, d->path, zero, AT_SYMLINK_NOFOLLOW);
+                shared_expire(d->path);
         else
                 plain_expire(d);
 }
@@ -222,6 +234,7 @@ int lock_dir_take(LockDir *d)
         if (r < 0)
                 return r;
         d->is_shared = is_fuse(d->parent);
+        d->alive_usec = clock_usec(CLOCK_BOOTTIME);
         note_open(d);
         r = try_take(d);
         if (r == -EEXIST) {
@@ -245,7 +258,10 @@ bool lock_dir_is_ours(const LockDir *d)
 {
         FileId now;
 
-        return d->is_held && fileid_look(d->path, &now) >= 0 && fileid_equal(&now, &d->id);
+        if (!d->is_held || fileid_look(d->path, &now) < 0 || !fileid_equal(&now, &d->id))
+                return false;
+        /* Checked last: without quorum, this thread may have waited for minutes. */
+        return !d->is_shared || clock_usec(CLOCK_BOOTTIME) < d->alive_usec + d->life_sec * USEC_PER_SEC;
 }
 
 /*
@@ -264,6 +280,7 @@ static int guard_take(const LockDir *d)
 int lock_dir_renew(LockDir *d)
 {
         AUTO(closep) int guard = -EBADF;
+        uint64_t begun_usec = clock_usec(CLOCK_BOOTTIME);
         struct timespec now[2];
 
         guard = guard_take(d);
@@ -271,7 +288,11 @@ int lock_dir_renew(LockDir *d)
                 return -ESTALE;
         (void) clock_gettime(CLOCK_REALTIME, &now[0]);
         now[1] = now[0];
-        return utimensat(AT_FDCWD, d->path, now, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
+        if (utimensat(AT_FDCWD, d->path, now, AT_SYMLINK_NOFOLLOW) < 0)
+                return -errno;
+        d->alive_usec = begun_usec;
+        (void) futimens(d->note_fd, now); /* else the next daemon lets the lock expire */
+        return 0;
 }
 
 void lock_dir_forget(LockDir *d)
@@ -309,7 +330,20 @@ int64_t lock_dir_get_age(const LockDir *d)
         return age < 0 ? 0 : age;
 }
 
-/* 1: the lock still existed and was removed; 0: it is gone; -errno: it can't be removed yet. */
+/* Whether the lock was last renewed when the note says, and that is too recent for anybody to have taken it over. */
+static bool is_as_noted(const char *path, const char *note)
+{
+        struct stat lock, noted;
+        time_t age, delay;
+
+        if (lstat(path, &lock) < 0 || lstat(note, &noted) < 0)
+                return false;
+        age = time(NULL) - lock.st_mtim.tv_sec;
+        delay = noted.st_mtim.tv_sec - lock.st_mtim.tv_sec;
+        return delay >= 0 && delay <= NOTE_DELAY_SEC && age >= 0 && age < LOCK_LIFE_SEC - MARGIN_SEC;
+}
+
+/* 1: the lock still existed and was removed; 0: it is gone, or may be another's; -errno: it can't be removed yet. */
 static int recover_one(const char *path, const char *note)
 {
         AUTO(freep) char *text = NULL;
@@ -324,6 +358,10 @@ static int recover_one(const char *path, const char *note)
         noted.dev = now.dev; /* device numbers change with a reboot, and with each mount of the cluster file system */
         if (!fileid_equal(&noted, &now))
                 return 0;
+        if (is_fuse(path) && !is_as_noted(path, note)) {
+                shared_expire(path);
+                return 0;
+        }
         return rmdir(path) == 0 ? 1 : errno == ENOENT ? 0 : -errno;
 }
 

@@ -19,6 +19,7 @@ typedef struct LockDir {
         int fd;            /* O_PATH; keeps the inode number from being reused while the lock is held */
         int note_fd;       /* opened before the lock is taken, empty until then */
         FileId id;
+        uint64_t alive_usec; /* before it was made or last renewed; CLOCK_BOOTTIME */
 } LockDir;
 
 #define LOCK_DIR_INIT                                                      \

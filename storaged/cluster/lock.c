@@ -264,10 +264,11 @@ int cluster_lock_prove(const ClusterLock *lock, Fence *ret, struct storaged_erro
 
 int cluster_lock_check_fence(const Fence *f, struct storaged_error *err)
 {
-        bool is_alive = !f->path || clock_usec(CLOCK_BOOTTIME) < f->ends_usec;
         FileId now;
+        bool is_same = f->path && fileid_get(f->path, &now) >= 0 && fileid_equal(&now, &f->id);
+        bool is_alive = clock_usec(CLOCK_BOOTTIME) < f->ends_usec; /* last, as the file system may be slow */
 
-        if (!f->path || (is_alive && fileid_get(f->path, &now) >= 0 && fileid_equal(&now, &f->id)))
+        if (!f->path || (is_same && is_alive))
                 return 0;
         return lock_error_lost(strrchr(f->path, '/') + 1, is_alive, err);
 }
@@ -282,6 +283,8 @@ int cluster_lock_identify(const ClusterLock *lock, json_object *o)
                 return 0;
         fileid_print(&q->id, id);
         r = json_add_string(o, "lock", q->dir.path);
+        if (r >= 0)
+                r = json_add_uint(o, "ends", lock_queue_get_end_usec(q));
         return r < 0 ? r : json_add_string(o, "id", id);
 }
 

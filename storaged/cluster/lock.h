@@ -73,7 +73,7 @@ bool cluster_lock_is_held(const ClusterLock *lock);
  */
 int cluster_lock_prove(const ClusterLock *lock, Fence *ret, struct storaged_error *err);
 int cluster_lock_check_fence(const Fence *f, struct storaged_error *err);
-/* Adds {"lock": path of the directory, "id": its identity}, by which another process can check the lock. */
+/* Adds {"lock": the directory, "id": its identity, "ends": CLOCK_BOOTTIME}, by which another process can check it. */
 int cluster_lock_identify(const ClusterLock *lock, json_object *o);
 /*
  * [{name, local?, node?, reason?, held_for?, age?, waiting}]. Without `node`, the lock is held elsewhere; `age` is the

@@ -192,7 +192,8 @@ static int judge_answer(const char *text, size_t len, struct storaged_error *err
         id = json_get_string(answer, "id");
         if (!path || !id)
                 return 0;
-        if (fileid_parse(id, &held) >= 0 && fileid_get(path, &now) >= 0 && fileid_equal(&held, &now))
+        if (fileid_parse(id, &held) >= 0 && fileid_get(path, &now) >= 0 && fileid_equal(&held, &now) &&
+            clock_usec(CLOCK_BOOTTIME) < json_get_uint(answer, "ends", UINT64_MAX))
                 return 0;
         return error_set(
                 err, -ESTALE,

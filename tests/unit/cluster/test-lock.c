@@ -629,6 +629,62 @@ static void killed_daemons_lock_that_somebody_took_is_left(void **state)
         assert_true(cluster_lock_is_held(r.lock));
 }
 
+/* On pmxcfs, a lock that another node has made since has the same identity: here the directory stays. */
+static void on_pmxcfs_only_a_lock_within_its_life_is_given_back(void **state)
+{
+        static const struct {
+                int noted_age, lock_age;
+                bool stays;
+        } cases[] = { { 60, 60, false }, { 130, 5, true }, { 60, 5, true }, { 115, 115, true }, { -50, -50, true } };
+        Fixture *f = *state;
+        char note[128];
+
+        looks_like_fuse = true;
+        (void) snprintf(note, sizeof(note), "%s/locks/storage-x", f->state_a);
+        f->a = cluster_locks_free(f->a);
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                LockDir d = LOCK_DIR_INIT;
+
+                assert_int_equal(lock_dir_init(&d, f->cluster, f->state_a, "storage-x"), 0);
+                assert_int_equal(lock_dir_take(&d), 0);
+                lock_dir_deinit(&d);
+                age_dir(f->dir, cases[i].lock_age);
+                age_dir(note, cases[i].noted_age);
+                assert_int_equal(lock_dir_recover(f->cluster, f->state_a), !cases[i].stays);
+                assert_int_equal(rmdir(f->dir) == 0, cases[i].stays);
+        }
+}
+
+static void on_pmxcfs_a_renewal_is_noted(void **state)
+{
+        Fixture *f = *state;
+        LockDir d = LOCK_DIR_INIT;
+
+        looks_like_fuse = true;
+        assert_int_equal(lock_dir_init(&d, f->cluster, f->state_a, "storage-x"), 0);
+        assert_int_equal(lock_dir_take(&d), 0);
+        age_dir(d.note, 200);
+        assert_int_equal(lock_dir_renew(&d), 0);
+        lock_dir_deinit(&d);
+        assert_int_equal(lock_dir_recover(f->cluster, f->state_a), 1);
+}
+
+/* The thread may get to the removal late, after it has waited for quorum. */
+static void on_pmxcfs_a_late_release_removes_nothing(void **state)
+{
+        Fixture *f = *state;
+        LockDir d = LOCK_DIR_INIT;
+
+        looks_like_fuse = true;
+        assert_int_equal(lock_dir_init(&d, f->cluster, f->state_a, "storage-x"), 0);
+        assert_int_equal(lock_dir_take(&d), 0);
+        d.life_sec = 0;
+        assert_int_equal(lock_dir_renew(&d), -ESTALE);
+        assert_int_equal(lock_dir_drop(&d), 0);
+        assert_true(exists(f->dir));
+        lock_dir_deinit(&d);
+}
+
 static void broken_notes_are_dropped(void **state)
 {
         Fixture *f = *state;
@@ -819,6 +875,9 @@ int main(void)
                 TEST(killed_daemons_lock_is_given_back_at_the_next_start),
                 TEST(killed_daemons_lock_is_given_back_after_a_reboot),
                 TEST(killed_daemons_lock_that_somebody_took_is_left),
+                TEST(on_pmxcfs_only_a_lock_within_its_life_is_given_back),
+                TEST(on_pmxcfs_a_renewal_is_noted),
+                TEST(on_pmxcfs_a_late_release_removes_nothing),
                 TEST(broken_notes_are_dropped),
                 TEST(renewal_keeps_it_ours),
                 TEST(stop_notifies_all_waiters),
