@@ -10,9 +10,11 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import REPO, DaemonTest, main, needs_program, wait_until
 from moving import Moving, Writer
+from pveplugin import manage, needs_perl
 from qemuguest import PATIENCE, write_conf
 
 
+@needs_perl()
 @needs_program("qemu-system-x86_64")
 class Pve(Moving, DaemonTest):
     def setUp(self):
@@ -21,13 +23,14 @@ class Pve(Moving, DaemonTest):
             os.makedirs(os.path.join(self.root, folder))
         os.symlink(REPO + "/tests/lib/qm", self.root + "/usr/sbin/qm")
         self.add_dirs("one", "two")
+        manage(self.root + "/etc/pve", "one", "two")
         self.old, self.second, self.new = self.disk("one"), self.d.alloc("one"), "two:100/vm-100-disk-0.raw"
         self.data = self.read(self.old)
         self.conf = pathlib.Path(write_conf(self.d, 100, self.text(self.old)))
         argv = ["-object", "throttle-group,id=limits"]
         for i, volid in enumerate((self.old, self.second)):
             node = {"driver": "throttle", "throttle-group": "limits", "node-name": f"drive-virtio{i}",
-                    "file": {"driver": "raw", "node-name": f"f{i}", "file": {"driver": "file", "filename": self.d.path(volid)}}}
+                    "file": {"driver": "raw", "node-name": f"f{i}", "file": {"driver": "file", "filename": self.d.path(volid), "locking": "off"}}}
             argv += ["-blockdev", json.dumps(node), "-device", f"virtio-blk,id=virtio{i},drive=drive-virtio{i},write-cache=off"]
         self.guest = Writer(self, [], more=argv)
 
