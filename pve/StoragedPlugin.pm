@@ -23,7 +23,7 @@ our %SECONDS = (
     list   => 10,
     alive  => 30,     # storaged may be restarting
     change => 330,    # more than storaged's own deadlines
-    task   => 86_400, # merging a snapshot has no deadline
+    task   => 86_400, # merging or zeroing a snapshot has no deadline
 );
 
 # After a timeout, requests of that kind fail at once for this many seconds, so that timeouts don't add up.
@@ -65,10 +65,10 @@ sub exchange {
 
 sub unanswered {
     my ($why) = @_;
-    return { unanswered => 1, code => '', error => "storaged can't be asked: $why; see systemctl status storaged" };
+    return { status => 0, code => '', error => "storaged can't be asked: $why; see systemctl status storaged" };
 }
 
-# Returns { data } or { error, code }, and then also { unanswered } if the error is not storaged's own.
+# Returns { status, data } or { status, error, code }. The status is 0 if storaged did not answer.
 sub ask {
     my ($seconds, $method, $path, %params) = @_;
     my $form = join '&', map { "$_=" . escape($params{$_}) } grep { defined $params{$_} } sort keys %params;
@@ -83,9 +83,9 @@ sub ask {
     my $reply = $status && eval { JSON->new->decode($json) };
 
     return unanswered($why // 'the answer is incomplete') if ref $reply ne 'HASH';
-    return { data => $reply->{data} }                     if $status == 200;
+    return { status => 200, data => $reply->{data} }      if $status == 200;
     my $error = join('; ', sort values %{ $reply->{errors} // {} }) || $reply->{message} || "status $status";
-    return { error => $error =~ s/\n+\z//r, code => $reply->{msg}{code} // '' };
+    return { status => $status, error => $error =~ s/\n+\z//r, code => $reply->{msg}{code} // '' };
 }
 
 sub get_unless_paused {
@@ -94,7 +94,7 @@ sub get_unless_paused {
 
     return { %{ unanswered('it did not answer a moment ago') }, paused => 1 } if $begin < ($paused_until{$kind} // 0);
     my $reply = ask($seconds, GET => @request);
-    $paused_until{$kind} = now() + $PAUSE{$kind} if $reply->{unanswered} && now() - $begin >= $seconds;
+    $paused_until{$kind} = now() + $PAUSE{$kind} if !$reply->{status} && now() - $begin >= $seconds;
     return $reply;
 }
 
@@ -103,7 +103,7 @@ sub query {
     my ($kind, @request) = @_;
     my $reply = get_unless_paused(read => $SECONDS{$kind}, @request);
 
-    return data_of($reply)   if !$reply->{unanswered};
+    return data_of($reply)   if $reply->{status};
     warn "$reply->{error}\n" if !$reply->{paused};
     return undef;
 }
@@ -113,7 +113,7 @@ sub change {
     my ($kind, @request) = @_;
     my $alive = get_unless_paused(change => $SECONDS{alive}, '/version');
 
-    return $alive->{unanswered} ? $alive : ask($SECONDS{$kind}, @request);
+    return $alive->{status} ? ask($SECONDS{$kind}, @request) : { %$alive, unsent => 1 };
 }
 
 sub data_of {
@@ -153,7 +153,7 @@ sub format_of {
 # Returns the reply to a change of one volume.
 sub try_change {
     my ($method, $verb, $storeid, $volname, %params) = @_;
-    my $kind = $verb =~ /^(?:snapshot|rollback)$/ ? 'task' : 'change';
+    my $kind = $verb =~ /^(?:snapshot|rollback|chain)$/ ? 'task' : 'change';
 
     # Proxmox VE often leaves a volume active on another node.
     $params{reclaim} = 1 if $verb !~ /^(?:deactivate|chain)$/;
@@ -336,6 +336,17 @@ sub chain_step {
     return undef;
 }
 
+# A step after QEMU has merged two images. It must happen, or the next start opens the stale image. So it is repeated
+# after a crash. Returns false if storaged has got no request: only then may Proxmox VE's own code take the step.
+sub step_after_merge {
+    my ($storeid, $volname, $step, $snapname, %params) = my @step = @_;
+    my $reply = try_change(POST => 'chain', $storeid, $volname, step => $step, snapname => $snapname, %params);
+
+    return 0 if $reply->{unsent};
+    $reply->{status} == 0 || $reply->{status} >= 500 ? chain_step(@step) : data_of($reply);
+    return 1;
+}
+
 sub volume_snapshot_info {
     my ($builtin, $scfg, $storeid, $volname) = @_;
     my $chain = is_chain($builtin, $scfg, $volname)
@@ -368,15 +379,25 @@ sub volume_snapshot {
 sub volume_snapshot_delete {
     my ($builtin, $scfg, $storeid, $volname, $snapname, $running) = @_;
 
-    return chain_step($storeid, $volname, drop => $snapname) if $running && is_chain($builtin, $scfg, $volname);
-    return 1                                                 if $running && $scfg->{path}; # QEMU has deleted it
+    if ($running && is_chain($builtin, $scfg, $volname)) {
+        return 1 if step_after_merge($storeid, $volname, drop => $snapname);
+        return $builtin->volume_snapshot_delete($scfg, $storeid, $volname, $snapname, $running);
+    }
+    return 1 if $running && $scfg->{path}; # QEMU has deleted it
     unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
     return must_change(DELETE => 'snapshot', $storeid, $volname, snapname => $snapname);
 }
 
 sub rename_snapshot {
-    my (undef, undef, $storeid, $volname, $from, $to) = @_;
-    return chain_step($storeid, $volname, rename => $from, target => $to);
+    my ($builtin, $scfg, $storeid, $volname, $from, $to) = @_;
+
+    return 1 if step_after_merge($storeid, $volname, rename => $from, target => $to);
+
+    # storaged may have renamed it together with the drop.
+    my ($old, $new) = map { scalar $builtin->filesystem_path($scfg, $volname, $_) } $from, $to;
+    return 1 if !-e $old && -e $new;
+    return $builtin->cluster_lock_storage($storeid, $scfg->{shared}, undef,
+        sub { $builtin->rename_snapshot($scfg, $storeid, $volname, $from, $to) });
 }
 
 sub volume_snapshot_rollback {

@@ -46,7 +46,6 @@ class LabPlayer(Player):
         living = [n for n in NODES if n not in self.dead]
         victim = self.rng.choice([node, self.rng.choice(living)])
         cluster.restart_storaged(self.lab, number(victim), signal="KILL")
-        self.wait_ready(victim)
         self.kills += 1
 
     def wait_ready(self, node):

@@ -121,6 +121,39 @@ class Plugin(DaemonTest):
             self.assertIn("storaged can't be asked", outcome.error)
             self.assertLessEqual(set(outcome.builtin), {"check_connection", "activate_storage"})
 
+    def merged_chain(self):
+        """The calls with which Proxmox VE ends the deletion of a running guest's only snapshot."""
+        self.d.add_dir("chain", shared=1, **{"snapshot-as-volume-chain": 1})
+        pveplugin.manage(self.root + "/etc/pve", "chain")
+        volid = self.d.alloc("chain", format="qcow2")
+        self.must("volume_snapshot", volid, "s1")
+        self.must("activate_volumes", [volid])
+        self.enterContext(open(self.must("volume_snapshot_info", volid)["s1"]["file"], "r+b"))  # as QEMU has it
+        return ("volume_snapshot_delete", volid, "current", 1), ("rename_snapshot", volid, "s1", "current")
+
+    def test_without_storaged_proxmox_ve_ends_a_merge_itself(self):
+        steps = self.merged_chain()
+        self.d.stop()
+        drop, rename = self.calls(*steps)
+        self.assertEqual((drop.error, drop.builtin), ("", ["volume_snapshot_delete"]))
+        self.assertEqual((rename.error, rename.builtin[-2:]), ("", ["lock", "rename_snapshot"]))
+
+    def test_a_merge_that_storaged_has_ended_is_not_ended_again(self):
+        drop, rename = self.merged_chain()
+        self.must(*drop)
+        self.d.stop()
+        (outcome,) = self.calls(rename)
+        self.assertEqual((outcome.error, outcome.builtin), ("", ["check_connection", "activate_storage"]))
+
+    def test_a_merge_that_storaged_has_begun_to_end_stays_with_it(self):
+        drop, _ = self.merged_chain()
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "lock.before-release=kill"})
+        (outcome,) = self.calls(drop)
+        self.d.wait_dead()
+        self.assertIn("storaged can't be asked", outcome.error)
+        self.assertEqual(outcome.builtin, [])
+
     def test_a_hung_storaged_costs_pvestatd_one_timeout(self):
         first, *others = self.calls_while_frozen(("storage_info",), *(("vdisk_list", s) for s in MANAGED), ("storage_info",))
         self.assertEqual((first.builtin.count("status"), len(first.warnings)), (4, 1))

@@ -19,6 +19,7 @@ my %ANSWERS = (
     volume_snapshot_info => {},
     map { $_ => 1 } qw(check_connection activate_storage activate_volume deactivate_volume unmap_volume free_image),
     qw(volume_resize volume_size_info volume_snapshot volume_rollback_is_possible on_delete_hook),
+    qw(volume_snapshot_delete rename_snapshot),
 );
 for my $name (keys %ANSWERS) {
     *{ qualify_to_ref($name) } = sub { push @calls, $name; return $ANSWERS{$name} };
@@ -50,6 +51,11 @@ sub parse_volname {
 
     return $folder if $folder;
     return ('images', $name, $vmid, undef, undef, $prefix eq 'base', $name =~ /\.qcow2\z/ ? 'qcow2' : 'raw');
+}
+
+sub filesystem_path {
+    my (undef, $section, $volname, $snapname) = @_;
+    return "$section->{path}/images/" . ($snapname eq 'current' ? $volname : $volname =~ s{/}{/snap-$snapname-}r);
 }
 
 sub status {
