@@ -193,12 +193,12 @@ class Migration(Nodes):
 
     def test_expired_migration_follows_the_guest(self):
         self.begin()
-        os.makedirs(self.cluster + "/nodes/n2/qemu-server")
-        with open(self.cluster + "/nodes/n2/qemu-server/100.conf", "w", encoding="ascii") as f:
-            f.write(f"scsi0: {VOLUME}\n")
         self.must("n1", "activate")
         self.hand("n1", "prepare", target="n2")
         self.must("n2", "activate")
+        os.makedirs(self.cluster + "/nodes/n2/qemu-server")
+        with open(self.cluster + "/nodes/n2/qemu-server/100.conf", "w", encoding="ascii") as f:
+            f.write(f"scsi0: {VOLUME}\n")
         self.expire()
         self.assertEqual(self.settles(), {"n2": "exclusive"})
 

@@ -104,7 +104,7 @@ static int check_owner(Job *j, json_object *guest, const char *storage, const ch
         r = membership_check_quorum(c->members, err);
         if (r >= 0)
                 r = job_read_records(j, volid, &v, err);
-        if (r < 0 || lease_holds(&v->lease, c->node))
+        if (r < 0 || v->is_shared_disk || lease_holds(&v->lease, c->node))
                 return r;
         if (lease_is_held(&v->lease))
                 return error_set(err, -EBUSY, "node %s holds volume '%s' now: stop this guest", v->lease.node, volid);

@@ -165,14 +165,14 @@ static void check_end(Core *c)
 {
         (void) c;
         assert_null(strstr(play->calls.data ? play->calls.data : "", "abort"));
-        assert_int_equal(play->code, play->cut_at == 5 ? 0 : -ECANCELED);
+        assert_int_equal(play->code, play->cut_at == 7 ? 0 : -ECANCELED);
 }
 
 static void cut_off_at_every_wait(void **state)
 {
         (void) state;
         call = (MigrateCall) { .vmid = 100, .target = "n2" };
-        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_end), 5);
+        assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_end), 7);
 }
 
 /* --- the recovery */
