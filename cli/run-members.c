@@ -71,7 +71,8 @@ static int confirm_fingerprint(Cli *c)
                        "X509 SHA256 key fingerprint is %s.\nAre you sure you want to continue connecting (yes/no)? ",
                        fingerprint);
         if (!fgets(line, sizeof(line), stdin) || !str_eq(line, "yes\n"))
-                return cli_error("the fingerprint was not confirmed: compare it with pvesm cert show on that node");
+                return cli_error("the fingerprint was not confirmed: compare it with %s cert show on that node",
+                                 verb_is_pvecm() ? "pvesm" : verb_program());
         return set(c, "fingerprint", fingerprint);
 }
 

@@ -18,12 +18,14 @@
 #include "base/log.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
+#include "core/config/foreign.h"
 #include "core/daemon.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/stream.h"
 #include "wire/catalog.h"
+#include "wire/command-name.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -123,6 +125,23 @@ char *request_error_body(RequestFormat format, int status, const struct storaged
         return text;
 }
 
+/* Another node gets the sentences as they were written: it looks up their codes, and renames for its own client. */
+static void rename_command(Request *r)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        if (r->is_raw || r->from_node || !command_name_occurs(r->body, r->body_len) ||
+            !schema_is_beside_pve(r->core->schema))
+                return;
+        /* Below /access, descriptions are by users. */
+        command_name_replace(&b, r->body, r->body_len, !r->route || !str_skip(r->route->path, "/access"));
+        if (strbuf_error(&b) < 0)
+                return;
+        free(r->body);
+        r->body_len = b.len;
+        r->body = strbuf_take(&b);
+}
+
 void request_finish(Request *r, int status, char *body, size_t len)
 {
         assert(!r->is_done);
@@ -132,6 +151,7 @@ void request_finish(Request *r, int status, char *body, size_t len)
         r->status = status;
         r->body = body;
         r->body_len = body ? len : 0;
+        rename_command(r);
         if (r->on_done)
                 r->on_done(r, r->userdata);
         if (r->is_dispatched)

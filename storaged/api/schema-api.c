@@ -5,10 +5,12 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "core/config/config.h"
+#include "core/config/foreign.h"
 #include "core/doctor/doctor.h"
 #include "core/nodes/nodes.h"
 #include "wire/catalog.h"
 #include "core/nodes/machine.h"
+#include "wire/command-name.h"
 #include "wire/json.h"
 
 #define REPOID "storaged"
@@ -46,7 +48,9 @@ static void get_version(Request *r)
         if (!o || json_add_string(o, "version", is_pve ? PVE_VERSION : STORAGED_VERSION) < 0 ||
             json_add_string(o, "release", is_pve ? PVE_RELEASE : release) < 0 ||
             json_add_string(o, "storaged", STORAGED_VERSION) < 0 || json_add_string(o, "repoid", REPOID) < 0 ||
-            json_add_int(o, "apiver", APIVER) < 0 || json_add_int(o, "apiage", APIAGE) < 0) {
+            json_add_int(o, "apiver", APIVER) < 0 || json_add_int(o, "apiage", APIAGE) < 0 ||
+            json_add_string(o, "command",
+                            schema_is_beside_pve(r->core->schema) ? COMMAND_NAME_BESIDE_PVE : COMMAND_NAME) < 0) {
                 request_fail(r, -ENOMEM, NULL);
                 return;
         }

@@ -10,7 +10,10 @@
 #include "api/visible.h"
 #include "api/volume-permission.h"
 #include "base/parse.h"
+#include "core/config/foreign.h"
 #include "core/pve/claim.h"
+#include "wire/catalog.h"
+#include "wire/json-rows.h"
 #include "wire/json.h"
 
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args)
@@ -55,6 +58,25 @@ void volume_handle(Request *r)
 void volume_handle_storage(Request *r)
 {
         volume_handle_args(r, (enum volume_op) r->route->op, NULL, params_to_args(&r->params, r->route->params));
+}
+
+static void get_health(Request *r)
+{
+        const StorageConfig *s = config_find(r->core->config, request_get(r, "storage"));
+        AUTO_JSON *rows = NULL;
+        json_object *row;
+
+        if (!s || !storage_is_foreign(r->core->schema, s)) {
+                volume_handle_storage(r);
+                return;
+        }
+        rows = json_object_new_array();
+        row = json_push_object(rows);
+        if (json_add_string(row, "severity", "info") < 0 || json_add_string(row, "code", "SERVED_BY_PVE") < 0 ||
+            catalog_add(row, "summary", FOREIGN_REASON) < 0 || json_add_bool01(row, "repairable", false) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_reply(r, rows);
 }
 
 static void get_info(Request *r)
@@ -362,7 +384,7 @@ const Route volume_routes[] = {
         ROW("POST", "/deactivate", deactivate_params, VOLUME_DEACTIVATE, CHANGE, "Deactivates the volume on this node.",
             volume_handle),
         ROW("GET", "/health", NULL, VOLUME_HEALTH, AUDIT, "What is wrong with the storage, and what to do.",
-            volume_handle_storage),
+            get_health),
         ROW("POST", "/repair", repair_params, VOLUME_REPAIR, CHANGE, "Repairs what can be repaired safely.",
             volume_handle_storage),
         { 0 },

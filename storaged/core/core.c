@@ -5,6 +5,7 @@
 
 #include "cluster/lock.h"
 #include "core/config/config.h"
+#include "core/config/foreign.h"
 #include "core/job/job.h"
 #include "host/worker.h"
 #include "wire/json.h"
@@ -16,8 +17,7 @@ const StorageConfig *core_find_usable(Core *c, const char *id, struct storaged_e
         if (!s)
                 (void) error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", id);
         else if (!s->type || !s->type->has_plugin)
-                (void) error_set(err, -EOPNOTSUPP, "storage '%s': no plugin for type '%s' is installed on node '%s'",
-                                 id, s->type_name, c->node);
+                (void) storage_refuse_unserved(c->schema, s, c->node, err);
         else if (s->broken)
                 (void) error_set(err, -EINVAL, "storage '%s' can't be used: %s", id, s->broken);
         else if (s->is_disabled)

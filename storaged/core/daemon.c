@@ -26,6 +26,7 @@
 #include "cluster/watch.h"
 #include "core/ceph/ceph.h"
 #include "core/config/config-file.h"
+#include "core/config/foreign.h"
 #include "core/guest/agent.h"
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
@@ -465,7 +466,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = cluster_locks_new(&c->locks, c->paths.cluster, c->paths.lib, c->node, c->event, err);
         if (r < 0)
                 return r;
-        if (pve_is_host(c) && cluster_locks_share_with_pve(c->locks, c->paths.root) < 0)
+        if (schema_is_beside_pve(c->schema) && cluster_locks_share_with_pve(c->locks, c->paths.root) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         cluster_locks_set_membership(c->locks, c->members);
         if (o->lock_life_s > 0)
@@ -531,6 +532,8 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
                 r = init_node(c, o->node);
         if (r >= 0)
                 r = schema_new(&c->schema);
+        if (r >= 0)
+                schema_set_beside_pve(c->schema, pve_is_host(c));
         if (r >= 0)
                 r = init_members(c);
         if (r < 0)

@@ -8,6 +8,7 @@
 #include <nettle/base64.h>
 
 #include "base/clock.h"
+#include "wire/command-name.h"
 
 #define LINE_BYTES 57 /* 76 characters in base64 */
 #define WORD_BYTES 39 /* an encoded word of RFC 2047 that fits on the line with "Subject:" */
@@ -67,7 +68,8 @@ static const char *member(json_object *o, const char *key)
 static void format_body(json_object *message, StrBuf *to)
 {
         const char *event = member(message, "event"),
-                   *user = json_get_string(json_get(message, "acknowledged"), "user");
+                   *user = json_get_string(json_get(message, "acknowledged"), "user"),
+                   *command = json_get_string(message, "command") ?: COMMAND_NAME;
 
         strbuf_addf(to, "%s\r\n\r\nAlarm: %s\r\nEvent: %s\r\nSent by: %s\r\n", member(message, "text"),
                     member(message, "id"), event, member(message, "sender"));
@@ -75,10 +77,10 @@ static void format_body(json_object *message, StrBuf *to)
         if (user)
                 strbuf_addf(to, "Acknowledged by: %s\r\n", user);
         if (str_eq(event, "raised") || str_eq(event, "repeated"))
-                strbuf_addf(to,
-                            "\r\n'pvesm doctor' says what to do. To stop the reminders, run on %s:\r\n  pvesm alarm "
-                            "ack %s\r\n",
-                            member(message, "sender"), member(message, "id"));
+                strbuf_addf(
+                        to,
+                        "\r\n'%s doctor' says what to do. To stop the reminders, run on %s:\r\n  %s alarm ack %s\r\n",
+                        command, member(message, "sender"), command, member(message, "id"));
 }
 
 void mail_format(const char *from, const StrList *recipients, json_object *message, StrBuf *to)

@@ -60,6 +60,8 @@ const CatalogEntry catalog_entries[] = {
         { "NO_PLUGIN", "no plugin for type '{type}' is installed" },
         { "NO_PLUGIN_HERE", "no plugin for type '{type}' is installed on this node" },
         { "NO_PLUGIN_ON_NODE", "no plugin for type '{type}' is installed on node '{node}'" },
+        { "SERVED_BY_PVE", "served by Proxmox VE" },
+        { "STORAGE_OF_PVE", "storage '{storage}' is served by Proxmox VE: use its own tools for type '{type}'" },
         { "WORKER_TIMEOUT", "no answer to '{call}' for {seconds} s; the worker was written off" },
         { "WORKERS_ABANDONED", "{count} worker processes hang in the kernel and were abandoned" },
 

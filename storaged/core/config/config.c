@@ -12,6 +12,7 @@
 
 #include "base/parse.h"
 #include "core/config/config-parts.h"
+#include "core/config/foreign.h"
 #include "wire/volname.h"
 
 int storage_config_new(StorageConfig **ret, const char *id, const char *type_name, const Type *type, unsigned line)
@@ -404,6 +405,7 @@ static int read_section(StorageConfig **ret, const Schema *schema, const Section
         AUTO(storage_config_freep) StorageConfig *s = NULL;
         const Type *type = schema_find(schema, section->type);
         const ConfigPair *content;
+        size_t n_warnings = f->n_warnings;
         unsigned empty_line = 0;
         int r;
 
@@ -439,6 +441,8 @@ static int read_section(StorageConfig **ret, const Schema *schema, const Section
                 r = section_file_warn(f, s->line, "storage '%s' can't be used: %s", s->id, s->broken);
         if (r < 0)
                 return r;
+        while (f->n_warnings > n_warnings && storage_is_foreign(schema, s)) /* Proxmox VE may know better */
+                free(f->warnings[--f->n_warnings].text);
 
         *ret = TAKE(s);
         return 0;

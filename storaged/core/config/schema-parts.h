@@ -28,6 +28,7 @@ struct Schema {
         Property standard[STANDARD_MAX]; /* sorted by name */
         size_t n_standard;
         char *plugin_dir;
+        bool is_beside_pve;
 };
 
 Type *type_free(Type *t);

@@ -10,10 +10,12 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "cluster/membership.h"
+#include "core/config/foreign.h"
 #include "core/members/renewal.h"
 #include "core/nodes/links.h"
 #include "core/storage/action.h"
 #include "core/storage/storage.h"
+#include "core/volume/managed.h"
 #include "host/worker.h"
 #include "wire/json.h"
 
@@ -198,6 +200,11 @@ static void check_one_storage(Doctor *d, const StorageConfig *s)
 {
         const StorageStatus *known;
 
+        /* Proxmox VE can't use a managed storage without us. */
+        if (storage_is_foreign(d->core->schema, s) && managed_get(&d->core->paths, s->id, NULL) <= 0) {
+                doctor_row(d, "ok", "SERVED_BY_PVE", s->id, NULL, FOREIGN_REASON);
+                return;
+        }
         if (!s->type || !s->type->has_plugin) {
                 doctor_row(d, "error", "NO_PLUGIN", s->id,
                            "install the plugin, or remove this node from the storage's 'nodes'",

@@ -10,7 +10,9 @@
 
 #include "base/proc.h"
 #include "cluster/membership.h"
+#include "core/config/foreign.h"
 #include "core/monitor/monitor.h"
+#include "wire/command-name.h"
 #include "wire/json.h"
 
 #define DEADLINE_MS 20000
@@ -104,7 +106,8 @@ static json_object *message_new(const Core *c, const char *event, json_object *a
                        json_get_string(alarm, "summary")) < 0 ||
             json_add_string(o, "event", event) < 0 || json_add_string(o, "text", text) < 0 ||
             json_add_string(o, "cluster", cluster) < 0 || json_add_string(o, "sender", c->node) < 0 ||
-            json_add_int(o, "time", time(NULL)) < 0)
+            json_add_int(o, "time", time(NULL)) < 0 ||
+            (schema_is_beside_pve(c->schema) && json_add_string(o, "command", COMMAND_NAME_BESIDE_PVE) < 0))
                 return NULL;
         return TAKE(o);
 }
@@ -114,7 +117,12 @@ static Sending *sending_new(Core *c, json_object *target, const char *event, jso
         AUTO(sending_freep) Sending *s = calloc(1, sizeof(*s));
         AUTO_JSON *message = message_new(c, event, alarm);
         const char *script = json_get_string(target, "path"), *text = message ? json_text(message) : NULL;
+        AUTO(strbuf_deinit) StrBuf renamed = STRBUF_INIT;
 
+        if (text && schema_is_beside_pve(c->schema)) {
+                command_name_replace(&renamed, text, strlen(text), false);
+                text = strbuf_error(&renamed) < 0 ? NULL : renamed.data;
+        }
         if (!s || !text)
                 return NULL;
         s->work = (BackgroundWork) { .run = sending_run, .done = sending_done, .userdata = s };

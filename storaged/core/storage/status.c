@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "base/clock.h"
+#include "core/config/foreign.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
 #include "wire/catalog.h"
@@ -118,7 +119,7 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
         if (!s->type || !s->type->has_plugin) {
                 (void) snprintf(unsupported, sizeof(unsupported), "no plugin for type '%s' is installed", s->type_name);
                 word = "unsupported";
-                reason = unsupported;
+                reason = storage_is_foreign(c->schema, s) ? FOREIGN_REASON : unsupported;
         } else if (s->broken) {
                 word = "broken";
                 reason = s->broken;

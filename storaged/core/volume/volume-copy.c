@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "core/config/foreign.h"
 #include "core/job/job.h"
 #include "core/nodes/far-import.h"
 #include "core/nodes/nodes.h"
@@ -146,6 +147,8 @@ static const StorageConfig *find_target(const Copy *copy, Core *c, struct storag
         to = config_find(c->config, copy->target_storage);
         if (!to)
                 (void) error_set_param(err, -ENOENT, "target", "storage '%s' does not exist", copy->target_storage);
+        else if (storage_is_foreign(c->schema, to))
+                (void) storage_refuse_unserved(c->schema, to, c->node, err);
         else if (!to->type || !to->type->has_plugin)
                 (void) error_set_param(err, -EOPNOTSUPP, "target",
                                        "storage '%s': no plugin for type '%s' is installed on node '%s'",

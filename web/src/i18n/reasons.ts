@@ -16,19 +16,23 @@ export async function loadReasons() {
   texts = (await import('./reason-texts')).reasonTexts;
 }
 
-function translate({ code, values = {} }: Message): string | undefined {
+function translate({ code, values = {} }: Message, command: string): string | undefined {
   const tag = language.get();
   if (tag === 'en') return undefined;
   // Odd parts are the names of values.
   const parts = texts[code]?.[POSITION[tag]].split(/\{(\w+)\}/).map((part, index) => {
-    const value = index % 2 ? (values[part] as Message | string | undefined) : part;
-    return typeof value === 'object' ? translate(value) : value;
+    const value =
+      index % 2 ? (values[part] as Message | string | undefined) : part.replaceAll('pvesm', command);
+    return typeof value === 'object' ? translate(value, command) : value;
   });
   return parts?.includes(undefined) ? undefined : parts?.join('');
 }
+
+/** Beside Proxmox VE the daemon gives its command another name. */
+const commandIn = (sentence?: string) => (sentence?.includes('storagectl ') ? 'storagectl' : 'pvesm');
 
 /** The sentence in the user's language, or unchanged if any part of it has no translation. */
 export const reasonText = <Sentence extends string | undefined>(
   sentence: Sentence,
   message?: Message,
-): Sentence | string => (message && translate(message)) ?? sentence;
+): Sentence | string => (message && translate(message, commandIn(sentence))) ?? sentence;

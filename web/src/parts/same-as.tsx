@@ -1,4 +1,6 @@
 import { useState } from 'react';
+import { useApi } from '../api';
+import type { Answer } from '../api/types';
 import { word } from '../i18n/words';
 import { Button } from '../pf';
 import { shellCommand } from './shell-words';
@@ -13,9 +15,10 @@ export function CopyButton({ text }: { text: string }) {
   );
 }
 
-/** The command that does what a form does. */
+/** The command that does what a form does. Its first word, `pvesm`, is replaced by the name on this node. */
 export function SameAs({ words }: { words: string[] }) {
-  const command = shellCommand(words);
+  const { data } = useApi<Answer<'/version'>>('/version', undefined, { staleTime: Infinity });
+  const command = shellCommand(data?.command ? [data.command, ...words.slice(1)] : words);
   return (
     <div className="same-as">
       <span>{word('sameAs')}</span>

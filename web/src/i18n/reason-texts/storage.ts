@@ -89,6 +89,12 @@ export const storage: ReasonTexts = {
     "节点 '{node}' 未安装 '{type}' 类型的插件",
     "на вузлі '{node}' немає плагіна для типу '{type}'",
   ],
+  SERVED_BY_PVE: ['wird von Proxmox VE bedient', '由 Proxmox VE 管理', 'обслуговується Proxmox VE'],
+  STORAGE_OF_PVE: [
+    "Speicher '{storage}' wird von Proxmox VE bedient: für den Typ '{type}' dessen Werkzeuge verwenden",
+    "存储 '{storage}' 由 Proxmox VE 管理：'{type}' 类型请使用其自带的工具",
+    "сховище '{storage}' обслуговує Proxmox VE: для типу '{type}' користуйтеся його засобами",
+  ],
   WORKER_TIMEOUT: [
     "seit {seconds} s keine Antwort auf '{call}'; der Worker wurde aufgegeben",
     "'{call}' 已 {seconds} 秒无响应；已放弃该工作进程",

@@ -125,6 +125,7 @@ export const states = catalogue({
   unavailable: ['Not available', 'Nicht verfügbar', '不可用', 'Недоступне'],
   disabled: ['Disabled', 'Deaktiviert', '已禁用', 'Вимкнено'],
   unsupported: ['Not served', 'Nicht bedient', '未接管', 'Не обслуговується'],
+  foreign: ['Served by Proxmox VE', 'Von Proxmox VE bedient', '由 Proxmox VE 管理', 'Обслуговує Proxmox VE'],
   inactive: ['Inactive', 'Inaktiv', '未激活', 'Неактивне'],
   unknown: ['Not checked yet', 'Noch nicht geprüft', '尚未检查', 'Ще не перевірено'],
   nodeAway: ['Node does not answer', 'Knoten antwortet nicht', '节点无响应', 'Вузол не відповідає'],

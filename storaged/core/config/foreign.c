@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Storages that Proxmox VE serves alone. Types that we have never heard of count, too: it has plugins of others. */
+#include "core/config/foreign.h"
+
+#include <errno.h>
+
+#include "core/config/schema-parts.h"
+
+void schema_set_beside_pve(Schema *s, bool is_beside_pve)
+{
+        s->is_beside_pve = is_beside_pve;
+}
+
+bool schema_is_beside_pve(const Schema *s)
+{
+        return s->is_beside_pve;
+}
+
+bool storage_is_foreign(const Schema *schema, const StorageConfig *s)
+{
+        return schema->is_beside_pve && !(s->type && s->type->has_plugin) && !str_eq(s->type_name, "multipath");
+}
+
+int storage_refuse_unserved(const Schema *schema, const StorageConfig *s, const char *node, struct storaged_error *err)
+{
+        if (storage_is_foreign(schema, s))
+                return error_set(err, -EOPNOTSUPP,
+                                 "storage '%s' is served by Proxmox VE: use its own tools for type '%s'", s->id,
+                                 s->type_name);
+        return error_set(err, -EOPNOTSUPP, "storage '%s': no plugin for type '%s' is installed on node '%s'", s->id,
+                         s->type_name, node);
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Beside Proxmox VE, a storage whose type has no plugin here is Proxmox VE's business, and nothing is wrong with it. */
+#include "core/config/config.h"
+
+#define FOREIGN_REASON "served by Proxmox VE"
+
+void schema_set_beside_pve(Schema *s, bool is_beside_pve);
+bool schema_is_beside_pve(const Schema *s);
+bool storage_is_foreign(const Schema *schema, const StorageConfig *s);
+/* Says why there is no plugin for the storage on `node`, and returns -EOPNOTSUPP. */
+int storage_refuse_unserved(const Schema *schema, const StorageConfig *s, const char *node, struct storaged_error *err);

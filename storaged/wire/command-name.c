@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Users' text must stay as it is. So the name is only replaced in known members, only before one of our commands, and
+ * not between quotes, which is where sentences have names and values. "Proxmox VE's pvesm" is theirs. `pvecm` always
+ * is, as Proxmox VE manages the cluster there.
+ */
+#include "wire/command-name.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define WORD COMMAND_NAME " "
+#define DEPTH_MAX 64
+
+/* Lists of words, with a space before and after each. */
+static const char members[] = " action advice content_reason detail doubt error errors exitstatus failed findings fix "
+                              "identity_reason message node_reason problem problems reason remedy status summary t "
+                              "text warning warnings ";
+static const char commands[] =
+        " acl activate add alarm alloc apiinfo ceph cert cifsscan clone cluster config copy deactivate delsnapshot "
+        "doctor drain export extractconfig fence fence-status free group guest health help holders import info "
+        "iscsiscan list lun lvmscan lvmthinscan manage migrate monitor move moves nfsscan notes notify passwd path "
+        "pool "
+        "protect prune-backups rbd realm remove rename repair resize role rollback scan schema separate set share "
+        "shared-disks snapshot "
+        "snapshots status task template token undrain unfence unmanage unmark unshare upload user version vg zfsscan ";
+static const char advising[] = " run see until with ", possessive[] = " VE's its own ";
+
+typedef struct Span {
+        const char *begin, *end;
+} Span;
+
+static bool is_in(const char *list, Span word)
+{
+        size_t n = (size_t) (word.end - word.begin);
+
+        for (const char *p = list; p[1]; p = strchr(p + 1, ' '))
+                if (strcspn(p + 1, " ") == n && memcmp(p + 1, word.begin, n) == 0)
+                        return true;
+        return false;
+}
+
+bool command_name_occurs(const char *text, size_t len)
+{
+        return len > 0 && memmem(text, len, WORD, strlen(WORD));
+}
+
+/* --- a sentence, as it is written in JSON */
+
+static bool is_command_at(Span s, const char *p)
+{
+        Span verb;
+
+        if ((size_t) (s.end - p) < strlen(WORD) || memcmp(p, WORD, strlen(WORD)) != 0)
+                return false;
+        verb.begin = verb.end = p + strlen(WORD);
+        while (verb.end < s.end && (isalnum((unsigned char) *verb.end) || *verb.end == '-' || *verb.end == '_'))
+                verb.end++;
+        return is_in(commands, verb);
+}
+
+static bool follows(Span s, const char *p, const char *list)
+{
+        Span word;
+
+        if (p > s.begin && p[-1] == '`')
+                p--;
+        if (p == s.begin || p[-1] != ' ')
+                return false;
+        word.begin = word.end = p - 1;
+        while (word.begin > s.begin && word.begin[-1] != ' ')
+                word.begin--;
+        return is_in(list, word);
+}
+
+static void replace_in_sentence(StrBuf *b, Span s)
+{
+        char quote = 0, before = ' ';
+
+        for (const char *p = s.begin; p < s.end;) {
+                size_t n = *p == '\\' && p + 1 < s.end ? 2 : 1;
+                char c = n == 1 ? *p : p[1] == 'n' || p[1] == 't' ? ' ' : p[1];
+
+                if (!quote && before && strchr(" `('", before) && is_command_at(s, p) && !follows(s, p, possessive)) {
+                        strbuf_adds(b, COMMAND_NAME_BESIDE_PVE " ");
+                        p += strlen(WORD);
+                        before = ' ';
+                        continue;
+                }
+                if (quote && c == quote && (p + n == s.end || !isalnum((unsigned char) p[n])))
+                        quote = 0;
+                else if (!quote && (c == '"' || c == '\'') && !isalnum((unsigned char) before) &&
+                         !(follows(s, p, advising) && is_command_at(s, p + n)))
+                        quote = c;
+                strbuf_add(b, p, n);
+                p += n;
+                before = c;
+        }
+}
+
+/* --- JSON */
+
+/* `p` is at the opening quote. */
+static Span string_at(const char *p, const char *end)
+{
+        Span s = { p + 1, p + 1 };
+
+        while (s.end < end && *s.end != '"')
+                s.end += *s.end == '\\' && s.end + 1 < end ? 2 : 1;
+        return s;
+}
+
+static bool is_key(Span string, const char *end)
+{
+        const char *p = string.end;
+
+        while (p < end && (p == string.end || isspace((unsigned char) *p)))
+                p++;
+        return p < end && *p == ':';
+}
+
+/* "errors" has a sentence for each parameter. "values" has the parts of a sentence, which are mostly users' text. */
+static bool holds_sentence(Span outer, Span key, bool has_help)
+{
+        if (is_in(" values ", outer))
+                return is_in(" reason ", key);
+        return is_in(members, key) || is_in(" errors ", outer) || (has_help && is_in(" description ", key));
+}
+
+void command_name_replace(StrBuf *b, const char *json, size_t len, bool has_help)
+{
+        const char *end = json + len, *done = json;
+        Span keys[DEPTH_MAX + 2] = { { json, json }, { json, json } }; /* the current one of each open object */
+        size_t depth = 1;
+
+        for (const char *p = json; p < end && depth > 0 && depth <= DEPTH_MAX; p++) {
+                Span s;
+
+                if (*p == '{')
+                        keys[++depth] = (Span) { p, p };
+                depth -= *p == '}';
+                if (*p != '"')
+                        continue;
+                s = string_at(p, end);
+                if (s.end == end)
+                        break;
+                p = s.end;
+                if (is_key(s, end)) {
+                        keys[depth] = s;
+                } else if (command_name_occurs(s.begin, (size_t) (s.end - s.begin)) &&
+                           holds_sentence(keys[depth - 1], keys[depth], has_help)) {
+                        strbuf_add(b, done, (size_t) (s.begin - done));
+                        replace_in_sentence(b, s);
+                        done = s.end;
+                }
+        }
+        strbuf_add(b, done, (size_t) (end - done));
+}
