@@ -109,7 +109,7 @@ class OneNode(Refusals, DaemonTest):
         self.d.add_dir("twin", self.path.split("/images/")[0])
         alias = self.volid.replace("st:", "twin:")
         self.conf(f"virtio0: {self.volid}\n")
-        self.all_refused(self.d, [("rename", alias, "--vmid", "300")], "guest 100 (virtio0) on node n1: its configuration knows it by its id on another")
+        self.all_refused(self.d, [("rename", alias, "--vmid", "300")], f"guest 100 (virtio0) on node n1: it knows it as '{self.volid}'")
         QemuGuest(self, self.d, 100, [self.path], more=["-S"])
         self.all_refused(self.d, changes(alias), "is in use by guest 100 (virtio0)")
 
@@ -161,6 +161,24 @@ class OneNode(Refusals, DaemonTest):
         self.all_refused(self.d, [("free", self.volid), ("rollback", self.volid, "before"), ("rename", self.volid, "--vmid", "300"),
                                   ("move", self.volid, "other")], "is needed by guest 100 (backing file of scsi0)")
         run("qemu-img", "check", self.d.path(top))
+
+    def findings(self):
+        return [(r["code"], r["severity"], r["summary"]) for r in self.d.get("/nodes/n1/doctor") if r["check"] == "guests"]
+
+    def test_doctor_reports_a_missing_volume(self):
+        self.conf(f"scsi0: {self.volid}\nunused0: gone:vm-100-disk-0\n")
+        self.d.pvesm("status")
+        self.d.pvesm("free", self.volid)
+        self.assertEqual(self.findings(), [
+            ("GUEST_VOLUME_MISSING", "error", f"guest 100 has '{self.volid}' as scsi0, but there is no such volume"),
+            ("GUEST_VOLUME_MISSING", "warning", "guest 100 has 'gone:vm-100-disk-0' as unused0, but there is no such volume")])
+
+    def test_doctor_reports_a_running_guest_without_its_lease(self):
+        self.d.pvesm("set", "st", "--shared", "1")
+        QemuGuest(self, self.d, "web", [self.path], more=["-S"])
+        self.assertEqual([f[:2] for f in self.findings()], [("GUEST_WITHOUT_LEASE", "warning")])
+        self.d.pvesm("activate", self.volid)
+        self.assertEqual([f[:2] for f in self.findings()], [("GUESTS", "ok")])
 
     def test_an_edit_within_the_same_second_is_seen(self):
         other = self.d.alloc("st", 100, format="qcow2")

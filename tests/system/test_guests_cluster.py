@@ -77,7 +77,7 @@ class Guests(ClusterTest):
         limit = resource.prlimit(guest.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
         guest.wait_state("io-error")
         resource.prlimit(guest.process.pid, resource.RLIMIT_FSIZE, limit)
-        self.n1.pvesm("deactivate", self.volid)
+        shutil.rmtree(self.shared + "/priv/storaged/leases/pool")  # n1 does not release it under its guest
         self.n2.pvesm("activate", self.volid)
         self.assertIn("node n2 holds", resume())
         self.n2.pvesm("deactivate", self.volid)

@@ -262,11 +262,19 @@ static void check_plugins(Doctor *d)
 }
 
 const DoctorCheck doctor_checks[] = {
-        { "quorum", check_quorum },           { "cluster directory", check_cluster_directory },
-        { "certificate", check_certificate }, { "locks", check_locks },
-        { "leases", check_leases },           { "migrations", check_tickets },
-        { "conflicts", check_conflicts },     { "configuration", check_config },
-        { "workers", check_workers },         { "storages", check_storages },
-        { "plugins", check_plugins },         { "LUNs", check_luns },
-        { "Proxmox VE", check_pve },          { 0 },
+        { "quorum", check_quorum },
+        { "cluster directory", check_cluster_directory },
+        { "certificate", check_certificate },
+        { "locks", check_locks },
+        { "leases", check_leases },
+        { "migrations", check_tickets },
+        { "conflicts", check_conflicts },
+        { "configuration", check_config },
+        { "workers", check_workers },
+        { "storages", check_storages },
+        { "plugins", check_plugins },
+        { "LUNs", check_luns },
+        { "guests", check_guests },
+        { "Proxmox VE", check_pve },
+        { 0 },
 };

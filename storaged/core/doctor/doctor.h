@@ -59,6 +59,9 @@ void check_luns(Doctor *d);
 /* doctor-pve.c */
 void check_pve(Doctor *d);
 
+/* doctor-guests.c */
+void check_guests(Doctor *d);
+
 /* doctor-cluster.c: GET on all nodes that are online. */
 void doctor_ask_nodes(Job *j, const char *path, void (*here)(Core *c, void *here_data, reply_fn fn, void *userdata),
                       Answers *ret);

@@ -60,25 +60,26 @@ static const char *why_it_must_stay(const Need *n)
         return is_layer(n) ? "detach it with `qemu-img rebase` or `qemu-img convert`, or remove that disk first" : NULL;
 }
 
-/* Why the guest's configuration can't be given the volume's new name; or NULL. */
-static const char *why_it_cant_switch(const Guest *g, const Need *n, const char *volid)
+/* Whether the guest's configuration can be given the volume's new name. */
+static enum guard_verdict judge_switch(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
 {
         bool is_volume = n->is_drive || n->role == NEED_UNUSED || n->role == NEED_MEMORY;
+        AUTO(freep) char *alias = NULL;
 
         if (why_it_must_stay(n))
-                return why_it_must_stay(n);
+                return refuse(g, n, volid, why_it_must_stay(n), err);
         if (!is_volume || (g->owner == GUEST_LIBVIRT && !n->is_drive))
-                return "storaged can't change that reference; remove it first";
+                return refuse(g, n, volid, "storaged can't change that reference; remove it first", err);
         if (n->pinned || g->pinned)
-                return n->pinned ?: g->pinned;
-        if (g->vmid > 0 && n->is_configured && !volid_is_same(n->volid, volid))
-                return "its configuration knows it by its id on another storage; use that id";
-        return NULL;
+                return refuse(g, n, volid, n->pinned ?: g->pinned, err);
+        if (g->vmid == 0 || !n->is_configured || volid_is_same(n->volid, volid))
+                return GUARD_SWITCH;
+        (void) str_printf(&alias, "it knows it as '%s'; use that id", n->volid);
+        return refuse(g, n, volid, alias ?: "it knows it by another id", err);
 }
 
 static enum guard_verdict judge_move(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
 {
-        const char *why = why_it_cant_switch(g, n, volid);
         bool is_expected = g->is_running && g->owner == GUEST_PVE && n->is_drive && need_is_current(n);
 
         /* A template is copied first. The old one stays until its clones have followed. */
@@ -90,13 +91,14 @@ static enum guard_verdict judge_move(const Guest *g, const Need *n, const char *
                 return refuse(g, n, volid, g->problem, err);
         if ((need_is_in_use(g, n) || is_expected) && !(n->is_drive && n->is_attached))
                 return refuse_in_use(g, n, volid, err);
-        return why ? refuse(g, n, volid, why, err) : GUARD_SWITCH;
+        return judge_switch(g, n, volid, err);
 }
 
 static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *volid, enum guard_intent intent,
                                      struct storaged_error *err)
 {
         const char *why = NULL;
+        char slot[SLOT_MAX];
 
         if (intent == GUARD_MOVE)
                 return judge_move(g, n, volid, err);
@@ -113,10 +115,12 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
                 why = why_it_must_stay(n);
                 return why ? refuse(g, n, volid, why, err) : GUARD_WARN;
         case GUARD_RENAME:
-                why = why_it_cant_switch(g, n, volid);
-                return why ? refuse(g, n, volid, why, err) : GUARD_SWITCH;
+                return judge_switch(g, n, volid, err);
         case GUARD_DISCARD:
-                return refuse(g, n, volid, "it still refers to this old copy; remove that reference first", err);
+                (void) error_set(err, -EBUSY,
+                                 "guest %s still refers to volume '%s' (%s) on node %s: remove that reference first",
+                                 g->id, volid, describe_slot(n, slot), g->node);
+                return GUARD_REFUSE;
         default:
                 return GUARD_PASS;
         }

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "core/doctor/doctor.h"
+#include "core/guest/inventory.h"
 #include "core/nodes/links.h"
 #include "core/storage/action.h"
 #include "core/storage/preflight.h"
@@ -23,6 +24,13 @@ static const char *refuses;    /* a storage that takes no calls */
 static const char *answers[6]; /* of all, local, dir, /doctor, /clock and /locks, proof; NULL: an empty array */
 
 /* --- played */
+
+int __wrap_job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
+int __wrap_job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+{
+        (void) j, (void) q, (void) ret, (void) err;
+        return 0;
+}
 
 const Member *__wrap_membership_get_members(const Membership *m, size_t *ret_n);
 const Member *__wrap_membership_get_members(const Membership *m, size_t *ret_n)

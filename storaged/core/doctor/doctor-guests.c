@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks of this node's guests: do the volumes that they name exist, and does this node hold those that they write? */
+#include "core/doctor/doctor.h"
+
+#include "core/guest/inventory.h"
+#include "core/guest/records.h"
+#include "core/storage/storage.h"
+#include "core/volume/volume.h"
+#include "wire/json-rows.h"
+#include "wire/volname.h"
+
+typedef struct Round {
+        Doctor *d;
+        json_object *listed; /* {STORAGE: {VOLID: 1}} */
+        unsigned n_missing, n_unheld;
+} Round;
+
+static json_object *list_storage(Round *round, const char *storage)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        json_object *volids = json_get(round->listed, storage);
+        AUTO_JSON *rows = NULL;
+
+        if (volids)
+                return volids;
+        volids = json_ensure(round->listed, storage, json_object_new_object);
+        (void) job_volume(round->d->job, &(VolumeCall) { .op = VOLUME_LIST, .storage = storage }, &rows, &err);
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                (void) json_add_bool01(volids, json_get_string(json_get_row(rows, i), "volid") ?: "", true);
+        return volids;
+}
+
+/* A list leaves out the content types that are not enabled, so only the volume itself can prove that it is missing. */
+static bool is_missing(Round *round, const char *volid)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
+        Core *c = round->d->core;
+        const StorageConfig *s;
+
+        if (volid_split(volid, storage, &call.volname, &err) < 0 || c->is_config_unknown)
+                return false;
+        if (!config_find(c->config, storage))
+                return true;
+        s = core_find_usable(c, storage, &err);
+        if (!s || storage_get_status(c, s)->state != STORAGE_ACTIVE || json_get(list_storage(round, storage), volid))
+                return false;
+        return job_volume(round->d->job, &call, NULL, &err) == -ENOENT;
+}
+
+static void check_exists(Round *round, const Guest *g, const Need *n)
+{
+        if (!n->is_configured || round->n_missing >= DOCTOR_ROWS_MAX || !is_missing(round, n->volid))
+                return;
+        round->n_missing++;
+        doctor_row(round->d, need_is_current(n) ? "error" : "warning", "GUEST_VOLUME_MISSING", g->id,
+                   "restore the volume, or correct the guest's configuration",
+                   "guest %s has '%s' as %s%s%s, but there is no such volume", g->id, n->volid, n->slot,
+                   n->section ? " in section " : "", n->section ?: "");
+}
+
+static void check_held(Round *round, const Guest *g, const Need *n)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(freep) char *storage = strndup(n->volid, strcspn(n->volid, ":"));
+        AUTO(freep) VolumeRecords *v = NULL;
+        const Core *c = round->d->core;
+        const StorageConfig *s = storage ? core_find_usable(round->d->core, storage, &err) : NULL;
+
+        if (!s || !s->is_shared || !need_is_exclusive(n) || !need_is_in_use(g, n) ||
+            round->n_unheld >= DOCTOR_ROWS_MAX || job_read_records(round->d->job, n->volid, &v, &err) < 0 ||
+            lease_holds(&v->lease, c->node))
+                return;
+        round->n_unheld++;
+        if (lease_is_held(&v->lease))
+                doctor_row(round->d, "error", "GUEST_WITHOUT_LEASE", g->id,
+                           "make sure that nothing uses the volume on that node, deactivate it there, then activate it "
+                           "here",
+                           "guest %s runs on '%s' (%s), but node '%s' holds its lease", g->id, n->volid, n->slot,
+                           v->lease.node);
+        else
+                doctor_row(round->d, "warning", "GUEST_WITHOUT_LEASE", g->id,
+                           g->owner == GUEST_PVE ? "run `pvesm manage STORAGE`"
+                                                 : "run `pvesm activate VOLUME` on this node",
+                           "guest %s runs on '%s' (%s) without a lease, so another node could use the volume, too",
+                           g->id, n->volid, n->slot);
+}
+
+void check_guests(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        AUTO_JSON *listed = json_object_new_object();
+        Round round = { d, listed };
+
+        if (job_inventory_here(d->job, &(InventoryQuery) { INVENTORY_VISIBLE }, &v, &err) < 0) {
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+                return;
+        }
+        INVENTORY_EACH (g, &v)
+                GUEST_EACH_NEED (n, g) {
+                        if (!n->volid)
+                                continue;
+                        check_exists(&round, g, n);
+                        check_held(&round, g, n);
+                }
+        if (v.guests.n > 0 && round.n_missing + round.n_unheld == 0)
+                doctor_row(d, "ok", "GUESTS", NULL, NULL, "no guest lacks a volume or a lease");
+}
