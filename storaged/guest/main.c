@@ -49,19 +49,17 @@ static int run_command(json_object *guest, json_object *args, json_object **ret,
         return r;
 }
 
-/* With a "volume", the answer also has its "aliases". */
 static int scan(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *found = json_object_new_object();
         AUTO(freep) char *name = NULL;
         json_object *places = json_get(args, "places"), *guests = json_ensure(found, "guests", json_object_new_array);
         json_object *containers = json_ensure(found, "containers", json_object_new_array);
-        json_object *aliases = json_ensure(found, "aliases", json_object_new_array);
         const char *volid = json_get_string(args, "volume");
-        int r = guests && containers && aliases ? 0 : -ENOMEM;
+        int r = guests && containers ? 0 : -ENOMEM;
 
-        if (r >= 0 && volid && place_name(places, volid, &name) >= 0)
-                r = place_find(places, name, aliases);
+        if (volid)
+                (void) place_name(places, volid, &name); /* without it, all guests are asked */
         if (r >= 0)
                 r = scan_guests(root, places, name && name[0] == '/' ? volid : NULL, guests);
         if (r >= 0)
@@ -72,15 +70,21 @@ static int scan(const char *root, json_object *args, json_object **ret, struct s
         return 0;
 }
 
-/* For each of the "names", what place_describe() says. */
+/* What place_describe() says for each of the "names", which may also be volume ids if "ids" is set. */
 static int locate(json_object *args, json_object **ret)
 {
-        json_object *names = json_get(args, "names");
+        json_object *places = json_get(args, "places"), *names = json_get(args, "names");
         int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++)
-                r = place_describe(json_get(args, "places"), json_object_get_string(json_get_row(names, i)) ?: "",
-                                   json_push_object(*ret));
+        for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++) {
+                const char *name = json_object_get_string(json_get_row(names, i)) ?: "";
+                json_object *row = json_push_object(*ret);
+                AUTO(freep) char *of_id = NULL;
+
+                if (json_get_bool(args, "ids", false) && name[0] != '/')
+                        r = place_name(places, name, &of_id);
+                r = r == -ENOENT ? 0 : r ?: place_describe(places, of_id ?: name, row);
+        }
         return r;
 }
 

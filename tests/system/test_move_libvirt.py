@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Moves for the guests of a real libvirtd, while they write."""
 import os
+import pathlib
 import signal
 import sys
 import unittest
@@ -40,6 +41,40 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.d.pvesm("free", old)
         self.assertEqual(self.d.volids("one") + self.d.volids("two"), [volid])
         return volid
+
+    def refusal(self, *words):
+        r = self.d.pvesm(*words, check=False)
+        self.assertNotEqual(r.rc, 0, r)
+        return r.err
+
+    def test_a_stopped_guest_follows_a_rename_and_starts(self):
+        self.boot(self.volid)
+        self.assertIn("is in use by guest web (vda)", self.refusal("rename", self.volid, "--vmid", "300"))
+        self.power_off(self.volid)
+        self.d.pvesm("rename", self.volid, "--vmid", "300")
+        self.virsh("start", "web")
+        self.domain_runs_on("one:300/vm-300-disk-0.raw")
+
+    def test_all_that_a_domain_refers_to_is_guarded(self):
+        nvram, kernel, argument, rom = (self.d.alloc("one") for _ in range(4))
+        shared = self.d.alloc("one", size=0, format="subvol")
+        self.boot(self.volid)
+        self.virsh("snapshot-create-as", "web", "--disk-only", "--no-metadata", "--diskspec", f"vda,file={self.tmp}/top.qcow2",
+                   "--diskspec", "fda,snapshot=no")
+        self.assertIn("is in use by guest web (backing file of vda)", self.refusal("free", self.volid))
+        self.virsh("destroy", "web")
+        xml = self.stored().replace("</os>", f"<loader readonly='yes' type='pflash'>{self.tmp}/code.fd</loader><nvram>{self.d.path(nvram)}</nvram>"
+                                             f"<kernel>{self.d.path(kernel)}</kernel></os>")
+        xml = xml.replace("</devices>", f"<filesystem><source dir='{self.d.path(shared)}/etc'/><target dir='etc'/></filesystem>"
+                                        f"<interface type='user'><rom file='{self.d.path(rom)}'/></interface></devices>")
+        xml = xml.replace("<qemu:commandline>", f"<qemu:commandline><qemu:arg value='file={self.d.path(argument)},if=ide'/>")
+        pathlib.Path(self.tmp, "web.xml").write_text(xml.replace("<os>", "<features><acpi/></features><os>"))
+        self.virsh("define", self.tmp + "/web.xml")
+        needs = {n["volume"]: n["role"] for n in self.d.get("/nodes/n1/guests")[0]["needs"] if "volume" in n}
+        self.assertEqual(needs, {self.volid: "backing", nvram: "nvram", kernel: "file", argument: "argument", shared: "directory", rom: "unknown"})
+        for volid in needs:
+            self.assertIn("is needed by guest web", self.refusal("move", volid, "two", "--delete", "1") if volid != shared
+                          else self.refusal("rename", volid, "--vmid", "300"))
 
     def test_running_paused_and_stopped_guests(self):
         second = self.d.alloc("one")

@@ -5,6 +5,7 @@
 #include "cluster/membership.h"
 #include "core/drain/parts.h"
 #include "core/guest/guard.h"
+#include "core/guest/guest.h"
 #include "core/move/move.h"
 #include "core/nodes/everywhere.h"
 #include "core/volume/volume.h"
@@ -65,6 +66,19 @@ static void add_move_path(StrBuf *path, const Drain *d, json_object *item, const
         everywhere_add_param(path, "target-storage", spec->storage);
 }
 
+static int plan_here(Job *j, const Drain *d, MoveSpec *spec, json_object **ret, struct storaged_error *err)
+{
+        int r = d->guests->is_read ? 0 : job_guests_for_moves(j, d->storage, NULL, &d->guests->inventory, err);
+
+        if (r < 0) {
+                inventory_deinit(&d->guests->inventory);
+                return r;
+        }
+        d->guests->is_read = true;
+        spec->guests = &d->guests->inventory;
+        return job_move_plan(j, spec, ret, err);
+}
+
 int drain_try_move(Job *j, const Drain *d, json_object *item, const char *target, json_object **ret,
                    struct storaged_error *err)
 {
@@ -78,7 +92,7 @@ int drain_try_move(Job *j, const Drain *d, json_object *item, const char *target
         int r;
 
         add_move_path(&path, d, item, &spec);
-        r = is_here(j, item) ? job_move_plan(j, &spec, &rows, err)
+        r = is_here(j, item) ? plan_here(j, d, &spec, &rows, err)
                              : ask(j, json_get_string(item, "node"), d->user, "GET", &path, &rows, err);
         if (r < 0)
                 return r;

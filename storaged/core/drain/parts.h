@@ -5,14 +5,22 @@
 
 #include "base/clock.h"
 #include "core/drain/drain.h"
+#include "core/guest/inventory.h"
 #include "core/storage/limit.h"
 #include "wire/json-rows.h"
+
+/* The guests are asked once for a plan, when the first volume needs them. Each move asks again. */
+typedef struct PlanGuests {
+        Inventory inventory;
+        bool is_read;
+} PlanGuests;
 
 typedef struct Drain {
         json_object *record;        /* the request; once it runs also "state", "node", "upid", "error"? */
         const char *storage, *user; /* borrowed from the record */
         bool is_begun;              /* the storage is closed, so kept old volumes are the drain's own */
         Limit *limit;
+        PlanGuests *guests; /* only within drain_plan() */
         unsigned n_moved, n_deleted;
         uint64_t moved_bytes;
         struct storaged_error failure; /* of the last move that failed */

@@ -342,9 +342,12 @@ int drain_plan(Job *j, const Drain *d, json_object **ret, struct storaged_error 
         AUTO_JSON *plan = json_object_new_object(), *items = json_object_new_array();
         AUTO_JSON *taken = json_object_new_object(), *templates = json_object_new_object();
         AUTO(strlist_deinit) StrList homes = STRLIST_INIT;
-        Plan p = { .drain = d, .taken = taken, .templates = templates };
+        PlanGuests guests = { 0 };
+        Drain planning = *d;
+        Plan p = { .drain = &planning, .taken = taken, .templates = templates };
         int r = -ENOMEM;
 
+        planning.guests = &guests;
         p.blocked = json_ensure(plan, "blocked", json_object_new_array);
         p.moves = json_ensure(plan, "moves", json_object_new_array);
         p.old = json_ensure(plan, "old", json_object_new_array);
@@ -358,6 +361,7 @@ int drain_plan(Job *j, const Drain *d, json_object **ret, struct storaged_error 
                 json_object_array_sort(items, compare_items);
         for (size_t i = 0; r >= 0 && i < json_count_rows(items); i++)
                 r = place(j, &p, json_get_row(items, i));
+        inventory_deinit(&guests.inventory);
         if (r == -ENOMEM || r == -ECANCELED)
                 return error_set(err, r, "can't plan the drain of storage '%s': %s", d->storage, strerror(-r));
         if (r >= 0)

@@ -197,7 +197,7 @@ int job_guard(Job *j, const char *volid, const char *node, enum guard_intent int
         q.volid = volid;
         q.node = intent == GUARD_RELEASE ? job_get_core(j)->node : node;
         r = job_inventory(j, &q, v, err);
-        if (r >= 0 && intent != GUARD_MOVE)
+        if (r >= 0)
                 r = trust_fences(j, volid, v, err);
         return r < 0 ? r : guard_check(v, volid, intent, err);
 }

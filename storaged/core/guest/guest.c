@@ -181,15 +181,11 @@ static json_object *make_no_use(void)
                                                                                                        : TAKE(use);
 }
 
-int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
+int guest_find_use(const Inventory *v, const char *volid, json_object **ret, struct storaged_error *err)
 {
-        AUTO(inventory_deinit) Inventory v = { 0 };
         const Guest *found = NULL;
-        int r = job_guard(j, volid, NULL, GUARD_MOVE, &v, err);
 
-        if (r < 0 && r != -EBUSY)
-                return r;
-        INVENTORY_EACH (g, &v) {
+        INVENTORY_EACH (g, v) {
                 if (guard_judge(g, volid, GUARD_MOVE, NULL, NULL) == GUARD_PASS)
                         continue;
                 if (found)
@@ -199,8 +195,23 @@ int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged
                                          volid, found->id, found->node, g->id, g->node);
                 found = g;
         }
-        if (r < 0)
-                return r;
+        if (guard_check(v, volid, GUARD_MOVE, err) < 0)
+                return -EBUSY;
         *ret = found ? make_use(found, volid) : make_no_use();
         return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
+int job_guests_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err)
+{
+        return job_inventory(
+                j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true, .volid = volid, .storage = storage }, ret,
+                err);
+}
+
+int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        int r = job_guests_for_moves(j, NULL, volid, &v, err);
+
+        return r < 0 ? r : guest_find_use(&v, volid, ret, err);
 }

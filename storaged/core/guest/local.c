@@ -113,34 +113,41 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
 
 /* --- <vmid>.conf, of Proxmox VE and of plain QEMU */
 
-/* Of the paths that are on no storage, only the drives stay, and those that still look like a volume. */
 static int take_location(json_object *place, Need *n)
 {
         AUTO(need_deinit) Need found = { 0 };
         int r = need_from_json(place, &found);
 
-        move_text(&n->volid, &found.volid);
         n->aliases = found.aliases;
         found.aliases = STRLIST_INIT;
-        if (r >= 0 && n->volid)
+        if (r < 0 || n->volid)
+                return r;
+        n->volid = TAKE(found.volid);
+        if (n->volid)
                 return str_printf(&n->pinned, "its configuration has the path: change that to the volume id");
         if (!n->is_drive && guestconf_may_name_volume(n->path))
                 n->role = NEED_UNKNOWN;
-        return r;
+        return 0;
 }
 
-static bool has_path(const Need *n)
+/* A path may be that of a volume, and a volume may have other ids, on storages that contain it too. */
+static const char *name_to_locate(const Local *l, const Need *n)
 {
-        return n->path && n->path[0] == '/';
+        const char *only = l->query->volid;
+
+        if (!n->volid)
+                return n->path[0] == '/' ? n->path : NULL;
+        return !only || str_eq(volid_get_file_name(n->volid), volid_get_file_name(only)) ? n->volid : NULL;
 }
 
+/* A socket in `args`, or a serial port. */
 static bool is_irrelevant(const Need *n)
 {
         return !n->volid && !n->is_drive && (n->role == NEED_UNKNOWN || n->role == NEED_ARGUMENT) &&
                !guestconf_may_name_volume(n->path ?: "");
 }
 
-static int locate_paths(Job *j, Inventory *confs, struct storaged_error *err)
+static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storaged_error *err)
 {
         AUTO_JSON *names = json_object_new_array(), *places = NULL;
         size_t next = 0;
@@ -148,15 +155,15 @@ static int locate_paths(Job *j, Inventory *confs, struct storaged_error *err)
 
         INVENTORY_EACH (g, confs)
                 GUEST_EACH_NEED (n, g)
-                        if (r >= 0 && has_path(n))
-                                r = json_push(names, json_object_new_string(n->path));
+                        if (r >= 0 && name_to_locate(l, n))
+                                r = json_push(names, json_object_new_string(name_to_locate(l, n)));
         if (r >= 0 && json_count_rows(names) > 0)
-                r = job_guest_locate_all(j, names, &places, err);
+                r = job_guest_locate_all(j, names, true, &places, err);
         INVENTORY_EACH (g, confs) {
                 size_t kept = 0;
 
                 GUEST_EACH_NEED (n, g) {
-                        if (r >= 0 && has_path(n))
+                        if (r >= 0 && name_to_locate(l, n))
                                 r = take_location(json_get_row(places, next++), n);
                         if (is_irrelevant(n))
                                 need_deinit(n);
@@ -291,7 +298,7 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
         if (r < 0 && vmids && l->query->depth != INVENTORY_ALL && !(has_containers && l->query->volid))
                 r = job_check_stop(j, err);
         if (r >= 0)
-                r = locate_paths(j, &confs, err);
+                r = locate_paths(j, l, &confs, err);
         for (size_t i = 0; r >= 0 && i < n_processes; i++)
                 vmids[i] = vmid_of_process(l, &l->found.guests.items[i]);
         INVENTORY_EACH (conf, &confs)
@@ -428,20 +435,6 @@ static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
         return r;
 }
 
-/* A configuration may name the volume through another storage that contains it, too. */
-static int add_aliases(const Local *l, Guest *g)
-{
-        json_object *aliases = json_get(l->scan, "aliases");
-        int r = 0;
-
-        GUEST_EACH_NEED (n, g)
-                for (size_t i = 0; r >= 0 && i < json_count_rows(aliases); i++)
-                        if (!need_is_on(n, l->query->volid) &&
-                            need_is_on(n, json_object_get_string(json_get_row(aliases, i))))
-                                r = strlist_adds(&n->aliases, l->query->volid);
-        return r;
-}
-
 static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
         add_domains,
         choose_volumes, /* before the configurations, whose word counts */
@@ -461,8 +454,6 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
         for (size_t i = 0; r >= 0 && i < sizeof(stages) / sizeof(stages[0]); i++)
                 r = stages[i](j, &l, err);
         INVENTORY_EACH (g, &l.found) {
-                if (r >= 0 && q->volid)
-                        r = add_aliases(&l, g);
                 if (r >= 0 && !g->node)
                         r = str_printf(&g->node, "%s", job_get_core(j)->node);
                 if (r >= 0 && (!q->volid || guest_find_need(g, q->volid)))

@@ -98,11 +98,11 @@ json_object *guest_places(const Core *c)
         return r < 0 ? NULL : TAKE(args);
 }
 
-int job_guest_locate_all(Job *j, json_object *names, json_object **ret, struct storaged_error *err)
+int job_guest_locate_all(Job *j, json_object *names, bool with_ids, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = guest_places(job_get_core(j));
 
-        if (json_add(args, "names", json_object_get(names)) < 0)
+        if (json_add(args, "names", json_object_get(names)) < 0 || json_add_bool01(args, "ids", with_ids) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_agent(j, AGENT_QEMU, "locate", NULL, args, ret, err);
 }
@@ -113,7 +113,7 @@ int job_guest_locate(Job *j, const char *name, json_object *disk, struct storage
         int r = names ? json_push_unique(names, name ?: "") : -ENOMEM;
 
         if (r >= 0)
-                r = job_guest_locate_all(j, names, &found, err);
+                r = job_guest_locate_all(j, names, false, &found, err);
         if (r >= 0)
                 r = json_copy_members(disk, json_get_row(found, 0),
                                       (const char *const[]) { "volume", "aliases", NULL });

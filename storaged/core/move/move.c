@@ -61,7 +61,7 @@ static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, json_objec
         int r = wait_for_recovery(j, volid, err);
 
         if (r >= 0)
-                r = source_read(j, volid, &source, err);
+                r = source_read(j, spec->guests, volid, &source, err);
         if (r >= 0)
                 r = plan_make(j, spec, source, &rows, err);
         if (r < 0)

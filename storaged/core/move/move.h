@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Moving volumes to another storage, whether their guest runs or not. All of it runs on this node. */
-#include "core/job/job.h"
+#include "core/guest/inventory.h"
 
 typedef struct MoveSpec {
         const char *const *volumes; /* ids, NULL ends. Disks of one running guest switch together. */
@@ -14,6 +14,8 @@ typedef struct MoveSpec {
         bool drop_snapshots; /* move even if snapshots can't go along */
         bool skip_verify;    /* do not read the copy of a stopped volume back */
         bool has_steps;      /* the job's task shows the steps of the move */
+        /* For the plans of many volumes: from job_guests_for_moves(). NULL: the guests are asked now. */
+        const Inventory *guests;
         /* NULL: the progress is that of the job's task. */
         void (*progress)(void *userdata, uint64_t done, uint64_t total);
         void *userdata;

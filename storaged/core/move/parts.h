@@ -80,7 +80,7 @@ int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const 
  * "mark"?, "use" or "problem", "is_in_guest_snapshot"?, "base"?: where its template has moved to; "overlay"?: a volume
  * that is backed by it}
  */
-int source_read(Job *j, const char *volid, json_object **ret, struct storaged_error *err);
+int source_read(Job *j, const Inventory *guests, const char *volid, json_object **ret, struct storaged_error *err);
 /* Sets source["holder"] anew. */
 int source_read_holder(Job *j, json_object *source, struct storaged_error *err);
 /* -EBUSY if it was resized or its snapshots have changed since it was read. */

@@ -389,7 +389,7 @@ int plan_make(Job *j, const MoveSpec *spec, json_object *source, json_object **r
 int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *source = NULL;
-        int r = source_read(j, spec->volumes[0], &source, err);
+        int r = source_read(j, spec->guests, spec->volumes[0], &source, err);
 
         return r < 0 ? r : plan_make(j, spec, source, ret, err);
 }

@@ -83,10 +83,10 @@ int source_check_unchanged(Job *j, json_object *source, struct storaged_error *e
         return move_check_memory(json_add(source, "row", TAKE(row)), err);
 }
 
-static int read_use(Job *j, const char *volid, json_object *source, struct storaged_error *err)
+static int read_use(Job *j, const Inventory *guests, const char *volid, json_object *source, struct storaged_error *err)
 {
         AUTO_JSON *use = NULL;
-        int r = job_guest_find(j, volid, &use, err);
+        int r = guests ? guest_find_use(guests, volid, &use, err) : job_guest_find(j, volid, &use, err);
 
         if (r == -EBUSY)
                 return move_check_memory(json_add_string(source, "problem", err->text), err);
@@ -145,7 +145,7 @@ static int read_base(Job *j, const char *volid, json_object *source, struct stor
         return move_check_memory(json_add_string(source, "base", to), err);
 }
 
-int source_read(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
+int source_read(Job *j, const Inventory *guests, const char *volid, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *source = NULL, *name = NULL, *row = NULL, *mark = NULL;
         int r = volume_info(job_get_core(j), volid, &name, err);
@@ -165,7 +165,7 @@ int source_read(Job *j, const char *volid, json_object **ret, struct storaged_er
         if (r >= 0 && source_needs_lease(source))
                 r = read_overlay(j, volid, source, err);
         if (r >= 0 && !json_get(source, "mark"))
-                r = read_use(j, volid, source, err);
+                r = read_use(j, guests, volid, source, err);
         if (r >= 0)
                 r = read_base(j, volid, source, err);
         if (r >= 0)
