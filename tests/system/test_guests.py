@@ -40,6 +40,13 @@ class Inventory(DaemonTest):
         self.assertEqual([(g["vmid"], g["running"], len(g["volumes"])) for g in self.guests().values()], [(200, 1, 3)])
         self.assertEqual(self.disks("200"), {"scsi3": self.volid})
 
+    def test_a_disk_that_is_only_read_joins_no_configuration(self):
+        own = self.d.alloc("st", 101)
+        write_conf(self.d, 100, f"scsi0: {self.volid},ro=1\n")
+        write_conf(self.d, 101, f"scsi0: {self.volid},ro=1\nscsi1: {own}\n")
+        QemuGuest(self, self.d, "web", [self.d.path(own)], more=["-S", "-drive", f"if=virtio,format=raw,readonly=on,file={self.path}"])
+        self.assertEqual({k: g["running"] for k, g in self.guests().items()}, {"100": 0, "101": 1})
+
     def test_links_filters_and_hot_plugged_disks_are_resolved(self):
         second = self.d.alloc("st", 100, format="qcow2")
         os.symlink(self.path, self.tmp + "/a,link")

@@ -201,11 +201,10 @@ static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf
         if (conf->owner == GUEST_PVE || vmid > 0)
                 return vmid == conf->vmid;
         GUEST_EACH_NEED (n, conf) {
-                const Need *live = n->volid && n->is_drive && !n->section && !n->is_cdrom
-                                           ? guest_find_need(process, n->volid)
-                                           : NULL;
+                const Need *live =
+                        n->volid && !n->section && need_is_exclusive(n) ? guest_find_need(process, n->volid) : NULL;
 
-                if (live && (live->is_drive || live->is_written))
+                if (live && (live->is_drive || live->is_written) && !live->is_readonly)
                         return true;
         }
         return false;
