@@ -42,6 +42,8 @@ class Clones(Nodes):
                 self.assertIn("'n1'", self.refused(self.ask("n2", "activate", second), 409).message)
                 self.assertIn("'n1'", self.nodes["n2"].pvesm("free", second, check=False).err)
                 self.assertEqual(self.holders("n2", second), {"n1": "exclusive"})
+                listed = {r["volid"]: r.get("holders", []) for r in self.nodes["n2"].content("sh", details="holders")}
+                self.assertEqual([h["node"] for h in listed[LONG]], ["n1"])
                 self.must("n1", "deactivate", second)
                 self.assertEqual(self.stored(), {})
 

@@ -74,7 +74,7 @@ static int add_holders(const Core *c, const Listing *l, json_object *row, struct
 
         if (lease_path(&c->paths, l->storage, volname_of(row), l->is_local, &path) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = lease_load(path, json_get_string(row, "volid"), &lease, err);
+        r = lease_load_listed(path, json_get_string(row, "volid"), &lease, err);
         if (r < 0 || !lease_is_held(&lease))
                 return r == -EBADMSG ? 0 : r; /* one damaged lease must not hide all volumes */
         holders = json_ensure(row, "holders", json_object_new_array);

@@ -71,6 +71,16 @@ static int find_aliases(const char *path, enum alias_naming naming, const char *
         return r;
 }
 
+/* The alias in the canonical record, else the caller's. */
+static int add_known_alias(const char *path, const AliasFiles *f, const char *volume, StrList *ret)
+{
+        const char *alias = f->n > 0 ? json_get_string(f->versions[0], "alias") : NULL;
+        AUTO(freep) char *other = NULL;
+        int r = locate(path, ALIAS_BY_NAME, volid_is_same(alias, volume) ? alias : volume, &other);
+
+        return r < 0 || str_eq(other, path) ? r : strlist_adds(ret, other);
+}
+
 static int add_version(AliasFiles *f, const char *path, const char *canonical)
 {
         AUTO_JSON *o = NULL;
@@ -126,7 +136,8 @@ int alias_read(const char *path, enum alias_naming naming, const char *volume, A
         if (r >= 0)
                 r = add_version(ret, path, canonical);
         if (r >= 0)
-                r = find_aliases(path, naming, canonical, &others);
+                r = naming == ALIAS_BY_LISTED_NAME ? add_known_alias(path, ret, volume, &others)
+                                                   : find_aliases(path, naming, canonical, &others);
         for (size_t i = 0; r >= 0 && i < others.n; i++)
                 r = add_version(ret, others.items[i], canonical);
         if (r < 0)

@@ -9,8 +9,11 @@
 
 #define ALIAS_VERSIONS_MAX 4
 
-/* How the files are named: by the volume's name (leases, a directory for each storage) or by its id (tickets). */
-enum alias_naming { ALIAS_BY_NAME, ALIAS_BY_ID };
+enum alias_naming {
+        ALIAS_BY_ID,          /* tickets */
+        ALIAS_BY_NAME,        /* leases: a directory for each storage */
+        ALIAS_BY_LISTED_NAME, /* the same, for an id from the storage's list, which has the template: no search */
+};
 
 typedef struct AliasFiles {
         json_object *versions[ALIAS_VERSIONS_MAX]; /* those in force; several if 0.2.0 wrote them independently */

@@ -314,10 +314,11 @@ static int lease_from_files(const AliasFiles *f, uint64_t generation, Lease *ret
         return r;
 }
 
-int lease_load_for(const char *path, const char *volume, uint64_t generation, Lease *ret, struct storaged_error *err)
+static int load(const char *path, enum alias_naming naming, const char *volume, uint64_t generation, Lease *ret,
+                struct storaged_error *err)
 {
         AUTO(alias_files_deinit) AliasFiles f = { 0 };
-        int r = alias_read(path, ALIAS_BY_NAME, volume, &f);
+        int r = alias_read(path, naming, volume, &f);
 
         if (r >= 0)
                 r = lease_from_files(&f, generation, ret);
@@ -333,7 +334,17 @@ int lease_load_for(const char *path, const char *volume, uint64_t generation, Le
 
 int lease_load(const char *path, const char *volume, Lease *ret, struct storaged_error *err)
 {
-        return lease_load_for(path, volume, 0, ret, err);
+        return load(path, ALIAS_BY_NAME, volume, 0, ret, err);
+}
+
+int lease_load_for(const char *path, const char *volume, uint64_t generation, Lease *ret, struct storaged_error *err)
+{
+        return load(path, ALIAS_BY_NAME, volume, generation, ret, err);
+}
+
+int lease_load_listed(const char *path, const char *volume, Lease *ret, struct storaged_error *err)
+{
+        return load(path, ALIAS_BY_LISTED_NAME, volume, 0, ret, err);
 }
 
 static int lease_write(const char *path, const Lease *l, const Fence *fence)

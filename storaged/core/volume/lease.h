@@ -79,6 +79,8 @@ int lease_path(const Paths *p, const char *storage, const char *volname, bool is
 int lease_load(const char *path, const char *volume, Lease *ret, struct storaged_error *err);
 /* The same; if there are two records for one holder, takes the one that a ticket with this generation is for. */
 int lease_load_for(const char *path, const char *volume, uint64_t generation, Lease *ret, struct storaged_error *err);
+/* The same for an id as the storage lists it. It reads no directory, so it suits long lists. */
+int lease_load_listed(const char *path, const char *volume, Lease *ret, struct storaged_error *err);
 /* Writes the record, or removes it if nobody holds the lease. Durable when it returns. */
 int lease_store(const char *path, const Lease *l, const Fence *fence, struct storaged_error *err);
 
