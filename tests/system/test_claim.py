@@ -282,7 +282,7 @@ class Dead(Claims):
         lock = self.shared + "/priv/lock/ha_agent_n3_lock"
         os.makedirs(lock)
         os.utime(lock, (now + 110, now + 110))
-        os.makedirs(self.shared + "/ha")
+        os.makedirs(self.shared + "/ha", exist_ok=True)
         for name, status in (("nodes/n3/lrm_status", {"state": agent_state, "mode": "active", "results": {}, "timestamp": now - 10}),
                              ("ha/manager_status", {"master_node": "n1", "node_status": {"n1": "online", "n2": "online", "n3": "unknown"}})):
             with open(f"{self.shared}/{name}", "w", encoding="ascii") as f:
@@ -296,6 +296,26 @@ class Dead(Claims):
         self.activate(self.n1)
         self.ends_with(self.n1)
         self.assertIn("HA has fenced it", self.n1.d.log)
+
+    def test_dlm_is_told_without_an_activation(self):
+        """No DLM runs here, so this ends with the plugin's attempt to reach it."""
+        with open(self.shared + "/storage.cfg", "a", encoding="ascii") as f:
+            f.write("\nlvm: group\n\tvgname group\n\tshared 1\n\tdisable 1\n")
+        wait_until(lambda: "group" in [r["storage"] for r in self.n1.d.get("/storage")], "n1 sees the storage")
+        os.makedirs(self.shared + "/ha")
+        with open(self.shared + "/ha/manager_status", "w", encoding="ascii") as f:
+            f.write("{}")
+
+        def is_watching():
+            return any(j["name"] == "await-ha n3" for j in self.n1.d.get("/nodes/n1/workers")["jobs"])
+
+        self.lose_n3()
+        wait_until(is_watching, "n1 waits for HA")
+        self.assertNotIn("DLM", self.n1.d.log)
+        self.fence_by_ha("active")
+        wait_until(lambda: not is_watching(), "it has ended")
+        self.assertIn("DLM no longer has to wait", self.n1.d.log)
+        self.assertNotIn("can't tell DLM", self.n1.d.log)
 
     def test_without_an_armed_watchdog_it_waits_until_the_node_is_gone(self):
         self.lose_n3()
