@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from cluster import ClusterTest, cluster_is_possible, timed
 from harness import IS_ASAN, DaemonTest, main, run, wait_until
 
+GROWTH_MB = 1.5 if not IS_ASAN else 10000  # the size itself depends on the libraries of the release: test_daemon.py bounds it
 needs_corosync = unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 AT_ONCE = 0.5  # 100 ms are promised; this machine has other work, too
 
@@ -84,13 +85,14 @@ class Alone(DaemonTest):
 class Members(ClusterTest):
     def test_members_quorum_and_their_loss(self):
         n1, n2, n3 = self.start_all()
+        rss = n1.rss()
         shared, own = os.path.join(self.tmp, "pool"), os.path.join(self.tmp, "own")
         os.makedirs(shared)
         os.makedirs(own)
         n1.d.post("/storage", type="dir", storage="pool", path=shared, shared=1)
         n1.d.post("/storage", type="dir", storage="own", path=own, nodes="n1")
         self.check_rows(n1)
-        self.assertLess(n1.rss(), 12 if not IS_ASAN else 10000)
+        self.assertLess(n1.rss() - rss, GROWTH_MB)
         wait_until(lambda: "pool" in [r["storage"] for r in n3.d.get("/storage")], "n3 sees the new storage")
 
         with self.subTest("one node lost: the others go on"):
@@ -175,6 +177,7 @@ class NodeToNode(ClusterTest):
 
     def test_requests_are_forwarded(self):
         n1, n2, n3 = self.nodes
+        rss = n1.rss()
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool, shared=1)
         n1.d.post("/storage", type="dir", storage="only2", path=os.path.join(self.tmp, "only2"), nodes="n2")
         wait_until(lambda: "only2" in [s["storage"] for s in n2.d.get("/storage")], "n2 has it")
@@ -193,7 +196,7 @@ class NodeToNode(ClusterTest):
         path = "/nodes/n2/tasks/" + upid.replace(":", "%3A")
         wait_until(lambda: n1.d.get(path + "/status", wait=5)["status"] == "stopped", "the task on n2 ends")
         self.assertEqual(n1.d.get(path + "/status")["exitstatus"], "OK")
-        self.assertLess(n1.rss(), 12 if not IS_ASAN else 10000)
+        self.assertLess(n1.rss() - rss, GROWTH_MB)
 
     def test_node_grace_outlasts_a_pause(self):
         n1, n2, n3 = self.nodes

@@ -90,7 +90,6 @@ class Streams(ClusterTest):
         self.assertTrue(bytes(got) == struct.pack("<Q", SIZE) + self.data, "what is there was sent")
         for n, was in zip(self.nodes, before):
             self.assertLess(n.rss() - was, 4 if not IS_ASAN else 10000, f"{n.name} holds pieces only")
-            self.assertLess(n.rss(), 14 if not IS_ASAN else 10000)
 
     def test_client_that_goes_away_leaves_no_volume(self):
         def give_half(c):
