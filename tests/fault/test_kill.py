@@ -327,10 +327,7 @@ class Kill(DaemonTest):
                     if self.die(op, step, action):
                         passed.append(step)
                         self.check_after(op, step)
-        if not passed and steps:
-            self.skipTest(f"passes none of {', '.join(steps)}")
-        elif not steps:
-            self.skipTest("no named steps")
+        self.assertTrue(passed, f"passes none of the named steps {steps}")
         Kill.PASSED |= set(passed)
 
     PASSED = set()
