@@ -34,7 +34,7 @@ typedef struct Play {
         StrBuf calls;              /* a line for each call */
         const char *fails[3];      /* calls whose line begins like one of these fail with "played" */
         int fail_code;             /* 0: -EIO */
-        unsigned fail_at, n_calls; /* the call of play_call() that fails, counted from 1 */
+        unsigned fail_at, n_calls; /* the call of play_step() that fails, counted from 1 */
         enum play_cut cut;
         unsigned cut_at, n_waits; /* the wait at which it is cut off, counted from 1 */
         unsigned n_replies;
@@ -133,7 +133,7 @@ static inline __attribute__((format(printf, 4, 5))) void play_reply(reply_fn fn,
 }
 
 /* For a replaced function that returns its result at once. Notes the line, and fails like play_reply(). */
-static inline __attribute__((format(printf, 2, 3))) int play_call(struct storaged_error *err, const char *fmt, ...)
+static inline __attribute__((format(printf, 2, 3))) int play_step(struct storaged_error *err, const char *fmt, ...)
 {
         AUTO(freep) char *line = NULL;
         bool fails = ++play->n_calls == play->fail_at;

@@ -23,7 +23,7 @@ int __wrap_drain_list(Job *j, const Drain *d, const char *node, json_object **re
 {
         (void) j, (void) d;
         *ret = play_json("[%s]", volumes);
-        return play_call(err, "list %s", node);
+        return play_step(err, "list %s", node);
 }
 
 int __wrap_drain_try_move(Job *j, const Drain *d, json_object *item, const char *target, json_object **ret,
@@ -35,7 +35,7 @@ int __wrap_drain_try_move(Job *j, const Drain *d, json_object *item, const char 
         *ret = play_json("%s", json_text(json_get(answers, target)));
         (void) json_add_string(*ret, "storage", target);
         (void) json_add_uint(*ret, "needed", json_get_uint(item, "size", 0));
-        return play_call(err, "try %d", (int) json_get_int(item, "vmid", 0));
+        return play_step(err, "try %d", (int) json_get_int(item, "vmid", 0));
 }
 
 static int setup(void **state)

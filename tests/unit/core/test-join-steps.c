@@ -43,7 +43,7 @@ static void has(const char *file, const char *expected)
 
 static int call(const char *line, struct storaged_error *err)
 {
-        int r = play_call(err, "%s", line);
+        int r = play_step(err, "%s", line);
 
         if (!str_eq(line, crash_at))
                 return r;
@@ -55,7 +55,7 @@ int __wrap_job_service(Job *j, const char *verb, const char *service, struct sto
 int __wrap_job_service(Job *j, const char *verb, const char *service, struct storaged_error *err)
 {
         (void) j;
-        return play_call(err, "%s %s", verb, service);
+        return play_step(err, "%s %s", verb, service);
 }
 
 int __wrap_ready_check_tree(Job *j, void *unused, struct storaged_error *err);
@@ -101,7 +101,7 @@ int __wrap_job_member_remove_dir(Job *j, const char *dir, struct storaged_error 
         AUTO(freep) char *path = member_path(job_get_core(j), dir);
 
         (void) scratch_remove(path);
-        return play_call(err, "remove tree");
+        return play_step(err, "remove tree");
 }
 
 const Member *__wrap_membership_get_members(const Membership *m, size_t *ret_n);

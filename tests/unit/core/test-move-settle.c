@@ -42,7 +42,7 @@ int __wrap_marks_set(Job *j, const Move *m, json_object *disk, const char *side,
 int __wrap_marks_set(Job *j, const Move *m, json_object *disk, const char *side, const char *state,
                      struct storaged_error *err)
 {
-        int r = play_call(err, "mark %s %s", side, state ?: "none");
+        int r = play_step(err, "mark %s %s", side, state ?: "none");
 
         (void) j, (void) m;
         if (r >= 0)
@@ -53,7 +53,7 @@ int __wrap_marks_set(Job *j, const Move *m, json_object *disk, const char *side,
 int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err);
 int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)
 {
-        int r = play_call(err, "%s %s",
+        int r = play_step(err, "%s %s",
                           op == VOLUME_ACTIVATE     ? "activate"
                           : op == VOLUME_DEACTIVATE ? "deactivate"
                                                     : "other",
@@ -72,13 +72,13 @@ int __wrap_job_guest_which(Job *j, json_object *use, const char *from, const cha
 {
         (void) j, (void) use, (void) from, (void) to;
         *ret = world.config;
-        return play_call(err, "read config");
+        return play_step(err, "read config");
 }
 
 int __wrap_job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
 int __wrap_job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
-        int r = play_call(err, "switch config");
+        int r = play_step(err, "switch config");
 
         (void) j, (void) use, (void) n;
         if (r >= 0)
@@ -89,7 +89,7 @@ int __wrap_job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, 
 int __wrap_target_remove(Job *j, Move *m, json_object *disk, struct storaged_error *err);
 int __wrap_target_remove(Job *j, Move *m, json_object *disk, struct storaged_error *err)
 {
-        int r = play_call(err, "remove target");
+        int r = play_step(err, "remove target");
 
         (void) j, (void) m, (void) disk;
         if (r >= 0) {
@@ -102,7 +102,7 @@ int __wrap_target_remove(Job *j, Move *m, json_object *disk, struct storaged_err
 int __wrap_move_save(Job *j, Move *m, const char *state, struct storaged_error *err);
 int __wrap_move_save(Job *j, Move *m, const char *state, struct storaged_error *err)
 {
-        int r = play_call(err, "save %s", state);
+        int r = play_step(err, "save %s", state);
 
         (void) j;
         return r < 0 ? r : json_add_string(m->journal, "state", state);
@@ -111,7 +111,7 @@ int __wrap_move_save(Job *j, Move *m, const char *state, struct storaged_error *
 int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err);
 int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err)
 {
-        int r = play_call(err, "remove journal");
+        int r = play_step(err, "remove journal");
 
         (void) j, (void) m;
         world.has_journal = r < 0;

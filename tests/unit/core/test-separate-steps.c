@@ -20,7 +20,7 @@
         int function                         \
         {                                    \
                 (void) j, (void) s;          \
-                return play_call(err, name); \
+                return play_step(err, name); \
         }
 
 PLAYED(__wrap_target_define(STEP), "storage")
