@@ -64,6 +64,8 @@ static int receive_file(FileStore *fs, NewFile *f, Stream *s, uint64_t size, str
 
         if (r == 0 && size != UINT64_MAX && ftruncate(fd, (off_t) size) < 0)
                 r = -errno;
+        if (r == 0 && size != UINT64_MAX && f->vmid)
+                tree_local_fill_first_block(fd, size);
         while (r == 0 && at < size) {
                 size_t want = size - at < STREAM_CHUNK ? (size_t) (size - at) : STREAM_CHUNK, n;
 

@@ -23,6 +23,15 @@ static int fail_create(Tree *t, const char *path, int r)
         return r;
 }
 
+void tree_local_fill_first_block(int fd, uint64_t bytes)
+{
+        static const char zeroes[4096];
+
+        /* If it fails, the image works all the same, as with qemu-img. */
+        if (bytes > 0 && tree_local_is_local_fs(fd))
+                (void) !pwrite(fd, zeroes, bytes < sizeof(zeroes) ? (size_t) bytes : sizeof(zeroes), 0);
+}
+
 int tree_local_create(Tree *t, const char *path, uint64_t bytes, uint32_t mode)
 {
         AUTO(closep) int fd = tree_local_openat(t, path, O_WRONLY | O_CREAT | O_EXCL, mode);
@@ -33,6 +42,7 @@ int tree_local_create(Tree *t, const char *path, uint64_t bytes, uint32_t mode)
                 return fail_create(t, path, -EFBIG);
         if ((bytes > 0 && ftruncate(fd, (off_t) bytes) < 0) || fchmod(fd, mode) < 0)
                 return fail_create(t, path, -errno);
+        tree_local_fill_first_block(fd, bytes);
         return 0;
 }
 

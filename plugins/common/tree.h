@@ -135,3 +135,8 @@ int tree_local_follow(Tree *t, const char *const *dirs, size_t n);
 int tree_local_root_fd(Tree *t);
 /* openat2(2) below the root, without following links; a new descriptor or -errno. */
 int tree_local_openat(Tree *t, const char *path, int flags, uint32_t mode);
+/*
+ * For a new, empty image of that size. QEMU finds the alignment for direct I/O by reading the first block; if that is a
+ * hole, it assumes 4096.
+ */
+void tree_local_fill_first_block(int fd, uint64_t bytes);

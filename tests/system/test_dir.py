@@ -56,7 +56,7 @@ class Dir(DaemonTest):
     def test_formats_and_preallocation(self):
         raw = self.d.alloc("st", 100, "", "8M")
         s = os.stat(self.d.path(raw))
-        self.assertEqual((s.st_size, s.st_blocks), (8 * MiB, 0), "raw is sparse")
+        self.assertEqual((s.st_size, s.st_blocks * 512), (8 * MiB, 4096), "raw is sparse, but for the block that QEMU probes")
         self.assertEqual(s.st_mode & 0o037, 0, "nobody else reads it")
         for how in ("off", "metadata", "falloc", "full"):
             self.d.put("/storage/st", preallocation=how)
