@@ -215,24 +215,31 @@ static int take_step(FileStore *fs, STORAGED_VOL, const LiveChain *c, const stru
         return chain_remove_orphan(fs, vol, spec->image, err);
 }
 
-static int begin(FileStore *fs, STORAGED_VOL, unsigned planes, struct storaged_error *err)
+static int begin(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
 {
-        if (!fs->has_chain || !layout_is_image(vol) || strcmp(vol->format, "qcow2") != 0)
-                return error_set(err, -EOPNOTSUPP,
-                                 "volume \"%s\" has no chain: that takes a qcow2 image on a storage with "
-                                 "snapshot-as-volume-chain",
-                                 vol->volname);
-        return store_reach(fs, planes, err);
+        if (!layout_is_image(vol) || strcmp(vol->format, "qcow2") != 0)
+                return error_set(err, -EOPNOTSUPP, "volume \"%s\" has no chain: only qcow2 images do", vol->volname);
+        return store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
+}
+
+static int need_chains(const FileStore *fs, struct storaged_error *err)
+{
+        if (fs->has_chain)
+                return 0;
+        return error_set(err, -EOPNOTSUPP, "%s storage \"%s\" has no chains: it lacks snapshot-as-volume-chain",
+                         fs->kind->type, fs->storage);
 }
 
 int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *spec, struct storaged_error *err)
 {
         FileStore *fs = self;
         AUTO(freep) LiveChain *c = NULL;
-        int r = begin(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, err);
+        int r = begin(fs, vol, err);
 
         if (r == 0 && vol->is_base)
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template and can't be changed", vol->volname);
+        if (r == 0)
+                r = need_chains(fs, err);
         if (r == 0)
                 r = chain_settle_rename(fs, vol, err);
         if (r == 0)
@@ -251,12 +258,14 @@ int filestore_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void
 {
         FileStore *fs = self;
         AUTO(chain_deinit) Chain c = { 0 };
-        int r = begin(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, err);
+        int r = begin(fs, vol, err);
 
         if (r == 0) /* through the mount: what QEMU wrote on this node may not have reached the server yet */
                 r = chain_read_from(fs, fs->data, vol, &c, err);
         if (r == 0)
                 r = chain_refuse_broken(vol, &c, err);
+        if (r == 0 && c.n > 0) /* the snapshots would have no paths */
+                r = need_chains(fs, err);
         for (size_t i = 0; r == 0 && i <= c.n; i++)
                 r = fn(userdata, &(struct storaged_snapshot) {
                                          .size = sizeof(struct storaged_snapshot),

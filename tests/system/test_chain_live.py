@@ -135,6 +135,16 @@ class Live(DaemonTest):
         self.assertEqual(self.files(), [FILE])
         self.verify()
 
+    def test_the_rename_follows_a_drop_by_proxmox(self):
+        self.live.snapshot("aa")
+        self.live.merge("aa")
+        self.live.close(TOP)
+        os.unlink(self.path)
+        self.step(step="rename", snapname="aa", target=TOP)
+        self.assertEqual(self.files(), [FILE])
+        self.live.mark()
+        self.verify()
+
     def test_a_rename_is_finished_only_after_the_guest_has_stopped(self):
         for name in ("aa", "bb"):
             self.live.snapshot(name)
