@@ -14,13 +14,11 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import REPO, main, wait_until
+from harness import REPO, main, seed, wait_until
 from labcase import LabCase, scaled
 from lablvm import LvmWords
 from pvereplay import CHAPTERS, GONE_AFTER, NODES, PATIENCE, Player, where_pve_has
 from labkit import ceph, cluster, nfs, san
-
-SEED = os.environ.get("SEED", str(os.getpid()))
 
 
 def number(node):
@@ -63,7 +61,7 @@ class LabPlayer(Player):
         return ["migration", *sorted(self.rng.sample(others, scaled(len(others))), key=others.index)]
 
     def test_recorded_calls(self):
-        self.rng = random.Random(f"{SEED}-{self.KIND}")
+        self.rng = random.Random(f"{seed()}-{self.KIND}")
         for folder in ("pve", "tests/pve"):
             shutil.copytree(f"{REPO}/{folder}", f"{self.lab.share}/plugin/{folder}")
         self.must(1, f"echo --gone-after {GONE_AFTER} > /share/storaged-options")
@@ -74,7 +72,7 @@ class LabPlayer(Player):
             self.wait_ready(node)
         for name in self.chapters():
             begin, self.kills = time.monotonic(), 0
-            self.tell("before", f"{name}, SEED={SEED}")
+            self.tell("before", name)
             self.play(name)
             self.tell("after", f"{self.kills} calls, each followed by a kill, in {time.monotonic() - begin:.0f} s")
 
