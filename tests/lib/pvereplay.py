@@ -16,6 +16,7 @@ from harness import BUILD, REPO, die_with_parent, run, wait_until
 
 NODES = ("n1", "n2", "n3")
 PATIENCE = 120
+QUESTIONS = ("vdisk_list", "volume_snapshot_info", "volume_rollback_is_possible")
 GONE_AFTER = 8  # seconds until a node counts as gone; the default would only make the test longer
 
 Chapter = collections.namedtuple("Chapter", "name needs lines")
@@ -64,7 +65,7 @@ class Player:
         return False
 
     def after_call(self, node):
-        """A place for faults."""
+        """A place for faults, after each call that may have changed something."""
 
     def play(self, name):
         self.chapter, self.volumes, self.homes, self.dead = CHAPTERS[name], {}, {}, set()
@@ -90,7 +91,8 @@ class Player:
         if outcome.error and "can't be asked" not in outcome.error:
             raise Refused(outcome.error + "".join(outcome.warnings))
         result = pveplugin.result_of(outcome, call)
-        self.after_call(node)
+        if call[0] not in QUESTIONS:
+            self.after_call(node)
         return result
 
     # --- who holds what
