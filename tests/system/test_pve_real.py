@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import pveplugin
 import pvereplay
 from cluster import cluster_is_possible
-from harness import REPO, DaemonTest, main, needs_program, run
+from harness import REPO, DaemonTest, MiB, main, needs_program, run
 
 IS_INSTALLED = pveplugin.perl_loads("PVE::Storage")
 needs_pve = unittest.skipUnless(IS_INSTALLED, "Proxmox VE's PVE::Storage is not installed")
@@ -53,6 +53,19 @@ class Loading(DaemonTest):
         theirs = look()
         pveplugin.manage(self.root + "/etc/pve", "st")
         self.assertEqual(look(), theirs)
+
+    def test_functions_that_take_the_lock_reach_storaged(self):
+        self.d.add_dir("st", content="images", shared=1)
+        pveplugin.manage(self.root + "/etc/pve", "st")
+        disk, base = "st:101/vm-101-disk-0.qcow2", "st:101/base-101-disk-0.qcow2"
+        steps = (("vdisk_alloc", "st", 100, "qcow2", None, 1024), ("rename_volume", disk.replace("101", "100"), 101),
+                 ("activate_volumes", [disk]), ("volume_resize", disk, 2 * MiB, 0), ("volume_snapshot", disk, "s1"),
+                 ("volume_snapshot_rollback", disk, "s1"), ("volume_snapshot_delete", disk, "s1"), ("deactivate_volumes", [disk]),
+                 ("vdisk_create_base", disk), ("vdisk_clone", base, 102), ("vdisk_clone", base, 103),
+                 ("vdisk_free", base + "/102/vm-102-disk-0.qcow2"))
+        for step, outcome in zip(steps, pveplugin.calls(self.root, *steps, is_real=True), strict=True):
+            pveplugin.result_of(outcome, step)
+        self.assertEqual({row["volid"]: row["size"] for row in self.d.content("st")}, {base: 2 * MiB, base + "/103/vm-103-disk-0.qcow2": 2 * MiB})
 
 
 @needs_pve
