@@ -630,6 +630,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
 
 void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
 {
+        json_object **upid = call->upid; /* the callback may free `call` when it gets the UPID */
         struct storaged_error err = STORAGED_ERROR_INIT;
         VolumeJob *j = NULL;
         int r;
@@ -648,8 +649,8 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
                 r = job_open_stream(j, call, &err);
         if (r >= 0 && j->op->task && !call->is_part)
                 r = job_open_task(j, &err);
-        if (j->task && call->upid)
-                *call->upid = json_object_new_string(task_get_upid(j->task));
+        if (j->task && upid)
+                *upid = json_object_new_string(task_get_upid(j->task));
         if (r >= 0)
                 job_start(j);
         else
