@@ -20,10 +20,10 @@
 static const struct {
         const char *name, *commands;
 } subjects[] = {
-        { "Storages", "status, add, set, remove, health, repair, drain, undrain" },
+        { "Storages", "status, add, set, remove, health, repair, manage, unmanage" },
         { "Volumes", "list, info, path, alloc, free, resize, rename" },
         { "Copies", "copy, clone, template, snapshot, snapshots, rollback, delsnapshot" },
-        { "Transfer", "move, moves, unmark, export, import, upload" },
+        { "Transfer", "move, moves, unmark, drain, undrain, export, import, upload" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Access", "activate, deactivate, holders, share, unshare, shared-disks, guest" },
         { "Nodes", "separate, fence, fence-status, unfence" },
