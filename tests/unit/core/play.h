@@ -17,6 +17,7 @@
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
+#include "core/guest/inventory.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "tests/unit/scratch.h"
@@ -274,6 +275,7 @@ static int play_teardown(void **state)
 {
         Core *c = &play->core;
 
+        inventory_end(c);
         json_object_put(c->onsets);
         (void) task_store_free(c->tasks);
         (void) cluster_locks_free(c->locks);
