@@ -89,8 +89,9 @@ static const char *command(enum separate_phase which)
         phase = which;
         strbuf_deinit(&play->calls);
         play_run(begin);
-        for (char *end = play->calls.data; end && (end = strchr(end, '\n'));)
-                *end = end[1] ? ' ' : '\0';
+        for (size_t i = 0; i < play->calls.len; i++)
+                if (play->calls.data[i] == '\n')
+                        play->calls.data[i] = i + 1 < play->calls.len ? ' ' : '\0';
         return play->calls.data ?: "";
 }
 
