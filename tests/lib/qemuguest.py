@@ -117,7 +117,8 @@ class QemuGuest:
                 "-drive", f"if=floppy,format=raw,readonly=on,file={counter_image(test.tmp)}"]
         for i, path in enumerate(paths):
             locking = ",file.locking=off" if str(name).isdigit() and path.startswith("/") else ""
-            argv += ["-drive", f"if=virtio,id=drive-virtio{i},format={format_of(path)},cache=writethrough,file={path.replace(',', ',,')}{locking}{drive}"]
+            argv += ["-drive", f"if=virtio,id=drive-virtio{i},format={format_of(path)},cache=writethrough,"
+                               f"file={path.replace(',', ',,')}{locking}{drive}"]
         if monitor:
             argv += ["-qmp", f"unix:{self.socket},server=on,wait=off"]
         with socket.socket(socket.AF_UNIX) as private:

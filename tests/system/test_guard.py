@@ -202,7 +202,8 @@ class Cluster(Refusals, ClusterTest):
         self.n1.add_dir("pool", os.path.join(self.tmp, "pool"), shared=1)
         for d in (self.n1, self.n2):
             for other in ("n1", "n2", "n3"):
-                wait_until(lambda d=d, other=other: d.request("GET", f"/nodes/{other}/storage/pool/content").status == 200, f"{other} has the storage")
+                wait_until(lambda d=d, other=other: d.request("GET", f"/nodes/{other}/storage/pool/content").status == 200,
+                           f"{other} has the storage")
         self.volid = self.n1.alloc("pool", 100, format="qcow2")
         self.path = self.n1.path(self.volid)
 
