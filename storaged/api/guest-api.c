@@ -16,6 +16,9 @@ static void list_guests(Request *r)
         for (size_t i = 0; inventory_depths[i]; i++)
                 if (str_eq(inventory_depths[i], request_get(r, "depth")))
                         q.depth = i;
+        for (size_t i = 0; inventory_parts[i]; i++)
+                if (str_eq(inventory_parts[i], request_get(r, "part")))
+                        q.part = i;
         guests_list_here(r->core, &q, request_on_reply, r);
 }
 
@@ -56,6 +59,10 @@ static const ParamSpec list_params[] = {
           .values = inventory_depths,
           .description = "processes: what runs, without asking libvirt; visible: leave out what can't be read; all "
                          "(default): fail instead." },
+        { .name = "part",
+          .type = PARAM_ENUM,
+          .values = inventory_parts,
+          .description = "libvirt: only what libvirt says, of all its guests; others: all but that; default: all." },
         { .name = "layers",
           .type = PARAM_BOOLEAN,
           .description = "Read the backing files of stopped guests from their images; default: 1." },

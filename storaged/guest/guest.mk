@@ -6,7 +6,7 @@ $(B)/storaged-guest: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/*.c))
 	$(link) $^ $(LIBS_WORKER)
 
 $(B)/obj/storaged/guest/libvirt/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
-$(B)/storaged-libvirt: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/libvirt/*.c) storaged/guest/place.c) $(B)/libstoraged.a
+$(B)/storaged-libvirt: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/libvirt/*.c) storaged/guest/place.c storaged/guest/lookup.c) $(B)/libstoraged.a
 	$(link) $^ -lvirt -lxml2 $(LIBS_WORKER)
 
 .PHONY: install-guest

@@ -5,6 +5,7 @@
  */
 #include "base/fs.h"
 #include "guest/layers.h"
+#include "guest/lookup.h"
 #include "guest/place.h"
 #include "guest/qm.h"
 #include "guest/qmp.h"
@@ -52,16 +53,13 @@ static int run_command(json_object *guest, json_object *args, json_object **ret,
 static int scan(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *found = json_object_new_object();
-        AUTO(freep) char *name = NULL;
         json_object *places = json_get(args, "places"), *guests = json_ensure(found, "guests", json_object_new_array);
         json_object *containers = json_ensure(found, "containers", json_object_new_array);
         const char *volid = json_get_string(args, "volume");
         int r = guests && containers ? 0 : -ENOMEM;
 
-        if (volid)
-                (void) place_name(places, volid, &name); /* without it, all guests are asked */
         if (r >= 0)
-                r = scan_guests(root, places, name && name[0] == '/' ? volid : NULL, guests);
+                r = scan_guests(root, places, volid, guests);
         if (r >= 0)
                 r = guest_process_list_containers(root, containers);
         if (r < 0)
@@ -93,6 +91,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
         const char *root = json_get_string(call, "root") ?: "";
 
+        lookup_forget();
         if (str_eq(op, "qmp"))
                 return run_command(guest, args, ret, err);
         if (str_eq(op, "scan"))

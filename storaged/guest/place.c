@@ -9,6 +9,7 @@
 #include <sys/sysmacros.h>
 
 #include "base/fs.h"
+#include "guest/lookup.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 #include "wire/volname.h"
@@ -62,20 +63,33 @@ static char *name_link(const char *path)
 
 static char *resolve(const char *path)
 {
-        struct stat st;
+        AUTO(lookup_deinit) Lookup found = { 0 };
 
-        if (stat(path, &st) < 0)
+        if (lookup_path(path, &found) < 0)
                 return name_link(path);
-        return S_ISBLK(st.st_mode) ? name_device(st.st_rdev) : realpath(path, NULL);
+        return S_ISBLK(found.st.st_mode) ? name_device(found.st.st_rdev) : TAKE(found.real);
+}
+
+/* It is looked up once, and noted in the place. */
+static const char *get_real_dir(json_object *place)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+        const char *dir = json_get_string(place, "dir") ?: "";
+
+        if (dir[0] != '/' || json_get_bool(place, "remote", false))
+                return NULL;
+        if (!json_get(place, "real"))
+                (void) json_add_string(place, "real", lookup_path(dir, &found) < 0 ? dir : found.real);
+        return json_get_string(place, "real");
 }
 
 /* The rest of the path, if it is in that place. */
 static const char *match(json_object *place, const char *path, bool is_resolved)
 {
         const char *dir = json_get_string(place, "dir") ?: "", *rest;
-        bool is_local = dir[0] == '/' && !json_get_bool(place, "remote", false);
         bool is_flat = str_skip(dir, "rbd:") != NULL; /* or it would match the images of its namespaces */
-        AUTO(freep) char *real = is_resolved && is_local && path[0] == '/' ? realpath(dir, NULL) : NULL;
+        bool is_device = str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/");
+        const char *real = is_resolved && path[0] == '/' && !is_device ? get_real_dir(place) : NULL;
 
         rest = str_skip(path, real ?: dir);
         if (!rest || rest[0] != '/' || strstr(rest, "/.") || strstr(rest, "//") || (is_flat && strchr(rest + 1, '/')))
@@ -140,6 +154,16 @@ int place_find(json_object *places, const char *name, json_object *volids)
                 real = resolve(path);
         if (real)
                 r = collect(places, name, real, true, volids);
+        return r < 0 ? r : 0;
+}
+
+int place_find_open(json_object *places, const char *path, json_object *volids)
+{
+        int r;
+
+        if (str_skip(path, "/dev/"))
+                return place_find(places, path, volids);
+        r = collect(places, path, path, false, volids) ?: collect(places, path, path, true, volids);
         return r < 0 ? r : 0;
 }
 

@@ -3,12 +3,14 @@
 /*
  * Which volume a guest's file is. `places` says where the storages keep their volumes: [{"storage", "dir": a directory,
  * /dev/VG or rbd:POOL[/NAMESPACE], "prefix": of the volumes' names, "hints": [what identifies its Ceph cluster],
- * "remote": its directory may hang}].
+ * "remote": its directory is not touched}].
  */
 #include "wire/json.h"
 
 /* Appends its ids on all storages that contain it, unless `volids` has them. `name`: see qemu_file_parse(). */
 int place_find(json_object *places, const char *name, json_object *volids);
+/* The same for a path that the kernel shows for a descriptor: it has no links, so the file is not touched. */
+int place_find_open(json_object *places, const char *path, json_object *volids);
 /* The reverse: a name of the volume that place_find() understands. -ENOENT: its storage has no place. */
 int place_name(json_object *places, const char *volid, char **ret);
 /* Sets "path", "volume" and "aliases" of a disk, and "format" if the name has one. */

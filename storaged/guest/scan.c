@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "guest/lookup.h"
 #include "guest/place.h"
 #include "guest/qmp.h"
 #include "host/guest-process.h"
@@ -131,12 +132,42 @@ static int add_arguments(const Probe *p, json_object *places, json_object *needs
         return 0;
 }
 
-static int find_all(json_object *places, const StrList *paths, json_object **ret)
-{
-        int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
+/* The one volume that matters, if it is a file or a device. */
+typedef struct Subject {
+        const char *volid, *path;
+        struct stat st; /* st_ino is 0 if it is not a file, or can't be reached */
+} Subject;
 
-        for (size_t i = 0; r >= 0 && i < paths->n; i++)
-                r = place_find(places, paths->items[i], *ret);
+typedef struct Files {
+        Probe *probe;
+        json_object *places;
+        const Subject *subject;
+} Files;
+
+/*
+ * The guest may have opened the volume through a link, another mount, or a mount that was detached since. A new mount
+ * of an export may be another device, so the name has to do if the path leads to no storage.
+ */
+static bool is_subject(const Subject *s, const OpenFile *f, bool is_located)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        if (s->st.st_ino == 0 || guest_process_get_inode(f) != s->st.st_ino)
+                return false;
+        if (!is_located && str_eq(strrchr(f->path, '/'), strrchr(s->path, '/')))
+                return true;
+        return lookup_path(f->link, &found) >= 0 && found.st.st_dev == s->st.st_dev;
+}
+
+static int add_file(void *userdata, const OpenFile *f)
+{
+        const Files *files = userdata;
+        json_object *volids = f->is_written ? files->probe->written : files->probe->read;
+        size_t n_before = json_count_rows(volids);
+        int r = place_find_open(files->places, f->path, volids);
+
+        if (r >= 0 && is_subject(files->subject, f, json_count_rows(volids) > n_before))
+                r = json_push_unique(volids, files->subject->volid);
         return r;
 }
 
@@ -149,13 +180,16 @@ static bool has_volume(json_object *volids, const char *volid)
 }
 
 /* A guest that can't have the volume is not asked, so that its monitor neither is disturbed nor delays the answer. */
-static int begin_probe(Probe *p, json_object *places, const char *only)
+static int begin_probe(Probe *p, json_object *places, const Subject *subject)
 {
-        AUTO(strlist_deinit) StrList written = STRLIST_INIT, read = STRLIST_INIT;
+        const char *only = subject->volid;
         int r;
 
         p->pid = (pid_t) json_get_int(p->process, "pid", 0);
-        r = guest_process_list_open(p->pid, &written, &read) ?: find_all(places, &written, &p->written) ?: find_all(places, &read, &p->read);
+        p->written = json_object_new_array();
+        p->read = json_object_new_array();
+        r = p->written && p->read ? guest_process_each_file(p->pid, add_file, &(Files) { p, places, subject })
+                                  : -ENOMEM;
         p->is_asked = r >= 0 && (!only || has_volume(p->written, only) || has_volume(p->read, only));
         p->has_thread = p->is_asked && pthread_create(&p->thread, NULL, ask, p) == 0;
         return r;
@@ -183,8 +217,21 @@ static int add_guest(const Probe *p, json_object *places, json_object *guests)
         return r < 0 ? r : json_push(guests, TAKE(guest));
 }
 
+static void find_subject(json_object *places, const char *volid, char **ret_path, Subject *ret)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        if (!volid || place_name(places, volid, ret_path) < 0 || (*ret_path)[0] != '/')
+                return; /* all guests are asked */
+        *ret = (Subject) { volid, *ret_path };
+        if (lookup_path(ret->path, &found) >= 0 && S_ISREG(found.st.st_mode))
+                ret->st = found.st;
+}
+
 int scan_guests(const char *root, json_object *places, const char *only, json_object *guests)
 {
+        AUTO(freep) char *path = NULL;
+        Subject subject = { 0 };
         AUTO_JSON *processes = json_object_new_array();
         int r = processes ? guest_process_list_qemu(root, processes) : -ENOMEM;
         size_t n = json_count_rows(processes);
@@ -192,9 +239,11 @@ int scan_guests(const char *root, json_object *places, const char *only, json_ob
 
         if (r < 0 || !probes)
                 return r < 0 ? r : -ENOMEM;
+        if (n > 0)
+                find_subject(places, only, &path, &subject);
         for (size_t i = 0; r >= 0 && i < n; i++) {
                 probes[i].process = json_get_row(processes, i);
-                r = begin_probe(&probes[i], places, only);
+                r = begin_probe(&probes[i], places, &subject);
         }
         for (Probe *p = probes; p < probes + n; p++) {
                 if (p->has_thread)

@@ -164,7 +164,7 @@ int guest_process_list_containers(const char *root, json_object *vmids)
         return r;
 }
 
-int guest_process_list_open(pid_t pid, StrList *ret_written, StrList *ret_read)
+int guest_process_each_file(pid_t pid, int (*fn)(void *userdata, const OpenFile *f), void *userdata)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         char link[64];
@@ -179,7 +179,19 @@ int guest_process_list_open(pid_t pid, StrList *ret_written, StrList *ret_read)
                 /* The link's mode is that of the descriptor. Neither call touches the file, whose server may hang. */
                 (void) snprintf(link, sizeof(link), "/proc/%d/fd/%s", pid, names.items[i]);
                 if (lstat(link, &st) == 0 && readlink(link, path, sizeof(path) - 1) > 0 && path[0] == '/')
-                        r = strlist_adds(st.st_mode & S_IWUSR ? ret_written : ret_read, path);
+                        r = fn(userdata, &(OpenFile) { path, link, st.st_mode & S_IWUSR });
         }
         return r == -ENOENT || r == -ESRCH ? 0 : r;
+}
+
+uint64_t guest_process_get_inode(const OpenFile *f)
+{
+        const char *number = strrchr(f->link, '/'), *line;
+        AUTO(freep) char *path = NULL, *text = NULL;
+
+        if (str_printf(&path, "%.*sinfo%s", (int) (number - f->link), f->link, number) < 0 ||
+            fs_read_file(path, FILE_MAX, &text, NULL) < 0)
+                return 0;
+        line = strstr(text, "\nino:");
+        return line ? strtoull(line + strlen("\nino:"), NULL, 10) : 0;
 }

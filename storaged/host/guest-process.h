@@ -16,7 +16,14 @@ int guest_process_get_start(pid_t pid, char **ret);
 bool guest_process_any_qemu(const char *root);
 /* Appends the VMIDs of Proxmox VE's running containers. */
 int guest_process_list_containers(const char *root, json_object *vmids);
-/* Appends the files that it has open for writing, and those that it only reads. */
-int guest_process_list_open(pid_t pid, StrList *ret_written, StrList *ret_read);
+typedef struct OpenFile {
+        const char *path; /* as the kernel shows it: without links, and wrong once its mount was detached */
+        const char *link; /* /proc/PID/fd/N */
+        bool is_written;
+} OpenFile;
+/* Calls `fn` for each file that it has open, until that fails. The files themselves are not touched. */
+int guest_process_each_file(pid_t pid, int (*fn)(void *userdata, const OpenFile *f), void *userdata);
+/* Likewise without touching it; 0 if the kernel does not tell. */
+uint64_t guest_process_get_inode(const OpenFile *f);
 /* Whether the process with this "pid" and "started" has certainly ended, now or within `wait_ms`. */
 bool guest_process_has_ended(json_object *process, int wait_ms);

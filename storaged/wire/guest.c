@@ -195,6 +195,8 @@ bool need_is_on(const Need *n, const char *volid)
         for (size_t i = 0; i < n->aliases.n; i++)
                 if (volid_is_same(n->aliases.items[i], volid))
                         return true;
+        if (n->role == NEED_DIRECTORY && n->volid && (str_skip(volid, n->volid) ?: "")[0] == '/')
+                return true; /* the directory of a guest's images */
         if (n->volid)
                 return volid_is_same(n->volid, volid);
         return n->role == NEED_UNKNOWN && n->path && has_word(n->path, volid_get_file_name(volid));

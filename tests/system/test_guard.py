@@ -5,6 +5,7 @@ import os
 import pathlib
 import signal
 import socket
+import subprocess
 import sys
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -113,6 +114,59 @@ class OneNode(Refusals, DaemonTest):
         QemuGuest(self, self.d, 100, [self.path], more=["-S"])
         self.all_refused(self.d, changes(alias), "is in use by guest 100 (virtio0)")
 
+    def test_a_disk_is_known_by_its_inode(self):
+        top = self.path.split("/images/")[0]
+        for name in ("first", "second"):
+            os.mkdir(f"{self.tmp}/{name}")
+            run("mount", "--bind", top, f"{self.tmp}/{name}")
+            self.addCleanup(run, "umount", "-l", f"{self.tmp}/{name}")
+            self.d.add_dir(name, f"{self.tmp}/{name}")
+        first, second = (self.volid.replace("st:", name + ":") for name in ("first", "second"))
+        QemuGuest(self, self.d, 100, [self.d.path(first)], more=["-S"], monitor=False)
+        self.all_refused(self.d, [("free", second), ("snapshot", self.volid, "one")], "is in use by guest 100")
+        run("umount", "-l", self.tmp + "/first")  # as for a stale NFS mount
+        run("mount", "--bind", top, self.tmp + "/first")
+        self.all_refused(self.d, [("free", first), ("deactivate", first)], "is in use by guest 100")
+
+    def test_a_storage_that_hangs_does_not_stop_the_others(self):
+        nas = self.d.add_dir("nas", content="backup")
+        other = self.d.alloc("st", 101)
+        self.conf(f"mp0: {nas}/media,mp=/media\n", 200, kind="lxc")
+        QemuGuest(self, self.d, 100, [self.path], more=["-S"])
+        with open("/dev/fuse", "r+b", buffering=0) as fuse:  # nobody ever answers
+            subprocess.run(["mount", "-i", "-t", "fuse", "-o", "fd=0,rootmode=40000,user_id=0,group_id=0", "dead", nas], stdin=fuse, check=True)
+            self.addCleanup(run, "umount", "-l", nas)
+            self.d.pvesm("deactivate", other)
+            self.d.pvesm("free", other)
+
+    def test_an_upload_does_not_replace_the_image_in_a_drive(self):
+        iso = self.file("st:iso/a.iso")
+        pathlib.Path(self.tmp, "a.iso").write_bytes(bytes(4096))
+        upload = ("upload", "st", self.tmp + "/a.iso", "--content", "iso")
+        guest = QemuGuest(self, self.d, 100, [], more=["-S", "-drive", f"if=ide,media=cdrom,file.locking=off,file={iso}"])
+        self.all_refused(self.d, [upload], "is in use by guest 100")
+        guest.kill()
+        self.d.pvesm(*upload)
+        self.assertEqual(os.path.getsize(iso), 4096)
+
+    def test_a_container_counts_wherever_its_configuration_is(self):
+        raw, inside = self.d.alloc("st", 200, format="raw"), self.d.alloc("st", 201, size=0, format="subvol")
+        self.conf(f"rootfs: {raw}\nmp0: {os.path.dirname(self.d.path(inside))},mp=/data\n", 200, kind="lxc", node="n2")
+        with socket.socket(socket.AF_UNIX) as s:
+            s.bind(f"\0{self.root}/var/lib/lxc/200/command")
+            self.all_refused(self.d, [("deactivate", raw), ("free", inside)], "is in use by guest 200")
+        self.conf(f"rootfs: {raw}\nlock: mounted\n", 202, kind="lxc")
+        self.all_refused(self.d, [("free", raw)], "is in use by guest 202")
+
+    def test_a_template_is_freed_after_its_clone_and_before_the_line(self):
+        self.d.pvesm("template", self.volid)
+        base = self.volid.replace("vm-", "base-")
+        clone = self.d.post(self.d.at("st", "/clone"), volume=base, vmid=101, sync=1)
+        self.conf(f"scsi0: {clone}\n", 101)
+        self.all_refused(self.d, [("free", base)], "linked clone")
+        self.d.pvesm("free", clone)
+        self.d.pvesm("free", base)
+
     def test_a_stopped_guest_follows_a_rename_and_a_template(self):
         conf = self.conf(f"name: web\nvirtio0: {self.volid},size=1M\n\n[old]\nvirtio0: {self.volid},size=1M\n")
         self.d.pvesm("rename", self.volid, "--vmid", "100", "--name", "vm-100-boot.qcow2")
@@ -121,7 +175,7 @@ class OneNode(Refusals, DaemonTest):
         guest = QemuGuest(self, self.d, 100, [self.d.path(renamed)])
         counts(self.d.path(renamed))
         guest.kill()
-        self.d.pvesm("template", renamed)
+        self.assertIn("can't be written", self.d.pvesm("template", renamed).err)
         self.assertEqual(conf.read_text().count("virtio0: st:100/base-100-boot.qcow2,"), 2)
 
     def test_proxmox_changes_its_configuration_itself(self):
@@ -148,6 +202,8 @@ class OneNode(Refusals, DaemonTest):
                      "args: -hda nfs://filer/export/images/100/vm-100-disk-0.qcow2\n"):
             self.conf(text)
             self.all_refused(self.d, [*renames, ("free", self.volid)], "in a way that storaged does not understand")
+        self.conf("ide2: st:100/vm-100-cloudinit.raw,media=cdrom\n")
+        self.all_refused(self.d, [("rename", self.d.alloc("st", 100, "vm-100-cloudinit.raw"), "--vmid", "300")], "known by its name")
         self.conf("name: vm-100-disk-0.qcow2\n#was vm-100-disk-0.qcow2\nnet0: virtio=BC:24:11:00:00:01\n")
         self.d.pvesm(*renames[0])
 
@@ -213,6 +269,8 @@ class Cluster(Refusals, ClusterTest):
         guest = QemuGuest(self, self.n2, 100, [self.path])
         counts(self.path)
         self.all_refused(self.n1, [*changes(self.volid), ("activate", self.volid)], "is in use by guest 100 (virtio0) on node n2")
+        self.n1.pvesm("set", "pool", "--nodes", "n1")
+        self.all_refused(self.n1, [("free", self.volid)], "is in use by guest 100 (virtio0) on node n2")
         guest.kill()
         self.assertEqual(damage(self.path), [])
         self.all_refused(self.n1, [("rename", self.volid, "--vmid", "300")], "on node n2: run the command there")
@@ -220,10 +278,15 @@ class Cluster(Refusals, ClusterTest):
         self.n1.pvesm("rollback", self.volid, "before")
 
     def test_a_node_that_cannot_be_asked_means_no(self):
-        other = self.n1.alloc("pool", 101)
+        other, state = self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)
         write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n3")
         self.n3.stop()
         self.all_refused(self.n1, [("free", other), ("free", self.volid)], "can't list the guests of node n3")
+        os.makedirs(self.shared + "/priv/storaged/managed")
+        pathlib.Path(self.shared, "priv/storaged/managed/pool").touch()
+        self.n1.delete(self.n1.at("pool", "/content/" + state), reclaim=1, sync=1)  # as Proxmox VE does
+        self.assertEqual(self.n1.request("DELETE", self.n1.at("pool", "/content/" + self.volid), {"reclaim": 1, "sync": 1}).status, 409)
+        os.unlink(self.shared + "/priv/storaged/managed/pool")
         self.members[2].kill_corosync()
         wait_until(lambda: [n["status"] for n in self.n1.get("/nodes") if n["node"] == "n3"] == ["offline"], "n3 is offline", PATIENCE)
         self.all_refused(self.n1, [*changes(self.volid), ("activate", self.volid)], "guest 100 (virtio0) on node n3, which can't be asked")
@@ -231,7 +294,7 @@ class Cluster(Refusals, ClusterTest):
 
     def test_a_migration_is_not_ended_under_the_running_guest(self):
         self.n1.pvesm("activate", self.volid)
-        guest = QemuGuest(self, self.n1, 100, [self.path])
+        guest = QemuGuest(self, self.n1, 100, [self.path], monitor=False)
         self.n1.pvesm("migrate", "prepare", self.volid, "--target", "n2")
         self.n2.pvesm("activate", self.volid)
         self.all_refused(self.n1, [("migrate", "commit", self.volid)], "is in use by guest 100")

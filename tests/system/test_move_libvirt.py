@@ -5,6 +5,7 @@ import os
 import pathlib
 import signal
 import sys
+import threading
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import BUILD, DaemonTest, MiB, main, run, wait_until
@@ -54,6 +55,24 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.d.pvesm("rename", self.volid, "--vmid", "300")
         self.virsh("start", "web")
         self.domain_runs_on("one:300/vm-300-disk-0.raw")
+
+    def test_a_change_does_not_keep_the_lock_from_the_hook(self):
+        self.boot(self.volid)
+        self.virsh("destroy", "web")
+        other, hold = self.d.alloc("one"), pathlib.Path(self.tmp, "hold")
+        os.mkfifo(hold)
+        hook = pathlib.Path(self.root, "etc/libvirt/hooks/qemu.d/00-site")
+        hook.write_text(f'#!/bin/sh\n[ "$2" != prepare ] || cat {hold}\n')
+        hook.chmod(0o755)
+        start = threading.Thread(target=self.virsh, args=("start", "web"))
+        start.start()
+        with hold.open("w"):  # libvirt is in its hooks now, and does not answer about the guest
+            task = self.d.delete(self.d.at("one", "/content/" + other))
+            wait_until(lambda: any("looking for guests" in j["step"] for j in self.d.get("/nodes/n1/workers")["jobs"]), "the guard asks libvirt", PATIENCE)
+            self.assertNotIn("storage-one", [lock["name"] for lock in self.d.get("/cluster/locks")])
+        start.join()
+        self.d.done(task)
+        self.domain_runs_on(self.volid)
 
     def test_all_that_a_domain_refers_to_is_guarded(self):
         nvram, kernel, argument, rom = (self.d.alloc("one") for _ in range(4))

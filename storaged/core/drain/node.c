@@ -146,7 +146,7 @@ int drain_delete_old(Job *j, const Drain *d, json_object *item, struct storaged_
         if (is_here(j, item))
                 return job_move_delete_old(j, json_get_string(item, "volid"), err);
         /* Unlike job_move_delete_old(), a plain DELETE only warns of a stopped guest. */
-        if (job_guard(j, json_get_string(item, "volid"), json_get_string(item, "node"), GUARD_DISCARD, NULL, err) < 0)
+        if (job_guard(j, json_get_string(item, "volid"), json_get_string(item, "node"), GUARD_DISCARD, err) < 0)
                 return err->code;
         add_volume_path(&path, d, item);
         strbuf_adds(&path, "?sync=1");

@@ -5,6 +5,7 @@
  */
 #include "core/guest/guard.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
 #include "core/guest/records.h"
@@ -14,16 +15,23 @@
 #include "core/volume/volume-job.h"
 #include "wire/json-rows.h"
 
+#define TURN_WAIT_USEC (120 * USEC_PER_SEC)
+
 typedef struct Guarded {
         VolumeJob *request;
         char *volid;
+        InventoryQuery query;
+        Inventory guests;
         json_object *followers; /* the guests whose configurations follow the volume, as `use` of switch.h */
         VEC(int) locks;
         json_object *renamed; /* the volume's new id */
 } Guarded;
 
-static void guarded_free(Guarded *g)
+static void guarded_free(void *data)
 {
+        Guarded *g = data;
+
+        inventory_deinit(&g->guests);
         for (size_t i = 0; i < g->locks.n; i++)
                 closep(&g->locks.items[i]);
         VEC_DEINIT(&g->locks);
@@ -36,6 +44,11 @@ static void guarded_free(Guarded *g)
 static bool is_op(const VolumeJob *request, enum volume_op op)
 {
         return request->op == &volume_ops[op];
+}
+
+static bool is_upload(const VolumeJob *request)
+{
+        return is_op(request, VOLUME_UPLOAD) || is_op(request, VOLUME_PARTIAL_FINISH);
 }
 
 static void report(const VolumeJob *request, const char *line)
@@ -76,11 +89,11 @@ static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *
 
 static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct storaged_error *err)
 {
-        AUTO(inventory_deinit) Inventory v = { 0 };
+        AUTO(inventory_deinit) Inventory again = { 0 };
         bool follows = json_get_bool(g->request->args, "update-guest", true);
-        int r = job_guard(j, g->volid, NULL, intent, &v, err);
+        int r = job_guard_under_lock(j, &g->query, intent, &g->guests, err);
 
-        INVENTORY_EACH (guest, &v) {
+        INVENTORY_EACH (guest, &g->guests) {
                 const Need *n = NULL;
                 enum guard_verdict verdict = r < 0 ? GUARD_PASS : guard_judge(guest, g->volid, intent, &n, err);
                 AUTO(freep) char *line = NULL;
@@ -95,7 +108,7 @@ static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct sto
                         report(g->request, line);
         }
         /* The task that had the lock may have started the guest. */
-        return r < 0 || g->locks.n == 0 ? r : job_guard(j, g->volid, NULL, intent, NULL, err);
+        return r < 0 || g->locks.n == 0 ? r : job_guard_under_lock(j, &g->query, intent, &again, err);
 }
 
 static enum guard_intent intent_of(const VolumeJob *request)
@@ -107,6 +120,35 @@ static enum guard_intent intent_of(const VolumeJob *request)
         if (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) || is_op(request, VOLUME_RESIZE))
                 return GUARD_CHANGE;
         return GUARD_REWRITE;
+}
+
+/* An upload replaces a file of its name, which may be in a guest's drive. It takes no lock. */
+static int check_upload(Job *j, const Guarded *g, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        VolumeCall call = { .op = VOLUME_STAT, .storage = g->request->storage, .volname = strchr(g->volid, ':') + 1 };
+
+        return job_volume(j, &call, NULL, &ignored) < 0 ? job_check_stop(j, err)
+                                                        : job_guard(j, g->volid, NULL, GUARD_REWRITE, err);
+}
+
+/* One at a time for each storage, as under its lock, or a script that frees hundreds would start a process for each. */
+static int preview_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *turn = NULL;
+        AUTO(freep) char *name = NULL;
+        Guarded *g = data;
+        int r = str_printf(&name, "guests-%s", g->request->storage) < 0
+                        ? error_set(err, -ENOMEM, "out of memory")
+                        : job_lock(j, name, true, TURN_WAIT_USEC, &turn, err);
+
+        (void) ret;
+        /* Proxmox VE can't undo what it has done before it calls. On a managed storage, each of its guests has a lease.
+         */
+        if (r >= 0 && json_get_bool(g->request->args, "reclaim", false))
+                r = job_managed_get(j, g->request->storage, err);
+        g->query.trusts_configs = r > 0;
+        return r < 0 ? r : job_inventory(j, &g->query, &g->guests, err);
 }
 
 /* --- leases */
@@ -137,6 +179,11 @@ static int check_activation(Job *j, const Guarded *g, struct storaged_error *err
 }
 
 /* After a migration the source's QEMU is paused for good, and after a failed one the target's has never run. */
+static bool is_idle(const Guest *guest)
+{
+        return str_eq(guest->state, "postmigrate") || str_eq(guest->state, "inmigrate");
+}
+
 static int check_handover(Job *j, const Guarded *g, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
@@ -156,8 +203,7 @@ static int check_handover(Job *j, const Guarded *g, struct storaged_error *err)
                 return 0;
         r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = g->volid }, &v, err);
         INVENTORY_EACH (guest, &v)
-                if (r >= 0 && str_eq(guest->state, "running") &&
-                    guard_judge(guest, g->volid, GUARD_RELEASE, NULL, err) == GUARD_REFUSE)
+                if (r >= 0 && !is_idle(guest) && guard_judge(guest, g->volid, GUARD_RELEASE, NULL, err) == GUARD_REFUSE)
                         r = -EBUSY;
         return r;
 }
@@ -167,12 +213,14 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
         Guarded *g = data;
 
         (void) ret;
+        if (is_upload(g->request))
+                return check_upload(j, g, err);
         if (is_op(g->request, VOLUME_ACTIVATE))
                 return check_activation(j, g, err);
         if (is_op(g->request, VOLUME_HANDOVER))
                 return check_handover(j, g, err);
         if (is_op(g->request, VOLUME_DEACTIVATE))
-                return job_guard(j, g->volid, NULL, GUARD_RELEASE, NULL, err);
+                return job_guard(j, g->volid, NULL, GUARD_RELEASE, err);
         return check_change(j, g, intent_of(g->request), err);
 }
 
@@ -202,7 +250,12 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
                                          "volume '%s' is now '%s', but guest %s still has the old name: change its "
                                          "configuration by hand (%s)",
                                          pair.from, pair.to, json_get_string(use, "id"), why.text);
-                if (str_printf(&line, "guest %s now has '%s'", json_get_string(use, "id"), pair.to) >= 0)
+                if (str_printf(
+                            &line,
+                            is_op(g->request, VOLUME_TEMPLATE)
+                                    ? "WARN: guest %s now has '%s', which can't be written: start clones of it instead"
+                                    : "guest %s now has '%s'",
+                            json_get_string(use, "id"), pair.to) >= 0)
                         report(g->request, line);
         }
         return 0;
@@ -211,18 +264,16 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
 static void on_followed(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Guarded *g = userdata;
-        VolumeJob *request = g->request;
-        AUTO_JSON *renamed = TAKE(g->renamed);
 
         (void) reply;
-        guarded_free(g);
-        volume_job_end(request, renamed, err);
+        volume_job_end(g->request, g->renamed, err);
 }
 
 static void on_renamed(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Guarded *g = userdata;
 
+        g->request->lock = cluster_lock_release(g->request->lock); /* libvirt's hook may be waiting for it */
         g->renamed = json_object_get(reply->data);
         if (err || !g->renamed)
                 on_followed(g, NULL, err);
@@ -235,19 +286,15 @@ static void on_renamed(void *userdata, const Reply *reply, const struct storaged
 static void on_checked(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Guarded *g = userdata;
-        VolumeJob *request = g->request;
 
         (void) reply;
-        if (!err && json_count_rows(g->followers) > 0) {
-                request->before_end = on_renamed;
-                request->before_end_data = g;
-        } else {
-                guarded_free(g);
+        if (err) {
+                volume_job_end(g->request, NULL, err);
+                return;
         }
-        if (err)
-                volume_job_end(request, NULL, err);
-        else
-                volume_job_proceed(request);
+        if (json_count_rows(g->followers) > 0)
+                g->request->before_end = on_renamed;
+        volume_job_proceed(g->request);
 }
 
 /* --- which operations it concerns */
@@ -273,6 +320,8 @@ static bool is_concerned(const VolumeJob *request)
         /* A move has asked the guard for its source, and its target is its own. */
         if (!s || !s->type || request->is_move || volume_op_has(request->op, OP_LIVE))
                 return false;
+        if (is_upload(request))
+                return json_get_string(args, "filename") && !str_eq(json_get_string(args, "content"), "backup");
         if (is_op(request, VOLUME_ACTIVATE))
                 return s->is_shared && !json_get(args, "snapshot") && !json_get_bool(args, "force", false) &&
                        !str_eq(json_get_string(args, "mode"), "read-only");
@@ -283,24 +332,49 @@ static bool is_concerned(const VolumeJob *request)
         return volume_op_has(request->op, OP_WRITES) && !is_harmless(request, s);
 }
 
+static Guarded *guarded_new(VolumeJob *request)
+{
+        Guarded *g = calloc(1, sizeof(*g));
+        int r;
+
+        if (!g)
+                return NULL;
+        if (is_upload(request))
+                r = str_printf(&g->volid, "%s:%s/%s", request->storage, json_get_string(request->args, "content") ?: "",
+                               json_get_string(request->args, "filename"));
+        else
+                r = str_printf(&g->volid, "%s:%s", request->storage, request->volname);
+        if (r < 0) {
+                free(g);
+                return NULL;
+        }
+        g->request = request;
+        g->query = guard_get_query(g->volid, intent_of(request));
+        g->query.part = INVENTORY_BEFORE_LOCK;
+        g->followers = json_object_new_array();
+        return g;
+}
+
 void guard_volume(VolumeJob *request)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
+        JobSpec spec = { .name = "guard", .run = request->is_guard_final ? check_run : preview_run };
         Guarded *g;
 
         if (!is_concerned(request)) {
                 volume_job_proceed(request);
                 return;
         }
-        g = calloc(1, sizeof(*g));
-        if (!g || str_printf(&g->volid, "%s:%s", request->storage, request->volname) < 0) {
-                free(g);
+        if (!request->guard) {
+                request->guard = guarded_new(request);
+                request->guard_free = guarded_free;
+        }
+        spec.data = g = request->guard;
+        if (!g) {
                 (void) error_set(&err, -ENOMEM, "out of memory");
                 volume_job_end(request, NULL, &err);
                 return;
         }
-        g->request = request;
-        g->followers = json_object_new_array();
-        job_begin(request->core, &(JobSpec) { .name = "guard", .id = g->volid, .run = check_run, .data = g },
-                  on_checked, g);
+        spec.id = g->volid;
+        job_begin(request->core, &spec, on_checked, g);
 }

@@ -112,9 +112,13 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
                 why = is_layer(n) ? why_it_must_stay(n) : NULL;
                 return why ? refuse(g, n, volid, why, err) : GUARD_PASS;
         case GUARD_FREE:
-                why = why_it_must_stay(n);
+                /* The id of a linked clone outlives it in its line. While it exists, its storage keeps the template. */
+                why = n->role == NEED_BACKING && n->is_configured && g->vmid > 0 ? NULL : why_it_must_stay(n);
                 return why ? refuse(g, n, volid, why, err) : GUARD_WARN;
         case GUARD_RENAME:
+                if (n->role == NEED_CLOUDINIT)
+                        return refuse(g, n, volid, "a cloud-init drive is known by its name; remove the drive first",
+                                      err);
                 return judge_switch(g, n, volid, err);
         case GUARD_DISCARD:
                 (void) error_set(err, -EBUSY,
@@ -177,26 +181,56 @@ static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged
         return 0;
 }
 
-int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, Inventory *ret,
-              struct storaged_error *err)
+InventoryQuery guard_get_query(const char *volid, enum guard_intent intent)
 {
-        static const InventoryQuery queries[] = {
-                [GUARD_RELEASE] = { INVENTORY_PROCESSES },
-                [GUARD_CHANGE] = { INVENTORY_VISIBLE },
-                [GUARD_REWRITE] = { INVENTORY_VISIBLE, .with_layers = true },
-                [GUARD_FREE] = { INVENTORY_VISIBLE, .with_layers = true },
-                [GUARD_RENAME] = { INVENTORY_ALL, .with_layers = true },
-                [GUARD_MOVE] = { INVENTORY_ALL, .with_layers = true },
-                [GUARD_DISCARD] = { INVENTORY_ALL, .with_layers = true },
+        static const enum inventory_depth depths[] = {
+                [GUARD_RELEASE] = INVENTORY_PROCESSES, [GUARD_CHANGE] = INVENTORY_VISIBLE,
+                [GUARD_REWRITE] = INVENTORY_VISIBLE,   [GUARD_FREE] = INVENTORY_VISIBLE,
+                [GUARD_RENAME] = INVENTORY_ALL,        [GUARD_MOVE] = INVENTORY_ALL,
+                [GUARD_DISCARD] = INVENTORY_ALL,
         };
-        AUTO(inventory_deinit) Inventory own = { 0 };
-        InventoryQuery q = queries[intent];
-        Inventory *v = ret ?: &own;
+
+        return (InventoryQuery) { depths[intent], .with_layers = intent > GUARD_CHANGE, .volid = volid };
+}
+
+int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        InventoryQuery q = guard_get_query(volid, intent);
         int r;
 
-        q.volid = volid;
         q.node = intent == GUARD_RELEASE ? job_get_core(j)->node : node;
-        r = job_inventory(j, &q, v, err);
+        r = job_inventory(j, &q, &v, err) ?: trust_fences(j, volid, &v, err);
+        return r < 0 ? r : guard_check(&v, volid, intent, err);
+}
+
+/* A command line is outdated after a disk was unplugged or moved: it counts only if libvirt has not described the
+ * guest. */
+static bool is_described(const Inventory *v, const Guest *process)
+{
+        INVENTORY_EACH (g, v)
+                if (g->owner == GUEST_LIBVIRT && g->is_running && str_eq(g->node, process->node) &&
+                    str_eq(g->uuid, process->uuid))
+                        return true;
+        return false;
+}
+
+int job_guard_under_lock(Job *j, const InventoryQuery *query, enum guard_intent intent, Inventory *v,
+                         struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory rest = { 0 };
+        InventoryQuery q = *query;
+        const char *volid = q.volid;
+        int r;
+
+        q.part = INVENTORY_UNDER_LOCK;
+        r = job_inventory(j, &q, &rest, err);
+        INVENTORY_EACH (g, &rest) {
+                const Need *n = guest_find_need(g, volid);
+
+                if (r >= 0 && n && !(n->role == NEED_ARGUMENT && is_described(v, g)) && inventory_add(v, g) < 0)
+                        r = error_set(err, -ENOMEM, "out of memory");
+        }
         if (r >= 0)
                 r = trust_fences(j, volid, v, err);
         return r < 0 ? r : guard_check(v, volid, intent, err);

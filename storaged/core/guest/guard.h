@@ -26,12 +26,12 @@ enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_int
 /* Pure. -EBUSY if one of the guests refuses. */
 int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err);
 
-/*
- * Reads as much of the inventory as the intent needs, and checks it. `node`: the one whose volume it is, if its storage
- * is not shared; NULL: this one. *ret (or NULL) gets the guests, also after a refusal.
- */
-int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, Inventory *ret,
-              struct storaged_error *err);
+/* Reads as much of the inventory as the intent needs, and checks it. `node` (or NULL): asks only that one. */
+int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, struct storaged_error *err);
+InventoryQuery guard_get_query(const char *volid, enum guard_intent intent);
+/* The second of two parts (enum inventory_part): adds to the guests of the first one, and checks them all. */
+int job_guard_under_lock(Job *j, const InventoryQuery *query, enum guard_intent intent, Inventory *v,
+                         struct storaged_error *err);
 
-/* guard-volume.c: CoreEvents.guard_volume */
+/* guard-volume.c: CoreEvents.guard_volume, which is called before the operation's lock is taken, and again under it. */
 void guard_volume(VolumeJob *request);

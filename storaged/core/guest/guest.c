@@ -132,7 +132,7 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
         InventoryQuery *copy = malloc(sizeof(*copy) + strlen(q->volid ?: "") + 1);
 
         if (copy)
-                *copy = (InventoryQuery) { q->depth, q->with_layers };
+                *copy = (InventoryQuery) { q->depth, q->with_layers, .part = q->part };
         if (copy && q->volid)
                 copy->volid = memcpy(copy + 1, q->volid, strlen(q->volid) + 1);
         job_begin(c, &(JobSpec) { .name = "list", .id = "guests", .run = list_run, .data = copy, .free_data = free },

@@ -14,6 +14,10 @@ const char *const inventory_depths[] = {
         [INVENTORY_PROCESSES] = "processes", [INVENTORY_VISIBLE] = "visible", [INVENTORY_ALL] = "all", NULL
 };
 
+const char *const inventory_parts[] = {
+        [INVENTORY_WHOLE] = "all", [INVENTORY_BEFORE_LOCK] = "libvirt", [INVENTORY_UNDER_LOCK] = "others", NULL
+};
+
 void inventory_deinit(Inventory *v)
 {
         INVENTORY_EACH (g, v)
@@ -153,6 +157,28 @@ static int choose_nodes(const Core *c, Asking *a)
         return r;
 }
 
+/* A guest goes on running when its node is taken out of the storage's `nodes`. */
+static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList absent = a->absent;
+        int r = 0;
+
+        a->absent = STRLIST_INIT;
+        for (size_t i = 0; r >= 0 && i < absent.n; i++) {
+                AUTO(inventory_deinit) Inventory confs = { 0 };
+                const char *node = absent.items[i];
+
+                r = a->query->volid ? job_read_configs(j, node, &confs, err) : 0;
+                if (r >= 0 &&
+                    strlist_adds(confs.guests.n > 0 && inventory_find_configured(&confs, a->query->volid, NULL)
+                                         ? &a->nodes
+                                         : &a->absent,
+                                 node) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        return r;
+}
+
 /* Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. */
 static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
 {
@@ -170,9 +196,11 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                 if (code >= 0)
                         r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
                 else if (code == -EINVAL && strchr(path, '?'))
-                        r = strlist_adds(&a->nodes, answer->node);
-                else if (!m || !m->is_online || code == -ENOENT || code == -ENOSYS || code == -EOPNOTSUPP)
-                        r = 0; /* it has just left, or lacks the route */
+                        r = strlist_adds(a->query->part == INVENTORY_UNDER_LOCK ? &a->answered : &a->nodes,
+                                         answer->node);
+                else if (!m || !m->is_online || a->query->trusts_configs || code == -ENOENT || code == -ENOSYS ||
+                         code == -EOPNOTSUPP)
+                        r = 0; /* it has just left, or lacks the route: its configurations stand in */
                 else
                         return error_set(err, code, "can't list the guests of node %s: %s", answer->node,
                                          answer->err.text);
@@ -219,7 +247,8 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         const Core *c = job_get_core(j);
         int r = 0;
 
-        strbuf_addf(&path, "/guests?depth=%s&layers=%d", inventory_depths[q->depth], q->with_layers);
+        strbuf_addf(&path, "/guests?depth=%s&part=%s&layers=%d", inventory_depths[q->depth], inventory_parts[q->part],
+                    q->with_layers);
         if (q->volid)
                 everywhere_add_param(&path, "volume", q->volid);
         if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
@@ -228,8 +257,10 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 r = job_inventory_here(j, q, ret, err);
         if (r < 0 || !a.is_shared || str_eq(q->node, c->node))
                 return r;
-        r = ask_nodes(j, &a, path.data, ret, err);
+        r = recall_absent_nodes(j, &a, err);
+        if (r >= 0)
+                r = ask_nodes(j, &a, path.data, ret, err);
         if (r >= 0)
                 r = ask_nodes(j, &a, "/guests", ret, err);
-        return r < 0 ? r : add_silent_nodes(j, &a, ret, err);
+        return r < 0 || q->part == INVENTORY_BEFORE_LOCK ? r : add_silent_nodes(j, &a, ret, err);
 }

@@ -23,7 +23,17 @@ enum inventory_depth {
         INVENTORY_ALL,       /* fails rather than overlook a guest */
 };
 
-extern const char *const inventory_depths[]; /* their names in the API; NULL ends */
+/*
+ * libvirt does not answer about a guest while its hook waits for a storage's lock. So whoever takes that lock reads the
+ * inventory in two parts. Nodes of 0.2.0 always ask libvirt: all their guests are in the first part.
+ */
+enum inventory_part {
+        INVENTORY_WHOLE,
+        INVENTORY_BEFORE_LOCK, /* all guests of libvirt */
+        INVENTORY_UNDER_LOCK,  /* the processes, also those of libvirt, and the <vmid>.conf files */
+};
+
+extern const char *const inventory_depths[], *const inventory_parts[]; /* their names in the API; NULL ends */
 
 /* The texts are borrowed, and may be NULL. */
 typedef struct InventoryQuery {
@@ -32,6 +42,8 @@ typedef struct InventoryQuery {
         const char *volid;   /* only this volume matters: other guests may be left out, other needs be incomplete */
         const char *storage; /* asks only the nodes that share it; default: that of `volid`, else all nodes */
         const char *node;    /* asks only this node */
+        enum inventory_part part;
+        bool trusts_configs; /* a node that is online and does not answer is treated like one that is offline */
 } InventoryQuery;
 
 void inventory_deinit(Inventory *v);

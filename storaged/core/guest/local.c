@@ -95,7 +95,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         bool is_needed;
         int r = 0;
 
-        if (l->query->depth == INVENTORY_PROCESSES)
+        if (l->query->depth == INVENTORY_PROCESSES || l->query->part == INVENTORY_UNDER_LOCK)
                 return 0;
         is_needed = has_definitions(c);
         if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
@@ -158,7 +158,7 @@ static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storage
                         if (r >= 0 && name_to_locate(l, n))
                                 r = json_push(names, json_object_new_string(name_to_locate(l, n)));
         if (r >= 0 && json_count_rows(names) > 0)
-                r = job_guest_locate_all(j, names, true, &places, err);
+                r = job_guest_locate_all(j, l->args, names, true, &places, err);
         INVENTORY_EACH (g, confs) {
                 size_t kept = 0;
 
@@ -277,9 +277,41 @@ static int add_conf(Local *l, const uint32_t *vmids, size_t n_processes, Guest *
                         return join_conf(&l->found.guests.items[i], conf);
         for (size_t i = 0; conf->is_container && i < json_count_rows(containers); i++)
                 conf->is_running |= json_object_get_uint64(json_get_row(containers, i)) == conf->vmid;
+        conf->is_running |= conf->is_container && str_eq(conf->lock, "mounted"); /* by `pct mount` */
         if (conf->is_running && str_printf(&conf->problem, "it is a running container: stop it first") < 0)
                 return -ENOMEM;
         return inventory_add(&l->found, conf);
+}
+
+static bool has_vmid(const Inventory *v, uint64_t vmid)
+{
+        INVENTORY_EACH (g, v)
+                if (g->vmid == vmid)
+                        return true;
+        return false;
+}
+
+/* A container goes on running here when somebody moves its configuration to another node. */
+static int add_strays(Job *j, const Local *l, Inventory *confs, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        json_object *containers = json_get(l->scan, "containers");
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(containers); i++) {
+                uint64_t vmid = json_object_get_uint64(json_get_row(containers, i));
+
+                if (has_vmid(confs, vmid))
+                        continue;
+                r = all.guests.n > 0 ? 0 : job_read_configs(j, NULL, &all, err);
+                INVENTORY_EACH (g, &all) {
+                        if (r < 0 || g->vmid != vmid || !g->is_container)
+                                continue;
+                        free(TAKE(g->node));
+                        r = inventory_add(confs, g);
+                }
+        }
+        return r;
 }
 
 static int add_confs(Job *j, Local *l, struct storaged_error *err)
@@ -290,9 +322,12 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
         bool has_containers = json_count_rows(json_get(l->scan, "containers")) > 0;
         int r;
 
-        if (l->query->depth == INVENTORY_PROCESSES && n_processes == 0 && !has_containers)
+        if (l->query->part == INVENTORY_BEFORE_LOCK ||
+            (l->query->depth == INVENTORY_PROCESSES && n_processes == 0 && !has_containers))
                 return 0;
         r = vmids ? job_read_configs(j, job_get_core(j)->node, &confs, err) : -ENOMEM;
+        if (r >= 0)
+                r = add_strays(j, l, &confs, err);
         /* Only its configuration says what a container has. */
         if (r < 0 && vmids && l->query->depth != INVENTORY_ALL && !(has_containers && l->query->volid))
                 r = job_check_stop(j, err);
@@ -443,10 +478,11 @@ static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
 
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
-        AUTO(local_deinit) Local l = { .query = q, .args = guest_places(job_get_core(j)) };
-        int r = json_add_string(l.args, "volume", q->volid);
+        AUTO(local_deinit) Local l = { .query = q, .args = guest_places_for(job_get_core(j), q->volid) };
+        bool is_first_part = q->part == INVENTORY_BEFORE_LOCK;
+        int r = l.args ? 0 : -ENOMEM;
 
-        if (r >= 0)
+        if (r >= 0 && !is_first_part)
                 r = job_agent(j, AGENT_QEMU, "scan", NULL, l.args, &l.scan, err);
         if (r >= 0)
                 r = inventory_add_json(&l.found, json_get(l.scan, "guests"));
@@ -455,7 +491,7 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
         INVENTORY_EACH (g, &l.found) {
                 if (r >= 0 && !g->node)
                         r = str_printf(&g->node, "%s", job_get_core(j)->node);
-                if (r >= 0 && (!q->volid || guest_find_need(g, q->volid)))
+                if (r >= 0 && (!q->volid || is_first_part || guest_find_need(g, q->volid)))
                         r = inventory_add(ret, g);
         }
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;

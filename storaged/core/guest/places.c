@@ -42,8 +42,8 @@ static int add_pool(json_object *places, const StorageConfig *s)
         return r;
 }
 
-static int add_directory(const Core *c, json_object *places, const StorageConfig *s, const char *key, const char *dir,
-                         const char *prefix)
+static int add_directory(const Core *c, json_object *places, const StorageConfig *s, bool may_hang, const char *key,
+                         const char *dir, const char *prefix)
 {
         AUTO(strlist_deinit) StrList overrides = STRLIST_INIT;
         AUTO(freep) char *top = NULL;
@@ -58,11 +58,11 @@ static int add_directory(const Core *c, json_object *places, const StorageConfig
                 if (str_skip(overrides.items[i], key))
                         dir = overrides.items[i] + strlen(key);
         place = add_place(places, s, top, dir);
-        r = json_add_bool01(place, "remote", !str_eq(s->type_name, "dir"));
+        r = json_add_bool01(place, "remote", may_hang || !str_eq(s->type_name, "dir"));
         return r < 0 ? r : json_add_string(place, "prefix", prefix);
 }
 
-static int add_storage(const Core *c, json_object *places, const StorageConfig *s)
+static int add_storage(const Core *c, json_object *places, const StorageConfig *s, const char *volid)
 {
         static const struct {
                 const char *key, *dir, *prefix; /* in content-dirs; by default; of the volumes' names */
@@ -72,9 +72,10 @@ static int add_storage(const Core *c, json_object *places, const StorageConfig *
                 { "snippets=", "snippets", "snippets/" },
                 { "import=", "import", "import/" },
         };
+        bool is_subject = volid && (str_skip(volid, s->id) ?: "")[0] == ':';
         int r = 0;
 
-        if (s->nodes.n > 0 && !strlist_has(&s->nodes, c->node))
+        if (s->nodes.n > 0 && !strlist_has(&s->nodes, c->node) && !is_subject)
                 return 0;
         if (str_eq(s->type_name, "rbd"))
                 return add_pool(places, s);
@@ -83,37 +84,45 @@ static int add_storage(const Core *c, json_object *places, const StorageConfig *
         if (!storage_config_get(s, "path"))
                 return 0;
         for (size_t i = 0; r >= 0 && i < sizeof(directories) / sizeof(directories[0]); i++)
-                r = add_directory(c, places, s, directories[i].key, directories[i].dir, directories[i].prefix);
+                r = add_directory(c, places, s, volid && !is_subject, directories[i].key, directories[i].dir,
+                                  directories[i].prefix);
         return r;
+}
+
+json_object *guest_places_for(const Core *c, const char *volid)
+{
+        AUTO_JSON *args = json_object_new_object();
+        json_object *places = json_ensure(args, "places", json_object_new_array);
+        int r = places ? json_add_string(args, "volume", volid) : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
+                r = add_storage(c, places, c->config->storages[i], volid);
+        return r < 0 ? NULL : TAKE(args);
 }
 
 json_object *guest_places(const Core *c)
 {
-        AUTO_JSON *args = json_object_new_object();
-        json_object *places = json_ensure(args, "places", json_object_new_array);
-        int r = places ? 0 : -ENOMEM;
-
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
-                r = add_storage(c, places, c->config->storages[i]);
-        return r < 0 ? NULL : TAKE(args);
+        return guest_places_for(c, NULL);
 }
 
-int job_guest_locate_all(Job *j, json_object *names, bool with_ids, json_object **ret, struct storaged_error *err)
+int job_guest_locate_all(Job *j, json_object *places, json_object *names, bool with_ids, json_object **ret,
+                         struct storaged_error *err)
 {
-        AUTO_JSON *args = guest_places(job_get_core(j));
+        AUTO_JSON *args = json_object_new_object();
 
-        if (json_add(args, "names", json_object_get(names)) < 0 || json_add_bool01(args, "ids", with_ids) < 0)
+        if (!places || json_copy_members(args, places, (const char *const[]) { "places", NULL }) < 0 ||
+            json_add(args, "names", json_object_get(names)) < 0 || json_add_bool01(args, "ids", with_ids) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_agent(j, AGENT_QEMU, "locate", NULL, args, ret, err);
 }
 
 int job_guest_locate(Job *j, const char *name, json_object *disk, struct storaged_error *err)
 {
-        AUTO_JSON *names = json_object_new_array(), *found = NULL;
+        AUTO_JSON *places = guest_places(job_get_core(j)), *names = json_object_new_array(), *found = NULL;
         int r = names ? json_push_unique(names, name ?: "") : -ENOMEM;
 
         if (r >= 0)
-                r = job_guest_locate_all(j, names, false, &found, err);
+                r = job_guest_locate_all(j, places, names, false, &found, err);
         if (r >= 0)
                 r = json_copy_members(disk, json_get_row(found, 0),
                                       (const char *const[]) { "volume", "aliases", NULL });

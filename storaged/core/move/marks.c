@@ -231,7 +231,7 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
                 return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
                                  volid);
         if (r >= 0)
-                r = job_guard(j, volid, NULL, GUARD_DISCARD, NULL, err);
+                r = job_guard(j, volid, NULL, GUARD_DISCARD, err);
         if (r >= 0 && json_get_bool(row, "protected", false)) /* its copy is protected now */
                 r = move_call(j, VOLUME_SET_ATTRIBUTES, volid,
                               move_with(json_object_new_object(), "protected", json_object_new_boolean(false)), NULL,

@@ -106,8 +106,6 @@ static int begin_activation(Claim *c)
         json_object *args = c->call.args;
         bool is_plain = !json_get(args, "mode") && !json_get(args, "snapshot");
 
-        if (c->options.reclaim && json_add_bool01(args, "reclaim", true) < 0)
-                return -ENOMEM;
         if (c->options.reclaim && c->is_unleased && is_plain && json_add_string(args, "mode", "read-only") < 0)
                 return -ENOMEM;
         if (c->peer && c->is_shared && !c->is_unleased && is_plain)
@@ -130,6 +128,8 @@ static int begin(Claim *c)
                 [CLAIM_UNSHARE] = { "unshare", claim_unshare },
         };
 
+        if (c->options.reclaim && json_add_bool01(c->call.args, "reclaim", true) < 0)
+                return -ENOMEM;
         if (c->options.kind != CLAIM_CALL)
                 begin_job(c, kinds[c->options.kind].name, kinds[c->options.kind].run, on_end);
         else if (c->call.op == VOLUME_ACTIVATE)

@@ -62,8 +62,10 @@ struct VolumeJob {
         int stream_fd;          /* the worker's end of a stream from or to another node; or -EBADF */
         Activation *activation; /* with OP_LEASED; without it only while the lease is checked or removed */
         char *body;             /* the worker's answer, kept while the lease is removed */
-        reply_fn before_end;    /* or NULL; gets the result while the lock is held, and calls volume_job_end() again */
-        void *before_end_data;
+        bool is_guard_final;    /* false: the guard is asked for the first time, before the lock is taken */
+        void *guard;            /* what the guard has found; or NULL */
+        void (*guard_free)(void *guard);
+        reply_fn before_end; /* or NULL; gets `guard` and the result, and calls volume_job_end() again */
 };
 
 /* Releases the lock, ends the task, answers unless that has happened, and frees the job. */

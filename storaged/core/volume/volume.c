@@ -35,6 +35,8 @@ void volume_job_free(VolumeJob *j)
         call_lock_deinit(&j->moment);
         (void) volume_use_end(j->use);
         (void) activation_free(j->activation);
+        if (j->guard)
+                j->guard_free(j->guard);
         if (j->op == &volume_ops[VOLUME_UPLOAD] && j->args && json_get_string(j->args, "path"))
                 (void) unlink(json_get_string(j->args, "path")); /* the spooled file, whatever the result */
         json_object_put(j->args);
@@ -76,7 +78,7 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
         reply_fn before_end = TAKE(j->before_end);
 
         if (before_end) {
-                before_end(j->before_end_data, &reply, err);
+                before_end(j->guard, &reply, err);
                 return;
         }
         if (volume_op_has(j->op, OP_USAGE))
@@ -253,10 +255,16 @@ static void job_work(VolumeJob *j)
 
 static void attributes_begin(VolumeJob *j);
 
+static void job_take_lock(VolumeJob *j);
+
 void volume_job_proceed(VolumeJob *j)
 {
-        if (volume_op_has(j->op, OP_LEASED))
+        if (!j->is_guard_final)
+                job_take_lock(j);
+        else if (volume_op_has(j->op, OP_LEASED))
                 activation_begin(j);
+        else if (!volume_op_has(j->op, OP_WRITES))
+                job_work(j);
         else
                 volume_leave_elsewhere(j, job_work);
 }
@@ -275,12 +283,11 @@ static void job_go(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
+        j->is_guard_final = true;
         if (j->op == &volume_ops[VOLUME_SET_ATTRIBUTES])
                 attributes_begin(j);
-        else if (volume_op_has(j->op, OP_LEASED))
-                job_ask_guard(j);
         else if (!volume_op_has(j->op, OP_WRITES))
-                job_work(j);
+                job_ask_guard(j);
         else if (volume_use_check(j->core, j->storage, j->volname, &err) < 0)
                 volume_job_end(j, NULL, &err);
         else
@@ -319,9 +326,17 @@ static void job_take_lock(VolumeJob *j)
         }
 }
 
+static void job_prepare(VolumeJob *j)
+{
+        if (volume_op_has(j->op, OP_WRITES))
+                job_ask_guard(j);
+        else
+                job_take_lock(j);
+}
+
 static void on_limit_known(void *userdata)
 {
-        job_take_lock(userdata);
+        job_prepare(userdata);
 }
 
 /* A part of a larger task is limited by that task. */
@@ -334,7 +349,7 @@ static void job_start(VolumeJob *j)
                            .requested = json_get_int(j->args, "bwlimit", LIMIT_UNSET) };
 
         if (!volume_op_has(j->op, OP_LIMITED) || !j->task) {
-                job_take_lock(j);
+                job_prepare(j);
         } else if (limit_new(j->core, j->task, &spec, on_limit_known, j, &j->limit) < 0) {
                 (void) error_set(&err, -ENOMEM, "out of memory");
                 volume_job_end(j, NULL, &err);

@@ -8,6 +8,7 @@
 
 #include "base/fault.h"
 #include "guest/libvirt/domain.h"
+#include "guest/lookup.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
 
@@ -181,6 +182,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         Call c = { NULL, args, json_get(args, "places"), json_get_string(json_get(guest, "disk"), "key"), ret };
         char point[64];
 
+        lookup_forget();
         if (!connection)
                 return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
         if (str_eq(op, "list"))

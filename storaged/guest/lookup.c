@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each lookup runs in a thread. One that does not end in time is left behind, with its memory, until the process ends.
+ */
+#include "guest/lookup.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/str.h"
+
+#define TIMEOUT_S 2
+
+typedef struct Attempt {
+        char path[PATH_MAX];
+        Lookup found;
+        int result;
+} Attempt;
+
+static StrList silent; /* the directories that did not answer */
+
+static void *attempt_run(void *data)
+{
+        Attempt *a = data;
+
+        if (stat(a->path, &a->found.st) < 0)
+                a->result = -errno;
+        else if (!(a->found.real = realpath(a->path, NULL) ?: strdup(a->path)))
+                a->result = -ENOMEM;
+        return NULL;
+}
+
+static bool is_silent(const char *path)
+{
+        for (size_t i = 0; i < silent.n; i++) {
+                const char *rest = str_skip(path, silent.items[i]);
+
+                if (rest && (rest[0] == '/' || rest[0] == '\0'))
+                        return true;
+        }
+        return false;
+}
+
+int lookup_path(const char *path, Lookup *ret)
+{
+        AUTO(freep) Attempt *a = calloc(1, sizeof(*a));
+        struct timespec deadline;
+        pthread_t thread;
+
+        if (!a || strlen(path) >= sizeof(a->path))
+                return a ? -ENAMETOOLONG : -ENOMEM;
+        if (is_silent(path))
+                return -ETIMEDOUT;
+        memcpy(a->path, path, strlen(path));
+        (void) clock_gettime(CLOCK_REALTIME, &deadline);
+        deadline.tv_sec += TIMEOUT_S;
+        if (pthread_create(&thread, NULL, attempt_run, a) != 0) {
+                (void) attempt_run(a);
+        } else if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
+                (void) pthread_detach(thread);
+                (void) TAKE(a);
+                (void) strlist_add(&silent, path,
+                                   strrchr(path, '/') > path ? (size_t) (strrchr(path, '/') - path) : strlen(path));
+                return -ETIMEDOUT;
+        }
+        if (a->result >= 0)
+                *ret = a->found;
+        return a->result;
+}
+
+void lookup_deinit(Lookup *l)
+{
+        free(l->real);
+}
+
+void lookup_forget(void)
+{
+        strlist_deinit(&silent);
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Looks up an absolute path that may be on a storage that hangs. */
+#include <sys/stat.h>
+
+typedef struct Lookup {
+        struct stat st;
+        char *real; /* the path without links */
+} Lookup;
+
+/* The errors of stat() and realpath(), or -ETIMEDOUT after two seconds; then at once for the paths beside it. */
+int lookup_path(const char *path, Lookup *ret);
+void lookup_deinit(Lookup *l);
+/* A new request begins: the paths that did not answer are tried again. */
+void lookup_forget(void);
