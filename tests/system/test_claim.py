@@ -109,6 +109,14 @@ class Files(Claims):
             self.succeeds_after(n1, "activate", lambda: self.ask(n1, "activate", reclaim=1), n2.start)
             self.ends_with(n1)
 
+    def test_a_release_does_not_ask_libvirt(self):
+        self.activate(self.n1)
+        os.makedirs(self.n1.d.root + "/etc/libvirt/qemu")
+        with open(self.n1.d.root + "/etc/libvirt/qemu/web.xml", "w", encoding="ascii"):
+            pass  # a domain, and no libvirt that would answer
+        self.activate(self.n2)
+        self.ends_with(self.n2)
+
     def test_changes_reclaim(self):
         d = self.n2.d
         self.activate(self.n1)

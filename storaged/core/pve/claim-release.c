@@ -81,11 +81,12 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
                 return r;
         /* The process first: by the time it ends, its guest is running. */
         facts.pid = is_activator_running(&v.records->lease, here) ? v.records->lease.pid : 0;
-        r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_ALL, .volid = c->volid }, &guests, err);
+        /* Never libvirt: its hook may be waiting for the lock that is held here. */
+        r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err);
         if (r < 0)
                 return r;
         user = inventory_find_user(&guests, c->volid, here);
-        configured = inventory_find_configured(&guests, c->volid, here);
+        configured = inventory_find_configured(&v.configs, c->volid, here);
         facts.user = user ? user->id : NULL;
         facts.configured = configured && lease_holds(&v.records->lease, here) ? configured->id : NULL;
         facts.is_migrating = ticket_is_for(&v.records->ticket, &v.records->lease);
