@@ -5,7 +5,7 @@ import json
 import os
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import main, needs_program
+from harness import main, needs_program, wait_until
 from nodes import Nodes
 
 LONG = "sh:900/base-900-disk-0.qcow2/901/vm-901-disk-0.qcow2"
@@ -57,25 +57,52 @@ class Clones(Nodes):
         self.assertEqual(self.settles(), {"n2": "exclusive"})
         self.assertEqual(self.stored(), {SHORT: "n2", LONG: "n2"})
 
-    def test_an_old_record_is_respected_and_carried_over(self):
+    def test_an_old_record_is_respected_and_only_its_holder_carries_it_over(self):
         self.write_as_before(LONG, "n1")
         self.assertEqual(self.holders("n2", SHORT), {"n1": "exclusive"})
         self.refused(self.ask("n2", "activate", SHORT), 409)
+        self.assertEqual(self.stored(), {LONG: "n1"})  # 0.2.0 would leave a copy behind
+        self.must("n1", "activate", SHORT)
         self.assertEqual(self.stored(), {SHORT: "n1", LONG: "n1"})
         self.must("n1", "deactivate", SHORT)
         self.assertEqual(self.stored(), {})
 
-    def test_what_an_older_node_does_to_one_file_counts_for_both(self):
+    def test_one_file_alone_is_a_lease(self):
+        for removed in (LONG, SHORT):
+            with self.subTest(removed):
+                self.must("n2", "activate", LONG)
+                os.unlink(self.file(removed))  # 0.2.0 on n2 would take the other one for its lease
+                for volume in (LONG, SHORT):
+                    self.assertEqual(self.holders("n1", volume), {"n2": "exclusive"})
+                    self.refused(self.ask("n1", "activate", volume), 409)
+                self.must("n2", "deactivate", removed)
+                self.assertEqual(self.stored(), {})
+
+    def test_a_takeover_by_an_older_node_leaves_the_other_file_in_force(self):
         for changed, other in ((LONG, SHORT), (SHORT, LONG)):
             with self.subTest(changed):
                 self.must("n1", "activate", LONG)
-                self.write_as_before(changed, "n3")  # it has taken the volume over
-                self.assertIn("on node 'n3' since", self.refused(self.ask("n1", "activate", other), 409).message)
-                self.assertEqual(self.stored(), {SHORT: "n3", LONG: "n3"})
-                os.unlink(self.file(changed))  # and deactivates it
+                self.write_as_before(changed, "n3")
+                self.assertIn("'n3'", self.refused(self.ask("n1", "activate", other), 409).message)
+                self.must("n1", "deactivate", other)
+                self.assertEqual(self.stored(), {changed: "n3"})
+                os.unlink(self.file(changed))  # n3 deactivates it
                 self.must("n2", "activate", other)
                 self.must("n2", "deactivate", other)
                 self.assertEqual(self.stored(), {})
+
+    def test_an_older_target_stays_under_the_id_that_it_used(self):
+        self.must("n1", "activate", LONG)
+        self.hand("n1", "prepare", LONG, target="n2")
+        self.nodes["n2"].stop()
+        self.write_as_before(LONG, "n1", partner="n2", mode="shared", generation=self.records("leases")[0]["generation"])
+        ticket = f"{self.cluster}/priv/storaged/tickets/" + LONG.replace(":", "%3A").replace("/", "%2F")
+        with open(ticket, encoding="ascii") as f:
+            decided = {**json.load(f), "state": "committing"}
+        with open(self.tmp + "/ticket", "w", encoding="ascii") as f:
+            json.dump(decided, f)
+        os.rename(self.tmp + "/ticket", ticket)  # n2 commits, in the one file that it knows
+        wait_until(lambda: self.stored() == {LONG: "n2"}, "the source has left")
 
     def test_two_leases_of_one_node_become_one(self):
         self.write_as_before(LONG, "n1")
@@ -92,8 +119,9 @@ class Clones(Nodes):
             self.assertIn("active on both", self.nodes[node].pvesm("free", SHORT, check=False).err)
             self.refused(self.migrate(node, "prepare", SHORT, target="n3"), 409)
         self.must("n2", "deactivate", LONG)
-        self.assertEqual(self.stored(), {SHORT: "n1", LONG: "n1"})
+        self.assertEqual(self.stored(), {LONG: "n1"})
         self.must("n1", "activate", SHORT)
+        self.assertEqual(self.stored(), {SHORT: "n1", LONG: "n1"})
 
     def test_a_damaged_old_record_is_not_a_free_lease(self):
         self.write_as_before(LONG, "n1")

@@ -145,7 +145,7 @@ static void lease_run(Aside *work)
 
         a->result = check_lock(a);
         if (a->result >= 0)
-                a->result = lease_store(a->lease_path, &a->lease, &a->fence, &a->failure);
+                a->result = lease_store(a->lease_path, &a->lease, activation_here(a), &a->fence, &a->failure);
 }
 
 static void ticket_run(Aside *work)
@@ -546,21 +546,13 @@ static void loaded(Activation *a)
                 handover_begin(a);
 }
 
-/* Records of a linked clone that 0.2.0 has written or changed are carried over first. */
-static void sync_ticket(Activation *a)
-{
-        if (a->ticket.is_unsynced && a->job->lock)
-                activation_store_ticket(a, a->ticket.state, loaded);
-        else
-                loaded(a);
-}
-
+/* The holder of a linked clone first completes its own records, so that 0.2.0 finds them under both ids. */
 static void sync_lease(Activation *a)
 {
-        if (a->lease.is_unsynced && !a->lease.is_split && a->job->lock)
-                activation_store_lease(a, sync_ticket);
+        if (a->lease.is_unsynced && !a->lease.is_split && a->job->lock && lease_holds(&a->lease, activation_here(a)))
+                activation_store_lease(a, loaded);
         else
-                sync_ticket(a);
+                loaded(a);
 }
 
 void activation_begin(VolumeJob *j)
@@ -637,7 +629,7 @@ static void unmark_run(Aside *work)
 
 static void forget(Activation *a)
 {
-        if (a->result >= 0 && (lease_leave(&a->lease, activation_here(a)) || a->lease.is_unsynced))
+        if (a->result >= 0 && lease_leave(&a->lease, activation_here(a)))
                 store_begin(a, lease_run, work_done, forgotten);
         else
                 forgotten(a);
@@ -676,7 +668,5 @@ int volume_records_load(const Paths *p, const char *volid, VolumeRecords *ret, s
 
 enum ticket_step activation_look(Core *c, const VolumeRecords *records)
 {
-        if (records->ticket.state == TICKET_NONE && records->ticket.is_unsynced)
-                return TICKET_DROP; /* 0.2.0 has removed only one of its files */
         return ticket_next(&records->ticket, &records->lease, c->node, NULL, 0);
 }

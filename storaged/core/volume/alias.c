@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A record and its copy are a pair: both have the member "alias". A node of 0.2.0 changes only one of them. It drops
- * that member when it rewrites the file, or it removes the file. Either way the other half of the pair is outdated, and
- * is ignored. Files are written in an order that leaves the old or the new record in force after a crash.
+ * A node of 0.2.0 reads and changes only the file under the id that it was given, and relies on whatever it finds
+ * there. So no file is ever outdated by another one: each counts until it is removed.
  */
 #include "core/volume/alias.h"
 
@@ -97,36 +96,6 @@ static int add_version(AliasFiles *f, const char *path, const char *canonical)
         return r;
 }
 
-/* Whether both halves of the pair are still as they were written. */
-static bool is_pair_whole(const AliasFiles *f, const char *alias)
-{
-        size_t n = 0;
-
-        for (size_t i = 0; i < f->n; i++)
-                n += str_eq(json_get_string(f->versions[i], "alias"), alias);
-        return n >= 2;
-}
-
-/* Keeps the versions that are in force. Of a whole pair that is the canonical one, which is written last. */
-static void drop_outdated(AliasFiles *f, const char *canonical)
-{
-        bool is_kept[ALIAS_VERSIONS_MAX];
-        size_t n = 0;
-
-        for (size_t i = 0; i < f->n; i++) {
-                const char *alias = json_get_string(f->versions[i], "alias");
-
-                is_kept[i] = !alias ||
-                             (is_pair_whole(f, alias) && str_eq(json_get_string(f->versions[i], "volume"), canonical));
-        }
-        for (size_t i = 0; i < f->n; i++)
-                if (is_kept[i])
-                        f->versions[n++] = f->versions[i];
-                else
-                        json_object_put(f->versions[i]);
-        f->n = n;
-}
-
 int alias_read(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret)
 {
         AUTO(strlist_deinit) StrList others = STRLIST_INIT;
@@ -146,53 +115,54 @@ int alias_read(const char *path, enum alias_naming naming, const char *volume, A
                 if (!str_eq(json_get_string(ret->versions[i], "volume"), canonical))
                         volume = json_get_string(ret->versions[i], "volume");
         ret->volume = strdup(volume);
-        if (!ret->volume)
-                return -ENOMEM;
-        if (str_eq(volume, canonical))
-                ret->is_unsynced = ret->n > 0 && json_get(ret->versions[0], "alias");
-        else
-                ret->is_unsynced = ret->n > 0 && !(ret->n == 2 && is_pair_whole(ret, volume));
-        drop_outdated(ret, canonical);
-        return 0;
+        return ret->volume ? 0 : -ENOMEM;
 }
 
-/* alias NULL: the record stands alone. */
-static int write_as(const char *path, json_object *record, const char *volume, const char *alias, const Fence *fence)
+bool alias_is(const char *volume)
 {
-        json_object_object_del(record, "alias");
-        if (json_add_string(record, "volume", volume) < 0 || json_add_string(record, "alias", alias) < 0)
-                return -ENOMEM;
-        return record_write(path, record, fence);
+        const char *colon = strchr(volume, ':');
+
+        return colon && !str_eq(volname_canonical(colon + 1), colon + 1);
 }
 
-/* Removes the records under any alias but `keep`, which may be NULL. */
-static int remove_aliases(const char *path, enum alias_naming naming, const char *canonical, const char *keep,
-                          const Fence *fence)
+json_object *alias_find(const AliasFiles *f, const char *id)
 {
-        AUTO(strlist_deinit) StrList others = STRLIST_INIT;
-        int r = find_aliases(path, naming, canonical, &others);
+        for (size_t i = 0; i < f->n; i++)
+                if (str_eq(json_get_string(f->versions[i], "volume"), id))
+                        return f->versions[i];
+        return NULL;
+}
 
-        for (size_t i = 0; r >= 0 && i < others.n; i++)
-                if (!str_eq(others.items[i], keep))
-                        r = fs_unlink_fenced(others.items[i], fence);
+int alias_list(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret, StrList *ret_ids)
+{
+        AUTO(freep) char *canonical = NULL;
+        int r = strlist_adds(ret_ids, volume);
+
+        if (r < 0 || !alias_is(volume))
+                return r;
+        r = volid_canonical(volume, &canonical);
+        if (r >= 0)
+                r = strlist_adds(ret_ids, canonical);
+        if (r >= 0)
+                r = alias_read(path, naming, volume, ret);
+        for (size_t i = 0; r >= 0 && i < ret->n; i++) {
+                const char *id = json_get_string(ret->versions[i], "volume");
+
+                if (!strlist_has(ret_ids, id))
+                        r = strlist_adds(ret_ids, id);
+        }
         return r;
 }
 
-int alias_write(const char *path, enum alias_naming naming, json_object *record, const Fence *fence, const char *volume,
-                bool is_unsynced)
+int alias_write(const char *path, enum alias_naming naming, const char *id, json_object *record, const Fence *fence)
 {
-        AUTO(freep) char *canonical = NULL, *copy = NULL;
-        int r = *volume ? volid_canonical(volume, &canonical) : 0;
+        AUTO(freep) char *copy = NULL;
+        int r = alias_is(id) ? locate(path, naming, id, &copy) : 0;
 
-        if (canonical && !str_eq(volume, canonical))
-                r = locate(path, naming, volume, &copy);
-        if (r >= 0 && record && (!copy || is_unsynced))
-                r = write_as(path, record, canonical, NULL, fence);
-        if (r >= 0 && copy)
-                r = record ? write_as(copy, record, volume, volume, fence) : fs_unlink_fenced(copy, fence);
-        if (r >= 0 && is_unsynced)
-                r = remove_aliases(path, naming, canonical, copy, fence);
-        if (r >= 0 && !record)
-                return fs_unlink_fenced(path, fence);
-        return r >= 0 && copy ? write_as(path, record, canonical, volume, fence) : r;
+        if (r < 0)
+                return r;
+        if (!record)
+                return fs_unlink_fenced(copy ?: path, fence);
+        r = json_add_string(record, "volume", id);
+        return r < 0 ? r : record_write(copy ?: path, record, fence);
 }

@@ -16,17 +16,22 @@ enum alias_naming {
 };
 
 typedef struct AliasFiles {
-        json_object *versions[ALIAS_VERSIONS_MAX]; /* those in force; several if 0.2.0 wrote them independently */
+        json_object *versions[ALIAS_VERSIONS_MAX]; /* one for each file; the canonical one is first */
         size_t n;
-        char *volume;     /* the alias if it is known, else the canonical id */
-        char *damaged;    /* with -EBADMSG: the path to blame */
-        bool is_unsynced; /* the files differ, or one is missing */
+        char *volume;  /* the alias if it is known, else the canonical id */
+        char *damaged; /* with -EBADMSG: the path to blame */
 } AliasFiles;
 
 void alias_files_deinit(AliasFiles *f);
 
 /* `path`: that of the canonical record. `volume`: either id. No record is not an error. */
 int alias_read(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret);
-/* Replaces all files by `record`, whose "volume" is set here; NULL removes them. The last two are from alias_read(). */
-int alias_write(const char *path, enum alias_naming naming, json_object *record, const Fence *fence, const char *volume,
-                bool is_unsynced);
+/* Whether the id has a template in it. */
+bool alias_is(const char *volume);
+/* The version under exactly this id, or NULL. */
+json_object *alias_find(const AliasFiles *f, const char *id);
+/* Before a change: the ids that have a file or may get one. `volume` is from alias_read(); if it is no alias, there is
+ * only one id, and nothing is read. */
+int alias_list(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret, StrList *ret_ids);
+/* Replaces the file of one id by `record`, whose "volume" is set here; NULL removes it. */
+int alias_write(const char *path, enum alias_naming naming, const char *id, json_object *record, const Fence *fence);

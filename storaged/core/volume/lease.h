@@ -33,7 +33,7 @@ typedef struct Lease {
         uint32_t pid;                    /* the process on `node` that activated it last; or 0 */
         char started[LEASE_STARTED_MAX]; /* tells that process from a later one (host/guest-process.h) */
         bool is_split; /* no migration: 0.2.0 gave node and partner a lease each, under the two ids of a linked clone */
-        bool is_unsynced; /* its files need to be written again (alias.h) */
+        bool is_unsynced; /* one of its two files is missing, or of another generation (alias.h) */
 } Lease;
 
 #define LEASE_INIT (Lease){ 0 }
@@ -81,8 +81,8 @@ int lease_load(const char *path, const char *volume, Lease *ret, struct storaged
 int lease_load_for(const char *path, const char *volume, uint64_t generation, Lease *ret, struct storaged_error *err);
 /* The same for an id as the storage lists it. It reads no directory, so it suits long lists. */
 int lease_load_listed(const char *path, const char *volume, Lease *ret, struct storaged_error *err);
-/* Writes the record, or removes it if nobody holds the lease. Durable when it returns. */
-int lease_store(const char *path, const Lease *l, const Fence *fence, struct storaged_error *err);
+/* Writes the record, or removes it if nobody holds the lease. `here`: this node. Durable when it returns. */
+int lease_store(const char *path, const Lease *l, const char *here, const Fence *fence, struct storaged_error *err);
 
 /* For leases and tickets: reads the JSON object of a file; -ENOENT, -EBADMSG, … */
 struct json_object;

@@ -81,10 +81,7 @@ int ticket_prepare(Ticket *t, const Lease *l, const char *node, const char *targ
         if (is_old && (t->state != TICKET_PREPARED || strcmp(t->target, target) != 0))
                 return refuse_other(t, err);
         if (!is_old) {
-                *t = (Ticket) { .state = TICKET_PREPARED,
-                                .created = now_s,
-                                .generation = l->generation,
-                                .is_unsynced = t->is_unsynced };
+                *t = (Ticket) { .state = TICKET_PREPARED, .created = now_s, .generation = l->generation };
                 (void) snprintf(t->volume, sizeof(t->volume), "%s", l->volume);
                 (void) snprintf(t->source, sizeof(t->source), "%s", node);
                 (void) snprintf(t->target, sizeof(t->target), "%s", target);
@@ -181,17 +178,31 @@ static int ticket_from_json(json_object *o, Ticket *ret)
         return 0;
 }
 
+/* 0.2.0 decides or renews a linked clone's ticket in only one of its files. */
+static bool is_later(const Ticket *t, const Ticket *other)
+{
+        if (t->created != other->created)
+                return t->created > other->created;
+        if (t->state != other->state)
+                return t->state > other->state;
+        return t->expires > other->expires;
+}
+
 int ticket_load(const char *path, const char *volume, Ticket *ret, struct storaged_error *err)
 {
         AUTO(alias_files_deinit) AliasFiles f = { 0 };
         Ticket t = TICKET_INIT;
         int r = alias_read(path, ALIAS_BY_ID, volume, &f);
 
-        if (r >= 0 && f.n > 0)
-                r = ticket_from_json(f.versions[0], &t);
+        for (size_t i = 0; r >= 0 && i < f.n; i++) {
+                Ticket version = TICKET_INIT;
+
+                r = ticket_from_json(f.versions[i], &version);
+                if (r >= 0 && is_later(&version, &t))
+                        t = version;
+        }
         if (r >= 0) {
                 (void) snprintf(t.volume, sizeof(t.volume), "%s", f.volume);
-                t.is_unsynced = f.is_unsynced;
                 *ret = t;
         }
         if (r == -EBADMSG)
@@ -203,6 +214,22 @@ int ticket_load(const char *path, const char *volume, Ticket *ret, struct storag
                      : 0;
 }
 
+/* record NULL removes them. Only a new ticket gets new files: a source that runs 0.2.0 knows of just one. */
+static int store_files(const char *path, const Ticket *t, json_object *record, const Fence *fence)
+{
+        AUTO(alias_files_deinit) AliasFiles f = { 0 };
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        int r = alias_list(path, ALIAS_BY_ID, t->volume, &f, &ids);
+        bool is_new = true;
+
+        for (size_t i = 0; i < f.n; i++)
+                is_new &= json_get_uint(f.versions[i], "created", 0) != t->created;
+        for (size_t i = 0; r >= 0 && i < ids.n; i++)
+                if (is_new || alias_find(&f, ids.items[i]))
+                        r = alias_write(path, ALIAS_BY_ID, ids.items[i], record, fence);
+        return r;
+}
+
 static int ticket_write(const char *path, const Ticket *t, const Fence *fence)
 {
         AUTO_JSON *o = json_object_new_object();
@@ -210,6 +237,8 @@ static int ticket_write(const char *path, const Ticket *t, const Fence *fence)
 
         if (r >= 0)
                 r = json_add_string(o, "volume", t->volume);
+        if (r >= 0 && alias_is(t->volume))
+                r = json_add_string(o, "alias", t->volume);
         if (r >= 0)
                 r = json_add_string(o, "source", t->source);
         if (r >= 0)
@@ -223,7 +252,7 @@ static int ticket_write(const char *path, const Ticket *t, const Fence *fence)
         if (r >= 0)
                 r = json_add_uint(o, "generation", t->generation);
         if (r >= 0)
-                r = alias_write(path, ALIAS_BY_ID, o, fence, t->volume, t->is_unsynced);
+                r = store_files(path, t, o, fence);
         return r < 0 ? r : fault_point("ticket.after-write");
 }
 
@@ -233,7 +262,7 @@ static int ticket_remove(const char *path, const Ticket *t, const Fence *fence)
 
         if (r < 0)
                 return r;
-        r = alias_write(path, ALIAS_BY_ID, NULL, fence, t->volume, t->is_unsynced);
+        r = store_files(path, t, NULL, fence);
         if (r >= 0)
                 r = fault_point("ticket.after-remove");
         if (r >= 0)

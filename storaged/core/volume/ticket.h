@@ -22,7 +22,6 @@ typedef struct Ticket {
         uint64_t created, expires; /* seconds since 1970 */
         uint64_t generation;       /* of its lease; it is void for any other */
         enum ticket_state state;
-        bool is_unsynced; /* its files need to be written again (alias.h) */
 } Ticket;
 
 #define TICKET_INIT (Ticket){ 0 }
