@@ -144,7 +144,20 @@ bool guest_process_any_qemu(const char *root)
         return false;
 }
 
-/* LXC serves the abstract socket /var/lib/lxc/NAME/command while a container runs. */
+/* `end` follows the columns "Type St Inode" of a line in /proc/net/unix. */
+static bool is_connection(const char *text, const char *end)
+{
+        while (end > text && end[-1] != ' ')
+                end--;
+        while (end > text && end[-1] == ' ')
+                end--;
+        return end - text >= 3 && str_skip(end - 3, " 03");
+}
+
+/*
+ * LXC serves the abstract socket /var/lib/lxc/NAME/command while a container runs. Connections to it have the same
+ * name, and that of `pct stop` outlives the container.
+ */
 int guest_process_list_containers(const char *root, json_object *vmids)
 {
         AUTO(freep) char *sockets = NULL, *prefix = NULL;
@@ -153,12 +166,13 @@ int guest_process_list_containers(const char *root, json_object *vmids)
         if (r >= 0)
                 r = fs_read_file("/proc/net/unix", FILE_MAX, &sockets, NULL);
         for (const char *at = sockets; r >= 0 && (at = strstr(at, prefix));) {
+                bool is_server = !is_connection(sockets, at);
                 uint32_t vmid;
                 size_t len;
 
                 at += strlen(prefix);
                 len = strcspn(at, "/");
-                if (str_skip(at + len, "/command") && parse_vmid(at, len, &vmid) >= 0)
+                if (is_server && str_skip(at + len, "/command") && parse_vmid(at, len, &vmid) >= 0)
                         r = json_push(vmids, json_object_new_int64(vmid));
         }
         return r;

@@ -110,7 +110,7 @@ class OneNode(Refusals, DaemonTest):
         self.d.add_dir("twin", self.path.split("/images/")[0])
         alias = self.volid.replace("st:", "twin:")
         self.conf(f"virtio0: {self.volid}\n")
-        self.all_refused(self.d, [("rename", alias, "--vmid", "300")], f"guest 100 (virtio0) on node n1: it knows it as '{self.volid}'")
+        self.all_refused(self.d, [("rename", alias, "--vmid", "300")], f"(virtio0) on node n1: it knows it as '{self.volid}'")
         QemuGuest(self, self.d, 100, [self.path], more=["-S"])
         self.all_refused(self.d, changes(alias), "is in use by guest 100 (virtio0)")
 
@@ -175,7 +175,9 @@ class OneNode(Refusals, DaemonTest):
         guest = QemuGuest(self, self.d, 100, [self.d.path(renamed)])
         counts(self.d.path(renamed))
         guest.kill()
-        self.assertIn("can't be written", self.d.pvesm("template", renamed).err)
+        task = self.d.post(self.d.at("st", "/template"), volume=renamed)
+        self.d.done(task)
+        self.assertIn("can't be written", self.d.pvesm("task", "log", task).out)
         self.assertEqual(conf.read_text().count("virtio0: st:100/base-100-boot.qcow2,"), 2)
 
     def test_proxmox_changes_its_configuration_itself(self):

@@ -75,6 +75,12 @@ class Inventory(DaemonTest):
         with socket.socket(socket.AF_UNIX) as s:
             s.bind(f"\0{self.root}/var/lib/lxc/100/command")
             self.assertEqual(self.guests()["100"]["running"], 1)
+            s.listen()
+            client = self.enterContext(socket.socket(socket.AF_UNIX))
+            client.connect(s.getsockname())
+            self.enterContext(s.accept()[0])
+            self.assertEqual(self.guests()["100"]["running"], 1)
+        self.assertEqual(self.guests()["100"]["running"], 0, "the connection of `pct stop` is still there")
 
 
 if __name__ == "__main__":

@@ -68,7 +68,8 @@ class Libvirt(WithLibvirt, DaemonTest):
         start.start()
         with hold.open("w"):  # libvirt is in its hooks now, and does not answer about the guest
             task = self.d.delete(self.d.at("one", "/content/" + other))
-            wait_until(lambda: any("looking for guests" in j["step"] for j in self.d.get("/nodes/n1/workers")["jobs"]), "the guard asks libvirt", PATIENCE)
+            wait_until(lambda: any("looking for guests" in j["step"] for j in self.d.get("/nodes/n1/workers")["jobs"]),
+                       "the guard asks libvirt", PATIENCE)
             self.assertNotIn("storage-one", [lock["name"] for lock in self.d.get("/cluster/locks")])
         start.join()
         self.d.done(task)
