@@ -23,6 +23,7 @@ our %SECONDS = (
     list   => 10,
     alive  => 30,     # storaged may be restarting
     change => 330,    # more than storaged's own deadlines
+    merged => 3600,   # for all attempts at a step that must not be left out
     task   => 86_400, # merging or zeroing a snapshot has no deadline
 );
 
@@ -132,6 +133,7 @@ BEGIN {
     *change  = \&PVE::Storage::Custom::Storaged::Client::change;
     *data_of = \&PVE::Storage::Custom::Storaged::Client::data_of;
     *escape  = \&PVE::Storage::Custom::Storaged::Client::escape;
+    *now     = \&PVE::Storage::Custom::Storaged::Client::now;
     *query   = \&PVE::Storage::Custom::Storaged::Client::query;
 }
 
@@ -336,15 +338,90 @@ sub chain_step {
     return undef;
 }
 
-# A step after QEMU has merged two images. It must happen, or the next start opens the stale image. So it is repeated
-# after a crash. Returns false if storaged has got no request: only then may Proxmox VE's own code take the step.
-sub step_after_merge {
-    my ($storeid, $volname, $step, $snapname, %params) = my @step = @_;
-    my $reply = try_change(POST => 'chain', $storeid, $volname, step => $step, snapname => $snapname, %params);
+sub succeeds {
+    my ($code) = @_;
+    local $@ = undef;
+    my $result = eval { $code->() };
 
-    return 0 if $reply->{unsent};
-    $reply->{status} == 0 || $reply->{status} >= 500 ? chain_step(@step) : data_of($reply);
-    return 1;
+    warn $@ if $@; ## no critic (RequireCarping)
+    return $result;
+}
+
+# A step after QEMU has merged two images. It must happen, or the next start opens a stale image. So it is repeated
+# while storaged, the lock or quorum is missing, and once after any other refusal. %$step has:
+#   params   of the request
+#   unsent   Proxmox VE's own step; only safe while storaged has got no request
+#   on_files the step without a lock; safe even if storaged takes it at the same time. Returns true if it is done
+#   danger   what the user must know while it is not done
+sub step_after_merge {
+    my ($builtin, $scfg, $storeid, $volname, $step) = @_;
+    my $end = now() + $PVE::Storage::Custom::Storaged::Client::SECONDS{merged};
+    my ($reply, $is_sent, $tries, $refusals);
+
+    while (1) {
+        $reply = try_change(POST => 'chain', $storeid, $volname, $step->{params}->%*);
+        $is_sent ||= !$reply->{unsent};
+        return 1 if !$reply->{error};
+        return 1 if !$is_sent     && succeeds(sub { $step->{unsent}->(); 1 });
+        return 1 if $scfg->{path} && succeeds($step->{on_files});
+
+        my $is_refusal = $reply->{status} !~ /^(?:0|503|504)$/;
+        last                                                    if now() >= $end || ($is_refusal && $refusals++);
+        warn "$reply->{error}\n$step->{danger}\nTrying again\n" if !$tries++;
+        succeeds(sub { activate_volume($builtin, $storeid, $scfg, $volname) }) if $is_refusal; # the lease may be missing
+        sleep 1;
+    }
+    die "$reply->{error}\n$step->{danger}\n";
+}
+
+sub inode_of {
+    my ($path) = @_;
+    return (stat $path)[1] // 0;
+}
+
+# Unlike an unlink, this rename can't hit the guest's data if storaged is faster: its source is then gone.
+sub drop_overlay_file {
+    my ($builtin, $scfg, $storeid, $volname, $inode) = @_;
+    my $path    = $builtin->filesystem_path($scfg, $volname, 'current');
+    my $is_done = sub { return $inode && inode_of($path) && inode_of($path) != $inode };
+
+    return 1 if $is_done->();
+    my $info = volume_snapshot_info($builtin, $scfg, $storeid, $volname);
+    my $base = $info->{ $info->{current}{parent} // '' };
+
+    # Proxmox VE only commits into the oldest snapshot.
+    return 1 if $base && !$base->{parent} && inode_of($path) == $inode && rename $base->{file}, $path;
+    return $is_done->();
+}
+
+sub drop_snapshot_file {
+    my ($builtin, $scfg, $storeid, $volname, $snapname) = @_;
+    my $path = $builtin->filesystem_path($scfg, $volname, $snapname);
+    my $info = volume_snapshot_info($builtin, $scfg, $storeid, $volname);
+
+    return $info->{current} && !$info->{$snapname} && (unlink $path or $!{ENOENT});
+}
+
+sub drop_merged {
+    my ($builtin, $scfg, $storeid, $volname, $snapname) = my @image = @_;
+    my $path = $builtin->filesystem_path($scfg, $volname, $snapname);
+    my %step = (
+        params   => { step => 'drop', snapname => $snapname },
+        unsent   => sub { $builtin->volume_snapshot_delete($scfg, $storeid, $volname, $snapname, 1) },
+        on_files => sub { drop_snapshot_file(@image) },
+        danger   => "QEMU has merged snapshot '$snapname' of '$storeid:$volname', but its image '$path' is left. The"
+            . ' disk is intact. Do not roll back to this snapshot, or to the one that was being deleted',
+    );
+
+    if ($snapname eq 'current') {
+        my $inode = inode_of($path);
+
+        $step{on_files} = sub { drop_overlay_file($builtin, $scfg, $storeid, $volname, $inode) };
+        $step{danger}   = "DANGER: the guest now writes to the snapshot of '$storeid:$volname', and its next start or"
+            . " migration may get OLD DATA from '$path'. Before that, if the snapshot's image still exists, remove"
+            . " '$path' and give that image its name (mv, or lvremove and lvrename). Do not delete the snapshot again";
+    }
+    return step_after_merge($builtin, $scfg, $storeid, $volname, \%step);
 }
 
 sub volume_snapshot_info {
@@ -379,10 +456,8 @@ sub volume_snapshot {
 sub volume_snapshot_delete {
     my ($builtin, $scfg, $storeid, $volname, $snapname, $running) = @_;
 
-    if ($running && is_chain($builtin, $scfg, $volname)) {
-        return 1 if step_after_merge($storeid, $volname, drop => $snapname);
-        return $builtin->volume_snapshot_delete($scfg, $storeid, $volname, $snapname, $running);
-    }
+    return drop_merged($builtin, $scfg, $storeid, $volname, $snapname)
+        if $running && is_chain($builtin, $scfg, $volname);
     return 1 if $running && $scfg->{path}; # QEMU has deleted it
     unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
     return must_change(DELETE => 'snapshot', $storeid, $volname, snapname => $snapname);
@@ -390,14 +465,19 @@ sub volume_snapshot_delete {
 
 sub rename_snapshot {
     my ($builtin, $scfg, $storeid, $volname, $from, $to) = @_;
-
-    return 1 if step_after_merge($storeid, $volname, rename => $from, target => $to);
-
-    # storaged may have renamed it together with the drop.
     my ($old, $new) = map { scalar $builtin->filesystem_path($scfg, $volname, $_) } $from, $to;
-    return 1 if !-e $old && -e $new;
-    return $builtin->cluster_lock_storage($storeid, $scfg->{shared}, undef,
-        sub { $builtin->rename_snapshot($scfg, $storeid, $volname, $from, $to) });
+    my $is_done = sub { return !-e $old && -e $new }; # storaged renames to 'current' together with the drop
+    my $rename  = sub { $builtin->rename_snapshot($scfg, $storeid, $volname, $from, $to) };
+    my %step    = (
+        params   => { step => 'rename', snapname => $from, target => $to },
+        unsent   => sub { $is_done->() || $builtin->cluster_lock_storage($storeid, $scfg->{shared}, undef, $rename) },
+        on_files => sub { $is_done->() || $rename->(); $is_done->() },
+        danger   => "'$storeid:$volname' lacks its image '$to'. If '$old' still exists, rename it to '$new'"
+            . ($to eq 'current' ? '' : ", and run 'qemu-img rebase -u' on the image above once the guest is stopped"),
+    );
+
+    return 1 if $scfg->{path} && $is_done->();
+    return step_after_merge($builtin, $scfg, $storeid, $volname, \%step);
 }
 
 sub volume_snapshot_rollback {

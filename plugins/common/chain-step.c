@@ -101,13 +101,15 @@ static int judge_drop(const LiveChain *c, const LiveImage *top, const char *name
 
         if (!image || (image == top && is_open(top) && !top->on[0]))
                 return CHAIN_STEP_E_DONE;
+        /* The guest has moved on to the snapshot. If a reader could keep the overlay, the next start had old data. */
+        if (image == top && !is_written(top) && is_written(chain_find_image(c, top->on)))
+                return 0;
         if (is_open(image))
                 return error_set(err, -EBUSY,
                                  "volume \"%s\": its image \"%s\" is still open; QEMU must merge and close it first",
                                  c->volume, name);
         if (image == top)
-                return is_written(chain_find_image(c, top->on)) ? 0
-                                                                : refuse_unseen(c, top->on[0] ? top->on : name, err);
+                return refuse_unseen(c, top->on[0] ? top->on : name, err);
         for (size_t i = 0; i < c->n; i++)
                 if (strcmp(c->images[i].on, name) == 0)
                         return error_set(err, -EBUSY,

@@ -135,6 +135,16 @@ class Live(DaemonTest):
         self.assertEqual(self.files(), [FILE])
         self.verify()
 
+    def test_a_reader_does_not_keep_a_merged_overlay(self):
+        self.live.snapshot("aa")
+        self.live.merge("aa")
+        self.live.close(TOP)
+        with open(self.path, "rb"):
+            self.step(step="drop", snapname=TOP)
+        self.assertEqual(self.files(), [FILE])
+        self.live.mark()
+        self.verify()
+
     def test_the_rename_follows_a_drop_by_proxmox(self):
         self.live.snapshot("aa")
         self.live.merge("aa")

@@ -121,15 +121,21 @@ class Plugin(DaemonTest):
             self.assertIn("storaged can't be asked", outcome.error)
             self.assertLessEqual(set(outcome.builtin), {"check_connection", "activate_storage"})
 
-    def merged_chain(self):
+    def merged_chain(self, *names):
         """The calls with which Proxmox VE ends the deletion of a running guest's only snapshot."""
         self.d.add_dir("chain", shared=1, **{"snapshot-as-volume-chain": 1})
         pveplugin.manage(self.root + "/etc/pve", "chain")
         volid = self.d.alloc("chain", format="qcow2")
-        self.must("volume_snapshot", volid, "s1")
+        for name in names or ["s1"]:
+            self.must("volume_snapshot", volid, name)
         self.must("activate_volumes", [volid])
-        self.enterContext(open(self.must("volume_snapshot_info", volid)["s1"]["file"], "r+b"))  # as QEMU has it
+        self.images = self.must("volume_snapshot_info", volid)
+        self.written = self.enterContext(open(self.images["s1"]["file"], "r+b"))  # as QEMU has it
         return ("volume_snapshot_delete", volid, "current", 1), ("rename_snapshot", volid, "s1", "current")
+
+    def assert_the_guest_has_the_volume(self):
+        self.assertTrue(os.path.samestat(os.fstat(self.written.fileno()), os.stat(self.images["current"]["file"])))
+        self.assertFalse(os.path.exists(self.images["s1"]["file"]))
 
     def test_without_storaged_proxmox_ve_ends_a_merge_itself(self):
         steps = self.merged_chain()
@@ -151,8 +157,36 @@ class Plugin(DaemonTest):
         self.start_daemon(env={"STORAGED_FAULTS": "lock.before-release=kill"})
         (outcome,) = self.calls(drop)
         self.d.wait_dead()
-        self.assertIn("storaged can't be asked", outcome.error)
-        self.assertEqual(outcome.builtin, [])
+        self.assertEqual((outcome.error, outcome.builtin), ("", []))
+        self.assert_the_guest_has_the_volume()
+
+    def test_a_merge_is_ended_although_storaged_refuses(self):
+        steps = self.merged_chain()
+        self.must("deactivate_volumes", [steps[0][1]])
+        self.assertEqual([(o.error, o.warnings) for o in self.calls(*steps)], [("", [])] * 2)
+        self.assert_the_guest_has_the_volume()
+
+    def test_a_merge_is_ended_although_the_worker_always_dies(self):
+        steps = self.merged_chain()
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "dir.chain.before=kill"})
+        self.assertEqual([o.error for o in self.calls(*steps)], [""] * 2)
+        self.assert_the_guest_has_the_volume()
+
+    def test_a_merge_into_an_older_snapshot_is_ended_despite_a_reader(self):
+        volid = self.merged_chain("s1", "s2")[0][1]
+        s1, s2, top = (self.images[name]["file"] for name in ("s1", "s2", "current"))
+        run("qemu-img", "rebase", "-u", "-F", "qcow2", "-b", s1, top)
+        with open(s2, "rb"):
+            self.must("volume_snapshot_delete", volid, "s2", 1)
+        self.assertFalse(os.path.exists(s2))
+
+    def test_a_step_that_can_t_be_taken_names_the_danger(self):
+        drop, _ = self.merged_chain("s1", "s2")
+        top, s2 = self.calls(drop, ("volume_snapshot_delete", drop[1], "s2", 1))
+        self.assertRegex(top.error, "no process on this node.*\nDANGER.*OLD DATA.*lvrename")
+        self.assertIn("is based on", s2.error)
+        self.assertTrue(all(os.path.exists(image["file"]) for image in self.images.values()))
 
     def test_a_hung_storaged_costs_pvestatd_one_timeout(self):
         first, *others = self.calls_while_frozen(("storage_info",), *(("vdisk_list", s) for s in MANAGED), ("storage_info",))
