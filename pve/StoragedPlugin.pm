@@ -286,6 +286,16 @@ sub deactivate_volume {
     return 1;
 }
 
+# A mapping keeps an RBD image open, which forbids some changes, and Proxmox VE often leaves one behind.
+# If a guest uses it, it stays, and the change itself is refused with the reason.
+sub unmap_for_change {
+    my ($builtin, $storeid, $scfg, $volname) = @_;
+
+    unmap_for_container($builtin, $storeid, $scfg, $volname);
+    try_change(POST => 'deactivate', $storeid, $volname) if $scfg->{krbd};
+    return;
+}
+
 # --- changes for which storaged takes the storage's lock
 
 sub alloc_image {
@@ -298,7 +308,7 @@ sub alloc_image {
 sub free_image {
     my ($builtin, $storeid, $scfg, $volname) = @_;
 
-    unmap_for_container($builtin, $storeid, $scfg, $volname);
+    unmap_for_change($builtin, $storeid, $scfg, $volname);
     my $reply = change(change => DELETE => route($storeid, 'content', $volname), reclaim => 1, sync => 1);
 
     return data_of($reply) if !is_refused($reply, 'VOLUME_NOT_FOUND');
@@ -307,7 +317,9 @@ sub free_image {
 }
 
 sub create_base {
-    my (undef, $storeid, undef, $volname) = @_;
+    my ($builtin, $storeid, $scfg, $volname) = @_;
+
+    unmap_for_change($builtin, $storeid, $scfg, $volname);
     return volname_of(must_change(POST => 'template', $storeid, $volname, 'update-guest' => 0));
 }
 
@@ -317,9 +329,10 @@ sub clone_image {
 }
 
 sub rename_volume {
-    my (undef, undef, $storeid, $volname, $vmid, $name) = @_;
+    my ($builtin, $scfg, $storeid, $volname, $vmid, $name) = @_;
     my %params = (vmid => $vmid, name => $name || undef, 'update-guest' => 0);
 
+    unmap_for_change($builtin, $storeid, $scfg, $volname);
     return must_change(POST => 'rename', $storeid, $volname, %params);
 }
 
@@ -481,7 +494,9 @@ sub rename_snapshot {
 }
 
 sub volume_snapshot_rollback {
-    my (undef, undef, $storeid, $volname, $snapname) = @_;
+    my ($builtin, $scfg, $storeid, $volname, $snapname) = @_;
+
+    unmap_for_change($builtin, $storeid, $scfg, $volname);
     return must_change(POST => 'rollback', $storeid, $volname, snapname => $snapname);
 }
 
