@@ -3,7 +3,7 @@
 """The recorded calls of Proxmox VE, through the plugin, on LVM with DLM and with sanlock, on NFS and on RBD. A daemon is killed after each
 call. Each step must leave the right holders: in the leases, and in the nodes' kernels.
 
-Live migration is always played, and a share of the other chapters. CHAPTERS=NAME,NAME selects them.
+Each lab plays live migration and one chapter of its own, and a share of the others: all at the full count. CHAPTERS=NAME,NAME selects them.
 """
 import os
 import random
@@ -26,9 +26,8 @@ def number(node):
 
 
 class LabPlayer(Player):
-    """Mixed into a LabCase with three nodes. CAN: which needs of a chapter its storages meet."""
+    """Mixed into a LabCase with three nodes. CAN: which needs of a chapter its storages meet. OWN: the chapter that it always plays."""
     TOP = "/share/plugin"
-    CAN = {"death"}
 
     def sh(self, node, script):
         return self.must(number(node), script, timeout=4 * PATIENCE)
@@ -57,8 +56,8 @@ class LabPlayer(Player):
     def chapters(self):
         if "CHAPTERS" in os.environ:
             return os.environ["CHAPTERS"].split(",")
-        others = [c.name for c in CHAPTERS.values() if c.name != "migration" and c.needs <= self.CAN]
-        return ["migration", *sorted(self.rng.sample(others, scaled(len(others))), key=others.index)]
+        others = [c.name for c in CHAPTERS.values() if c.name not in ("migration", self.OWN) and c.needs <= self.CAN]
+        return sorted(["migration", self.OWN, *self.rng.sample(others, scaled(len(others) + 1) - 1)], key=list(CHAPTERS).index)
 
     def test_recorded_calls(self):
         self.rng = random.Random(f"{seed()}-{self.KIND}")
@@ -101,17 +100,17 @@ class LvmPlayer(LabPlayer, LvmWords):
 
 
 class Dlm(LvmPlayer, LabCase):
-    KIND, LOCKING = "pd", "dlm"
+    KIND, LOCKING, OWN = "pd", "dlm", "recovery"
     UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "dlm", "--storaged")
 
 
 class Sanlock(LvmPlayer, LabCase):
-    KIND, LOCKING = "ps", "sanlock"
+    KIND, LOCKING, OWN = "ps", "sanlock", "disks"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "sanlock", "--storaged")
 
 
 class Nfs(LabPlayer, LabCase):
-    KIND = "pn"
+    KIND, OWN = "pn", "chains"
     UP = ("--nodes", "3", "--luns", "0", "--lock", "none", "--cluster", "--nfs", "--storaged")
     STORAGES = {"sa": "one", "sb": "one", "sc": "two"}
     CAN = {"snapshots", "templates", "chains", "death"}
@@ -124,7 +123,7 @@ class Nfs(LabPlayer, LabCase):
 
 class Rbd(LabPlayer, LabCase):
     """The kernel maps the images of one storage; QEMU opens those of the other itself."""
-    KIND = "pr"
+    KIND, OWN = "pr", "clones"
     UP = ("--nodes", "3", "--luns", "0", "--lock", "none", "--cluster", "--ceph", "--storaged")
     STORAGES = {"sa": "mapped", "sb": "direct", "sc": "direct"}
     CAN = {"snapshots", "templates", "death"}
