@@ -3,7 +3,7 @@
 /*
  * Identifies the file or directory at a path, independent of its name. One that is created later under the same name
  * has another identity, even if the inode number is reused: its time of birth differs, to the kernel's clock tick (10
- * ms at HZ=100). User-space file systems have no time of birth; those we know never reuse a number.
+ * ms at HZ=100). User-space file systems have no time of birth, and pmxcfs reuses numbers: see cluster/lock-dir.c.
  */
 #include <stdbool.h>
 #include <stddef.h>
