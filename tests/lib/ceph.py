@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A black-box test against a real Ceph cluster on this machine: monitors, a manager and OSDs of the lab's cached root file
 system in a network namespace of their own, no nodes. One cluster a class, up in 2-3 s; storaged of each test runs beside it."""
+import contextlib
 import json
 import os
 import signal
@@ -132,7 +133,8 @@ class CephFsTest(CephTest):
 
     def end_fuses(self):
         for pid in self.fuses():
-            os.kill(pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # it ends by itself after its unmount
+                os.kill(pid, signal.SIGKILL)
         harness.wait_until(lambda: not self.fuses(), "no ceph-fuse")
 
     def tearDown(self):
