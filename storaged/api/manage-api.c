@@ -23,8 +23,11 @@ static void change(Request *r)
 
 static void settle(Request *r)
 {
-        manage_settle_here(r->core, request_get(r, "storage"), params_get_bool(&r->params, "managed", false),
-                           request_on_reply, r);
+        if (params_get_bool(&r->params, "check", false))
+                manage_check_here(r->core, request_get(r, "storage"), request_on_reply, r);
+        else
+                manage_settle_here(r->core, request_get(r, "storage"), params_get_bool(&r->params, "managed", false),
+                                   request_on_reply, r);
 }
 
 static void show_plugin(Request *r)
@@ -47,6 +50,9 @@ static const ParamSpec settle_params[] = {
           .type = PARAM_BOOLEAN,
           .flags = PARAM_REQUIRED,
           .description = "The storage's new state." },
+        { .name = "check",
+          .type = PARAM_BOOLEAN,
+          .description = "Change nothing; report the guests' volumes that can't be activated." },
         { 0 },
 };
 

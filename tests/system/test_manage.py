@@ -101,6 +101,31 @@ class Definitions(Pve):
         self.assertIn("its base is on storage 'mp'", self.d.pvesm("doctor", check=False).out)
 
 
+class Obstacles(Pve):
+    def findings(self):
+        return {(row["severity"], row["code"]) for row in self.d.get("/nodes/localhost/doctor") if row["code"].startswith("GUEST")}
+
+    def test_a_disk_that_storaged_could_not_activate(self):
+        self.d.add_dir("st", shared=1, content="images,iso")
+        self.d.settled("st", "active")
+        install_plugin(self.root)
+        images = pathlib.Path(self.d.path(self.d.alloc("st", 100))).parents[1]
+        put(self.tmp, "/big/vm-310-disk-0.raw", "data")
+        (images / "310").symlink_to(self.tmp + "/big")
+        for link in (images / "100/vm-100-disk-1.raw", self.d.path("st:iso/link.iso")):
+            os.symlink(self.tmp + "/big/vm-310-disk-0.raw", link)
+        for volid in ("st:310/vm-310-disk-0.raw", "st:100/vm-100-disk-1.raw"):
+            write_conf(self.d, 310, f"scsi3: {volid}\n")
+            r = self.d.pvesm("manage", "st", check=False)
+            self.assertRegex(r.err, f"guest 310 has '{volid}' as scsi3, .*symbolic link.*replace the link")
+            self.assertEqual((r.rc != 0, is_managed(self.d, "st"), self.findings()), (True, False, {("warning", "GUEST_VOLUME_UNUSABLE")}))
+        write_conf(self.d, 310, "scsi0: st:100/vm-100-disk-9.raw\nide2: st:iso/link.iso,media=cdrom\n")
+        self.d.pvesm("manage", "st")
+        write_conf(self.d, 310, "scsi0: st:310/vm-310-disk-0.raw\n")
+        self.assertEqual(self.findings(), {("error", "GUEST_VOLUME_UNUSABLE")})
+        self.d.pvesm("manage", "st")  # it still has to repair leases
+
+
 class Doctor(Pve):
     def test_the_plugin_is_checked_again_only_after_a_change(self):
         self.assertEqual(examine(self.d), {("info", "PVE_PLUGIN_MISSING", None)})
@@ -259,6 +284,11 @@ class Nodes(ClusterTest):
         n3.kill_corosync()
         wait_until(lambda: len(n1.online()) == 2 and n1.quorate() and n2.quorate(), "n3 is offline")
         self.cli_refused(d.pvesm("manage", "st", check=False), text="node 'n3' is offline")
+        os.symlink(d.path(disk), d.path("st:100/vm-100-disk-5.raw"))
+        write_conf(self.shared, 101, "scsi0: st:100/vm-100-disk-5.raw\n", node="n2")
+        self.assertIn("node 'n2': guest 101 has", d.pvesm("manage", "st", "--force", check=False).err)
+        self.assertFalse(is_managed(d, "st"))
+        os.unlink(d.path("st:100/vm-100-disk-5.raw"))
         d.pvesm("manage", "st", "--force")
         self.assertEqual(leases(d, disk), ["n2"])
         d.pvesm("unmanage", "st")

@@ -4,7 +4,9 @@
 
 #include "core/guest/inventory.h"
 #include "core/guest/records.h"
+#include "core/pve/manage.h"
 #include "core/storage/storage.h"
+#include "core/volume/managed.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -30,28 +32,48 @@ static json_object *list_storage(Round *round, const char *storage)
         return volids;
 }
 
-/* A list leaves out the content types that are not enabled, so only the volume itself can prove that it is missing. */
-static bool is_missing(Round *round, const char *volid)
+/*
+ * -ENOENT: it is missing; 0: it is usable, or its storage can't tell. A list leaves out the content types that are not
+ * enabled, so only the volume itself can prove that it is missing.
+ */
+static int probe(Round *round, const char *volid, char storage[static STORAGE_ID_MAX], struct storaged_error *why)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        char storage[STORAGE_ID_MAX];
         VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
         Core *c = round->d->core;
         const StorageConfig *s;
 
         if (volid_split(volid, storage, &call.volname, &err) < 0 || c->is_config_unknown)
-                return false;
+                return 0;
         if (!config_find(c->config, storage))
-                return true;
+                return -ENOENT;
         s = core_find_usable(c, storage, &err);
         if (!s || storage_get_status(c, s)->state != STORAGE_ACTIVE || json_get(list_storage(round, storage), volid))
-                return false;
-        return job_volume(round->d->job, &call, NULL, &err) == -ENOENT;
+                return 0;
+        return job_volume(round->d->job, &call, NULL, why);
+}
+
+static void report_unusable(Round *round, const Guest *g, const Need *n, const char *storage,
+                            const struct storaged_error *why)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        bool stops_guest = need_is_current(n) && job_managed_get(round->d->job, storage, &err) > 0;
+
+        round->n_missing++;
+        doctor_row(round->d, stops_guest ? "error" : "warning", "GUEST_VOLUME_UNUSABLE", g->id,
+                   manage_get_remedy(why->code), "guest %s has '%s' as %s, which storaged can't activate: %.400s",
+                   g->id, n->volid, n->slot, why->text);
 }
 
 static void check_exists(Round *round, const Guest *g, const Need *n)
 {
-        if (!n->is_configured || round->n_missing >= DOCTOR_ROWS_MAX || !is_missing(round, n->volid))
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        int r = n->is_configured && round->n_missing < DOCTOR_ROWS_MAX ? probe(round, n->volid, storage, &why) : 0;
+
+        if (r < 0 && r != -ENOENT && manage_covers(g, n))
+                report_unusable(round, g, n, storage, &why);
+        if (r != -ENOENT)
                 return;
         round->n_missing++;
         doctor_row(round->d, need_is_current(n) ? "error" : "warning", "GUEST_VOLUME_MISSING", g->id,

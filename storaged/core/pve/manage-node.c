@@ -22,7 +22,7 @@
 
 typedef struct Settle {
         char storage[STORAGE_ID_MAX];
-        bool is_managed, is_shared;
+        bool is_managed, is_shared, is_check;
         Inventory guests;
         StrList leased; /* volume ids */
         json_object *result;
@@ -68,6 +68,54 @@ static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_ob
         c.storage = s->storage;
         c.args = args;
         return job_volume(j, &c, ret, err);
+}
+
+/* --- the check before manage */
+
+bool manage_covers(const Guest *g, const Need *n)
+{
+        static const char *const others[] = { "iso/", "vztmpl/", "backup/", "snippets/", "import/" };
+        const char *colon = n->volid ? strchr(n->volid, ':') : NULL;
+
+        for (size_t i = 0; colon && i < sizeof(others) / sizeof(others[0]); i++)
+                if (str_skip(colon + 1, others[i]))
+                        return false;
+        return colon && g->vmid > 0 && n->is_configured;
+}
+
+const char *manage_get_remedy(int code)
+{
+        if (code == -ELOOP)
+                return "replace the link by what it points to or by a bind mount, or move the disk to another storage";
+        return code == -EINVAL ? "rename the volume, or move the disk to another storage"
+                               : "make the volume available on that node";
+}
+
+/* A missing volume is no obstacle: its guest does not start either way. */
+static int check_volumes(Job *j, const Settle *s, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *listed = json_object_new_object();
+        AUTO_JSON *rows = NULL;
+
+        /* The list only saves calls. */
+        (void) call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &rows, &ignored);
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                (void) json_add_bool01(listed, json_get_string(json_get_row(rows, i), "volid") ?: "", true);
+        INVENTORY_EACH (g, &s->guests)
+                GUEST_EACH_NEED (n, g) {
+                        VolumeCall stat = { .op = VOLUME_STAT, .volname = name_of(s, n->volid) };
+                        struct storaged_error why = STORAGED_ERROR_INIT;
+                        int r;
+
+                        if (!stat.volname || !manage_covers(g, n) || json_get(listed, n->volid))
+                                continue;
+                        r = call(j, s, stat, NULL, NULL, &why);
+                        if (r < 0 && r != -ENOENT)
+                                note(s, "failed", "guest %s has '%s' as %s, which storaged can't activate (%.400s): %s",
+                                     g->id, n->volid, n->slot, why.text, manage_get_remedy(r));
+                }
+        return job_check_stop(j, err);
 }
 
 /* --- manage */
@@ -235,6 +283,8 @@ static int settle_run(Job *j, void *data, json_object **ret, struct storaged_err
         activates = type_has_op(config->type, SCHEMA_OP_DEACTIVATE_VOLUME);
         s->is_shared = config->is_shared;
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_ALL }, &s->guests, err);
+        if (r >= 0 && s->is_check)
+                return check_volumes(j, s, err);
         if (r >= 0 && !s->is_managed)
                 r = job_aside(j, read_leases, s, err);
         for (size_t i = 0; r >= 0 && i < s->leased.n; i++)
@@ -244,14 +294,15 @@ static int settle_run(Job *j, void *data, json_object **ret, struct storaged_err
         return r >= 0 && s->is_managed && activates ? deactivate_leftovers(j, s, err) : r;
 }
 
-void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata)
+static void begin(Core *c, const char *storage, Settle what, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         Settle *s = calloc(1, sizeof(*s));
         JobSpec spec = { .name = "settle", .id = storage, .run = settle_run, .data = s, .free_data = settle_free };
 
         if (s) {
-                *s = (Settle) { .is_managed = is_managed, .result = json_object_new_object() };
+                *s = what;
+                s->result = json_object_new_object();
                 (void) snprintf(s->storage, sizeof(s->storage), "%s", storage);
                 if (json_ensure(s->result, "done", json_object_new_array) &&
                     json_ensure(s->result, "kept", json_object_new_array) &&
@@ -263,4 +314,14 @@ void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn 
         }
         (void) error_set(&err, -ENOMEM, "out of memory");
         fn(userdata, NULL, &err);
+}
+
+void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata)
+{
+        begin(c, storage, (Settle) { .is_managed = is_managed }, fn, userdata);
+}
+
+void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        begin(c, storage, (Settle) { .is_check = true }, fn, userdata);
 }

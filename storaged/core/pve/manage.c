@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- *   manage:    check all nodes → prepare their LVM → set the switch → each node takes leases and deactivates
+ *   manage:    check all nodes → prepare their LVM → check their guests' volumes → set the switch → each node takes
+ *              leases and deactivates
  *   unmanage:  clear the switch → each node drops its leases
  *
  * The switch comes first, so that no guest starts in the old way while the nodes work. Each step does only what is
@@ -66,30 +67,69 @@ static void log_rows(const Job *j, const NodeAnswer *a, const char *key, const c
                 job_log(j, "%snode %s: %s", prefix, a->node, json_object_get_string(row));
 }
 
-int job_manage_settle(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
+static const char *get_failure(const NodeAnswer *a)
 {
-        Manage m = { .is_managed = is_managed };
-        EverywhereCall call = {
-                .method = "POST", .form = is_managed ? "managed=1" : "managed=0", .here = settle_here, .here_data = &m
-        };
+        return a->data ? json_object_get_string(json_get_row(json_get(a->data, "failed"), 0)) : a->err.text;
+}
+
+/* `call` needs only its form and its local part. */
+static int ask_nodes(Job *j, const char *storage, EverywhereCall call, Answers *ret, struct storaged_error *err)
+{
         const StorageConfig *s = find(job_get_core(j), storage, err);
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        AUTO(answers_deinit) Answers answers = { 0 };
         AUTO(freep) char *path = NULL;
-        int r;
 
         if (!s)
                 return err->code;
-        (void) snprintf(m.storage, sizeof(m.storage), "%s", storage);
         if (sharing_list_nodes(job_get_core(j), s, &nodes) < 0 || str_printf(&path, "/storage/%s/managed", storage) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
+        call.method = "POST";
         call.nodes = (const char *const *) nodes.items;
         call.path = path;
-        r = nodes.n > 0 ? job_ask(j, &call, &answers, err) : 0;
+        return nodes.n > 0 ? job_ask(j, &call, ret, err) : 0;
+}
+
+static void check_here(Core *c, void *data, reply_fn fn, void *userdata)
+{
+        const Manage *m = data;
+
+        manage_check_here(c, m->storage, fn, userdata);
+}
+
+/* No guest that starts today may stop doing so. Once the switch is set, the leases matter more. */
+static int check_guests(Job *j, Manage *m, struct storaged_error *err)
+{
+        EverywhereCall call = { .form = "managed=1&check=1", .here = check_here, .here_data = m };
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = job_managed_get(j, m->storage, err);
+
+        if (r != 0)
+                return r < 0 ? r : 0;
+        r = ask_nodes(j, m->storage, call, &answers, err);
+        for (size_t i = answers.n; i-- > 0;) {
+                const NodeAnswer *a = &answers.items[i];
+
+                log_rows(j, a, "failed", "error: ");
+                if (get_failure(a))
+                        r = error_set(err, a->data ? -EBUSY : a->err.code,
+                                      "can't manage storage '%s': node '%s': %.800s", m->storage, a->node,
+                                      get_failure(a));
+        }
+        return r;
+}
+
+int job_manage_settle(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
+{
+        Manage m = { .is_managed = is_managed };
+        EverywhereCall call = { .form = is_managed ? "managed=1" : "managed=0", .here = settle_here, .here_data = &m };
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
+
+        (void) snprintf(m.storage, sizeof(m.storage), "%s", storage);
+        r = ask_nodes(j, m.storage, call, &answers, err);
         for (size_t i = answers.n; i-- > 0;) { /* backwards, so that the error is the first node's */
                 const NodeAnswer *a = &answers.items[i];
-                const char *failed =
-                        a->data ? json_object_get_string(json_get_row(json_get(a->data, "failed"), 0)) : a->err.text;
+                const char *failed = get_failure(a);
 
                 log_rows(j, a, "done", "");
                 log_rows(j, a, "kept", "warning: ");
@@ -159,12 +199,14 @@ static int warn_of_locks(Job *j, const Manage *m, struct storaged_error *err)
 
 static int manage_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        const Manage *m = data;
+        Manage *m = data;
         int r = m->is_managed ? check_nodes(j, m, err) : 0;
 
         (void) ret;
         if (r >= 0 && m->is_managed)
                 r = prepare(j, m, err);
+        if (r >= 0 && m->is_managed)
+                r = check_guests(j, m, err);
         if (r >= 0)
                 r = job_check_stop(j, err);
         if (r < 0)

@@ -3,6 +3,7 @@
 /* Makes Proxmox VE ask storaged for a storage (core/volume/managed.h), or stop asking, while guests run. */
 #include "core/job/job.h"
 #include "core/storage/definition.h"
+#include "wire/guest.h"
 
 typedef struct ManageCall {
         const char *storage, *user;
@@ -19,6 +20,12 @@ void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata);
  * [text]}, with a sentence for each volume.
  */
 void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata);
+/* Before the switch is set: "failed" has the volumes of this node's guests that storaged could not activate. */
+void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata);
+/* Whether Proxmox VE asks storaged to activate it, if its storage is managed. */
+bool manage_covers(const Guest *g, const Need *n);
+/* What to do about a volume whose stat has failed with `code`. */
+const char *manage_get_remedy(int code);
 
 /* Lets the own LVM of the storage's nodes use its group. Uses `s` only before it waits. */
 int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_error *err);
