@@ -277,12 +277,26 @@ sub unmap_for_container {
     return;
 }
 
+# Proxmox VE forgets the saved memory of a resumed guest only after it has deactivated and freed that volume. After an
+# error, the next start would load the old memory over newer disks.
+sub only_warn_for_state {
+    my ($storeid, $volname, $code) = @_;
+
+    return $code->() if $volname !~ m{(?:\A|/)vm-\d+-state-[^/]+\z};
+    local $@ = undef;
+    eval { $code->(); 1 } or warn "$@'$storeid:$volname' is left behind: free it later, unless a guest still names it\n";
+    return undef;
+}
+
 sub deactivate_volume {
     my ($builtin, $storeid, $scfg, $volname, $snapname, @more) = @_;
 
     return $builtin->deactivate_volume($storeid, $scfg, $volname, $snapname, @more) if !is_disk($builtin, $volname);
-    unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
-    must_change(POST => 'deactivate', $storeid, $volname, snapname => $snapname || undef, settle => 1);
+    my $deactivate = sub {
+        unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
+        must_change(POST => 'deactivate', $storeid, $volname, snapname => $snapname || undef, settle => 1);
+    };
+    only_warn_for_state($storeid, $volname, $deactivate);
     return 1;
 }
 
@@ -300,12 +314,25 @@ sub unmap_for_change {
 
 sub alloc_image {
     my (undef, $storeid, undef, $vmid, $format, $name, $kib) = @_;
-    my %params = (vmid => $vmid, format => $format, filename => $name // '', size => ceil($kib));
+    my $bytes  = 512 * ceil(int($kib * 1024) / 512); # as qemu-img rounds; a mirror needs its source's exact size
+    my %params = (vmid => $vmid, format => $format, filename => $name // '', size => ceil($bytes / 1024));
 
+    $params{bytes} = $bytes if $bytes % 1024;
     return volname_of(data_of(change(change => POST => route($storeid, 'content'), %params)));
 }
 
 sub free_image {
+    my ($builtin, $storeid, $scfg, $volname, @more) = @_;
+
+    # For storaged, a link to an ISO image is no volume. Removing it destroys no data.
+    if (!is_disk($builtin, $volname) && -l $builtin->filesystem_path($scfg, $volname)) {
+        return $builtin->cluster_lock_storage($storeid, $scfg->{shared}, undef,
+            sub { $builtin->free_image($storeid, $scfg, $volname, @more) });
+    }
+    return only_warn_for_state($storeid, $volname, sub { free_volume($builtin, $storeid, $scfg, $volname) });
+}
+
+sub free_volume {
     my ($builtin, $storeid, $scfg, $volname) = @_;
 
     unmap_for_change($builtin, $storeid, $scfg, $volname);

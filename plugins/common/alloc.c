@@ -13,14 +13,15 @@
 #include "common/qemu-img.h"
 #include "common/holders.h"
 
-#define SIZE_UNIT 1024u
+#define ALLOC_UNIT 512u /* the target of a mirror must have the exact size of its source */
+#define RESIZE_UNIT 1024u
 
-static int check_size(const char *param, uint64_t bytes, struct storaged_error *err)
+static int check_size(const char *param, uint64_t bytes, unsigned unit, struct storaged_error *err)
 {
-        if (bytes == 0 || bytes % SIZE_UNIT || bytes > INT64_MAX)
+        if (bytes == 0 || bytes % unit || bytes > INT64_MAX)
                 return error_set_param(err, -EINVAL, param,
-                                       "size must be a multiple of %u bytes, from %u to 2^63 - 1024; got %llu",
-                                       SIZE_UNIT, SIZE_UNIT, (unsigned long long) bytes);
+                                       "size must be a multiple of %u bytes, from %u to 2^63 - 1024; got %llu", unit,
+                                       unit, (unsigned long long) bytes);
         return 0;
 }
 
@@ -45,7 +46,7 @@ int filestore_alloc(void *self, const struct storaged_alloc_spec *spec, char ret
         if (spec->format == STORAGED_FORMAT_SUBVOL && spec->bytes != 0)
                 return error_set_param(err, -EINVAL, "size", "a subvol on a %s storage has no size: use 0",
                                        fs->kind->type);
-        r = spec->format == STORAGED_FORMAT_SUBVOL ? 0 : check_size("size", spec->bytes, err);
+        r = spec->format == STORAGED_FORMAT_SUBVOL ? 0 : check_size("size", spec->bytes, ALLOC_UNIT, err);
         if (r < 0)
                 return r;
         r = store_reach(fs,
@@ -153,7 +154,7 @@ int filestore_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_e
                                  vol->volname);
         if (vol->is_base)
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template, it cannot be resized", vol->volname);
-        r = check_size("size", bytes, err);
+        r = check_size("size", bytes, RESIZE_UNIT, err);
         if (r < 0)
                 return r;
         r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_CHANGE | (is_control ? 0 : FILESTORE_DATA), err);

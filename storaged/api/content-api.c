@@ -17,6 +17,8 @@
 
 #include "core/config/config.h"
 
+#define SECTOR_BYTES 512
+
 static void prune(Request *r)
 {
         const char *vmid = request_get(r, "vmid");
@@ -30,6 +32,27 @@ static void prune(Request *r)
         };
 
         prune_call(r->core, &call, call.is_dry_run ? request_on_volumes : request_on_reply, r);
+}
+
+/* The plugin interface promises whole KiB. These types of our own also make images that end with half a KiB. */
+static bool takes_sectors(const StorageConfig *s)
+{
+        return s && (str_eq(s->type_name, "dir") || str_eq(s->type_name, "nfs") || str_eq(s->type_name, "lvm"));
+}
+
+static void alloc(Request *r)
+{
+        AUTO_JSON *args = params_to_args(&r->params, r->route->params);
+        uint64_t size = json_get_uint(args, "size", 0), bytes = (uint64_t) params_get_int(&r->params, "bytes", 0);
+
+        if (args && bytes > 0 && bytes != size && bytes + SECTOR_BYTES != size)
+                request_fail_status(r, 400, "bytes", "invalid value %llu: use the bytes of 'size', %llu, or 512 fewer",
+                                    (unsigned long long) bytes, (unsigned long long) size);
+        else if (bytes > 0 && takes_sectors(config_find(r->core->config, request_get(r, "storage"))) &&
+                 json_add_uint(args, "size", bytes) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                volume_handle_args(r, VOLUME_ALLOC, NULL, TAKE(args));
 }
 
 /* --- upload */
@@ -201,6 +224,11 @@ static const ParamSpec alloc_params[] = {
           .flags = PARAM_REQUIRED,
           .arg = "size",
           .description = "Size in KiB, or a number with M or G." },
+        { .name = "bytes",
+          .type = PARAM_INTEGER,
+          .min = SECTOR_BYTES,
+          .max = INT64_MAX,
+          .description = "Exact size of an image on dir, nfs or lvm: that of size, or 512 bytes less." },
         { .name = "format",
           .type = PARAM_ENUM,
           .values = formats,
@@ -286,7 +314,7 @@ const Route content_routes[] = {
         { "GET", BASE "/content", list_params, ROUTE_ETAG, .op = VOLUME_LIST, .permission = AUDIT,
           .description = "The volumes on the storage.", .handler = details_list_volumes },
         { "POST", BASE "/content", alloc_params, .op = VOLUME_ALLOC, .permission = SPACE,
-          .description = "Creates a volume and returns its id.", .handler = volume_handle_storage },
+          .description = "Creates a volume and returns its id.", .handler = alloc },
         { "GET", BASE "/content/{volume}", .op = VOLUME_STAT, .permission = PERMIT_VOLUME(PRIV_SEE_STORAGE),
           .description = "One volume.", .handler = volume_handle },
         { "PUT", BASE "/content/{volume}", attribute_params, .op = VOLUME_SET_ATTRIBUTES,

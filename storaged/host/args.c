@@ -82,7 +82,7 @@ int args_vmid(json_object *args, uint32_t *ret, struct storaged_error *err)
         return 0;
 }
 
-int args_size(json_object *args, bool may_be_zero, uint64_t *ret, struct storaged_error *err)
+int args_size(json_object *args, bool may_be_zero, unsigned unit, uint64_t *ret, struct storaged_error *err)
 {
         uint64_t v = json_get_uint(args, "size", UINT64_MAX);
 
@@ -90,9 +90,9 @@ int args_size(json_object *args, bool may_be_zero, uint64_t *ret, struct storage
                 return error_set_param(err, -EINVAL, "size", "a size from 0 to 2^63 - 1 bytes is required");
         if (v == 0 && !may_be_zero)
                 return error_set_param(err, -EINVAL, "size", "size must be greater than 0");
-        if (v % 1024 != 0)
-                return error_set_param(err, -EINVAL, "size", "size %llu is not a multiple of 1024 bytes",
-                                       (unsigned long long) v);
+        if (v % unit != 0)
+                return error_set_param(err, -EINVAL, "size", "size %llu is not a multiple of %u bytes",
+                                       (unsigned long long) v, unit);
         *ret = v;
         return 0;
 }

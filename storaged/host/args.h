@@ -20,8 +20,8 @@ bool args_is_snapshot(const char *name);
 /* NULL if absent and not required. */
 int args_snapshot(json_object *args, bool is_required, const char **ret, struct storaged_error *err);
 int args_vmid(json_object *args, uint32_t *ret, struct storaged_error *err);
-/* The size of a volume: a multiple of 1024 that fits off_t; 0 only if `may_be_zero`. */
-int args_size(json_object *args, bool may_be_zero, uint64_t *ret, struct storaged_error *err);
+/* The size of a volume: a multiple of `unit` that fits off_t; 0 only if `may_be_zero`. */
+int args_size(json_object *args, bool may_be_zero, unsigned unit, uint64_t *ret, struct storaged_error *err);
 /* The name of a file or logical volume: a single component of a path; NULL if absent. */
 int args_name(json_object *args, const char *key, const char **ret, struct storaged_error *err);
 int args_stream_format(json_object *args, const char **ret, struct storaged_error *err);

@@ -84,7 +84,7 @@ int call_step_chain(Call *c)
         if (r >= 0)
                 r = args_snapshot(c->args, true, &spec.image, c->err);
         if (r >= 0 && spec.step == STORAGED_CHAIN_RESIZE)
-                r = args_size(c->args, false, &spec.bytes, c->err);
+                r = args_size(c->args, false, 1024, &spec.bytes, c->err);
         if (r >= 0)
                 r = check_names(c, &spec);
         return r < 0 ? r : c->ops->step_chain(c->self, &vol, &spec, c->err);

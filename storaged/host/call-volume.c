@@ -25,7 +25,7 @@ int call_alloc(Call *c)
         if (r >= 0)
                 r = args_name(c->args, "name", &spec.name, c->err);
         if (r >= 0)
-                r = args_size(c->args, spec.format == STORAGED_FORMAT_SUBVOL, &spec.bytes, c->err);
+                r = args_size(c->args, spec.format == STORAGED_FORMAT_SUBVOL, 512, &spec.bytes, c->err);
         if (r >= 0)
                 r = c->ops->alloc(c->self, &spec, made, c->err);
         return r < 0 ? r : call_reply_volume(c, made);
@@ -47,7 +47,7 @@ int call_resize(Call *c)
 
         r = call_volume(c, &vol);
         if (r >= 0)
-                r = args_size(c->args, false, &bytes, c->err);
+                r = args_size(c->args, false, 1024, &bytes, c->err);
         if (r >= 0)
                 r = c->ops->resize(c->self, &vol, bytes, c->err);
         if (r < 0)

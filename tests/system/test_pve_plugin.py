@@ -79,8 +79,34 @@ class Plugin(DaemonTest):
             self.assertEqual(error.strip(), "; ".join((reply.errors or {}).values()) or reply.message.strip())
             self.assertIn(name, error)
 
-    def test_a_size_with_a_fraction_is_rounded_up(self):
-        self.assertEqual(os.path.getsize(self.d.path(self.must("vdisk_alloc", "one", 100, "raw", None, 4.5))), 5 * 1024)
+    def test_a_size_is_rounded_to_sectors_as_by_qemu_img(self):
+        for fmt, kib, size in (("raw", 8192.5, 8 * MiB + 512), ("qcow2", 8192.5, 8 * MiB + 512), ("raw", 0.5, 512), ("raw", 4.1, 4608),
+                               ("raw", 4.6, 5120), ("raw", 4.0001, 4096)):
+            path = self.d.path(self.must("vdisk_alloc", "one", 100, fmt, None, kib))
+            self.assertEqual(run("qemu-img", "info", "--output=json", path).json["virtual-size"], size)
+        before = self.d.volids("one")
+        for wrong in (0, 3072, 4000, 4608):
+            reply = self.d.request("POST", self.d.at("one", "/content"), {"vmid": 100, "filename": "", "size": 4, "bytes": wrong})
+            self.assertEqual((reply.status, list(reply.errors)), (400, ["bytes"]))
+        self.assertEqual(self.d.volids("one"), before)
+
+    def test_saved_memory_that_is_left_behind_only_warns(self):
+        state, freed = (self.must("vdisk_alloc", "one", 100, "raw", f"vm-100-state-{name}.raw", 4) for name in ("suspend-2026-01-01", "s1"))
+        self.must("vdisk_free", freed)
+        self.d.stop()
+        for outcome in self.calls(("deactivate_volumes", [state]), ("vdisk_free", state)):
+            self.assertEqual(outcome.error, "")
+            self.assertRegex(outcome.warnings[-1], f"storaged can't be asked.*\n'{state}' is left behind: free it later")
+        self.start_daemon()
+        self.assertEqual(self.d.volids("one"), [self.disk, state])
+
+    def test_a_link_to_an_iso_image_is_removed_by_proxmox_ve(self):
+        iso = pathlib.Path(self.d.path(ISO))
+        iso.touch()
+        iso.with_name("link.iso").symlink_to(iso)
+        outcomes = self.calls(("vdisk_free", "one:iso/link.iso"), ("vdisk_free", ISO))
+        self.assertEqual([(o.error, o.builtin) for o in outcomes], [("", ["lock", "free_image"]), ("", [])])
+        self.assertFalse(iso.exists())
 
     def test_freeing_a_missing_volume_only_warns(self):
         (outcome,) = self.calls(("vdisk_free", "one:100/vm-100-disk-7.raw"))

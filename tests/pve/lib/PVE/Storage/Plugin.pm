@@ -55,6 +55,7 @@ sub parse_volname {
 
 sub filesystem_path {
     my (undef, $section, $volname, $snapname) = @_;
+    return "$section->{path}/template/$volname" if $volname =~ m{^iso/};
     return "$section->{path}/images/" . ($snapname eq 'current' ? $volname : $volname =~ s{/}{/snap-$snapname-}r);
 }
 
