@@ -308,6 +308,7 @@ class Nodes(ClusterTest):
         write_conf(self.shared, 100, "scsi0: ibm:vm-100-disk-0\n")
         d = self.start_all(env=lockd.env)[0].d
         wait_until(lambda: all(d.request("GET", f"/nodes/{n.name}/pve").status == 200 for n in self.nodes), "all answer")
+        wait_until(lambda: all(n.d.status("ibm")["active"] for n in self.nodes), "the locks have started, which needs quorum")
 
         def verdict():
             disk, = d.pvesm("migrate", "check", 100, "--target", "n2", "--output-format", "json", check=False).json["disks"]
