@@ -500,7 +500,15 @@ sub volume_snapshot_delete {
         if $running && is_chain($builtin, $scfg, $volname);
     return 1 if $running && $scfg->{path}; # QEMU has deleted it
     unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
-    return must_change(DELETE => 'snapshot', $storeid, $volname, snapname => $snapname);
+
+    # With the lease, storaged needs no lock while it merges. What keeps it from the lease, the deletion reports.
+    my $is_leased = is_chain($builtin, $scfg, $volname)
+        && !try_change(POST => 'activate', $storeid, $volname, pid => is_daemon() ? undef : $$)->{error};
+    my $reply = try_change(DELETE => 'snapshot', $storeid, $volname, snapname => $snapname);
+
+    succeeds(sub { deactivate_volume($builtin, $storeid, $scfg, $volname) })
+        if $is_leased && !is_refused($reply, 'VOLUME_IN_USE');
+    return data_of($reply);
 }
 
 sub rename_snapshot {

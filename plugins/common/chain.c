@@ -251,6 +251,19 @@ int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
         return store_fault(fs, "rollback.done", err);
 }
 
+/* Lets the host release the storage's lock meanwhile. After an error it may not be held. */
+static int run_merge(FileStore *fs, const char *const argv[], const char *action, const char *rel,
+                     struct storaged_error *err)
+{
+        const struct storaged_host *host = fs->host;
+        bool can_lock = host->size >= offsetof(struct storaged_host, lock) + sizeof(host->lock) && host->lock;
+        int r = can_lock ? host->lock(host->handle, false, err) : 0;
+
+        if (r == 0)
+                r = qemu_img_run(fs, argv, action, rel, err);
+        return r == 0 && can_lock ? host->lock(host->handle, true, err) : r;
+}
+
 /* Deletes the oldest snapshot: commits the changes of the next newer file to it, then renames it to that file. */
 static int merge_oldest(FileStore *fs, const char *snap_rel, const char *child_rel, struct storaged_error *err)
 {
@@ -262,10 +275,10 @@ static int merge_oldest(FileStore *fs, const char *snap_rel, const char *child_r
         if (r == 0)
                 r = store_may_commit(fs, err);
         if (r == 0)
-                r = qemu_img_run(fs,
-                                 (const char *const[]) { "qemu-img", "commit", "-p", "-d", "-f", "qcow2", "-b", base,
-                                                         child, NULL },
-                                 "merge into its snapshot", child_rel, err);
+                r = run_merge(fs,
+                              (const char *const[]) { "qemu-img", "commit", "-p", "-d", "-f", "qcow2", "-b", base,
+                                                      child, NULL },
+                              "merge into its snapshot", child_rel, err);
         if (r == 0)
                 r = store_fault(fs, "delete-snapshot.merged", err);
         if (r == 0) /* again: the merge may have taken hours */
@@ -301,10 +314,10 @@ static int merge_upwards(FileStore *fs, const char *snap_rel, const char *child_
         if (r == 0)
                 r = store_may_commit(fs, err);
         if (r == 0)
-                r = qemu_img_run(fs,
-                                 (const char *const[]) { "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", parent, "-F",
-                                                         "qcow2", child, NULL },
-                                 "rebase", child_rel, err);
+                r = run_merge(fs,
+                              (const char *const[]) { "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", parent, "-F",
+                                                      "qcow2", child, NULL },
+                              "rebase", child_rel, err);
         if (r == 0)
                 r = store_fault(fs, "delete-snapshot.merged", err);
         if (r == 0) /* again: the merge may have taken hours */

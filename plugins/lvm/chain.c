@@ -313,9 +313,15 @@ static int detach(Lvm *l, const char *child, const Link *k, struct storaged_erro
                 "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", k->on, "-F", "qcow2", path, NULL
         };
         const char *const alone[] = { "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", "", path, NULL };
+        int r;
 
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, child);
-        return qemu_img_run(&l->fs, k->on[0] ? onto : alone, "detach from its snapshot", child, err);
+        lvm_unlock(l); /* this may take hours, and changes no metadata */
+        r = qemu_img_run(&l->fs, k->on[0] ? onto : alone, "detach from its snapshot", child, err);
+        if (r == 0)
+                r = lvm_lock(l, err);
+        vg_forget(&l->state);
+        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
 int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)

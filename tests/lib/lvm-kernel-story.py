@@ -849,6 +849,11 @@ def live_steps(chain):
     assert json.loads(guest("damage", GUEST_DISK)) == [] and int(guest("count", GUEST_DISK)) > 2
     assert [(lv, set(tags.split(","))) for lv, tags in lvs("lv_name", "lv_tags")] == \
         [(name, {"pve-vm-140", "pve-" + name, f"storaged-size/{32 * MIB}"})], lvs("lv_name", "lv_tags")
+    pvesm("snapshot", CHAIN, "dd")
+    pvesm("activate", CHAIN)
+    pvesm("delsnapshot", CHAIN, "dd")  # under the lease, so without the storage's lock
+    chain.check(f"/dev/{VG}/{name}")
+    assert [row[0] for row in lvs("lv_name")] == [name], lvs("lv_name")
 
 
 def locks():

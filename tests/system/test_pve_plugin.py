@@ -4,8 +4,10 @@
 import json
 import os
 import pathlib
+import shutil
 import signal
 import sys
+from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import pveplugin
 from harness import REPO, DaemonTest, MiB, is_stopped, main, needs_program, run, wait_until
@@ -213,6 +215,47 @@ class Plugin(DaemonTest):
         self.assertRegex(top.error, "no process on this node.*\nDANGER.*OLD DATA.*lvrename")
         self.assertIn("is based on", s2.error)
         self.assertTrue(all(os.path.exists(image["file"]) for image in self.images.values()))
+
+    def during_a_merge(self, action):
+        """Deletes a stopped guest's snapshot, and calls `action` with the volume while qemu-img has not ended."""
+        gate, programs = pathlib.Path(self.tmp, "gate"), pathlib.Path(self.tmp, "bin")
+        os.mkfifo(gate)
+        programs.mkdir()
+        (programs / "qemu-img").write_text(f'#!/bin/sh\ncase " $* " in *" commit "*) cat {gate};; esac\nexec {shutil.which("qemu-img")} "$@"\n')
+        (programs / "qemu-img").chmod(0o755)
+        self.d.stop()
+        self.start_daemon(env={"PATH": f"{programs}:{os.environ['PATH']}"})
+        self.d.add_dir("chain", shared=1, **{"snapshot-as-volume-chain": 1})
+        pveplugin.manage(self.root + "/etc/pve", "chain")
+        volid = self.d.alloc("chain", format="qcow2")
+        self.must("volume_snapshot", volid, "s1")
+        with ThreadPoolExecutor() as pool:
+            deletion = pool.submit(self.calls, ("volume_snapshot_delete", volid, "s1"))
+            with open(gate, "wb"):
+                action(volid)
+        return deletion.result()[0], volid
+
+    def test_a_long_merge_holds_up_only_its_own_volume(self):
+        def action(volid):
+            self.assertFalse(os.path.exists(self.root + "/etc/pve/priv/lock/storage-chain"))
+            other = self.must("vdisk_alloc", "chain", 101, "raw", None, 4)
+            self.must("activate_volumes", [other])
+            self.must("deactivate_volumes", [other])
+            for outcome in self.calls(("activate_volumes", [volid]), ("vdisk_free", volid), ("volume_snapshot", volid, "s2")):
+                self.assertIn("deleting one of its snapshots", outcome.error)
+            self.assertNotEqual(self.calls(("deactivate_volumes", [volid]))[0].error, "")
+        outcome, volid = self.during_a_merge(action)
+        self.assertEqual((outcome.error, outcome.warnings), ("", []))
+        self.assertEqual(list(self.must("volume_snapshot_info", volid)), ["current"])
+        self.assertEqual(self.d.get(self.d.at("chain", "/holders"), volume=volid), [])
+
+    def test_a_long_merge_that_loses_its_lease_replaces_nothing(self):
+        def take_over(_):
+            (path,) = pathlib.Path(self.root, "etc/pve/priv/storaged/leases/chain").iterdir()
+            path.write_text(path.read_text().replace('"n1"', '"n2"'))
+        outcome, volid = self.during_a_merge(take_over)
+        self.assertIn("lost its lease", outcome.error)
+        self.assertEqual(sorted(self.must("volume_snapshot_info", volid)), ["current", "s1"])
 
     def test_a_hung_storaged_costs_pvestatd_one_timeout(self):
         first, *others = self.calls_while_frozen(("storage_info",), *(("vdisk_list", s) for s in MANAGED), ("storage_info",))

@@ -590,6 +590,9 @@ static void check_writer(Activation *a)
                                     a->volid, a->ticket.source, a->ticket.target);
         else
                 r = check_mark(a, MARK_TO_CHANGE, &err);
+        a->job->merge.is_leased = volume_op_has(a->job->op, OP_MERGES) && lease_is_held(&a->lease) &&
+                                  !lease_is_shared(&a->lease) && !a->is_shared_disk;
+        a->job->merge.generation = a->lease.generation;
         if (r < 0)
                 activation_fail(a, &err);
         else

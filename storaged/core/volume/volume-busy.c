@@ -21,6 +21,7 @@ struct VolumeUse {
         VolumeUse *next;
         Core *core;
         char *storage, *volname, *what;
+        bool is_merge;
 };
 
 int volume_use_begin(Core *c, const char *storage, const char *volname, const char *what, VolumeUse **ret)
@@ -59,10 +60,35 @@ VolumeUse *volume_use_end(VolumeUse *u)
         return NULL;
 }
 
+int volume_use_begin_merge(VolumeJob *j)
+{
+        int r = volume_use_begin(j->core, j->storage, j->volname, j->op->name, &j->use);
+
+        if (r >= 0)
+                j->use->is_merge = true;
+        return r;
+}
+
+static bool is_on(const VolumeUse *u, const char *storage, const char *volname)
+{
+        return str_eq(u->storage, storage) && str_eq(volname_canonical(u->volname), volname_canonical(volname));
+}
+
+int volume_use_check_merge(const VolumeJob *j, struct storaged_error *err)
+{
+        for (VolumeUse *u = j->core->uses; u; u = u->next)
+                if (u->is_merge && is_on(u, j->storage, j->volname))
+                        return error_set(
+                                err, -EBUSY,
+                                "volume '%s:%s': a task is deleting one of its snapshots: wait for it to finish",
+                                j->storage, j->volname);
+        return 0;
+}
+
 int volume_use_check(Core *c, const char *storage, const char *volname, struct storaged_error *err)
 {
         for (VolumeUse *u = c->uses; u; u = u->next)
-                if (str_eq(u->storage, storage) && str_eq(volname_canonical(u->volname), volname_canonical(volname)))
+                if (is_on(u, storage, volname))
                         return error_set(
                                 err, -EBUSY,
                                 "volume '%s:%s' is being read by a task (%s): wait for it to finish, or stop it",

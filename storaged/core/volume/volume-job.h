@@ -22,6 +22,7 @@ enum volume_op_flag {
         OP_LOST = 1 << 12,         /* works on a lost storage: needs activation only if the type has a control plane */
         OP_LIMITED = 1 << 13,      /* a stream that obeys the bandwidth limit for migrations */
         OP_LIVE = 1 << 20,         /* with OP_WRITES: meant for a running guest, so this node must hold the lease */
+        OP_MERGES = 1 << 21,       /* with OP_LOCKED: its worker may return the lock for a while (volume-merge.c) */
 };
 
 typedef struct VolumeOp {
@@ -41,7 +42,15 @@ static inline bool volume_op_has(const VolumeOp *op, unsigned flag)
 
 typedef struct Activation Activation;
 typedef struct ClusterLock ClusterLock;
+typedef struct LeaseCheck LeaseCheck;
 typedef struct Task Task;
+
+typedef struct Merge {
+        bool is_leased;      /* this node alone held the lease when the job began */
+        uint64_t generation; /* of that lease */
+        bool is_unlocked;
+        LeaseCheck *check;
+} Merge;
 
 struct VolumeJob {
         Core *core;
@@ -54,6 +63,7 @@ struct VolumeJob {
         Task *task;
         ClusterLock *lock;
         CallLock moment; /* without OP_LOCKED: the storage's lock, while the worker needs it */
+        Merge merge;
         OneShot *oneshot;
         Limit *limit;
         bool is_stopped;        /* its task */
@@ -81,6 +91,9 @@ int volume_job_on_ask(void *userdata, enum worker_question question, json_object
 int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct storaged_error *err);
 /* volume-wipe.c: zeroes a volume that was removed, if its storage wants that. True: it does, and will end the job. */
 bool volume_wipe_begin(VolumeJob *j);
+/* volume-merge.c: answers a worker that returns the lock, or has returned it. */
+int volume_merge_answer(VolumeJob *j, enum worker_question question, json_object *ret, struct storaged_error *err);
+void volume_merge_deinit(VolumeJob *j);
 /* volume-copy.c: takes over a checked request for a copy, and answers it. */
 void volume_copy_begin(VolumeJob *request);
 
@@ -88,6 +101,10 @@ void volume_copy_begin(VolumeJob *request);
 
 /* A task begins to read the volume. what: the operation, for the error message of whoever wants to change it. */
 int volume_use_begin(Core *c, const char *storage, const char *volname, const char *what, VolumeUse **ret);
+/* The job merges images of its volume without the storage's lock. */
+int volume_use_begin_merge(VolumeJob *j);
+/* -EBUSY if another job does that to this job's volume. */
+int volume_use_check_merge(const VolumeJob *j, struct storaged_error *err);
 VolumeUse *volume_use_end(VolumeUse *u);
 /* -EBUSY if a task reads the volume. */
 int volume_use_check(Core *c, const char *storage, const char *volname, struct storaged_error *err);

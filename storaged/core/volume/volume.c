@@ -33,6 +33,7 @@ void volume_job_free(VolumeJob *j)
         (void) sd_event_source_disable_unref(j->delay);
         (void) cluster_lock_release(j->lock);
         call_lock_deinit(&j->moment);
+        volume_merge_deinit(j);
         (void) volume_use_end(j->use);
         (void) activation_free(j->activation);
         if (j->guard)
@@ -177,6 +178,8 @@ int volume_job_on_ask(void *userdata, enum worker_question question, json_object
 
         if (!volume_op_has(j->op, OP_LOCKED))
                 return call_lock_answer(&j->moment, j->core, j->storage, question, ret, err);
+        if (j->merge.is_unlocked || (j->merge.is_leased && question == WORKER_RETURNS_LOCK))
+                return volume_merge_answer(j, question, ret, err);
         r = j->lock ? cluster_lock_check(j->lock, err) : 0;
 
         return r < 0 || !j->lock ? r : cluster_lock_identify(j->lock, ret);
@@ -284,7 +287,9 @@ static void job_go(VolumeJob *j)
         struct storaged_error err = STORAGED_ERROR_INIT;
 
         j->is_guard_final = true;
-        if (j->op == &volume_ops[VOLUME_SET_ATTRIBUTES])
+        if (j->lock && volume_use_check_merge(j, &err) < 0)
+                volume_job_end(j, NULL, &err);
+        else if (j->op == &volume_ops[VOLUME_SET_ATTRIBUTES])
                 attributes_begin(j);
         else if (!volume_op_has(j->op, OP_WRITES))
                 job_ask_guard(j);
