@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each lookup runs in a thread. One that does not end in time is left behind, with its memory, until the process ends.
- */
+/* Each lookup runs in a thread. One that does not end in time is left behind. */
 #include "guest/lookup.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -17,9 +17,18 @@ typedef struct Attempt {
         char path[PATH_MAX];
         Lookup found;
         int result;
+        atomic_bool has_one_owner; /* the thread or its caller is done with it; the other one frees it */
 } Attempt;
 
 static StrList silent; /* the directories that did not answer */
+
+static void attempt_release(Attempt *a)
+{
+        if (!atomic_exchange(&a->has_one_owner, true))
+                return;
+        lookup_deinit(&a->found);
+        free(a);
+}
 
 static void *attempt_run(void *data)
 {
@@ -29,6 +38,7 @@ static void *attempt_run(void *data)
                 a->result = -errno;
         else if (!(a->found.real = realpath(a->path, NULL) ?: strdup(a->path)))
                 a->result = -ENOMEM;
+        attempt_release(a);
         return NULL;
 }
 
@@ -60,7 +70,7 @@ int lookup_path(const char *path, Lookup *ret)
                 (void) attempt_run(a);
         } else if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
                 (void) pthread_detach(thread);
-                (void) TAKE(a);
+                attempt_release(TAKE(a));
                 (void) strlist_add(&silent, path,
                                    strrchr(path, '/') > path ? (size_t) (strrchr(path, '/') - path) : strlen(path));
                 return -ETIMEDOUT;
