@@ -100,7 +100,7 @@ struct storaged_host {
         int (*may_commit)(void *handle, struct storaged_error *err);
         /*
          * Takes or releases the storage's cluster lock. For import_stream, which may run too long to hold it all the
-         * time; all other calls that change the storage hold it already, and for them this does nothing. Taking waits
+         * time, and for delete_snapshot while it merges; for all other calls this does nothing. Taking waits
          * for the lock: 0, or a negative errno (-ETIMEDOUT; -EROFS without quorum). The lock is released at the end of
          * the call at the latest.
          */
