@@ -179,7 +179,18 @@ static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
         return r;
 }
 
-/* Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. */
+static bool has_libvirt(const Inventory *v, const char *node)
+{
+        for (size_t i = 0; v && i < v->guests.n; i++)
+                if (v->guests.items[i].owner == GUEST_LIBVIRT && str_eq(v->guests.items[i].node, node))
+                        return true;
+        return false;
+}
+
+/*
+ * Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. Under a lock, one
+ * with libvirt is left silent instead: its hook takes leases, and its <vmid>.conf files count as running guests.
+ */
 static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
 {
         EverywhereCall ask = { .nodes = (const char *const *) a->nodes.items, .method = "GET", .path = path };
@@ -196,8 +207,7 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                 if (code >= 0)
                         r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
                 else if (code == -EINVAL && strchr(path, '?'))
-                        r = strlist_adds(a->query->part == INVENTORY_UNDER_LOCK ? &a->answered : &a->nodes,
-                                         answer->node);
+                        r = has_libvirt(a->query->before, answer->node) ? 0 : strlist_adds(&a->nodes, answer->node);
                 else if (!m || !m->is_online || a->query->trusts_configs || code == -ENOENT || code == -ENOSYS ||
                          code == -EOPNOTSUPP)
                         r = 0; /* it has just left, or lacks the route: its configurations stand in */

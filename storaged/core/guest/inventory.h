@@ -43,7 +43,8 @@ typedef struct InventoryQuery {
         const char *storage; /* asks only the nodes that share it; default: that of `volid`, else all nodes */
         const char *node;    /* asks only this node */
         enum inventory_part part;
-        bool trusts_configs; /* a node that is online and does not answer is treated like one that is offline */
+        const Inventory *before; /* with INVENTORY_UNDER_LOCK: the first part */
+        bool trusts_configs;     /* a node that is online and does not answer is treated like one that is offline */
 } InventoryQuery;
 
 void inventory_deinit(Inventory *v);
