@@ -91,10 +91,8 @@ static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct sto
 {
         AUTO(inventory_deinit) Inventory again = { 0 };
         bool follows = json_get_bool(g->request->args, "update-guest", true);
-        int r;
+        int r = job_guard_under_lock(j, &g->query, intent, &g->guests, err);
 
-        g->query.before = &g->guests;
-        r = job_guard_under_lock(j, &g->query, intent, &g->guests, err);
         INVENTORY_EACH (guest, &g->guests) {
                 const Need *n = NULL;
                 enum guard_verdict verdict = r < 0 ? GUARD_PASS : guard_judge(guest, g->volid, intent, &n, err);

@@ -3,12 +3,15 @@
  */
 #include "core/guest/inventory.h"
 
+#include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/configs.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
+
+#define OLD_NODE_WAIT_USEC (15 * USEC_PER_SEC) /* longer than it waits for a QEMU that hangs */
 
 const char *const inventory_depths[] = {
         [INVENTORY_PROCESSES] = "processes", [INVENTORY_VISIBLE] = "visible", [INVENTORY_ALL] = "all", NULL
@@ -179,18 +182,7 @@ static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
         return r;
 }
 
-static bool has_libvirt(const Inventory *v, const char *node)
-{
-        for (size_t i = 0; v && i < v->guests.n; i++)
-                if (v->guests.items[i].owner == GUEST_LIBVIRT && str_eq(v->guests.items[i].node, node))
-                        return true;
-        return false;
-}
-
-/*
- * Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. Under a lock, one
- * with libvirt is left silent instead: its hook takes leases, and its <vmid>.conf files count as running guests.
- */
+/* Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. */
 static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
 {
         EverywhereCall ask = { .nodes = (const char *const *) a->nodes.items, .method = "GET", .path = path };
@@ -207,7 +199,7 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                 if (code >= 0)
                         r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
                 else if (code == -EINVAL && strchr(path, '?'))
-                        r = has_libvirt(a->query->before, answer->node) ? 0 : strlist_adds(&a->nodes, answer->node);
+                        r = strlist_adds(&a->nodes, answer->node);
                 else if (!m || !m->is_online || a->query->trusts_configs || code == -ENOENT || code == -ENOSYS ||
                          code == -EOPNOTSUPP)
                         r = 0; /* it has just left, or lacks the route: its configurations stand in */
@@ -218,6 +210,53 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                         return error_set(err, r, "out of memory");
         }
         return 0;
+}
+
+typedef struct Race {
+        Asking *asking;
+        Inventory *inventory;
+        bool is_answered;
+        int result;
+        struct storaged_error why;
+} Race;
+
+/* Both parts end with an error, because that cancels the other one. */
+static int race_ask(Job *j, void *data, struct storaged_error *err)
+{
+        Race *race = data;
+
+        race->result = ask_nodes(j, race->asking, "/guests", race->inventory, &race->why);
+        race->is_answered = race->result != -ECANCELED;
+        return error_set(err, -EALREADY, "the nodes have answered");
+}
+
+static int race_wait(Job *j, void *data, struct storaged_error *err)
+{
+        const Race *race = data;
+        AUTO(freep) char *nodes = strlist_join(&race->asking->nodes, ", ");
+
+        return job_sleep(j, OLD_NODE_WAIT_USEC, err)
+                       ?: error_set(err, -EBUSY,
+                                    "can't list the guests of node %s in time, perhaps because one is starting: try "
+                                    "again, or upgrade storaged there",
+                                    nodes ?: "?");
+}
+
+/* A node of 0.2.0 always asks libvirt, whose hook may be waiting for the lock that the caller holds. */
+static int ask_old_nodes(Job *j, Asking *a, Inventory *v, struct storaged_error *err)
+{
+        Race race = { a, v, .why = STORAGED_ERROR_INIT };
+        int r;
+
+        if (a->nodes.n == 0 || a->query->part == INVENTORY_BEFORE_LOCK)
+                return 0;
+        if (a->query->part == INVENTORY_WHOLE)
+                return ask_nodes(j, a, "/guests", v, err);
+        r = job_both(j, race_wait, race_ask, &race, err);
+        if (!race.is_answered)
+                return job_check_stop(j, err) ?: r;
+        *err = race.why;
+        return race.result;
 }
 
 static int list_nodes(Core *c, void *names, struct storaged_error *err)
@@ -271,6 +310,6 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         if (r >= 0)
                 r = ask_nodes(j, &a, path.data, ret, err);
         if (r >= 0)
-                r = ask_nodes(j, &a, "/guests", ret, err);
+                r = ask_old_nodes(j, &a, ret, err);
         return r < 0 || q->part == INVENTORY_BEFORE_LOCK ? r : add_silent_nodes(j, &a, ret, err);
 }

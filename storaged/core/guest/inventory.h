@@ -25,7 +25,7 @@ enum inventory_depth {
 
 /*
  * libvirt does not answer about a guest while its hook waits for a storage's lock. So whoever takes that lock reads the
- * inventory in two parts. Nodes of 0.2.0 always ask libvirt: all their guests are in the first part.
+ * inventory in two parts. All guests of a node of 0.2.0 are in the second part.
  */
 enum inventory_part {
         INVENTORY_WHOLE,
@@ -43,8 +43,7 @@ typedef struct InventoryQuery {
         const char *storage; /* asks only the nodes that share it; default: that of `volid`, else all nodes */
         const char *node;    /* asks only this node */
         enum inventory_part part;
-        const Inventory *before; /* with INVENTORY_UNDER_LOCK: the first part */
-        bool trusts_configs;     /* a node that is online and does not answer is treated like one that is offline */
+        bool trusts_configs; /* a node that is online and does not answer is treated like one that is offline */
 } InventoryQuery;
 
 void inventory_deinit(Inventory *v);
