@@ -293,6 +293,9 @@ class Cluster(Refusals, ClusterTest):
         wait_until(lambda: [n["status"] for n in self.n1.get("/nodes") if n["node"] == "n3"] == ["offline"], "n3 is offline", PATIENCE)
         self.all_refused(self.n1, [*changes(self.volid), ("activate", self.volid)], "guest 100 (virtio0) on node n3, which can't be asked")
         self.n1.pvesm("free", other)
+        base = self.n1.alloc("pool", 103, format="raw")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.n1.path(base), self.path)
+        self.all_refused(self.n1, [("free", base)], "guest 100 (backing file of virtio0) on node n3")
 
     def test_a_migration_is_not_ended_under_the_running_guest(self):
         self.n1.pvesm("activate", self.volid)

@@ -248,7 +248,7 @@ static int ask_old_nodes(Job *j, Asking *a, Inventory *v, struct storaged_error 
         Race race = { a, v, .why = STORAGED_ERROR_INIT };
         int r;
 
-        if (a->nodes.n == 0 || a->query->part == INVENTORY_BEFORE_LOCK)
+        if (a->nodes.n == 0)
                 return 0;
         if (a->query->part == INVENTORY_WHOLE)
                 return ask_nodes(j, a, "/guests", v, err);
@@ -292,6 +292,7 @@ static int add_silent_nodes(Job *j, const Asking *a, Inventory *v, struct storag
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
         AUTO(asking_deinit) Asking a = { .query = q };
+        AUTO(inventory_deinit) Inventory others = { 0 };
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
         const Core *c = job_get_core(j);
         int r = 0;
@@ -309,7 +310,13 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         r = recall_absent_nodes(j, &a, err);
         if (r >= 0)
                 r = ask_nodes(j, &a, path.data, ret, err);
-        if (r >= 0)
-                r = ask_old_nodes(j, &a, ret, err);
-        return r < 0 || q->part == INVENTORY_BEFORE_LOCK ? r : add_silent_nodes(j, &a, ret, err);
+        if (r < 0 || q->part == INVENTORY_BEFORE_LOCK)
+                return r;
+        r = ask_old_nodes(j, &a, &others, err) ?: add_silent_nodes(j, &a, &others, err);
+        if (r >= 0 && others.guests.n > 0) /* neither kind of node has told what lies below its disks */
+                r = job_add_foreign_layers(j, q, &others, err);
+        INVENTORY_EACH (g, &others)
+                if (r >= 0 && inventory_add(ret, g) < 0)
+                        r = error_set(err, -ENOMEM, "out of memory");
+        return r;
 }

@@ -26,6 +26,7 @@ typedef struct Local {
         const InventoryQuery *query;
         json_object *args; /* for the agents: the places of the storages */
         json_object *scan; /* the answer of storaged-guest */
+        bool is_foreign;   /* the guests are those of another node */
         Inventory found;
 } Local;
 
@@ -343,12 +344,13 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
 
 /* --- the layers of disks that no process has open */
 
-static bool may_have_layers(const Need *n)
+static bool may_have_layers(const Core *c, const Local *l, const Need *n, const char *storage)
 {
+        const StorageConfig *s = config_find(c->config, storage);
         const char *name = n->volid ?: n->path;
         bool is_image = n->role == NEED_DISK || n->role == NEED_EFI || n->role == NEED_UNUSED;
 
-        if (!is_image || !name || n->is_attached)
+        if (!is_image || !name || (l->is_foreign ? !s || !s->is_shared : n->is_attached))
                 return false;
         if (n->format)
                 return str_eq(n->format, "qcow2") || str_eq(n->format, "vmdk");
@@ -386,6 +388,7 @@ static int add_layer(const Image *image, json_object *row)
                         return r;
         free(layer.slot);
         layer.slot = strdup(disk->slot);
+        layer.is_attached = disk->is_attached;
         /* Like its disk, it is not current. */
         if (r >= 0 && !need_is_current(disk))
                 r = str_printf(&layer.section, "%s", disk->section ?: "unused");
@@ -401,6 +404,8 @@ static int read_headers(Job *j, const Local *l, const Image *images, size_t n, s
         for (size_t i = 0; r >= 0 && i < n; i++) {
                 json_object *disk = need_to_json(images[i].guest, &images[i].guest->needs.items[images[i].index]);
 
+                if (disk && l->is_foreign)
+                        json_object_object_del(disk, "path"); /* it may mean nothing here */
                 r = disk ? json_push(disks, disk) : -ENOMEM;
         }
         if (r >= 0)
@@ -432,7 +437,7 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
 
                         if (n->volid)
                                 (void) volid_split(n->volid, image.storage, &volname, NULL);
-                        if (r >= 0 && l->query->with_layers && may_have_layers(n))
+                        if (r >= 0 && l->query->with_layers && may_have_layers(job_get_core(j), l, n, image.storage))
                                 r = VEC_PUSH(&images, image);
                 }
         if (images.n > 0)
@@ -453,6 +458,17 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
                 }
         }
         return r;
+}
+
+int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
+{
+        AUTO_JSON *args = guest_places_for(job_get_core(j), q->volid);
+        Local l = {
+                .query = q, .args = args, .is_foreign = true, .found = *v
+        }; /* no guest is added, so it is borrowed */
+        int r = args ? add_layers(j, &l, err) : -ENOMEM;
+
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
 /* --- all together */
