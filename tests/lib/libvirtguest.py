@@ -10,7 +10,7 @@ import xml.etree.ElementTree as ET
 from harness import start_time, wait_until
 from libvirtd import Libvirtd
 from moving import Moving, Writer, writer_image
-from qemuguest import PATIENCE, format_of
+from qemuguest import PATIENCE, QEMU, format_of
 
 DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
   <name>web</name>
@@ -18,7 +18,7 @@ DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qe
   <memory unit='MiB'>16</memory>
   <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/><boot dev='hd'/></os>
   <devices>
-    <emulator>/usr/bin/qemu-system-x86_64</emulator>
+    <emulator>{emulator}</emulator>
     <disk type='file' device='floppy'><driver type='raw'/><source file='{image}'/><target dev='fda'/><readonly/></disk>
     {disks}
     <graphics type='vnc' passwd='secret'><listen type='none'/></graphics>
@@ -70,7 +70,7 @@ class WithLibvirt(Moving):
 
     def boot(self, *volids, verb="define"):
         disks = "".join(DISK.format(self.d.path(v), letter) for v, letter in zip(volids, "ab"))
-        pathlib.Path(self.tmp, "web.xml").write_text(DOMAIN.format(image=writer_image(self.tmp), disks=disks, root=self.root))
+        pathlib.Path(self.tmp, "web.xml").write_text(DOMAIN.format(emulator=shutil.which(QEMU), image=writer_image(self.tmp), disks=disks, root=self.root))
         self.virsh(verb, self.tmp + "/web.xml")
         if verb == "define":
             self.virsh("start", "web")

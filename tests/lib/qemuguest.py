@@ -7,6 +7,7 @@ import struct
 import subprocess
 from harness import NODE, REPO, die_with_parent, run, wait_until
 
+QEMU = os.environ.get("QEMU", "qemu-system-x86_64")
 PATIENCE = 120.0
 BLOCKS, PACE = 64, 509
 
@@ -112,7 +113,7 @@ class QemuGuest:
         folder = f"{daemon.root}/run/qemu-server"
         os.makedirs(folder, exist_ok=True)
         self.socket = f"{folder}/{name}.qmp"
-        argv = ["qemu-system-x86_64", "-M", "pc", "-accel", "tcg,tb-size=16", "-m", "16", "-nodefaults", "-display", "none", "-boot", "a",
+        argv = [QEMU, "-M", "pc", "-accel", "tcg,tb-size=16", "-m", "16", "-nodefaults", "-display", "none", "-boot", "a",
                 "-name", str(name), "-pidfile", f"{folder}/{name}.pid", *more,
                 "-drive", f"if=floppy,format=raw,readonly=on,file={counter_image(test.tmp)}"]
         for i, path in enumerate(paths):

@@ -9,9 +9,12 @@
  *
  * The copy mode is "background", because cancelling a write-blocking mirror can crash QEMU 7.2. drive-mirror, unlike
  * blockdev-add, accepts Ceph's options as `pvesm path` prints them, inherits the cache mode, and closes its target.
+ * But it opens no backing file until the switch, so QEMU would take the empty top of a chain for a disk of zeroes.
+ * A target that may have one is therefore opened with blockdev-add.
  *
- * Notes: "nodes" (of the source, top down); on the first disk "committed", "paused" (by us), "spoiled", "first" (bytes
- * of the first pass), "close" (since when little is left after that), "done" (bytes at the last poll).
+ * Notes: "nodes" (of the source, top down), "added" (we may have used blockdev-add); on the first disk "committed",
+ * "paused" (by us), "spoiled", "first" (bytes of the first pass), "close" (since when little is left after that),
+ * "done" (bytes at the last poll).
  */
 #include "core/move/driver.h"
 
@@ -121,6 +124,15 @@ static const char *get_root(const MirrorDisk *d)
         return json_get_string(json_get(d->use, "disk"), "node-name");
 }
 
+static json_object *describe_cache(json_object *image)
+{
+        AUTO_JSON *cache = json_object_new_object();
+        int r = json_copy_members(cache, json_get(image, "cache"),
+                                  (const char *const[]) { "direct", "no-flush", NULL });
+
+        return r < 0 ? NULL : TAKE(cache);
+}
+
 /* Without discard, the mirror would allocate all of a thin target when it clears it. */
 static json_object *describe_target(const MirrorDisk *d, json_object *image)
 {
@@ -158,26 +170,49 @@ static int check_image(const Session *s, const MirrorDisk *d, json_object *image
                          driver);
 }
 
+/* Takes `node`. QEMU keeps it until it is deleted, so the journal must know of it first. */
+static int add_node(Session *s, const MirrorDisk *d, json_object *node)
+{
+        AUTO_JSON *named = move_with(node, "node-name", json_object_new_string(NAME(d)));
+        int r = move_check_memory(json_add_bool01(d->notes, "added", true), s->err);
+
+        if (r >= 0)
+                r = s->mirror->save(s->job, s->mirror, s->err);
+        return r < 0 ? r : execute(s, "blockdev-add", TAKE(named), NULL);
+}
+
+/* QEMU refuses to delete nodes that are in use, gone, or that it closes by itself. */
+static int delete_node(Session *s, const char *name)
+{
+        int r = execute(s, "blockdev-del", TEXTS("node-name", name), NULL);
+
+        return r == -EREMOTEIO ? 0 : r;
+}
+
 static int start_disk(Session *s, const MirrorDisk *d, json_object *image, uint64_t speed)
 {
+        bool is_layered = d->with_snapshots && str_eq(d->format, "qcow2");
         AUTO_JSON *target = describe_target(d, image);
         AUTO(freep) char *name = NULL;
         json_object *args;
         int r = check_image(s, d, image);
 
-        if (r >= 0)
+        if (r >= 0 && is_layered)
+                r = add_node(s, d, move_with(TAKE(target), "cache", describe_cache(image)));
+        else if (r >= 0)
                 r = move_check_memory(target ? str_printf(&name, "json:%s", json_text(target)) : -ENOMEM, s->err);
         if (r < 0)
                 return r;
-        args = TEXTS("job-id", NAME(d), "node-name", NAME(d), "device", get_root(d), "target", name, "format",
-                     json_get_string(target, "driver"), "mode", "existing", "sync", "full");
+        args = is_layered ? TEXTS("job-id", NAME(d), "device", get_root(d), "sync", "full", "target", NAME(d))
+                          : TEXTS("job-id", NAME(d), "device", get_root(d), "sync", "full", "target", name, "node-name",
+                                  NAME(d), "format", json_get_string(target, "driver"), "mode", "existing");
         if (str_eq(json_get_string(image, "drv"), "throttle"))
                 args = move_with(args, "replaces", json_object_get(json_get_row(json_get(d->notes, "nodes"), 1)));
         args = move_with(args, "speed", json_object_new_uint64(speed));
         args = move_with(args, "buf-size", json_object_new_uint64(BUFFER_BYTES));
         args = move_with(args, "auto-finalize", json_object_new_boolean(false));
         args = move_with(args, "auto-dismiss", json_object_new_boolean(false));
-        return execute(s, "drive-mirror", args, NULL);
+        return execute(s, is_layered ? "blockdev-mirror" : "drive-mirror", args, NULL);
 }
 
 static int qmp_start(Job *j, Mirror *m, uint64_t speed, struct storaged_error *err)
@@ -460,16 +495,14 @@ static int end_jobs(Session *s)
         }
 }
 
-/* QEMU refuses to delete nodes that are in use, gone, or that it closes by itself. */
 static int close_source(Session *s, const MirrorDisk *d)
 {
         json_object *nodes = json_get(d->notes, "nodes");
 
         for (size_t i = 0; i < json_count_rows(nodes); i++) {
-                int r = execute(s, "blockdev-del", TEXTS("node-name", json_object_get_string(json_get_row(nodes, i))),
-                                NULL);
+                int r = delete_node(s, json_object_get_string(json_get_row(nodes, i)));
 
-                if (r < 0 && r != -EREMOTEIO)
+                if (r < 0)
                         return r;
         }
         return move_check_fault(fault_point("move.closed"), s->err);
@@ -507,6 +540,9 @@ static int settle_running(Session *s, enum mirror_side *ret)
                 (void) resume_guest(s);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.dismissed"), s->err);
+        for (const MirrorDisk *d = s->mirror->disks; r >= 0 && d < s->mirror->disks + s->mirror->n_disks; d++)
+                if (json_get(d->notes, "added"))
+                        r = delete_node(s, NAME(d));
         if (r >= 0)
                 r = execute(s, "query-blockstats",
                             move_with(json_object_new_object(), "query-nodes", json_object_new_boolean(true)), &nodes);
