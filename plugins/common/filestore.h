@@ -134,8 +134,8 @@ int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGE
         .set_protected = filestore_set_protected, .list_chain = filestore_list_chain,                           \
         .step_chain = filestore_step_chain
 
-/* To see which images QEMU has open. */
-#define FILESTORE_CAPABILITIES " CAP_SYS_PTRACE"
+/* To see which images QEMU has open; to run programs as another user (untrusted.h), and to end them. */
+#define FILESTORE_CAPABILITIES " CAP_SYS_PTRACE CAP_SETUID CAP_SETGID CAP_KILL"
 
 /* The feature tables; nfs has no subvol. */
 extern const struct storaged_feature_row filestore_features[];

@@ -172,7 +172,7 @@ int import_check_image(FileStore *fs, Tree *tree, const char *rel, uint32_t form
                 r = tree->ops->stat(tree, rel, &attr);
         if (r < 0)
                 return store_fail(fs, err, r, "read", rel);
-        if (info.backing[0] || info.has_data_file || info.has_extents)
+        if (image_refers_to_files(&info))
                 return error_set(err, -EINVAL,
                                  "%s storage \"%s\": the image refers to another file (%.128s), which is not allowed "
                                  "in an import: merge both with `qemu-img convert`; nothing was created",
@@ -275,6 +275,8 @@ int filestore_import_stream(void *self, const struct storaged_import_spec *spec,
                 r = is_image ? begin_guest(fs, spec, vol, &f, prefix, err) : begin_other(fs, vol, &f, err);
         if (r == 0)
                 r = receive(fs, &f, spec->stream_format, &s, err);
+        if (r == 0 && !is_image)
+                r = admit_file(fs, vol, f.rel, f.tmp.rel, err);
         if (r == 0)
                 r = store_fault(fs, "import.written", err);
         if (r == 0)

@@ -46,7 +46,7 @@ static int open_file(FileStore *fs, const char *rel, int flags, int *ret, struct
 static int publish(FileStore *fs, const struct storaged_partial_spec *spec, STORAGED_VOL, const char *partial,
                    const char *rel, struct storaged_error *err)
 {
-        int r = upload_check_content(fs, spec->content, vol, rel, partial, err);
+        int r = admit_file(fs, vol, rel, partial, err);
 
         if (r < 0)
                 return r;

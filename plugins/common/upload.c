@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Uploads files: ISO images, templates, snippets, backups and images to import. Copies them to a temporary,
- * within the kernel if possible, then renames it and replaces an existing file, as Proxmox VE does. Refuses images that
- * refer to other files, because a later conversion as root would read those.
+ * within the kernel if possible, then renames it and replaces an existing file, as Proxmox VE does.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +9,6 @@
 
 #include "common/import.h"
 #include "common/layout.h"
-#include "common/notes.h"
 #include "common/store.h"
 
 #define COPY_CHUNK (8u << 20)
@@ -106,19 +104,6 @@ static int receive(FileStore *fs, const struct storaged_upload_spec *spec, int t
         }
 }
 
-int upload_check_content(FileStore *fs, uint32_t content, STORAGED_VOL, const char *rel, const char *tmp,
-                         struct storaged_error *err)
-{
-        uint32_t format = content == STORAGED_CONTENT_IMPORT ? layout_format(vol->format) : 0;
-        TreeAttr side;
-
-        if (content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0)
-                return error_set(err, -EPERM, "backup \"%s\" is protected and can't be replaced", vol->volname);
-        if (!(format & (STORAGED_FORMAT_QCOW2 | STORAGED_FORMAT_VMDK)))
-                return 0;
-        return import_check_image(fs, fs->data, tmp, format, STORAGED_SIZE_UNKNOWN, err);
-}
-
 int upload_name_volume(FileStore *fs, uint32_t content, const char *filename, struct storaged_volname *ret,
                        struct storaged_error *err)
 {
@@ -179,7 +164,7 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
                                  vol.volname);
         if (r < 0)
                 return store_fail(fs, err, r, "write", rel);
-        r = upload_check_content(fs, spec->content, &vol, rel, tmp.rel, err);
+        r = admit_file(fs, &vol, rel, tmp.rel, err);
         if (r == 0)
                 r = store_fault(fs, "upload.written", err);
         if (r < 0)

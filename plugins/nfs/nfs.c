@@ -618,7 +618,7 @@ static struct storaged_plugin nfs_plugin = {
          * Servers require a client port below 1024. Without systemd, mount.nfs starts rpc.statd, which drops root
          * itself.
          */
-        .capabilities = "CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_NET_BIND_SERVICE CAP_SETGID CAP_SETPCAP CAP_SETUID "
+        .capabilities = "CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_NET_BIND_SERVICE CAP_SETPCAP "
                         "CAP_SYS_ADMIN" FILESTORE_CAPABILITIES,
 };
 

@@ -46,3 +46,13 @@ int image_qcow2_read(ImageReadFn read, void *userdata, ImageInfo *ret);
 int image_vmdk_read(ImageReadFn read, void *userdata, ImageInfo *ret);
 /* Passes each entry of the snapshot table to `fn`; -EBADMSG at the first invalid one. */
 int image_qcow2_snapshots(ImageReadFn read, void *userdata, ImageSnapshotFn fn, void *fn_userdata);
+/*
+ * The same for a file of any format, which is guessed as QEMU does. Only qcow2 and sparse VMDK get a size. -EBADMSG: it
+ * begins like one of these, but is not valid.
+ */
+int image_probe(ImageReadFn read, void *userdata, ImageInfo *ret);
+
+static inline bool image_refers_to_files(const ImageInfo *info)
+{
+        return info->backing[0] || info->has_data_file || info->has_extents;
+}

@@ -57,6 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 
         check(image_qcow2_read(read_input, &in, &info), &info);
         check(image_vmdk_read(read_input, &in, &info), &info);
+        check(image_probe(read_input, &in, &info), &info);
         (void) image_qcow2_snapshots(read_input, &in, check_snapshot, NULL);
         return 0;
 }

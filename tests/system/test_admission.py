@@ -1,0 +1,140 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Files that refer to other files are refused on every way into a storage."""
+import functools
+import gzip
+import http.server
+import io
+import os
+import pathlib
+import struct
+import sys
+import tarfile
+import threading
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from harness import DaemonTest, MiB, main, run
+from https import FORM_TYPE, form_around
+
+REFERS = "refers to another file"
+OVF = ("a.ovf", b"<Envelope/>")
+
+
+def archive(*members):
+    """A member is a name with its bytes, or with the target of a link."""
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w") as tar:
+        for name, content in members:
+            info = tarfile.TarInfo(name)
+            if isinstance(content, str):
+                info.type, info.linkname, content = tarfile.SYMTYPE, content, b""
+            info.size = len(content)
+            tar.addfile(info, io.BytesIO(content))
+    return out.getvalue()
+
+
+class Quiet(http.server.SimpleHTTPRequestHandler):
+    def log_message(self, *args):
+        pass
+
+
+class Admission(DaemonTest):
+    daemon_env = {spell(f"{name}_proxy"): "" for name in ("http", "all") for spell in (str.lower, str.upper)}
+
+    def setUp(self):
+        super().setUp()
+        self.store = pathlib.Path(self.d.add_dir("st", content="iso,import,images"))
+        self.secret, self.file = pathlib.Path(self.tmp, "secret"), pathlib.Path(self.tmp, "file")
+        self.secret.write_bytes(bytes(MiB))
+
+    def image(self, fmt, *options):
+        run("qemu-img", "create", "-f", fmt, *options, self.file, "1M")
+        return self.file.read_bytes()
+
+    def overlay(self, fmt="qcow2"):
+        return self.image(fmt, "-u", "-F", "raw", "-b", self.secret)
+
+    def why(self, reply):
+        return self.d.wait_task(reply.data)["exitstatus"] if reply.status == 200 else reply.message
+
+    def upload(self, name, data):
+        content, filename = name.split("/")
+        before, after = form_around(filename, {"content": content})
+        return self.why(self.d.request("POST", self.d.at("st", "/upload"), body=before + data + after, headers=FORM_TYPE))
+
+    def resume(self, name, data):
+        content, filename = name.split("/")
+        path = self.d.at("st", f"/partial?content={content}&filename={filename}&key=k")
+        self.d.request("PUT", f"{path}&offset=0", body=data, headers={"Content-Type": "application/octet-stream"})
+        return self.why(self.d.request("POST", path, {"size": len(data)}))
+
+    def download(self, name, data, **more):
+        self.file.write_bytes(data)
+        content, filename = name.split("/")
+        with http.server.HTTPServer(("127.0.0.1", 0), functools.partial(Quiet, directory=self.tmp)) as server:
+            threading.Thread(target=server.handle_request, daemon=True).start()
+            params = {"url": f"http://127.0.0.1:{server.server_port}/file", "content": content, "filename": filename, **more}
+            return self.why(self.d.request("POST", self.d.at("st", "/download-url"), params))
+
+    def decompress(self, name, data):
+        return self.download(name, gzip.compress(data), compression="gz")
+
+    def command(self, *args):
+        r = self.d.pvesm(*args, check=False)
+        return r.out + r.err if r.rc else "OK"
+
+    def stream(self, name, data):
+        self.file.write_bytes(struct.pack("<Q", len(data)) + data)
+        return self.command("import", f"st:{name}", "raw+size", str(self.file))
+
+    def place(self, name, data):
+        path = pathlib.Path(self.d.path(f"other:{name}"))
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data)
+        return f"other:{name}"
+
+    def copy(self, name, data):
+        return self.command("copy", self.place("import/any.raw", data), f"st:{name}")
+
+    def move(self, name, data):
+        return self.command("move", self.place(name, data), "st")
+
+    def assert_refused(self, way, name, data, reason=REFERS):
+        self.assertIn(reason, way(name, data), (way.__name__, name))
+        self.assertEqual([p for p in self.store.rglob("*") if p.is_file()], [])
+
+    def test_every_way_in_is_checked(self):
+        self.d.add_dir("other", content="iso,import")
+        ways = (self.upload, self.resume, self.download, self.decompress, self.stream, self.copy, self.move)
+        overlay, plain = self.overlay(), self.image("qcow2")
+        for way in ways:
+            for name in ("iso/a.img", "import/a.qcow2", "import/a.raw"):
+                self.assert_refused(way, name, overlay)
+            self.assert_refused(way, "import/a.ova", archive(("a.txt", b"")), "no .ovf")
+        for way in ways:
+            self.assertEqual(way(f"iso/{way.__name__}.img", plain), "OK")
+        self.assertEqual(len(self.d.volids("st")), len(ways))
+
+    def test_every_format_that_qemu_would_follow(self):
+        extent = f'version=1\nCID=1\nparentCID=ffffffff\ncreateType="monolithicFlat"\nRW 2048 FLAT "{self.secret}" 0\n'.encode()
+        run("qemu-img", "create", "-f", "vmdk", f"{self.tmp}/parent.vmdk", "1M")
+        for data in (self.overlay("qcow"), self.overlay("qed"), self.image("qcow2", "-o", f"data_file={self.secret}"),
+                     self.image("vmdk", "-F", "vmdk", "-b", f"{self.tmp}/parent.vmdk"), extent, b"# a\0comment\n  \r\n" + extent, b"COWD" + bytes(999)):
+            self.assert_refused(self.upload, "iso/a.iso", data)
+        self.assert_refused(self.upload, "iso/a.iso", self.overlay()[:80], "invalid header")
+        for data in (*(self.image(fmt) for fmt in ("qcow", "qed", "vmdk", "vdi")), b"", b"# text\n"):
+            self.assertEqual(self.upload("iso/a.iso", data), "OK")
+
+    def test_appliances(self):
+        disk, overlay = ("disk one.vmdk", self.image("vmdk") + bytes(9 * MiB)), self.overlay()
+        for data, reason in ((b"x" * 2000, "not a complete tar archive"), (archive(OVF, disk)[:MiB], "not a complete tar archive"),
+                             (archive(OVF, disk, ("b.raw", overlay + bytes(9 * MiB))), REFERS), (gzip.compress(archive(OVF, ("b.qcow2", overlay))), REFERS),
+                             (archive(OVF, ("b.raw", str(self.secret))), "is a link"), (archive(OVF, ("b.raw", b"x"), ("b.raw", overlay)), "used twice"),
+                             (archive(OVF, ("../b.raw", b"x")), "is invalid")):
+            self.assert_refused(self.upload, "import/a.ova", data, reason)
+        for data in (archive(OVF, disk, ("--a.mf", b"")), gzip.compress(archive(OVF, disk), 1)):
+            self.assertEqual(self.upload("import/a.ova", data), "OK")
+
+
+if __name__ == "__main__":
+    main(namespace=True)
