@@ -40,6 +40,7 @@ typedef struct Run {
         StrBuf out;
         Line out_line, err_line;
         char last_error[sizeof(((ProcResult *) NULL)->last_error)];
+        char previous_error[sizeof(((ProcResult *) NULL)->last_error)];
         uint64_t deadline, next_cancel, kill_at; /* usec; UINT64_MAX: never */
         int verdict;                             /* why it was terminated, or 0 */
 } Run;
@@ -247,6 +248,7 @@ static void take_stderr_line(Run *run)
 
         if (l->len == 0)
                 return;
+        memcpy(run->previous_error, run->last_error, sizeof(run->previous_error));
         for (size_t i = 0; i < n; i++)
                 run->last_error[i] = (unsigned char) l->text[i] < 0x20 || l->text[i] == 0x7f ? ' ' : l->text[i];
         run->last_error[n] = '\0';
@@ -471,6 +473,7 @@ int proc_run(const ProcSpec *spec, ProcResult *ret, struct storaged_error *err)
 
         *ret = (ProcResult) { .status = status, .out_len = run.out.len };
         memcpy(ret->last_error, run.last_error, sizeof(ret->last_error));
+        memcpy(ret->previous_error, run.previous_error, sizeof(ret->previous_error));
         ret->out = strbuf_take(&run.out);
         return ret->out ? 0 : -ENOMEM;
 }

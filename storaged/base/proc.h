@@ -31,7 +31,8 @@ typedef struct ProcResult {
         bool timed_out;
         char *out; /* collected stdout, NUL-terminated */
         size_t out_len;
-        char last_error[512]; /* last line of stderr */
+        char last_error[512];     /* last line of stderr */
+        char previous_error[512]; /* the line before it */
 } ProcResult;
 
 #define PROC_RESULT_INIT (ProcResult){ 0 }

@@ -99,6 +99,8 @@ class Growing(MachinesTest):
         token, fingerprint = n1.token(), n1.d.get("/cluster/config/join")["nodelist"][0]["pve_fp"]
         self.pvecm_refused(n2, f"add --token {token} --link1 {n2.ip2}", "the cluster has a link 0")
         self.pvecm_refused(n2, f"add --token {token} --nodeid 1", "same nodeid")
+        n2.run("ip", "addr", "add", "fd00::2/64", "dev", "eth0", "nodad")
+        self.pvecm_refused(n2, f"add --token {token} --link0 fd00::2", "different IP families")
         self.pvecm_refused(n2, f"add --token {token} --fingerprint 00", "nothing was sent")
         n1.set_password("right")
         with writing(n1):

@@ -123,6 +123,15 @@ static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
                      : r;
 }
 
+/* Not before Corosync has accepted the entry, so that a refused node can try again. */
+static int spend_token(Job *j, json_object *conf, const char *secret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        int r = job_conf_verify(j, conf, &text, err);
+
+        return r < 0 ? r : job_token_spend(j, secret, err);
+}
+
 static int edit(Job *j, json_object *conf, void *data, struct storaged_error *err)
 {
         Admission *a = data;
@@ -158,7 +167,7 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                                  "the cluster would lose its quorum until node '%s' has joined: run pvecm add there, "
                                  "which gives it its vote last",
                                  a->name);
-        return r >= 0 && secret ? job_token_spend(j, secret, err) : r;
+        return r >= 0 && secret ? spend_token(j, conf, secret, err) : r;
 }
 
 static int hand_out(Job *j, json_object **ret, struct storaged_error *err)

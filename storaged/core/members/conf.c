@@ -17,6 +17,7 @@
 #include "core/job/thread.h"
 #include "core/members/files.h"
 #include "core/members/runtime.h"
+#include "wire/json-rows.h"
 
 #define LOCK_NAME "file-corosync_conf"      /* as in Proxmox VE */
 #define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
@@ -40,6 +41,34 @@ int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err)
         return membership_is_cluster(job_get_core(j)->members) ? job_conf_read(j, ret, err) : 0;
 }
 
+/* Corosync gives most reasons only in its log, which it must therefore write to stderr. */
+static int write_candidate(Job *j, const char *text, struct storaged_error *err)
+{
+        AUTO(freep) char *verbose = NULL;
+        AUTO_JSON *conf = NULL;
+        int r = coroconf_parse(text, &conf, err);
+        json_object *logging = r < 0 ? NULL : json_ensure(conf, "logging", json_object_new_object);
+
+        if (r < 0)
+                return r;
+        if (json_object_is_type(logging, json_type_object) && json_add_string(logging, "to_stderr", "yes") < 0)
+                return out_of_memory(err);
+        verbose = coroconf_format(conf);
+        return verbose ? job_member_write(j, FILE_CANDIDATE, verbose, strlen(verbose), 0600, NULL, err)
+                       : out_of_memory(err);
+}
+
+/* Without the time and the subsystem. */
+static const char *get_reason(const ProcResult *result)
+{
+        const char *line = strstr(result->last_error, "exiting with status") && result->previous_error[0]
+                                   ? result->previous_error
+                                   : result->last_error;
+        const char *text = strstr(line, "] ");
+
+        return text ? text + 2 : line;
+}
+
 int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error *err)
 {
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
@@ -50,7 +79,7 @@ int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error
                 return out_of_memory(err);
         r = coroconf_verify(conf, err);
         if (r >= 0)
-                r = job_member_write(j, FILE_CANDIDATE, text, strlen(text), 0600, NULL, err);
+                r = write_candidate(j, text, err);
         if (r >= 0)
                 r = job_run(j, (const char *[]) { "corosync", "-t", "-c", path, NULL }, RUNTIME_TIMEOUT_S, &result,
                             err);
@@ -60,7 +89,7 @@ int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error
                 return error_set_param(
                         err, -EINVAL, "error0",
                         "Corosync rejects the new corosync.conf (%s): for details, run corosync -t -c %s",
-                        result.last_error, path);
+                        get_reason(&result), path);
         *ret = TAKE(text);
         return 0;
 }
