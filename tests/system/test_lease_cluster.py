@@ -94,5 +94,37 @@ class Proof(ClusterTest):
             self.assertIn("'n1'", self.refused(self.ask(n3), 409).message)
 
 
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+class Names(ClusterTest):
+    n_nodes = 2
+    together = False
+
+    def test_a_member_under_another_name_is_not_taken_for_dead(self):
+        n1, n2 = self.nodes
+        volid = "pool:100/vm-100-disk-0.raw"
+        os.makedirs(self.tmp + "/pool")
+
+        def activate(node, **more):
+            return node.d.request("POST", node.d.at("pool", "/activate"), {"volume": volid, **more})
+
+        aside = n2.conf + ".aside"  # the lease is from the time before the cluster
+        os.rename(n2.conf, aside)
+        n2.start().post("/storage", type="dir", storage="pool", path=self.tmp + "/pool", shared=1)
+        n2.d.alloc("pool", 100)
+        self.assertEqual(activate(n2).status, 200)
+        n2.d.stop()
+        os.rename(aside, n2.conf)
+        for n in self.nodes:
+            run("sed", "-i", "s/name: n2/name: n2.example.com/", n.conf)
+            n.start_corosync()
+        self.start_all()
+        self.assertIn("may be the member 'n2.example.com'", self.refused(activate(n1, force=1, **{"dead-node": "n2"}), 409).message)
+        self.assertIn("is called 'n2.example.com' in corosync.conf", self.refused(activate(n2), 409).message)
+        for n, expected in (n1, []), (n2, ["error"]):
+            self.assertEqual([r["severity"] for r in n.d.get(f"/nodes/{n.name}/doctor") if r["code"] == "NODE_NAME_DIFFERS"], expected)
+        n2.d.pvesm("deactivate", volid)
+        self.assertEqual(activate(n1).status, 200)
+
+
 if __name__ == "__main__":
     main(namespace=True)

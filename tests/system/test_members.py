@@ -136,6 +136,23 @@ class Changes(MachinesTest):
         n1.boot()
         self.wait_cluster([n1])
 
+    def test_node_with_volumes_is_not_removed_because_it_is_offline(self):
+        n1, n2, n3 = self.form_cluster()
+        n3.d.add_dir("pool", shared=1)
+        volid = n3.d.alloc("pool")
+        n3.d.pvesm("activate", volid)
+        n3.wait_unlocked()
+        n3.service("stop", "corosync")
+        self.wait_cluster([n1, n2])
+        self.pvecm_refused(n1, "delnode n3", f"offline but not fenced, and may still write to volume '{volid}'")
+        n1.d.pvesm("fence", "n3", check=False)  # a directory can't fence
+        self.pvecm_refused(n1, "delnode n3", "not fenced")
+        n1.pvecm("delnode", "n3", "--force")
+        n1.pvecm("delnode", "n2")
+        self.assertRegex(n1.path("etc/pve/priv/storaged/removed-nodes").read_text(), r"^3 \d+ n3\n2 \d+ n2 clean\n$")
+        self.wait_cluster([n1])
+        n1.d.pvesm("activate", volid, "--force", "--dead-node", "n3")
+
     def test_node_that_missed_a_change_is_named(self):
         n1, _, n3 = self.form_cluster()
         n3.service("stop", "clusterfs")

@@ -265,6 +265,7 @@ const DoctorCheck doctor_checks[] = {
         { "quorum", check_quorum },
         { "cluster directory", check_cluster_directory },
         { "certificate", check_certificate },
+        { "name", check_node_name },
         { "locks", check_locks },
         { "leases", check_leases },
         { "migrations", check_tickets },

@@ -56,6 +56,9 @@ void check_leases(Doctor *d);
 void check_tickets(Doctor *d);
 void check_luns(Doctor *d);
 
+/* doctor-members.c */
+void check_node_name(Doctor *d);
+
 /* doctor-pve.c */
 void check_pve(Doctor *d);
 

@@ -200,6 +200,7 @@ static int check_gone(Job *j, void *node, struct storaged_error *err)
 
 static int announce(Job *j, json_object *entry, struct storaged_error *err)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         const char *node = coroconf_get_name(entry);
         int r;
 
@@ -207,8 +208,10 @@ static int announce(Job *j, json_object *entry, struct storaged_error *err)
                 return error_set(err, -EBUSY, "node '%s' has a vote again: set its quorum_votes to 0 in corosync.conf",
                                  node);
         r = job_isolate_backup(j, node, err);
+        /* It was detached from all shared storages, and had left its lockspaces when it lost its vote. */
         if (r >= 0)
-                r = job_renewal_announce(j, node, (uint32_t) coroconf_get_number(entry, "nodeid", 0), err);
+                r = job_renewal_announce(j, node, (uint32_t) coroconf_get_number(entry, "nodeid", 0),
+                                         job_lockspaces_check_left(j, node, &why) >= 0, err);
         (void) fault_point("isolate.announced");
         return r;
 }

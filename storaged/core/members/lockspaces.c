@@ -17,6 +17,11 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
         int r = job_member_list(j, DIR_SPACES, &spaces, err);
         const Member *m = membership_find(c->members, node);
 
+        if (r >= 0 && spaces.n > 0 && !m && !str_eq(node, c->node))
+                return error_set(err, -EBUSY,
+                                 "can't tell whether node '%s' is in a DLM lockspace, because Corosync has no member "
+                                 "of that name: run pvecm reload",
+                                 node);
         for (size_t i = 0; r >= 0 && i < spaces.n; i++) {
                 AUTO(freep) char *entry = NULL;
 

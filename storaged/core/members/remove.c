@@ -9,17 +9,32 @@
 #include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"
+#include "core/members/files.h"
 #include "core/members/lockspaces.h"
 #include "core/members/qdevice.h"
 #include "core/members/renewal.h"
 #include "core/members/runtime.h"
+#include "core/nodes/fenced.h"
+#include "core/nodes/nodes.h"
 #include "core/volume/held.h"
 
 #define LEAVE_TIMEOUT_S 60
 
+/* By its id: the running Corosync may know it under another name than the file. */
+static const Member *find_member(const Core *c, json_object *node)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (members[i].id == coroconf_get_number(node, "nodeid", 0))
+                        return &members[i];
+        return membership_find(c->members, coroconf_get_name(node));
+}
+
 static int check_offline(Job *j, void *node, struct storaged_error *err)
 {
-        const Member *m = membership_find(job_get_core(j)->members, coroconf_get_name(node));
+        const Member *m = find_member(job_get_core(j), node);
 
         if (m && m->is_online)
                 return error_set(err, -EBUSY, "node '%s' is still online: stop Corosync there, and repeat this command",
@@ -42,18 +57,63 @@ static int expel(Job *j, json_object *node, struct storaged_error *err)
         return job_retry(j, LEAVE_TIMEOUT_S, check_offline, node, err);
 }
 
-/* Its guests would go on writing, and a node that is no longer a member can't be fenced. */
-static int check_idle(Job *j, const char *name, struct storaged_error *err)
+/* A member that may use another name may hold every volume that is not another member's. */
+static int list_held(Job *j, const char *name, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList others = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const Member *m = membership_find(c->members, name);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        if (m && node_has_own_name(c, m) > 0)
+                return job_held_volumes(j, name, ret, err);
+        for (size_t i = 0; i < n; i++)
+                if (&members[i] != m && strlist_adds(&others, members[i].is_local ? c->node : members[i].name) < 0)
+                        return out_of_memory(err);
+        return job_held_by_rest(j, &others, ret, err);
+}
+
+static int load_fenced(Core *c, void *ret, struct storaged_error *err)
+{
+        return fenced_load(&c->paths, ret, err);
+}
+
+/* Its guests would go on writing: a node that is offline may only be cut off. */
+static int check_idle(Job *j, const char *name, bool is_online, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
-        int r = job_held_volumes(j, name, &held, err);
+        AUTO_JSON *fenced = NULL;
+        int r = list_held(j, name, &held, err);
 
-        if (r >= 0 && held.n > 0)
+        if (r < 0 || held.n == 0)
+                return r;
+        if (is_online)
                 return error_set(err, -EBUSY,
                                  "node '%s' is running, and volume '%s' is active there: move its guests away, use "
                                  "pvesm separate, or fence it and add --force",
                                  name, held.items[0]);
-        return r;
+        r = job_aside(j, load_fenced, &fenced, err);
+        if (r < 0 || str_eq(json_get_string(json_get(fenced, name), "state"), "fenced"))
+                return r;
+        return error_set(err, -EBUSY,
+                         "node '%s' is offline but not fenced, and may still write to volume '%s': run `pvesm fence "
+                         "%s`, or power it off and add --force",
+                         name, held.items[0], name);
+}
+
+/* *ret_is_clean: it leaves without volumes and lockspaces, so DLM need not wait for a fence. */
+static int take_out(Job *j, json_object *node, bool is_online, bool is_forced, bool *ret_is_clean,
+                    struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = check_idle(j, coroconf_get_name(node), is_online, is_forced ? &why : err);
+
+        if (r < 0 && !is_forced)
+                return r;
+        *ret_is_clean = is_online && r >= 0;
+        job_undo(j);
+        return is_online ? expel(j, node, err) : 0;
 }
 
 /* corosync.conf has changed already, so a node that can't be reached must not keep the keys from being renewed. */
@@ -76,9 +136,9 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         int r = job_conf_read(j, &conf, err);
         json_object *node = coroconf_find_node(conf, json_get_string(args, "member"));
         const char *name = coroconf_get_name(node);
-        const Member *m = membership_find(c->members, name);
+        const Member *m = find_member(c, node);
         bool is_online = m && m->is_online, is_forced = member_get_flag(args, "force");
-        bool is_lost = is_forced && !is_online;
+        bool is_lost = is_forced && !is_online, is_clean = false;
 
         (void) ret;
         if (r < 0)
@@ -91,13 +151,12 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
         r = membership_check_quorum(c->members, err);
         if (r >= 0 && !is_lost)
                 r = conf_check_no_device(conf, err);
-        if (r >= 0 && is_online && !is_forced)
-                r = check_idle(j, name, err);
-        job_undo(j);
-        if (r >= 0 && is_online)
-                r = expel(j, node, err);
+        if (r >= 0 && !membership_is_settled(c->members))
+                r = error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
         if (r >= 0)
-                r = job_renewal_announce(j, name, (uint32_t) coroconf_get_number(node, "nodeid", 0), err);
+                r = take_out(j, node, is_online, is_forced, &is_clean, err);
+        if (r >= 0)
+                r = job_renewal_announce(j, name, (uint32_t) coroconf_get_number(node, "nodeid", 0), is_clean, err);
         if (r >= 0)
                 r = (is_lost ? job_conf_remove_lost_node : job_conf_remove_node)(j, name, err);
         if (r >= 0 && coroconf_get_device(conf))

@@ -21,8 +21,9 @@
 #include "core/members/node-key.h"
 #include "core/members/ring-key.h"
 #include "core/members/runtime.h"
+#include "core/nodes/removed.h"
 
-#define DIR_LEAVING "/etc/pve/priv/storaged/leaving"
+#define DIR_LEAVING "/etc/pve/" REMOVED_LEAVING_DIR
 #define FILE_NEXT "/etc/pve/priv/storaged/renewal"
 #define FILE_REMOVED "/etc/pve/" CLUSTER_REMOVED_FILE
 #define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
@@ -63,7 +64,7 @@ static int note_step(Job *j, size_t step, const ClusterLock *lock, struct storag
 
 /* --- removals */
 
-int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, struct storaged_error *err)
+int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clean, struct storaged_error *err)
 {
         AUTO(freep) char *file = NULL, *line = NULL;
         uint32_t token;
@@ -71,7 +72,8 @@ int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, struct stora
         if (getrandom(&token, sizeof(token), 0) < 0)
                 return error_set(err, -errno, "can't get a random number: %m");
         if (str_printf(&file, DIR_LEAVING "/%s", node) < 0 ||
-            str_printf(&line, "%" PRIu32 " %" PRIu32 " %s\n", nodeid, token, node) < 0)
+            str_printf(&line, "%" PRIu32 " %" PRIu32 " %s%s\n", nodeid, token, node,
+                       is_clean ? " " REMOVED_CLEAN : "") < 0)
                 return out_of_memory(err);
         return job_member_write(j, file, line, strlen(line), 0600, NULL, err);
 }

@@ -6,7 +6,7 @@
 #define RENEWAL_E_PENDING 1
 
 /* Call this before the node is removed from corosync.conf. It has no effect while the node is a member. */
-int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, struct storaged_error *err);
+int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clean, struct storaged_error *err);
 /* And this afterwards. RENEWAL_E_PENDING: the rest follows by itself; the task's log says what it waits for. */
 int job_renewal_run(Job *j, struct storaged_error *err);
 /* -EBUSY while a renewal is incomplete. Waits only for a moment. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Nodes by name. cluster/membership.c knows the members. This node may have two names, the one that storaged was
- * started with and the one in corosync.conf; they should be the same.
+ * Nodes by name. cluster/membership.c knows the members by their names in corosync.conf, while leases and other records
+ * have the names that the daemons were started with. Where the two differ, a name that is no member's proves nothing.
  */
 #include "core/nodes/nodes.h"
 
@@ -13,6 +13,7 @@
 #include "base/str.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/nodes/fenced.h"
 #include "core/nodes/https-cert.h"
 #include "wire/json.h"
 
@@ -51,6 +52,55 @@ int node_check_quorum(const Core *c, const StorageConfig *s, struct storaged_err
                          c->paths.cluster, c->node, (unsigned long long) (silence_usec / USEC_PER_SEC));
 }
 
+int node_check_name(const Core *c, struct storaged_error *err)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (members[i].is_local && !str_eq(members[i].name, c->node))
+                        return error_set(err, -EBUSY,
+                                         "node '%s' is called '%s' in corosync.conf, so the other nodes can't tell "
+                                         "whether it is alive: give it 'name: %s' there, and restart Corosync",
+                                         c->node, members[i].name, c->node);
+        return 0;
+}
+
+/* Its storaged writes that record, and Proxmox VE that directory, under the host name. */
+int node_has_own_name(const Core *c, const Member *m)
+{
+        AUTO(freep) char *record = NULL, *dir = NULL;
+
+        if (m->is_local)
+                return str_eq(m->name, c->node);
+        if (str_printf(&record, "%s/" FENCED_DIR "/node-%s.json", c->paths.cluster, m->name) < 0 ||
+            str_printf(&dir, "%s/nodes/%s", c->paths.cluster, m->name) < 0)
+                return -ENOMEM;
+        return fs_glance_exists(record) ?: fs_glance_exists(dir);
+}
+
+int node_check_no_member(const Core *c, const char *name, struct storaged_error *err)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        if (!membership_is_settled(c->members))
+                return error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
+        for (size_t i = 0; i < n; i++) {
+                int r = members[i].is_local ? 1 : node_has_own_name(c, &members[i]);
+
+                if (r < 0)
+                        return error_set(err, -EBUSY, "can't tell whether node '%s' is a member: %s", name,
+                                         fs_strerror(r));
+                if (r == 0)
+                        return error_set(err, -EBUSY,
+                                         "node '%s' may be the member '%s', which has never used that name: give it "
+                                         "its host name in corosync.conf, or create %s/nodes/%s if it has that already",
+                                         name, members[i].name, c->paths.cluster, members[i].name);
+        }
+        return 0;
+}
+
 int node_check_gone(const Core *c, const char *name, struct storaged_error *err)
 {
         const Member *m = membership_find(c->members, name);
@@ -67,17 +117,17 @@ int node_check_gone(const Core *c, const char *name, struct storaged_error *err)
         if (!membership_is_settled(c->members))
                 return error_set_param(err, -EBUSY, "dead-node", "Corosync does not know the members yet: try again");
         if (!m)
-                return 0;
+                return node_check_no_member(c, name, err);
         if (m->is_online || m->gone_usec == 0)
                 return error_set_param(err, -EBUSY, "dead-node",
                                        "node '%s' is an online member of the cluster, so it is not dead", name);
         out_s = (now_usec() - m->gone_usec) / USEC_PER_SEC;
         if (out_s < c->gone_after_s)
                 return error_set_param(err, -EBUSY, "dead-node",
-                                       "node '%s' left the cluster %llu s ago, but only counts as fenced after %u s: "
-                                       "try again in %llu s, or run `pvesm fence %s`",
-                                       name, (unsigned long long) out_s, c->gone_after_s,
-                                       (unsigned long long) (c->gone_after_s - out_s), name);
+                                       "node '%s' left the cluster %llu s ago, and is not fenced: run `pvesm fence "
+                                       "%s`, or power it off and try again in %llu s (--gone-after is %u s)",
+                                       name, (unsigned long long) out_s, name,
+                                       (unsigned long long) (c->gone_after_s - out_s), c->gone_after_s);
         return NODE_E_GONE;
 }
 

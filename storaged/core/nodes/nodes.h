@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The nodes of the cluster as the API shows them, and what is refused without quorum. */
+#include "cluster/membership.h"
 #include "core/core.h"
 
 /* Results of node_locate(). */
@@ -13,11 +14,17 @@ enum {
 int node_locate(const Core *c, const char *param, const char *name, struct storaged_error *err);
 /* -EROFS ("no quorum …") if `s` is shared between nodes, or is NULL: something that all nodes have in common. */
 int node_check_quorum(const Core *c, const StorageConfig *s, struct storaged_error *err);
+/* -EBUSY if corosync.conf has another name for this node. It must not take shared volumes then. */
+int node_check_name(const Core *c, struct storaged_error *err);
+/* 1: the member is known to use the name that it has in corosync.conf; 0: its records may have another one; -errno. */
+int node_has_own_name(const Core *c, const Member *m);
+/* For a name that is no member's: -EBUSY if a member may be using it all the same. */
+int node_check_no_member(const Core *c, const char *name, struct storaged_error *err);
 
 /*
  * Whether volumes and locks of node `name` may be taken over. NODE_E_GONE: yes, because the quorate side has not seen
- * it for c->gone_after_s, so it was fenced. 0: this node can't know, because it is not in a cluster with that node; the
- * caller decides. -EBUSY, -EROFS with `err`: no.
+ * it for c->gone_after_s, so it has been reset. 0: this node can't know, because it is not in a cluster with that node;
+ * the caller decides. -EBUSY, -EROFS with `err`: no.
  */
 int node_check_gone(const Core *c, const char *name, struct storaged_error *err);
 

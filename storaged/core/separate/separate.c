@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "cluster/membership.h"
+#include "core/nodes/nodes.h"
 #include "core/separate/parts.h"
 #include "core/separate/rejoin.h"
 #include "core/separate/steps.h"
@@ -91,6 +92,9 @@ static int command_run(Job *j, void *request, json_object **ret, struct storaged
         if (r < 0)
                 return r;
         if (phase == SEPARATE_ABORT && !membership_find(job_get_core(j)->members, s.node)) {
+                r = node_check_no_member(job_get_core(j), s.node, err);
+                if (r < 0)
+                        return r;
                 job_log(j, "Node %s is no longer a member: the journal is removed, and nothing is undone.", s.node);
                 return journal_remove(j, s.node, err);
         }

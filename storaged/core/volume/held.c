@@ -7,9 +7,15 @@
 #include "wire/json.h"
 
 typedef struct Search {
-        const char *node;
+        const char *node;      /* or NULL, and: */
+        const StrList *others; /* any node but these */
         StrList *volumes;
 } Search;
+
+static bool is_wanted(const Search *s, const char *holder)
+{
+        return s->node ? str_eq(holder, s->node) : holder && *holder && !strlist_has(s->others, holder);
+}
 
 /* A record that is damaged is reported when its volume is used. */
 static int read_lease(const Search *s, const char *path)
@@ -19,7 +25,7 @@ static int read_lease(const Search *s, const char *path)
 
         if (r < 0)
                 return r == -ENOENT || r == -EBADMSG ? 0 : r;
-        if (!str_eq(json_get_string(record, "node"), s->node) && !str_eq(json_get_string(record, "partner"), s->node))
+        if (!is_wanted(s, json_get_string(record, "node")) && !is_wanted(s, json_get_string(record, "partner")))
                 return 0;
         for (size_t i = 0; i < s->volumes->n; i++)
                 if (volid_is_same(s->volumes->items[i], json_get_string(record, "volume")))
@@ -61,5 +67,10 @@ static int search(Core *c, void *data, struct storaged_error *err)
 
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
-        return job_aside(j, search, &(Search) { node, ret }, err);
+        return job_aside(j, search, &(Search) { .node = node, .volumes = ret }, err);
+}
+
+int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)
+{
+        return job_aside(j, search, &(Search) { .others = others, .volumes = ret }, err);
 }

@@ -5,3 +5,5 @@
 
 /* Appends the ids of its volumes on shared storages. */
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err);
+/* The same of all nodes but `others`. */
+int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err);

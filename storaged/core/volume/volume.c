@@ -578,6 +578,8 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         r = check_snapshot_name(j, call->op, err);
         if (r >= 0 && (volume_op_has(j->op, OP_LOCKED) || volume_op_has(j->op, OP_USAGE)))
                 r = node_check_quorum(j->core, s, err);
+        if (r >= 0 && s->is_shared && volume_op_has(j->op, OP_DATA) && !volume_op_has(j->op, OP_READS))
+                r = node_check_name(j->core, err);
         if (r >= 0 && volume_op_has(j->op, OP_GIVES_VOLUME) && !volume_op_has(j->op, OP_WRITES))
                 r = closed_check(j->core, j->storage, err);
         if (r < 0)

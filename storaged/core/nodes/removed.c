@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads the records of former members. */
+#include "core/nodes/removed.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/cluster-id.h"
+#include "base/fs.h"
+#include "base/parse.h"
+
+#define FILE_MAX (1u << 20)
+
+void removed_deinit(RemovedNodes *list)
+{
+        VEC_DEINIT(list);
+}
+
+static int add_line(RemovedNodes *list, const char *line)
+{
+        char id[12], mark[8] = "";
+        RemovedNode node = { 0 };
+        uint64_t number;
+
+        if (sscanf(line, "%11s %*s %255s %7s", id, node.name, mark) < 2 || parse_u64(id, &number) < 0 ||
+            number > UINT32_MAX)
+                return 0;
+        node.id = (uint32_t) number;
+        node.is_clean = str_eq(mark, REMOVED_CLEAN);
+        return VEC_PUSH(list, node);
+}
+
+static int add_file(RemovedNodes *list, const char *dir, const char *name)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        int r = str_printf(&path, "%s/%s", dir, name);
+
+        if (r >= 0)
+                r = fs_read_file(path, FILE_MAX, &text, NULL);
+        for (char *rest = text; r >= 0 && rest;)
+                r = add_line(list, strsep(&rest, "\n"));
+        return r == -ENOENT ? 0 : r;
+}
+
+static int add_leaving(RemovedNodes *list, const Paths *p)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, "%s/" REMOVED_LEAVING_DIR, p->cluster);
+
+        if (r >= 0)
+                r = fs_list_dir(dir, &names);
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                if (!strstr(names.items[i], ".tmp."))
+                        r = add_file(list, dir, names.items[i]);
+        return r == -ENOENT ? 0 : r;
+}
+
+int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err)
+{
+        AUTO(removed_deinit) RemovedNodes leaving = { 0 };
+        int r = add_leaving(&leaving, p); /* first, because a line may be moving from there */
+
+        if (r >= 0)
+                r = add_file(ret, p->cluster, CLUSTER_REMOVED_FILE);
+        for (size_t i = 0; r >= 0 && i < leaving.n; i++)
+                r = VEC_PUSH(ret, leaving.items[i]);
+        return r < 0 ? error_set(err, r, "can't read the removed nodes in %s: %s", p->cluster, fs_strerror(r)) : 0;
+}
+
+const RemovedNode *removed_find(const RemovedNodes *list, const char *name)
+{
+        for (size_t i = list->n; i-- > 0;)
+                if (str_eq(list->items[i].name, name))
+                        return &list->items[i];
+        return NULL;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Former members. core/members/renewal.c writes a line "NODEID TOKEN NAME[ clean]" for each: first to a file in
+ * REMOVED_LEAVING_DIR, while the node may still be a member, and then to CLUSTER_REMOVED_FILE.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <storaged/error.h>
+
+#include "base/paths.h"
+#include "base/vec.h"
+
+#define REMOVED_LEAVING_DIR "priv/storaged/leaving"
+#define REMOVED_CLEAN "clean"
+
+typedef struct RemovedNode {
+        uint32_t id;
+        char name[256];
+        bool is_clean; /* it held no volume and was in no lockspace when it was made to leave Corosync */
+} RemovedNode;
+
+typedef VEC(RemovedNode) RemovedNodes; /* the oldest first */
+
+void removed_deinit(RemovedNodes *list);
+/* Includes removals that have only begun: check that the id is no member's. Blocks. */
+int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err);
+/* The last one of that name, or NULL. */
+const RemovedNode *removed_find(const RemovedNodes *list, const char *name);
