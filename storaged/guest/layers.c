@@ -3,13 +3,18 @@
 #include "guest/layers.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
 #include <sys/stat.h>
 
+#include "base/fs.h"
 #include "guest/place.h"
+#include "wire/guest.h"
 #include "wire/image.h"
 #include "wire/json-rows.h"
 
 #define DEPTH_MAX 256 /* ends a chain that is a circle */
+#define SUBDIRECTORIES_MAX 3
 
 static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
 {
@@ -91,4 +96,83 @@ int layers_find(json_object *places, json_object *disks, json_object **ret)
                         r = add_chain(places, json_get_row(disks, i), layers);
         }
         return r;
+}
+
+/* --- all images in a directory */
+
+/* The storage takes care of what it has built itself, and knows it by the name in the header. */
+static bool is_storages_own(const char *image, const char *backing)
+{
+        const char *name = strrchr(image, '/') + 1, *below = volid_get_file_name(backing);
+        size_t n_dir = (size_t) (name - image);
+        bool is_beside = below == backing || (below == backing + n_dir && strncmp(image, backing, n_dir) == 0);
+        uint64_t vmid;
+        int end = 0;
+
+        if (!str_ends_with(name, ".qcow2"))
+                return false;
+        if (is_beside && str_skip(below, "snap-"))
+                return str_skip(name, "snap-") || file_is_snapshot_of(below, name);
+        return sscanf(backing, "../%" SCNu64 "/%n", &vmid, &end) == 1 && backing + end == below &&
+               str_skip(below, "base-");
+}
+
+static int add_overlay(const char *image, const char *role, const char *name, json_object *rows)
+{
+        AUTO(freep) char *path = resolve(image, name);
+        char shown[PATH_MAX];
+        json_object *row;
+
+        if (path && !json_is_utf8(path, strlen(path)))
+                return 0;
+        row = path ? json_push_object(rows) : NULL;
+        return json_add_string(row, "role", role) ?: json_add_string(row, "path", path)
+                ?: json_add_string(row, "key", str_show(image, strlen(image), shown, sizeof(shown)));
+}
+
+static int add_image(const char *path, json_object *rows)
+{
+        ImageInfo info = { 0 };
+        int r = read_header(path, NULL, &info);
+
+        if (r < 0)
+                return r == -EIO || r == -ESTALE ? r : 0;
+        if (info.data_file[0])
+                r = add_overlay(path, "data-file", info.data_file, rows);
+        if (r >= 0 && info.backing[0] && !is_storages_own(path, info.backing))
+                r = add_overlay(path, "backing", info.backing, rows);
+        return r;
+}
+
+/* Hidden files are the storage's temporary ones. What is in a raw image or a container is up to its guest. */
+static bool is_ignored(const char *name)
+{
+        return name[0] == '.' || str_ends_with(name, ".raw") || str_ends_with(name, ".subvol");
+}
+
+static int add_tree(const char *path, unsigned depth, json_object *rows)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = depth > SUBDIRECTORIES_MAX ? -ENOTDIR : fs_list_dir(path, &names);
+
+        if (r == -ENOTDIR)
+                return add_image(path, rows);
+        if (r == -ENOENT || r == -EACCES || r == -ELOOP)
+                return 0;
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                AUTO(freep) char *below = NULL;
+
+                if (!is_ignored(names.items[i]))
+                        r = str_printf(&below, "%s/%s", path, names.items[i]);
+                if (r >= 0 && below)
+                        r = add_tree(below, depth + 1, rows);
+        }
+        return r;
+}
+
+int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err)
+{
+        int r = (*ret = json_object_new_array()) ? add_tree(dir, 0, *ret) : -ENOMEM;
+
+        return r < 0 ? error_set(err, r, "can't read the images in %s: %s", dir, strerror(-r)) : 0;
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
+#include <storaged/error.h>
+
 #include "wire/json.h"
 
 /*
@@ -7,3 +9,8 @@
  * of its backing files and data files. A chain ends at a file that can't be read. `places`: see place.h.
  */
 int layers_find(json_object *places, json_object *disks, json_object **ret);
+/*
+ * Reads the header of every file below a directory of images, and returns a need for each file that one of them is
+ * built on: [{"key": the image's path, "role", "path"}]. The storage's own snapshots and linked clones are left out.
+ */
+int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err);

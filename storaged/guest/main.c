@@ -106,6 +106,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return locate(args, ret);
         if (str_eq(op, "layers"))
                 return layers_find(json_get(args, "places"), json_get(args, "disks"), ret);
+        if (str_eq(op, "overlays"))
+                return layers_find_overlays(json_get_string(args, "dir") ?: "", ret, err);
         return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation '%s'", op);
 }
 

@@ -202,6 +202,34 @@ bool need_is_on(const Need *n, const char *volid)
         return n->role == NEED_UNKNOWN && n->path && has_word(n->path, volid_get_file_name(volid));
 }
 
+bool file_is_snapshot_of(const char *name, const char *volume_name)
+{
+        const char *rest = str_skip(name, "snap-");
+        size_t len = strlen(volume_name);
+
+        return rest && strlen(rest) > len + 1 && str_ends_with(rest, volume_name) &&
+               rest[strlen(rest) - len - 1] == '-';
+}
+
+static bool is_snapshot_of(const char *file, const char *volid)
+{
+        const char *name = volid_get_file_name(file);
+        AUTO(freep) char *owner = NULL;
+
+        if (!str_skip(name, "snap-") || !file_is_snapshot_of(name, volid_get_file_name(volid)))
+                return false;
+        return str_printf(&owner, "%.*s%s", (int) (name - file), file, volid_get_file_name(volid)) < 0 ||
+               volid_is_same(owner, volid);
+}
+
+bool need_is_on_snapshot_of(const Need *n, const char *volid)
+{
+        for (size_t i = 0; i < n->aliases.n; i++)
+                if (is_snapshot_of(n->aliases.items[i], volid))
+                        return true;
+        return n->volid && !n->is_drive && is_snapshot_of(n->volid, volid);
+}
+
 bool need_is_current(const Need *n)
 {
         return !n->section && n->role != NEED_UNUSED && n->role != NEED_MEMORY && n->role != NEED_SCRATCH;
@@ -242,6 +270,9 @@ const Need *guest_find_need(const Guest *g, const char *volid)
                         best_rank = rank;
                 }
         }
+        for (size_t i = 0; !best && i < g->needs.n; i++)
+                if (need_is_on_snapshot_of(&g->needs.items[i], volid))
+                        best = &g->needs.items[i];
         return best;
 }
 

@@ -93,18 +93,25 @@ int guest_add_need(Guest *g, Need *n);
 
 /* The last part of its name: vm-100-disk-0.raw. Borrowed. */
 const char *volid_get_file_name(const char *volid);
+/* Whether that is the name of a file in the chain of the other: snap-NAME-vm-100-disk-0.qcow2. */
+bool file_is_snapshot_of(const char *name, const char *volume_name);
 const char *need_role_to_string(enum need_role role);
 /* The formats in which the guest's owner accepts it. */
 uint32_t need_get_formats(const Guest *g, const Need *n);
 /* Whether it is that volume. A reference that is not understood counts if it has the volume's name. */
 bool need_is_on(const Need *n, const char *volid);
+/* Whether it is one of the snapshot files that are deleted with the volume. */
+bool need_is_on_snapshot_of(const Need *n, const char *volid);
 /* Whether the guest would use it if it ran: unlike an unused disk, or one that only a snapshot has. */
 bool need_is_current(const Need *n);
 /* Whether the guest uses it now, or may do so because its node was not asked. */
 bool need_is_in_use(const Guest *g, const Need *n);
 /* Whether it is a disk that only this guest may use, so that it needs a lease. */
 bool need_is_exclusive(const Need *n);
-/* The guest's most pressing need of the volume: one in use, else a current one, else any. Borrowed, or NULL. */
+/*
+ * The guest's most pressing need of the volume: one in use, else a current one, else any, else one of its snapshot
+ * files. Borrowed, or NULL.
+ */
 const Need *guest_find_need(const Guest *g, const char *volid);
 
 /* Also reads what a node of 0.2.0 sends, which has no "needs". 0 or -ENOMEM; deinit *ret in both cases. */

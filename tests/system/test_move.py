@@ -15,6 +15,7 @@ from accounts import AccessTest
 from harness import DaemonTest, MiB, main, needs_root, tmpfs, wait_until
 from moving import SIZE, Moving, Writer
 from nodes import Nodes
+from qemuguest import QemuGuest
 
 
 class Case(Moving, DaemonTest):
@@ -127,6 +128,59 @@ class Stopped(Case):
             self.assertEqual([self.plan(volume)["bb"].get("code") for volume in (below, above, namesake)], ["backing", "backing", None])
         self.qemu("qemu-img", "rebase", "-b", "", self.d.path(above))
         self.same(self.read(self.move(above, "bb")), self.read(self.move(below, "bb")))
+
+    def overlay(self, path, backing, fmt="qcow2"):
+        pathlib.Path(path).parent.mkdir(parents=True, exist_ok=True)
+        self.qemu("qemu-img", "create", "-f", "qcow2", "-F", fmt, "-b", backing, path)
+        return path
+
+    def test_whatever_an_unlisted_image_is_built_on_stays(self):
+        self.add_dirs("chain", snapshot_as_volume_chain=1)
+        plain, far, data = (self.d.alloc("aa", vmid, format="raw") for vmid in (100, 101, 102))
+        base = self.d.post(self.d.at("aa", "/template"), volume=self.d.alloc("aa", 103, format="qcow2"), sync=1)
+        chain, iso = self.d.alloc("chain", 104, format="qcow2"), "aa:iso/cloud.img"
+        self.d.pvesm("snapshot", chain, "s1")
+        pathlib.Path(self.d.path(iso)).write_bytes(bytes(MiB))
+        aa, bb = (self.d.get("/storage/" + name)["path"] + "/images" for name in ("aa", "bb"))
+        images = {plain: self.overlay(aa + "/100/vm-100-disk-0.before-upgrade", self.d.path(plain), "raw"),
+                  far: self.overlay(bb + "/web.qcow2", self.d.path(far), "raw"),
+                  base: self.overlay(aa + "/103/vm-103-disk-1.qcow2", "base-103-disk-0.qcow2"),
+                  chain: self.overlay(self.d.path(chain).replace("disk-0", "disk-1"), "snap-s1-vm-104-disk-0.qcow2"),
+                  iso: self.overlay(aa + "/105/top", self.d.path(iso), "raw"),
+                  data: aa + "/102/vm-102-disk-1.qcow2"}
+        self.qemu("qemu-img", "create", "-f", "qcow2", "-o", "data_file=" + self.d.path(data), images[data], "1M")
+        for volume, image in images.items():
+            self.assertIn(f"the image {image} is built on it", self.failure(self.begin(volume, "bb", delete=1)))
+            self.qemu("qemu-img", "check", image)
+        for words in ("free", plain), ("rename", plain, "--vmid", "300"), ("free", chain):
+            self.assertIn("is built on volume", self.d.pvesm(*words, check=False).err)
+        for volume, image in images.items():
+            os.unlink(image)
+            self.move(volume, "bb", delete=1)
+        self.assertEqual(self.d.volids("aa") + self.d.volids("chain"), [])
+
+    def test_overlay_that_appears_during_the_move_keeps_the_old_volume(self):
+        volume = self.disk("aa")
+        upid = self.begin(volume, "bb", bwlimit=1, delete=1)
+        wait_until(self.marks, "the move has begun")
+        image = self.overlay(self.d.path(volume) + ".top", self.d.path(volume), "raw")
+        self.release(upid)
+        self.assertEqual([row["source"] for row in self.d.done(upid)], ["kept"])
+        self.qemu("qemu-img", "check", image)
+
+    def test_guest_keeps_the_snapshot_below_its_own_overlay(self):
+        self.add_dirs("chain", snapshot_as_volume_chain=1)
+        volume = self.d.alloc("chain", 101, format="qcow2")
+        self.d.pvesm("snapshot", volume, "s1")
+        self.configure(self.overlay(self.tmp + "/top.qcow2", self.d.path(volume).replace("vm-101", "snap-s1-vm-101")))
+        self.assertIn("guest 100 (backing file of virtio0)", self.plan(volume)["bb"].get("reason", ""))
+
+    def test_disk_below_a_temporary_snapshot_stays(self):
+        volume = self.disk("aa")
+        self.configure(volume)
+        QemuGuest(self, self.d, "web", [self.d.path(volume)], drive=",snapshot=on", more=["-S"])
+        self.assertIn("is in use by guest web (backing file of", self.failure(self.begin(volume, "bb", delete=1)))
+        self.assertEqual(self.configured(), [volume])
 
     def test_guest_that_has_another_name_for_the_volume(self):
         volume = self.disk("aa")

@@ -96,6 +96,19 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.assertIn("is needed by guest web", self.refusal("move", volid, "two", "--delete", "1") if volid != shared
                           else self.refusal("rename", volid, "--vmid", "300"))
 
+    def test_the_disk_below_a_snapshot_is_not_drained(self):
+        self.boot(self.volid)
+        self.virsh("snapshot-create-as", "web", "snap1", "--disk-only", "--diskspec", "fda,snapshot=no")
+        self.virsh("destroy", "web")
+        self.assertIn("nothing was changed", self.refusal("drain", "one", "--to", "two"))
+        definition = pathlib.Path(self.tmp, "saved.xml")
+        definition.write_text(self.stored())
+        self.virsh("undefine", "web", "--snapshots-metadata")
+        self.assertIn("vm-100-disk-0.snap1 is built on it", self.refusal("move", self.volid, "two", "--delete", "1"))
+        self.virsh("define", str(definition))
+        self.virsh("start", "web")
+        self.guest.writes()
+
     def test_running_paused_and_stopped_guests(self):
         second = self.d.alloc("one")
         self.boot(self.volid, second)

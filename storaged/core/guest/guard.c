@@ -2,6 +2,7 @@
 /* Image locks prove nothing: the QEMU of Proxmox VE takes none, and neither does a container. */
 #include "core/guest/guard.h"
 
+#include "core/guest/overlays.h"
 #include "core/nodes/fenced.h"
 #include "wire/volname.h"
 
@@ -153,10 +154,28 @@ enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_int
 
 int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err)
 {
+        const Need *overlay = intent > GUARD_CHANGE && intent != GUARD_MOVE ? overlays_get(v, volid) : NULL;
+
         INVENTORY_EACH (g, v)
                 if (guard_judge(g, volid, intent, NULL, err) == GUARD_REFUSE)
                         return -EBUSY;
+        if (overlay)
+                return error_set(err, -EBUSY,
+                                 "the image %s is built on volume '%s': detach it with `qemu-img rebase` or `qemu-img "
+                                 "convert`, or remove it first",
+                                 overlay->slot, volid);
         return 0;
+}
+
+/* Only a move pays for a look at all storages: a script may free thousands of volumes. */
+static int add_overlays(Job *j, const char *volid, enum guard_intent intent, Inventory *v, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        if (intent <= GUARD_CHANGE || volid_split(volid, storage, &volname, NULL) < 0)
+                return 0;
+        return intent < GUARD_MOVE ? job_find_overlays_beside(j, volid, v, err) : job_find_overlays(j, storage, v, err);
 }
 
 static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
@@ -200,7 +219,7 @@ int job_guard(Job *j, const char *volid, const char *node, enum guard_intent int
         int r;
 
         q.node = intent == GUARD_RELEASE ? job_get_core(j)->node : node;
-        r = job_inventory(j, &q, &v, err) ?: trust_fences(j, volid, &v, err);
+        r = job_inventory(j, &q, &v, err) ?: trust_fences(j, volid, &v, err) ?: add_overlays(j, volid, intent, &v, err);
         return r < 0 ? r : guard_check(&v, volid, intent, err);
 }
 
@@ -232,6 +251,6 @@ int job_guard_under_lock(Job *j, const InventoryQuery *query, enum guard_intent 
                         r = error_set(err, -ENOMEM, "out of memory");
         }
         if (r >= 0)
-                r = trust_fences(j, volid, v, err);
+                r = trust_fences(j, volid, v, err) ?: add_overlays(j, volid, intent, v, err);
         return r < 0 ? r : guard_check(v, volid, intent, err);
 }

@@ -23,7 +23,7 @@ enum guard_verdict {
 /* Pure. The verdict on one guest is the gravest on any of its needs; *ret_need (or NULL) gets that need. */
 enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_intent intent, const Need **ret_need,
                                struct storaged_error *err);
-/* Pure. -EBUSY if one of the guests refuses. */
+/* Pure. -EBUSY if one of the guests refuses, or an overlay would break; the plan of a move reports those itself. */
 int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err);
 
 /* Reads as much of the inventory as the intent needs, and checks it. `node` (or NULL): asks only that one. */

@@ -2,6 +2,7 @@
 #include "core/guest/guest.h"
 
 #include "core/guest/guard.h"
+#include "core/guest/overlays.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -185,6 +186,8 @@ int guest_find_use(const Inventory *v, const char *volid, json_object **ret, str
 {
         const Guest *found = NULL;
 
+        if (guard_check(v, volid, GUARD_MOVE, err) < 0)
+                return -EBUSY;
         INVENTORY_EACH (g, v) {
                 if (guard_judge(g, volid, GUARD_MOVE, NULL, NULL) == GUARD_PASS)
                         continue;
@@ -195,23 +198,30 @@ int guest_find_use(const Inventory *v, const char *volid, json_object **ret, str
                                          volid, found->id, found->node, g->id, g->node);
                 found = g;
         }
-        if (guard_check(v, volid, GUARD_MOVE, err) < 0)
-                return -EBUSY;
         *ret = found ? make_use(found, volid) : make_no_use();
         return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
 
+static int list_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err)
+{
+        InventoryQuery q = guard_get_query(volid, GUARD_MOVE);
+
+        q.storage = storage;
+        return job_inventory(j, &q, ret, err);
+}
+
 int job_guests_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err)
 {
-        return job_inventory(
-                j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true, .volid = volid, .storage = storage }, ret,
-                err);
+        char id[STORAGE_ID_MAX];
+
+        (void) snprintf(id, sizeof(id), "%.*s", (int) strcspn(storage ?: volid, ":"), storage ?: volid);
+        return list_for_moves(j, storage, volid, ret, err) ?: job_find_overlays(j, id, ret, err);
 }
 
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
-        int r = job_guests_for_moves(j, NULL, volid, &v, err);
+        int r = list_for_moves(j, NULL, volid, &v, err);
 
         return r < 0 ? r : guest_find_use(&v, volid, ret, err);
 }

@@ -22,7 +22,7 @@ int job_guests_of_nodes(Job *j, json_object **ret, struct storaged_error *err);
  * snapshots have no "disk". -EBUSY: several guests use it, or the guard refuses to move it.
  */
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err);
-/* The inventory that guest_find_use() needs: for all volumes of a storage, or for one volume. The other one is NULL. */
+/* The guests and overlays that a plan needs: for all volumes of a storage, or for one volume. The other one is NULL. */
 int job_guests_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err);
 
 /* --- pure */

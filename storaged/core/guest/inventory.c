@@ -26,6 +26,9 @@ void inventory_deinit(Inventory *v)
         INVENTORY_EACH (g, v)
                 guest_deinit(g);
         VEC_DEINIT(&v->guests);
+        for (size_t i = 0; i < v->overlays.n; i++)
+                need_deinit(&v->overlays.items[i]);
+        VEC_DEINIT(&v->overlays);
 }
 
 int inventory_add(Inventory *v, Guest *g)

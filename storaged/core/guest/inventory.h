@@ -13,6 +13,7 @@
 /* Zeroed is empty. */
 typedef struct Inventory {
         VEC(Guest) guests;
+        VEC(Need) overlays; /* only from overlays.h: what an image file needs; the slot is its path */
 } Inventory;
 
 #define INVENTORY_EACH(g, v) for (Guest *g = (v)->guests.items; g && g < (v)->guests.items + (v)->guests.n; g++)

@@ -77,8 +77,8 @@ int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const 
 /* --- source.c */
 /*
  * {"volid", "row": its stat, "name": see volume_info(); "snapshots": [name], "has_vmstate"?, "holder"?: of its lease,
- * "mark"?, "use" or "problem", "is_in_guest_snapshot"?, "base"?: where its template has moved to; "overlay"?: a volume
- * that is backed by it}
+ * "mark"?, "use" or "problem", "is_in_guest_snapshot"?, "base"?: where its template has moved to; "overlay"?: the path
+ * of an image that is built on it}
  */
 int source_read(Job *j, const Inventory *guests, const char *volid, json_object **ret, struct storaged_error *err);
 /* Sets source["holder"] anew. */

@@ -84,8 +84,8 @@ static bool check_backing(Plan *p)
         const char *parent = json_get_string(p->stat, "parent"), *overlay = json_get_string(p->source, "overlay");
 
         if (overlay)
-                return refuse(p, "backing", "detach that one with `qemu-img rebase -b ''`",
-                              "it is the backing file of '%s'", overlay);
+                return refuse(p, "backing", "detach that one with `qemu-img rebase -b ''` or `qemu-img convert`",
+                              "the image %s is built on it", overlay);
         if (parent && !p->is_running && p->from->type->naming == STORAGED_NAMING_FILE && !strstr(parent, "base-") &&
             !str_skip(parent, "snap-"))
                 return refuse(p, "backing", "detach it with `qemu-img rebase -b ''`",

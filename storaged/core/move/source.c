@@ -2,11 +2,8 @@
 /* Collects the facts about a volume that its plan is made from. */
 #include "core/move/parts.h"
 
-#include <inttypes.h>
-
-#include "core/config/config.h"
 #include "core/guest/guest.h"
-#include "wire/volname.h"
+#include "core/guest/overlays.h"
 
 bool source_is_image(json_object *source)
 {
@@ -83,52 +80,20 @@ int source_check_unchanged(Job *j, json_object *source, struct storaged_error *e
         return move_check_memory(json_add(source, "row", TAKE(row)), err);
 }
 
-static int read_use(Job *j, const Inventory *guests, const char *volid, json_object *source, struct storaged_error *err)
+static int read_use(const Inventory *guests, const char *volid, json_object *source, struct storaged_error *err)
 {
+        const Need *overlay = overlays_get(guests, volid);
         AUTO_JSON *use = NULL;
-        int r = guests ? guest_find_use(guests, volid, &use, err) : job_guest_find(j, volid, &use, err);
+        int r;
 
+        if (overlay && json_add_string(source, "overlay", overlay->slot) < 0)
+                return move_check_memory(-ENOMEM, err);
+        r = guest_find_use(guests, volid, &use, err);
         if (r == -EBUSY)
                 return move_check_memory(json_add_string(source, "problem", err->text), err);
         if (json_get(use, "is_in_snapshot") && json_count_rows(json_get(source, "snapshots")) > 0)
                 r = move_check_memory(json_add_bool01(source, "is_in_guest_snapshot", true), err);
         return r < 0 ? r : move_check_memory(json_add(source, "use", TAKE(use)), err);
-}
-
-/* A header names its backing file by a path that is absolute, or relative to the image's directory. */
-static bool is_backed_by(json_object *row, json_object *source)
-{
-        const char *parent = json_get_string(row, "parent") ?: "", *volid = json_get_string(source, "volid");
-        const char *name = strrchr(volid, '/') ?: volid;
-        uint64_t vmid = json_get_uint(json_get(source, "name"), "vmid", 0);
-        char tail[STORAGED_VOLNAME_MAX + 24];
-
-        if (volid_is_same(json_get_string(row, "volid"), volid))
-                return false;
-        if (str_eq(str_skip(parent, "./") ?: parent, name + 1))
-                return json_get_uint(row, "vmid", 0) == vmid;
-        (void) snprintf(tail, sizeof(tail), "/%" PRIu64 "%s", vmid, name);
-        return str_ends_with(parent, tail);
-}
-
-/* Storages protect only templates from being deleted under their clones, but qemu-img can build on any file. */
-static int read_overlay(Job *j, const char *volid, json_object *source, struct storaged_error *err)
-{
-        const StorageConfig *s = move_find_storage(j, volid, err);
-        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
-        AUTO_JSON *rows = NULL;
-        int r = s ? move_check_memory(storage ? 0 : -ENOMEM, err) : err->code;
-
-        if (r >= 0 && s->type->naming == STORAGED_NAMING_FILE)
-                r = job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = storage }, &rows, err);
-        for (size_t i = 0; i < json_count_rows(rows); i++) {
-                json_object *row = json_get_row(rows, i);
-
-                if (is_backed_by(row, source))
-                        return move_check_memory(json_add_string(source, "overlay", json_get_string(row, "volid")),
-                                                 err);
-        }
-        return r;
 }
 
 static int read_base(Job *j, const char *volid, json_object *source, struct storaged_error *err)
@@ -148,6 +113,7 @@ static int read_base(Job *j, const char *volid, json_object *source, struct stor
 int source_read(Job *j, const Inventory *guests, const char *volid, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *source = NULL, *name = NULL, *row = NULL, *mark = NULL;
+        AUTO(inventory_deinit) Inventory own = { 0 };
         int r = volume_info(job_get_core(j), volid, &name, err);
 
         if (r >= 0)
@@ -162,10 +128,10 @@ int source_read(Job *j, const Inventory *guests, const char *volid, json_object 
                 r = read_snapshots(j, volid, source, err);
         if (r >= 0 && source_needs_lease(source))
                 r = source_read_holder(j, source, err);
-        if (r >= 0 && source_needs_lease(source))
-                r = read_overlay(j, volid, source, err);
+        if (r >= 0 && !json_get(source, "mark") && !guests)
+                r = job_guests_for_moves(j, NULL, volid, &own, err);
         if (r >= 0 && !json_get(source, "mark"))
-                r = read_use(j, guests, volid, source, err);
+                r = read_use(guests ?: &own, volid, source, err);
         if (r >= 0)
                 r = read_base(j, volid, source, err);
         if (r >= 0)
