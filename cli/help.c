@@ -23,7 +23,7 @@ static const struct {
         { "Storages", "status, add, set, remove, health, repair, manage, unmanage" },
         { "Volumes", "list, info, path, alloc, free, resize, rename" },
         { "Copies", "copy, clone, template, snapshot, snapshots, rollback, delsnapshot" },
-        { "Transfer", "move, moves, unmark, drain, undrain, export, import, upload" },
+        { "Transfer", "move, moves, unmark, drain, undrain, export, import, upload, uploads, discard-upload" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Access", "activate, deactivate, holders, share, unshare, shared-disks, guest" },
         { "Nodes", "separate, fence, fence-status, unfence" },

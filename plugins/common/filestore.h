@@ -119,6 +119,10 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
                      STORAGED_ERR);
 int filestore_partial(void *self, const struct storaged_partial_spec *spec, int *ret_fd,
                       char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
+int filestore_reserve_partial(void *self, const struct storaged_partial_spec *spec, const char *user, uint64_t bytes,
+                              uint64_t *ret_room, STORAGED_ERR);
+int filestore_list_partials(void *self, storaged_partial_fn fn, void *userdata, STORAGED_ERR);
+int filestore_remove_partial(void *self, const char *key, STORAGED_ERR);
 int filestore_set_notes(void *self, STORAGED_VOL, const char *notes, STORAGED_ERR);
 int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGED_ERR);
 
@@ -132,7 +136,8 @@ int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGE
         .export_stream = filestore_export_stream, .import_stream = filestore_import_stream,                     \
         .upload = filestore_upload, .partial = filestore_partial, .set_notes = filestore_set_notes,             \
         .set_protected = filestore_set_protected, .list_chain = filestore_list_chain,                           \
-        .step_chain = filestore_step_chain
+        .step_chain = filestore_step_chain, .reserve_partial = filestore_reserve_partial,                       \
+        .list_partials = filestore_list_partials, .remove_partial = filestore_remove_partial
 
 /* To see which images QEMU has open; to run programs as another user (untrusted.h), and to end them. */
 #define FILESTORE_CAPABILITIES " CAP_SYS_PTRACE CAP_SETUID CAP_SETGID CAP_KILL"

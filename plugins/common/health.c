@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <time.h>
 
 #include "common/layout.h"
 #include "common/listing.h"
@@ -15,6 +16,8 @@
 #define CODE_INVALID "IMAGE_HEADER_INVALID"
 #define CODE_BASE "BASE_MISSING"
 #define CODE_LINK "LINK_NOT_FOLLOWED"
+#define CODE_UPLOAD "UPLOAD_UNFINISHED"
+#define UPLOAD_IDLE_S (60 * 60) /* then nobody is likely to resume it */
 
 typedef struct Checkup {
         FileStore *fs;
@@ -37,6 +40,25 @@ static int tell_leftover(void *userdata, const char *rel, bool is_ours)
                                           .action = is_ours ? "repair removes it, and so does the next activation"
                                                             : "that node removes it at its next activation",
                                           .is_repairable = is_ours,
+                                  });
+}
+
+static int tell_upload(void *userdata, const struct storaged_partial *p)
+{
+        Checkup *c = userdata;
+        char summary[STORAGED_VOLNAME_MAX + 512], action[256];
+
+        (void) snprintf(summary, sizeof(summary), "the unfinished upload of %s by %s takes %llu bytes",
+                        p->volname ? p->volname : "a file", p->user ? p->user : "an unknown user",
+                        (unsigned long long) p->bytes);
+        (void) snprintf(action, sizeof(action), "resume it, or run `pvesm discard-upload %s %s`", c->fs->storage,
+                        p->key);
+        return c->fn(c->userdata, &(struct storaged_finding) {
+                                          .size = sizeof(struct storaged_finding),
+                                          .code = CODE_UPLOAD,
+                                          .severity = time(NULL) - p->mtime > UPLOAD_IDLE_S ? "warning" : "info",
+                                          .summary = summary,
+                                          .action = action,
                                   });
 }
 
@@ -130,6 +152,8 @@ int filestore_health(void *self, storaged_finding_fn fn, void *userdata, struct 
                 r = store_each_leftover(fs, tell_leftover, &c);
         if (r < 0)
                 return store_fail(fs, err, r, "check", "");
+        if (r == 0)
+                r = filestore_list_partials(fs, tell_upload, &c, err);
         return r != 0 ? r : listing_images(fs, 0, tell_image, &c, err);
 }
 

@@ -45,7 +45,7 @@ static int sweep_entry(void *userdata, const char *name, const TreeAttr *attr)
                 return sweep_dir(&guest, rel);
         }
         if (s->fn == remove_leftover)
-                store_expire_partial(s->fs, name, rel);
+                store_expire_partial(s->fs, s->dir, name);
         return store_tmp_is_left(s->fs, name, &is_ours) ? s->fn(s->userdata, rel, is_ours) : 0;
 }
 

@@ -135,6 +135,11 @@ static bool is_maker_alive(const char *name_after_node)
         return r == 0 ? now == start : r != -ESRCH;
 }
 
+bool store_is_tmp(const char *name)
+{
+        return str_skip(name, TMP_MARK);
+}
+
 bool store_tmp_is_left(const FileStore *fs, const char *name, bool *ret_is_ours)
 {
         const char *node = str_skip(name, TMP_MARK), *maker = node ? str_skip(node, fs->host->node) : NULL;

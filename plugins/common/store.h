@@ -49,6 +49,7 @@ int store_absolute(const FileStore *fs, const char *rel, char ret[static TREE_PA
 int store_tmp_init(FileStore *fs);
 /* A new name for a temporary that will become `rel`. */
 int store_tmp_name(FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX], struct storaged_error *err);
+bool store_is_tmp(const char *name);
 /* Whether `name` is a temporary without a running process of this node; *ret_is_ours: it was made on this node. */
 bool store_tmp_is_left(const FileStore *fs, const char *name, bool *ret_is_ours);
 
@@ -76,4 +77,4 @@ static inline void store_tmp_dropp(StoreTmp *tmp)
 /* Removes marks that are older than a day: their checks were killed (mark.c). */
 void store_remove_old_marks(FileStore *fs);
 /* Removes the file `rel` if its name is that of a partial file, and it was abandoned (partial.c). */
-void store_expire_partial(FileStore *fs, const char *name, const char *rel);
+void store_expire_partial(FileStore *fs, const char *dir, const char *name);

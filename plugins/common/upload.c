@@ -9,6 +9,7 @@
 
 #include "common/import.h"
 #include "common/layout.h"
+#include "common/partial.h"
 #include "common/store.h"
 
 #define COPY_CHUNK (8u << 20)
@@ -45,8 +46,6 @@ static int copy(FileStore *fs, int from, int to, uint64_t bytes)
 {
         bool in_kernel = true;
 
-        if (ftruncate(to, (off_t) bytes) < 0)
-                return -errno;
         for (uint64_t at = 0; at < bytes;) {
                 uint64_t n = bytes - at < COPY_CHUNK ? bytes - at : COPY_CHUNK, done = 0;
                 off_t in = (off_t) at, out = (off_t) at;
@@ -156,6 +155,11 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
         if (fd < 0)
                 return store_fail(fs, err, fd, "write", rel);
         tmp.tree = fs->data;
+        if (ftruncate(fd, (off_t) spec->bytes) < 0) /* tells other uploads what this one needs */
+                return store_fail(fs, err, -errno, "write", rel);
+        r = partial_check_room(fs, &vol, tmp.rel, spec->bytes, NULL, err);
+        if (r < 0)
+                return r;
         r = spec->size > offsetof(struct storaged_upload_spec, source) && spec->read
                     ? receive(fs, spec, fd)
                     : copy(fs, spec->fd, fd, spec->bytes);

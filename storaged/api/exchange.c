@@ -24,6 +24,7 @@
 #include "base/clock.h"
 #include "base/parse.h"
 #include "base/str.h"
+#include "cluster/remote.h"
 
 #define POST_BUFFER 16384u
 #define STREAM_TIMEOUT_SEC 900u
@@ -121,9 +122,9 @@ static enum MHD_Result on_part(void *userdata, enum MHD_ValueKind kind, const ch
         return MHD_YES;
 }
 
-static uint64_t announced_length(struct MHD_Connection *connection)
+static uint64_t announced_length(struct MHD_Connection *connection, const char *header)
 {
-        const char *text = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_CONTENT_LENGTH);
+        const char *text = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, header);
         uint64_t length;
 
         return text && parse_u64(text, &length) >= 0 ? length : 0;
@@ -159,7 +160,9 @@ static void exchange_begin_upload(Exchange *x)
                 request_fail_status(x->request, 415, NULL, "an upload's body must be multipart/form-data");
                 return;
         }
-        r = content_begin_upload(x->request, announced_length(x->connection), &err);
+        r = content_begin_upload(
+                x->request,
+                announced_length(x->connection, x->node ? REMOTE_LENGTH_HEADER : MHD_HTTP_HEADER_CONTENT_LENGTH), &err);
         if (r < 0) {
                 request_fail(x->request, r, &err);
                 return;
@@ -260,7 +263,8 @@ static void exchange_begin_relay(Exchange *x)
                 request_fail(x->request, -ENOMEM, NULL);
                 return;
         }
-        request_pass_on_stream(x->request, type, fds[1]);
+        request_pass_on_stream(x->request, type, fds[1],
+                               announced_length(x->connection, MHD_HTTP_HEADER_CONTENT_LENGTH));
 }
 
 static const char *get_header(void *userdata, const char *name)
@@ -285,7 +289,7 @@ static enum MHD_Result exchange_answer_early(Exchange *x, uint64_t length)
 static enum MHD_Result exchange_begin(Exchange *x)
 {
         Request *r = x->request;
-        uint64_t length = announced_length(x->connection);
+        uint64_t length = announced_length(x->connection, MHD_HTTP_HEADER_CONTENT_LENGTH);
 
         if (!has_one_length(x->connection)) {
                 x->is_last = true;

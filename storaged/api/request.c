@@ -589,7 +589,7 @@ static void request_pass_on_strict(Request *r, const char *content_type)
                 request_pass_on(r, NULL);
 }
 
-void request_pass_on_stream(Request *r, const char *content_type, int fd)
+void request_pass_on_stream(Request *r, const char *content_type, int fd, uint64_t length)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         LinkCall call = { .node = r->to_node,
@@ -597,7 +597,8 @@ void request_pass_on_stream(Request *r, const char *content_type, int fd)
                           .user = r->user,
                           .content_type = content_type,
                           .has_body_fd = true,
-                          .body_fd = fd };
+                          .body_fd = fd,
+                          .stream_len = length };
         int n = r->is_https ? rewrite_query(r) : 0;
 
         if (n >= 0) {

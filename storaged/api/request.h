@@ -86,7 +86,7 @@ void request_begin(Request *r);
 /* A piece of the body. If the body gets too large the request is refused, with -EFBIG. */
 int request_feed(Request *r, const char *data, size_t len);
 /* Forwards a request whose body is read from `fd`, which is taken; the other node's answer becomes the request's. */
-void request_pass_on_stream(Request *r, const char *content_type, int fd);
+void request_pass_on_stream(Request *r, const char *content_type, int fd, uint64_t length);
 /* A link_fn whose userdata is the Request: the other node's answer becomes its answer. */
 void request_on_passed_on(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err);
 /* The body is complete: reads it, checks the parameters against the route and calls the handler. */

@@ -81,6 +81,14 @@ static void handle_partial(Request *r)
         volume_call(r->core, &call, call.op == VOLUME_PARTIAL_APPEND ? on_offset : request_on_reply, r);
 }
 
+static void remove_upload(Request *r)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        volume_handle_args(r, VOLUME_PARTIAL_REMOVE, NULL,
+                           json_add_string(args, "key", request_get(r, "id")) < 0 ? NULL : TAKE(args));
+}
+
 /* --- download-url */
 
 static int run_prepare(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -169,7 +177,16 @@ static const char *const compressions[] = { "gz", "zst", "bz2", "lzo", NULL };
 
 static const ParamSpec partial_params[] = { P_CONTENT, P_FILENAME, P_KEY, { 0 } };
 static const ParamSpec append_params[] = {
-        P_CONTENT, P_FILENAME, P_KEY, P_BYTES("offset", "Bytes that have arrived so far."), { 0 }
+        P_CONTENT,
+        P_FILENAME,
+        P_KEY,
+        P_BYTES("offset", "Bytes that have arrived so far."),
+        { .name = "size",
+          .type = PARAM_INTEGER,
+          .max = INT64_MAX,
+          .arg = "size",
+          .description = "Bytes of the whole file. The piece is refused if they don't fit." },
+        { 0 },
 };
 static const ParamSpec finish_params[] = { P_CONTENT,  P_FILENAME,  P_KEY, P_BYTES("size", "Bytes of the whole file."),
                                            P_CHECKSUM, P_ALGORITHM, { 0 } };
@@ -204,6 +221,12 @@ const Route transfer_routes[] = {
           .handler = handle_partial },
         { "DELETE", BASE "/partial", partial_params, .op = VOLUME_PARTIAL_DISCARD, .permission = TEMPLATE,
           .description = "Discards a resumable upload.", .handler = handle_partial },
+        { "GET", BASE "/uploads", .op = VOLUME_PARTIAL_LIST,
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
+          .description = "The unfinished resumable uploads and downloads of all users.",
+          .handler = volume_handle_storage },
+        { "DELETE", BASE "/uploads/{id}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "Removes an unfinished upload or download of any user.", .handler = remove_upload },
         { "POST", BASE "/download-url", url_params,
           .permission = PERMIT_AND("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE, may_use_network,
                                    "Sys.AccessNetwork on /nodes/{node}, or Sys.Audit and Sys.Modify on /"),

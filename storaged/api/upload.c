@@ -234,9 +234,12 @@ static void begin_file(Upload *u, const char *name, const char *file_name)
 
 static void take_file(Upload *u, const char *data, size_t len)
 {
+        const struct storaged_error *refusal = u->pipe ? upload_pipe_get_refusal(u->pipe) : NULL;
         int r = 0;
 
-        if (u->pipe)
+        if (refusal)
+                upload_fail(u, refusal->code, NULL, refusal->text);
+        else if (u->pipe)
                 upload_pipe_write(u->pipe, data, len);
         else
                 r = fs_write_all(u->fd, data, len);

@@ -10,6 +10,7 @@
 #include "cluster/tls.h"
 
 #define REMOTE_CLUSTER_HEADER "Storaged-Cluster"
+#define REMOTE_LENGTH_HEADER "Storaged-Length" /* of a body in chunks */
 
 typedef struct Remote Remote;
 
@@ -28,6 +29,7 @@ typedef struct RemoteCall {
         const char *content_type;       /* of the body, or NULL */
         const void *body;
         size_t len;
+        uint64_t stream_len;        /* of a streamed body, if it is known */
         const RemoteStream *stream; /* NULL: bodies are text in memory */
 } RemoteCall;
 

@@ -258,7 +258,8 @@ static int make_request(Transfer *t, const RemoteCall *call)
         if (has_body)
                 strbuf_addf(&t->out, "Content-Type: %s\r\n", type);
         if (t->body_fd >= 0)
-                strbuf_adds(&t->out, "Transfer-Encoding: chunked\r\n");
+                strbuf_addf(&t->out, "Transfer-Encoding: chunked\r\n" REMOTE_LENGTH_HEADER ": %llu\r\n",
+                            (unsigned long long) call->stream_len);
         else if (has_body || str_eq(call->method, "POST") || str_eq(call->method, "PUT"))
                 strbuf_addf(&t->out, "Content-Length: %zu\r\n", call->len);
         strbuf_adds(&t->out, "\r\n");

@@ -3,7 +3,8 @@
  * storaged-fetch downloads one URL into an open file. It is a program of its own so that neither the daemon nor every
  * worker carries libcurl, and it runs without capabilities.
  *
- * stdin has {"url", "proxy"?, "verify", "checksum"?, "fd"}: a URL may contain a password, so it is not an argument.
+ * stdin has {"url", "proxy"?, "verify", "checksum"?, "fd", "max"}: a URL may contain a password, so it is not an
+ * argument.
  * stdout gets lines of "DONE TOTAL" in bytes. The last line of stderr says why it failed; the exit status is ENOSPC
  * if the storage is full.
  *
@@ -33,6 +34,7 @@ typedef struct Fetch {
         int fd;
         off_t offset;          /* the size of the file */
         off_t total;           /* 0: unknown */
+        uint64_t max;          /* the size for which the storage has room */
         char *if_range;        /* the header that names the version in the file; or NULL */
         const char *validator; /* the name of the server's header that had this version */
         bool has_checksum, has_begun, must_restart;
@@ -107,12 +109,24 @@ static int begin_body(Fetch *f)
         return f->err.code;
 }
 
+static int check_room(Fetch *f, size_t n)
+{
+        uint64_t size = f->total > 0 ? (uint64_t) f->total : (uint64_t) f->offset + n;
+
+        if (size <= f->max)
+                return 0;
+        return error_set(&f->err, -ENOSPC,
+                         "No space on the storage, which is %s%llu MiB short: it has room for %llu bytes",
+                         f->total > 0 ? "" : "at least ", (unsigned long long) ((size - f->max - 1) >> 20) + 1,
+                         (unsigned long long) f->max);
+}
+
 static size_t on_data(char *data, size_t size, size_t n, void *userdata)
 {
         Fetch *f = userdata;
         int r;
 
-        if (!f->has_begun && begin_body(f) < 0)
+        if ((!f->has_begun && begin_body(f) < 0) || check_room(f, size * n) < 0)
                 return 0;
         r = fs_write_all(f->fd, data, size * n);
         if (r < 0) {
@@ -219,6 +233,7 @@ static int run(Fetch *f)
 
         f->has_checksum = json_get(order, "checksum") != NULL;
         f->fd = (int) json_get_int(order, "fd", -1);
+        f->max = json_get_uint(order, "max", INT64_MAX);
         f->offset = lseek(f->fd, 0, SEEK_END);
         if (f->offset < 0)
                 return error_set(&f->err, -EINVAL, "storaged-fetch is only run by storaged");

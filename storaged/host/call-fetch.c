@@ -8,11 +8,17 @@
 
 static void on_progress(void *userdata, const char *line)
 {
-        const struct storaged_host *host = ((Call *) userdata)->target->host;
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* storaged-fetch has compared the size with the room */
+        Partial *p = userdata;
+        const struct storaged_host *host = p->call->target->host;
         unsigned long long done, total;
 
-        if (sscanf(line, "%llu %llu", &done, &total) == 2)
-                (void) host->progress(host->handle, done, total); /* proc_run() sees a cancellation itself */
+        if (sscanf(line, "%llu %llu", &done, &total) != 2)
+                return;
+        if (total != p->total)
+                (void) partial_reserve(p, total, &ignored);
+        p->total = total;
+        (void) host->progress(host->handle, done, total); /* proc_run() sees a cancellation itself */
 }
 
 static int run_program(Partial *p, const struct storaged_proc *proc, const char *action)
@@ -32,7 +38,10 @@ static int download(Partial *p)
 {
         Call *c = p->call;
         const char *argv[2] = { NULL };
-        const char *order = json_add_int(c->args, "fd", p->fd) < 0 ? NULL : json_text(c->args);
+        const char *order =
+                json_add_int(c->args, "fd", p->fd) < 0 || json_add_uint(c->args, "max", p->bytes + p->room) < 0
+                        ? NULL
+                        : json_text(c->args);
         AUTO(closep) int input = order ? fs_open_memory(order, strlen(order)) : -ENOMEM;
         const int keep[] = { p->fd, p->lock_fd, -1 }; /* the file stays locked as long as anybody can write to it */
         struct storaged_proc proc = { .size = sizeof(proc),
@@ -41,7 +50,7 @@ static int download(Partial *p)
                                       .stdout_fd = -1,
                                       .keep_fds = keep,
                                       .progress = on_progress,
-                                      .userdata = c };
+                                      .userdata = p };
         int r = input < 0 ? input : args_string(c->args, "program", &argv[0], c->err);
 
         return r < 0 ? r : run_program(p, &proc, "download");
@@ -78,6 +87,8 @@ static int publish(Partial *p)
                 return r;
         r = partial_open(&plain, STORAGED_PARTIAL_CREATE);
         if (r >= 0)
+                r = partial_reserve(&plain, 0, p->call->err);
+        if (r >= 0)
                 r = decompress(p, &plain, compression);
         if (r >= 0)
                 r = partial_publish(&plain, STORAGED_PARTIAL_PUBLISH);
@@ -111,7 +122,9 @@ int call_fetch(Call *c)
                 r = partial_open(&p, STORAGED_PARTIAL_CREATE);
         if (r < 0)
                 return r;
-        r = download(&p);
+        r = partial_reserve(&p, 0, c->err);
+        if (r >= 0)
+                r = download(&p);
         if (r == -EIO && checksum && lseek(p.fd, 0, SEEK_END) > 0) /* -ENOSPC: give the space back */
                 return r;
         if (r >= 0)

@@ -28,6 +28,28 @@ static int write_piece(Partial *p, int from)
         return r;
 }
 
+/* Each piece asks again, because guests fill the storage, too. A file that can't even begin leaves nothing. */
+static int reserve(Partial *p)
+{
+        uint64_t size = json_get_uint(p->call->args, "size", 0);
+        struct stat piece;
+        int r;
+
+        if (fstat(p->call->fd, &piece) < 0)
+                return -errno;
+        if (size > 0 && p->bytes + (uint64_t) piece.st_size > size)
+                r = error_set_param(p->call->err, -EINVAL, "size", "this piece ends after the %llu bytes of '%s'",
+                                    (unsigned long long) size, p->spec.filename);
+        else
+                r = partial_reserve(p, size, p->call->err);
+        if (r >= 0 && (uint64_t) piece.st_size > p->room)
+                r = error_set(p->call->err, -ENOSPC, "No space for more of '%s' on storage '%s': %llu bytes are left",
+                              p->spec.filename, p->call->target->storage, (unsigned long long) p->room);
+        if (r < 0 && p->bytes == 0)
+                partial_discard(p);
+        return r;
+}
+
 static int append(Partial *p, uint64_t offset)
 {
         int r;
@@ -36,6 +58,9 @@ static int append(Partial *p, uint64_t offset)
                 return error_set_param(p->call->err, -EBUSY, "offset",
                                        "%llu bytes of '%s' have arrived, not %llu: continue from there",
                                        (unsigned long long) p->bytes, p->spec.filename, (unsigned long long) offset);
+        r = reserve(p);
+        if (r < 0)
+                return r;
         r = write_piece(p, p->call->fd);
         if (r >= 0)
                 return 0;
@@ -91,4 +116,39 @@ int call_partial_discard(Call *c)
         int r = partial_init(&p, c, "upload");
 
         return r < 0 ? r : partial_step(&p, STORAGED_PARTIAL_DISCARD, c->err);
+}
+
+static int partial_row(void *userdata, const struct storaged_partial *p)
+{
+        Call *c = userdata;
+        AUTO(freep) char *volid = NULL;
+
+        if (p->volname && str_printf(&volid, "%s:%s", c->target->storage, p->volname) < 0)
+                return -ENOMEM;
+        jsonw_object_begin(c->reply);
+        call_add_text(c->reply, "id", p->key);
+        call_add_text(c->reply, "volid", volid);
+        call_add_text(c->reply, "user", p->user);
+        call_add_text(c->reply, "node", p->node);
+        call_add_uint(c->reply, "offset", p->bytes);
+        if (p->total_bytes > 0)
+                call_add_uint(c->reply, "size", p->total_bytes);
+        call_add_int(c->reply, "mtime", p->mtime);
+        jsonw_object_end(c->reply);
+        return strbuf_error(c->reply);
+}
+
+int call_partial_list(Call *c)
+{
+        int r;
+
+        jsonw_array_begin(c->reply);
+        r = c->ops->list_partials(c->self, partial_row, c, c->err);
+        jsonw_array_end(c->reply);
+        return r;
+}
+
+int call_partial_remove(Call *c)
+{
+        return partial_remove(c, json_get_string(c->args, "key"));
 }

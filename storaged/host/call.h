@@ -111,6 +111,8 @@ int call_file_name(Call *c, uint32_t *ret_content, const char **ret_name);
 int call_partial_append(Call *c);
 int call_partial_finish(Call *c);
 int call_partial_discard(Call *c);
+int call_partial_list(Call *c);
+int call_partial_remove(Call *c);
 
 /* call-copy.c */
 int call_copy(Call *c);

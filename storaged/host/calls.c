@@ -70,6 +70,8 @@ static const struct {
         { CALL(partial_append, partial), true },
         { CALL(partial_finish, partial), true },
         { CALL(partial_discard, partial), true },
+        { CALL(partial_list, list_partials), true },
+        { CALL(partial_remove, remove_partial), true },
         { CALL(fetch, partial), true },
         { CALL(set_notes, set_notes), true },
         { CALL(set_protected, set_protected), true },

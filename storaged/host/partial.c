@@ -84,6 +84,30 @@ int partial_open(Partial *p, enum storaged_partial_step step)
         return 0;
 }
 
+int partial_reserve(Partial *p, uint64_t bytes, struct storaged_error *err)
+{
+        const Call *c = p->call;
+
+        p->room = INT64_MAX;
+        if (!c->ops->reserve_partial)
+                return 0;
+        return c->ops->reserve_partial(c->self, &p->spec, json_get_string(c->args, "user"), bytes, &p->room, err);
+}
+
+int partial_remove(Call *c, const char *key)
+{
+        AUTO(partial_deinit) Partial p = PARTIAL_INIT;
+        int r;
+
+        if (!key || strspn(key, "0123456789abcdef") != sizeof(p.key) - 1 || key[sizeof(p.key) - 1])
+                return error_set_param(c->err, -EINVAL, "id", "invalid id of an upload: see `pvesm uploads`");
+        p.call = c;
+        p.spec.filename = key;
+        (void) memcpy(p.key, key, sizeof(p.key));
+        r = take_lock(&p);
+        return r < 0 ? r : c->ops->remove_partial(c->self, key, c->err);
+}
+
 static int hash_file(Partial *p, const struct nettle_hash *hash, uint8_t *ret)
 {
         const struct storaged_host *host = p->call->target->host;

@@ -12,6 +12,8 @@ typedef struct Partial {
         char volname[STORAGED_VOLNAME_MAX];
         int lock_fd, fd;
         uint64_t bytes; /* when it was opened */
+        uint64_t total; /* as a download has last reported it */
+        uint64_t room;  /* by how much it could grow at partial_reserve() */
 } Partial;
 
 #define PARTIAL_INIT                            \
@@ -27,6 +29,10 @@ void partial_deinit(Partial *p);
 int partial_step(Partial *p, enum storaged_partial_step step, struct storaged_error *err);
 /* step: OPEN, CREATE or OPEN_VOLUME. p->fd is negative if there is no such file. */
 int partial_open(Partial *p, enum storaged_partial_step step);
+/* The open file will have `bytes`; 0: unknown. -ENOSPC: they don't fit. */
+int partial_reserve(Partial *p, uint64_t bytes, struct storaged_error *err);
+/* Removes anybody's file. -EBUSY: a call on this node has it. */
+int partial_remove(Call *c, const char *key);
 /* Compares the open file with the argument "checksum", if there is one. -EBADMSG: they differ. */
 int partial_verify(Partial *p);
 /* step: PUBLISH or REPLACE. Replies with the volume. */

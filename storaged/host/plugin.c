@@ -61,6 +61,10 @@ const PluginOperation plugin_operations[] = {
         { OP(try_storage), false, false },
         { OP(list_chain), false, false },
         { OP(step_chain), false, false },
+        { OP(reserve_partial), false, false },
+        { OP(list_partials), false, false },
+        { OP(remove_partial), false, false },
+        { OP(open_appliance), false, false },
         { 0 },
 };
 

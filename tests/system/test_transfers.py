@@ -19,7 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import openapi
 from accounts import account
 from harness import DEADLINE, DaemonTest, MiB, main, needs_root, qemu_write, run, tmpfs, wait_until
-from https import HTTPS_ARGS
+from https import FORM_TYPE, HTTPS_ARGS, form_around
 
 DATA = os.urandom(2 * MiB + 77)
 FILE = {"content": "iso", "filename": "a.iso"}
@@ -122,6 +122,38 @@ class ResumableUpload(Transfer):
         self.assertEqual((self.offset(key="old"), self.offset()), (0, MiB))
         self.d.delete(self.d.at("st", "/partial"), **PARTIAL)
         self.assertEqual(self.partials(), [])
+
+    @needs_root()
+    def test_upload_that_cannot_fit_is_refused_before_its_first_byte(self):
+        with tmpfs(str(self.isos), "3m"):
+            self.assertIn("2 MiB short", self.refused(self.put(0, size=9 * MiB // 2), 507).message)
+            self.assertEqual(os.listdir(self.isos), [])
+            self.put(0, size=len(DATA))
+            self.assertIn("unfinished uploads", self.refused(self.put(0, key="second", size=3 * MiB // 2), 507).message)
+            self.refused(self.put(0, key="second"), 507)
+            before, after = form_around("b.iso", {"content": "iso"})
+            whole = self.d.request("POST", self.d.at("st", "/upload"), body=before + b"x" * (3 * MiB // 2) + after, headers=FORM_TYPE)
+            self.assertIn("1 MiB short", self.refused(whole, 507).message)
+            self.send_rest()
+            self.assert_stored(self.finish().data)
+            self.assertEqual(os.listdir(self.isos), ["a.iso"])
+
+    def test_unfinished_uploads_are_listed_and_can_be_removed(self):
+        ann, bob = account(self.d, "ann", "/storage/st PVEDatastoreAdmin"), account(self.d, "bob", "/storage/st PVEAuditor")
+        self.put(0, client=ann, size=len(DATA))
+        self.refused(self.put(MiB, client=ann, size=MiB + 1), 400, "size")
+        (row,) = bob.get(self.d.at("st", "/uploads"))
+        self.assertEqual([row[key] for key in ("volid", "node", "offset", "size")], ["st:iso/a.iso", "n1", MiB, len(DATA)])
+        self.assertRegex(self.d.pvesm("uploads", "st").out, rf"{row['id']} +st:iso/a.iso +{MiB} +{len(DATA)} +ann@pve")
+        self.assertEqual([(f["code"], f["severity"]) for f in self.d.pvesm("health", "st", "--output-format", "json").json], [("UPLOAD_UNFINISHED", "info")])
+        os.utime(*self.partials(), (0, time.time() - 2 * 3600))
+        self.assertIn(f"pvesm discard-upload st {row['id']}", self.d.pvesm("doctor", check=False).out)
+        self.fails(bob.request("DELETE", self.d.at("st", f"/uploads/{row['id']}")), 403)
+        self.d.pvesm("discard-upload", "st", row["id"])
+        self.assertEqual(os.listdir(self.isos), [])
+        self.cli_refused(self.d.pvesm("discard-upload", "st", row["id"], check=False), text="no unfinished upload")
+        (self.isos / f".partial-{'0' * 40}").write_bytes(b"of 0.2.0")
+        self.assertEqual([(r["id"], r["offset"]) for r in self.d.get(self.d.at("st", "/uploads"))], [("0" * 40, 8)])
 
     def test_users_do_not_share_uploads(self):
         ann = account(self.d, "ann", "/storage/st PVEDatastoreAdmin")
@@ -246,6 +278,17 @@ class UrlDownload(Transfer):
         self.serve({})
         with tmpfs(str(self.isos), "1m"):
             self.assert_nothing_stored(self.fetch(**checksum()), "No space")
+
+    @needs_root()
+    def test_download_counts_as_an_unfinished_upload(self):
+        with tmpfs(str(self.isos), "4m"):
+            upid = self.stall()
+            row = wait_until(lambda: next((r for r in self.d.get(self.d.at("st", "/uploads")) if "size" in r), None), "the size is known")
+            self.assertIn("1 MiB short", self.fails(self.fetch(filename="b.iso")))
+            self.refused(self.d.request("DELETE", self.d.at("st", f"/uploads/{row['id']}")), 409)
+            self.d.delete(self.d.task(upid))
+            self.d.wait_task(upid)
+            self.assertEqual(os.listdir(self.isos), [])
 
     def test_only_http_and_https(self):
         local = pathlib.Path(self.tmp, "local.iso")

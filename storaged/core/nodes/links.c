@@ -462,7 +462,8 @@ int links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userdata, st
                               .cluster = l->cluster.is_confirmed ? l->cluster.text : NULL,
                               .content_type = call->content_type,
                               .body = call->body,
-                              .len = call->len };
+                              .len = call->len,
+                              .stream_len = call->stream_len };
         const RemoteStream stream = { call->body_fd, -1 };
         int r = 0;
 

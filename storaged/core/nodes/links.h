@@ -55,7 +55,8 @@ typedef struct LinkCall {
         size_t len;
         bool has_body_fd; /* the body is read from here; non-blocking; closed by links_pass_on() if that succeeds */
         int body_fd;
-        bool tries_offline; /* also if Corosync does not see the node */
+        uint64_t stream_len; /* what will be read from it; 0: unknown */
+        bool tries_offline;  /* also if Corosync does not see the node */
 } LinkCall;
 
 /* The other node's reply with any status, or err. The body is borrowed. */

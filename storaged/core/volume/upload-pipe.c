@@ -64,8 +64,8 @@ static void flush(UploadPipe *p)
                 (void) shutdown(sd_event_source_get_io_fd(p->io), SHUT_WR); /* the worker must not wait for more */
                 strbuf_deinit(&p->out);
         }
-        p->is_full = p->out.len > 0;
-        (void) sd_event_source_set_enabled(p->io, p->is_full ? SD_EVENT_ON : SD_EVENT_OFF);
+        p->is_full = p->out.len > 0 || (p->is_broken && p->is_running); /* the writer waits for the reason */
+        (void) sd_event_source_set_enabled(p->io, p->out.len > 0 ? SD_EVENT_ON : SD_EVENT_OFF);
 }
 
 static int on_writable(sd_event_source *source, int fd, uint32_t events, void *userdata)
@@ -99,6 +99,11 @@ bool upload_pipe_is_full(const UploadPipe *p)
         return p->is_full;
 }
 
+const struct storaged_error *upload_pipe_get_refusal(const UploadPipe *p)
+{
+        return p->err.code == -ENOSPC && str_eq(p->err.param, "size") ? &p->err : NULL;
+}
+
 void upload_pipe_commit(UploadPipe *p, bool is_sync, reply_fn fn, void *userdata)
 {
         add_piece(p, "", 0);
@@ -120,6 +125,10 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
         else
                 p->result = json_object_get(reply->data);
         p->is_running = false;
+        if (p->is_broken && p->is_full && !p->is_released) {
+                p->is_full = false;
+                p->on_room(p->userdata);
+        }
         settle(p);
 }
 

@@ -36,6 +36,9 @@ enum volume_op {
         VOLUME_FETCH,
         VOLUME_LIST_CHAIN,
         VOLUME_STEP_CHAIN, /* args: step, snapshot, target?, size? */
+        VOLUME_PARTIAL_LIST,
+        VOLUME_PARTIAL_REMOVE, /* args: key */
+        VOLUME_APPLIANCE,      /* args: program → the answer of import-metadata */
         VOLUME_OP_MAX,
 };
 

@@ -185,6 +185,14 @@ struct storaged_partial_spec {
         const char *key;      /* 40 hexadecimal digits; the host never uses one key twice at the same time */
 };
 
+/* A file that is not published yet. What the plugin does not know is NULL or 0. */
+struct storaged_partial {
+        uint32_t size;
+        const char *key, *volname, *user, *node;
+        uint64_t bytes, total_bytes; /* so far, and in the end */
+        int64_t mtime;
+};
+
 struct storaged_upload_spec {
         uint32_t size;
         uint32_t content;     /* ISO, VZTMPL, SNIPPETS, IMPORT, BACKUP: one bit */
@@ -243,6 +251,7 @@ typedef int (*storaged_volume_fn)(void *userdata, const struct storaged_volume *
 typedef int (*storaged_snapshot_fn)(void *userdata, const struct storaged_snapshot *snapshot);
 typedef int (*storaged_holder_fn)(void *userdata, const struct storaged_holder *holder);
 typedef int (*storaged_finding_fn)(void *userdata, const struct storaged_finding *finding);
+typedef int (*storaged_partial_fn)(void *userdata, const struct storaged_partial *partial);
 typedef int (*storaged_scan_fn)(void *userdata, const struct storaged_pair *pairs, size_t n_pairs);
 
 /* The parameters and columns of `scan`; CLI and API are generated from them. */
@@ -443,6 +452,16 @@ struct storaged_plugin {
         int (*list_chain)(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
         /* Called only on the node that holds the lease. -EBUSY if QEMU still needs the image: it may hold no locks. */
         int (*step_chain)(void *self, STORAGED_VOL, const struct storaged_chain_spec *spec, STORAGED_ERR);
+        /*
+         * Records whose the existing partial file is, and that it will have `bytes` (0: unknown). -ENOSPC if the rest
+         * does not fit beside that of all others. *ret_room: by how much it may grow. spec->step is unused.
+         */
+        int (*reserve_partial)(void *self, const struct storaged_partial_spec *spec, const char *user, uint64_t bytes,
+                               uint64_t *ret_room, STORAGED_ERR);
+        int (*list_partials)(void *self, storaged_partial_fn fn, void *userdata, STORAGED_ERR);
+        int (*remove_partial)(void *self, const char *key, STORAGED_ERR); /* -ENOENT */
+        /* Opens the XML of an .ovf, or of the one in an .ova, for reading. The host closes *ret_fd. */
+        int (*open_appliance)(void *self, STORAGED_VOL, int *ret_fd, STORAGED_ERR);
         /* append only */
 };
 

@@ -1,6 +1,6 @@
 // Files are sent in pieces, so that an upload can resume. They go on while the user looks at other views.
 import { finished, request } from '../../api';
-import { send } from '../../api/client';
+import { ApiError, send } from '../../api/client';
 import { refresh } from '../../api/queries';
 import type { PartialUpload } from '../../api/types';
 import { announce } from '../../parts/announce';
@@ -41,6 +41,22 @@ export const askOffset = (upload: Upload) =>
 
 const discard = (upload: Upload) => request('DELETE', `${upload.route}/partial`, paramsOf(upload));
 
+/** With the file's size, the daemon refuses what can't fit. A node of release 0.2.0 does not know that parameter. */
+async function sendPiece(upload: Upload, offset: number, body: Blob) {
+  const put = (more: { size?: number }) =>
+    send<PartialUpload>(
+      `${upload.route}/partial`,
+      { ...paramsOf(upload), offset, ...more },
+      { method: 'PUT', body },
+    );
+  try {
+    return await put({ size: upload.file.size });
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 400 && 'size' in error.fields) return put({});
+    throw error;
+  }
+}
+
 async function transfer(upload: Upload) {
   const { file } = upload;
   const route = `${upload.route}/partial`;
@@ -48,11 +64,7 @@ async function transfer(upload: Upload) {
   do {
     report(upload, { sent: offset });
     const body = file.slice(offset, offset + piece, 'application/octet-stream');
-    ({ offset, piece } = await send<PartialUpload>(
-      route,
-      { ...paramsOf(upload), offset },
-      { method: 'PUT', body },
-    ));
+    ({ offset, piece } = await sendPiece(upload, offset, body));
     if (uploads.get().get(upload)?.isCancelled) return discard(upload);
   } while (offset < file.size);
   report(upload, { sent: offset });
