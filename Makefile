@@ -35,6 +35,7 @@ CORE_ROOMS += members
 CORE_ROOMS += fencing
 CORE_ROOMS += separate
 CORE_ROOMS += pve
+CORE_ROOMS += problem
 ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access access/login api
 MAINS := storaged/main.c storaged/host/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c)

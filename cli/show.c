@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define N(a) (sizeof(a) / sizeof((a)[0]))
 
@@ -100,7 +100,9 @@ static int by_storage(const void *a, const void *b)
 
 static void warn_about(json_object *row)
 {
-        const char *reason = json_get_string(row, "reason"), *id = json_get_string(row, "storage");
+        json_object *holder = json_find_row(json_get(row, "problems"), "code", "DEAD_HOLDER");
+        const char *reason = json_get_string(row, "reason") ?: json_get_string(holder, "summary"),
+                   *id = json_get_string(row, "storage");
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         if (!reason || !*reason || !is_enabled(row))

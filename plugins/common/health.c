@@ -93,7 +93,8 @@ static int tell_image(void *userdata, const ListedImage *image)
                                                   .code = CODE_INVALID,
                                                   .severity = "error",
                                                   .summary = summary,
-                                                  .action = "restore it from a backup, or free it",
+                                                  .action = "keep a copy of the file; then try `qemu-img check`, or "
+                                                            "restore it from a backup",
                                           });
         }
         if (!image->basevmid || layout_image_path(c->fs, image->basevmid, image->base, rel, NULL) < 0 ||

@@ -47,7 +47,8 @@ static size_t check_lun(Act *a, json_object *lun)
         }
         if (is_friendly(act_text(lun, "name"))) {
                 row(a, "warning", "MULTIPATH_FRIENDLY_NAMES", wwid,
-                    "set user_friendly_names no, or allow the LUN in multipath.cfg of the cluster (pvesm lun allow)",
+                    "make guests and mounts use its WWID instead of that name; then set user_friendly_names no, or "
+                    "allow the LUN in multipath.cfg of the cluster (pvesm lun allow)",
                     "its map has a friendly name, which differs between nodes");
                 n++;
         }

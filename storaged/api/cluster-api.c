@@ -7,6 +7,7 @@
 #include "api/route.h"
 #include "api/visible.h"
 #include "core/doctor/doctor.h"
+#include "core/doctor/problem-views.h"
 #include "core/storage/identity.h"
 #include "core/storage/overview.h"
 #include "core/storage/trial.h"
@@ -63,6 +64,26 @@ static void examine_node(Request *r)
 static void examine_cluster(Request *r)
 {
         doctor_run_all(r->core, request_on_problems, r);
+}
+
+static void on_problems(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        AUTO_JSON *rows = err ? NULL : visible_problems(request, reply->data);
+
+        if (rows)
+                request_on_problems(request, &(Reply) { .data = rows }, NULL);
+        else
+                request_fail(request, -ENOMEM, err);
+}
+
+static void list_node_problems(Request *r)
+{
+        problems_query(r->core, on_problems, r);
+}
+
+static void list_problems(Request *r)
+{
+        problems_query_all(r->core, on_problems, r);
 }
 
 static void check_upgrade(Request *r)
@@ -137,6 +158,10 @@ const Route cluster_routes[] = {
           .handler = list_conflicts },
         { "GET", "/cluster/doctor", problem_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Problems of all nodes, and differences between them.", .handler = examine_cluster },
+        { "GET", "/cluster/problems", problem_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "Problems that the nodes know of, without an examination.", .handler = list_problems },
+        { "GET", "/nodes/{node}/problems", problem_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
+          .description = "Problems that this node knows of, without an examination.", .handler = list_node_problems },
         { "GET", "/cluster/upgrade-check", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Whether this node may restart its daemons now: not if there is a warning or an error.",
           .handler = check_upgrade },

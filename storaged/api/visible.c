@@ -62,6 +62,16 @@ json_object *visible_storages(const Request *r, json_object *rows)
         return filter(r, rows, shows_storage);
 }
 
+static bool shows_problem(const Request *r, json_object *row)
+{
+        return !json_get(row, "storage") || shows_storage(r, row);
+}
+
+json_object *visible_problems(const Request *r, json_object *rows)
+{
+        return filter(r, rows, shows_problem);
+}
+
 json_object *visible_volumes(const Request *r, json_object *rows)
 {
         return sees_all_volumes(r) ? json_object_get(rows) : filter(r, rows, shows_volume);

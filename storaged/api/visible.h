@@ -5,6 +5,8 @@
 
 /* Of rows with `storage`. New reference; NULL: out of memory. */
 json_object *visible_storages(const Request *r, json_object *rows);
+/* The same of rows that may have one. */
+json_object *visible_problems(const Request *r, json_object *rows);
 /* The same of rows with `volid`, on the request's storage. */
 json_object *visible_volumes(const Request *r, json_object *rows);
 /* Whether the caller may see that volume of the request's storage. */

@@ -11,6 +11,7 @@
 #include "api/volume-permission.h"
 #include "base/parse.h"
 #include "core/config/foreign.h"
+#include "core/doctor/problem-views.h"
 #include "core/pve/claim.h"
 #include "wire/catalog.h"
 #include "wire/json-rows.h"
@@ -67,7 +68,7 @@ static void get_health(Request *r)
         json_object *row;
 
         if (!s || !storage_is_foreign(r->core->schema, s)) {
-                volume_handle_storage(r);
+                health_query(r->core, request_get(r, "storage"), request_on_reply, r);
                 return;
         }
         rows = json_object_new_array();

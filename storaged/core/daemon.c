@@ -27,6 +27,7 @@
 #include "core/ceph/ceph.h"
 #include "core/config/config-file.h"
 #include "core/config/foreign.h"
+#include "core/doctor/problem-checks.h"
 #include "core/guest/agent.h"
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
@@ -489,7 +490,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         if (r >= 0)
                 r = streams_new(&c->streams, c);
         if (r >= 0)
-                r = monitor_open(c, o->worker_path);
+                r = monitor_open(c, o->worker_path, problem_checks);
         if (r >= 0)
                 r = fencing_open(c);
         if (r < 0)

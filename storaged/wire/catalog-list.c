@@ -10,6 +10,7 @@ const CatalogEntry catalog_entries[] = {
         { "ON_STORAGE", "storage '{storage}': {reason}" },
         { "ON_FILE_STORAGE", "{type} storage \"{storage}\": {reason}" },
         { "ON_NODE", "node {node}: {reason}" },
+        { "ON_LUN", "LUN {wwid}: {reason}" },
         { "STATE_INACTIVE", "inactive: {reason}" },
         { "STATE_UNRESPONSIVE", "unresponsive: {reason}" },
 
@@ -63,6 +64,9 @@ const CatalogEntry catalog_entries[] = {
         { "SERVED_BY_PVE", "served by Proxmox VE" },
         { "STORAGE_OF_PVE", "storage '{storage}' is served by Proxmox VE: use its own tools for type '{type}'" },
         { "WORKER_TIMEOUT", "no answer to '{call}' for {seconds} s; the worker was written off" },
+        { "STORAGE_FULL", "it is {percent}% full" },
+        { "DEAD_HOLDER", "node '{node}' is away and holds {count} volume(s)" },
+        { "HEALTH_CHECK_FAILED", "a health check has failed" },
         { "WORKERS_ABANDONED", "{count} worker processes hang in the kernel and were abandoned" },
 
         /* files and mounts */
@@ -115,6 +119,8 @@ const CatalogEntry catalog_entries[] = {
 
         /* LUNs and volume groups */
         { "LUN_PATHS_LOST", "{count} of {total} paths are usable" },
+        { "STORAGE_PATHS_LOST", "node {node} has {count} of {total} paths to LUN {wwid}" },
+        { "LUN_VANISHED", "this node no longer sees it" },
         { "LUN_NO_PATH", "no path is usable" },
         { "LUN_MAP_EMPTY", "the map has no path left" },
         { "LUN_GONE", "the array no longer has this LUN" },
@@ -176,7 +182,8 @@ const CatalogEntry catalog_entries[] = {
 
         /* what to do */
         { "DO_START_NODES", "start the missing nodes; check the network with corosync-cfgtool -s" },
-        { "DO_START_NODE", "start it, or remove it from the cluster" },
+        { "DO_START_NODE",
+          "start it; if it is lost, run `pvesm fence NODE` before you take over its volumes or remove it" },
         { "DO_CHECK_DAEMON", "check that storaged runs there, and see its log" },
         { "DO_SYNC_CLOCKS", "synchronize all nodes with the same time servers (chronyc sources)" },
         { "DO_FINISH_UPGRADE", "finish the upgrade: all nodes need the same version" },
@@ -184,8 +191,13 @@ const CatalogEntry catalog_entries[] = {
         { "DO_MERGE_CONFLICT", "compare it with /etc/pve, copy back what you still need, then remove the directory" },
         { "DO_REMOVE_CAUSE", "remove the cause; pvesm status shows when it works again" },
         { "DO_CORRECT_STORAGE", "correct its definition: pvesm set" },
-        { "DO_INSTALL_PLUGIN", "install the plugin, or remove this node from the storage's 'nodes'" },
-        { "DO_FREE_WORKERS", "repair the storage that they wait for, or reboot" },
+        { "DO_INSTALL_PLUGIN", "install storaged's package for this type, then restart storaged" },
+        { "DO_USE_OWN_TOOLS", "storaged does not support this type: use the storage with its own tools; if nothing on "
+                              "this node needs it, list only the other nodes in its 'nodes'" },
+        { "DO_MAKE_ROOM", "enlarge it, raise its quota, or move volumes to another storage" },
+        { "DO_TAKE_OVER",
+          "to run its guests elsewhere: `pvesm fence {node}`, then `pvesm activate VOLUME --force` on their new node" },
+        { "DO_FREE_WORKERS", "repair the storage that they wait for; or move all guests away, then reboot" },
         { "DO_DECIDE_MIGRATION", "pvesm migrate commit if the guest runs on the target, else pvesm migrate abort" },
         { "DO_SHOW_LUN", "run `pvesm lun show` for details" },
         { "DO_ALLOW_ACCESS", "give this node write access; an NFS export needs no_root_squash" },

@@ -15,6 +15,7 @@ LITERAL = r'"((?:[^"\\\n]|\\.)*)"'
 ASSEMBLED = {
     "STATE_INACTIVE": ["inactive"], "STATE_UNRESPONSIVE": ["unresponsive"],
     "ON_STORAGE": ["storage '%': %"], "ON_FILE_STORAGE": ['% storage "%": cannot % %: %'],
+    "STORAGE_FULL": ["it is %%% full"], "STORAGE_PATHS_LOST": ["node % has %", " of %", " paths to LUN %"],
     "STORAGE_ID_INVALID": ["invalid storage id '%': "],
     "NOT_A_MOUNT_POINT": ["% is not a mount point%; mount it, or set is_mountpoint to no"],
     "CEPH_CONNECT_FAILED": ["can't %: %", "connect to the Ceph cluster as client.%"],

@@ -16,8 +16,7 @@
 #include "core/storage/action.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
-#include "host/worker.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define HEALTH_TIMEOUT_USEC (8 * USEC_PER_SEC)
 #define DAY_S 86400
@@ -26,7 +25,6 @@
 
 static void check_quorum(Doctor *d)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
         const Membership *m = d->core->members;
         size_t n = 0, n_online = 0;
         const Member *members = membership_get_members(m, &n);
@@ -35,16 +33,9 @@ static void check_quorum(Doctor *d)
                 n_online += members[i].is_online;
         if (!membership_is_cluster(m))
                 doctor_row(d, "ok", "SINGLE_NODE", NULL, NULL, "single node, no cluster configured");
-        else if (membership_check_quorum(m, &err) < 0)
-                doctor_row(d, "error", "NO_QUORUM", NULL,
-                           "start the missing nodes; check the network with corosync-cfgtool -s", "%s", err.text);
-        else
+        else if (!doctor_has_row(d, "NO_QUORUM", NULL))
                 doctor_row(d, "ok", "QUORATE", membership_get_name(m), NULL, "quorate, %zu of %zu nodes are online",
                            n_online, n);
-        for (size_t i = 0; i < n; i++)
-                if (!members[i].is_online)
-                        doctor_row(d, "warning", "NODE_OFFLINE", members[i].name,
-                                   "start it, or remove it from the cluster", "node '%s' is offline", members[i].name);
 }
 
 static void check_certificate(Doctor *d)
@@ -66,11 +57,7 @@ static void check_certificate(Doctor *d)
                 return;
         }
         days = (end - (int64_t) time(NULL)) / DAY_S;
-        if (days < 14)
-                doctor_row(d, "warning", "CERTIFICATE_ENDS", NULL, "see storaged's log for why it is not renewed",
-                           "this node's certificate expires in %lld days and should have been renewed",
-                           (long long) days);
-        else
+        if (!doctor_has_row(d, "CERTIFICATE_ENDS", NULL))
                 doctor_row(d, "ok", "CERTIFICATE", NULL, NULL, "this node's certificate is valid for %lld days",
                            (long long) days);
 }
@@ -132,12 +119,7 @@ static void check_config(Doctor *d)
 
 static void check_workers(Doctor *d)
 {
-        unsigned n = worker_pool_count_abandoned(d->core->workers);
-
-        if (n > 0)
-                doctor_row(d, "warning", "WORKERS_ABANDONED", NULL, "repair the storage that they wait for, or reboot",
-                           "%u worker processes hang in the kernel and were abandoned", n);
-        else
+        if (!doctor_has_row(d, "WORKERS_ABANDONED", NULL))
                 doctor_row(d, "ok", "WORKERS", NULL, NULL, "no worker process hangs");
 }
 
@@ -168,7 +150,8 @@ static void check_unlocked_group(Doctor *d, const char *storage)
                 if (other != s && storage_config_is_enabled_on(other, d->core->node) &&
                     str_eq(storage_config_get(other, "vgname"), vg))
                         doctor_row(d, "error", "VG_USED_TWICE", storage,
-                                   "disable one of the storages, or deactivate all volumes and run `pvesm vg convert`",
+                                   "deactivate all volumes and run `pvesm vg convert`; or make all guests use one of "
+                                   "the storages, then disable the other",
                                    "storage '%s' also uses volume group %s, which has no locks: simultaneous changes "
                                    "on two nodes can destroy it",
                                    other->id, vg);
@@ -196,35 +179,36 @@ static void ask_health(Doctor *d, const StorageConfig *s)
                 job_call_fail(call.userdata, err.code, "%s", err.text);
 }
 
+/* Other programs read storage.cfg, too, and lose the storage with this node's name. */
+static const char *advise_on_plugin(const char *type)
+{
+        static const char *const ours[] = { "cephfs", "dir", "lvm", "lvmthin", "multipath", "nfs", "rbd" };
+
+        for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++)
+                if (str_eq(type, ours[i]))
+                        return "install storaged's package for this type, then restart storaged";
+        return "storaged does not support this type: use the storage with its own tools; if nothing on this node needs "
+               "it, list only the other nodes in its 'nodes'";
+}
+
 static void check_one_storage(Doctor *d, const StorageConfig *s)
 {
-        const StorageStatus *known;
-
         /* Proxmox VE can't use a managed storage without us. */
         if (storage_is_foreign(d->core->schema, s) && managed_get(&d->core->paths, s->id, NULL) <= 0) {
                 doctor_row(d, "ok", "SERVED_BY_PVE", s->id, NULL, FOREIGN_REASON);
                 return;
         }
         if (!s->type || !s->type->has_plugin) {
-                doctor_row(d, "error", "NO_PLUGIN", s->id,
-                           "install the plugin, or remove this node from the storage's 'nodes'",
+                doctor_row(d, "error", "NO_PLUGIN", s->id, advise_on_plugin(s->type_name),
                            "no plugin for type '%s' is installed on this node", s->type_name);
                 return;
         }
-        if (s->broken) {
-                doctor_row(d, "error", "BROKEN", s->id, "correct its definition: pvesm set", "%s", s->broken);
+        if (s->broken || storage_get_status(d->core, s)->state != STORAGE_ACTIVE)
                 return;
-        }
-        known = storage_get_status(d->core, s);
-        if (known->state == STORAGE_ACTIVE) {
+        if (!json_find_row(d->rows, "storage", s->id))
                 doctor_row(d, "ok", "ACTIVE", s->id, NULL, "active");
-                if (type_has_op(s->type, SCHEMA_OP_HEALTH))
-                        ask_health(d, s);
-        } else if (known->state != STORAGE_UNKNOWN) {
-                doctor_row(d, "error", known->state == STORAGE_UNRESPONSIVE ? "UNRESPONSIVE" : "INACTIVE", s->id,
-                           "remove the cause; pvesm status shows when it works again", "%s: %s",
-                           storage_state_to_string(known->state), known->reason);
-        }
+        if (type_has_op(s->type, SCHEMA_OP_HEALTH))
+                ask_health(d, s);
 }
 
 static void check_storages(Doctor *d)

@@ -198,7 +198,8 @@ static void check_unshared(Doctor *d)
                 next_row(d, d->core->node, "identity");
                 if (sharing.is_known && sharing.warning[0])
                         doctor_row(d, "warning", "SAME_DATA_NOT_SHARED", id,
-                                   "set 'shared', or name one node in 'nodes'", "%s", sharing.warning);
+                                   "set 'shared'; or, if only one node has guests on it, name that node in 'nodes'",
+                                   "%s", sharing.warning);
         }
 }
 
@@ -209,6 +210,7 @@ static void examine_cluster(Doctor *d)
         d->report = "cluster";
         ask_storages(d);
         (void) job_both(d->job, doctor_examine_nodes, compare_clocks, d, &err);
+        doctor_drop_repeated_alarms(d);
         check_unshared(d);
 }
 

@@ -120,8 +120,7 @@ static int check_lock(void *userdata, const char *path, const char *name)
         if (r < 0 || seen.inode == 0 || age <= LOCK_LIFE_S + 30 || found->n >= DOCTOR_ROWS_MAX)
                 return r;
         found->n++;
-        doctor_row(found->d, "warning", "STALE_LOCK", name,
-                   "the next change takes it over; if it persists, remove the directory",
+        doctor_row(found->d, "warning", "STALE_LOCK", name, "the next change takes it over; don't remove it by hand",
                    "the lock '%s' was last renewed %ld s ago: its owner is gone", name, age);
         return 0;
 }

@@ -10,7 +10,7 @@
 #include <stdarg.h>
 
 #include "base/clock.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 struct DoctorQuestion {
         JobCall *call;
@@ -37,6 +37,17 @@ void doctor_row(Doctor *d, const char *severity, const char *code, const char *o
                 r = json_add_string(row, pairs[i][0], pairs[i][1]);
         if (r < 0 || json_object_array_add(d->rows, TAKE(row)) < 0)
                 (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+}
+
+bool doctor_has_row(const Doctor *d, const char *code, const char *object)
+{
+        json_object *row;
+
+        for (size_t i = 0; (row = json_get_row(d->rows, i)); i++)
+                if (str_eq(json_get_string(row, "code"), code) &&
+                    (!object || str_eq(json_get_string(row, "object"), object)))
+                        return true;
+        return false;
 }
 
 JobCall *doctor_ask(Doctor *d, const char *object, doctor_take take)
@@ -110,19 +121,9 @@ void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata)
         fn(userdata, NULL, &err);
 }
 
-static void run_checks(Doctor *d)
-{
-        d->report = "node";
-        for (const DoctorCheck *k = doctor_checks; k->name && !d->core->is_stopping; k++) {
-                d->check = k->name;
-                k->run(d);
-        }
-        d->check = "storage"; /* what is left are the answers of storages and plugins */
-}
-
 void doctor_run(Core *c, reply_fn fn, void *userdata)
 {
-        doctor_begin(c, run_checks, fn, userdata);
+        doctor_begin(c, doctor_examine, fn, userdata);
 }
 
 json_object *doctor_clock_to_json(void)

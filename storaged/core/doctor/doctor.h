@@ -3,8 +3,9 @@
 /*
  * Checks of this node and of the cluster: what was found, and what to do about it.
  *
- * To add a check, write a function in doctor-checks.c and a row in its table. It runs in a job (core/job/job.h has the
- * rules) and may wait. Describe its codes in docs/operate.md: a test asks for them.
+ * The doctor shows the list of problems (problem/problem.h), and makes checks of its own that are too expensive for
+ * each round of the alarms. To add one of these, write a function in doctor-checks.c and a row in its table. It runs in
+ * a job (core/job/job.h has the rules) and may wait. Describe its codes in docs/operate.md: a test asks for them.
  */
 #include "base/vec.h"
 #include "core/job/job.h"
@@ -40,6 +41,10 @@ extern const DoctorCheck doctor_checks[]; /* doctor-checks.c; name NULL ends */
 void doctor_row(Doctor *d, const char *severity, const char *code, const char *object, const char *action,
                 const char *fmt, ...) __attribute__((format(printf, 6, 7)));
 
+/* Whether a row has that code, and that object unless it is NULL. The list's problems come before a check of their
+ * name. */
+bool doctor_has_row(const Doctor *d, const char *code, const char *object);
+
 /*
  * For a check that asks a storage, a plugin or other nodes: hand the call to a function of core that calls back. `take`
  * gets the answer after all checks have run, so that all questions wait at the same time. NULL: don't ask.
@@ -58,6 +63,11 @@ void check_luns(Doctor *d);
 
 /* doctor-members.c */
 void check_node_name(Doctor *d);
+
+/* doctor-problems.c: the rows of this node */
+void doctor_examine(Doctor *d);
+/* Of the rows of all nodes, removes those that repeat an alarm. */
+void doctor_drop_repeated_alarms(Doctor *d);
 
 /* doctor-pve.c */
 void check_pve(Doctor *d);

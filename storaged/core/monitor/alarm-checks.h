@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The conditions of the alarms. docs/monitoring.md lists them. */
+/* The alarms that this node's problems raise. docs/monitoring.md lists them. */
 #include "core/job/job.h"
 #include "core/monitor/ledger.h"
 
@@ -9,10 +9,7 @@ typedef struct Findings {
         json_object *local, *shared; /* for each ledger */
         bool is_quorate;
         int n_left_out; /* for the caller */
-
-        struct Monitor *monitor;
         json_object *suspects;
-        bool has_failed; /* out of memory */
 } Findings;
 
 void findings_deinit(Findings *f);

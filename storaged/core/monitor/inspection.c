@@ -65,6 +65,8 @@ static void take_health(Monitor *m, WatchedStorage *w, json_object *findings)
         }
         free(w->health);
         w->health = strbuf_take(&checks);
+        if (b.len > 0)
+                storage_watch_announce(m, w->id);
 }
 
 static int add_own_checks(Job *j, const StorageConfig *s, json_object *findings)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* While events are wanted, each event of the kernel leads to a new inventory, which is compared with the last one. */
+/* While the node is monitored or a storage is on a LUN, each event of the kernel leads to a new inventory, which is
+ * compared with the last one. */
 #include "core/monitor/lun-watch.h"
 
 #include "base/clock.h"
@@ -84,6 +85,7 @@ void lun_watch_deinit(LunWatch *table)
                 watched_remove(table, w);
         }
         json_object_put(TAKE(table->losses));
+        json_object_put(TAKE(table->inventory));
         strmap_deinit(&table->by_wwid);
         table->timer = sd_event_source_disable_unref(table->timer);
 }
@@ -152,13 +154,35 @@ static int on_settled(sd_event_source *source, uint64_t usec, void *userdata)
         return 0;
 }
 
+bool lun_watch_is_following(const Monitor *m)
+{
+        return !m->core->is_stopping && (m->luns.is_used || rounds_are_wanted(m));
+}
+
+void lun_watch_request(Monitor *m)
+{
+        if (!m->core->is_stopping)
+                timer_arm(m->core->event, &m->luns.timer, 0, on_settled, m);
+}
+
+void job_lun_watch_read(Job *j)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        JobCall *call = job_call_new(j, &err, "reading the LUNs");
+
+        if (!call)
+                return;
+        luns_query(job_get_core(j), LUNS_CURRENT, job_call_on_reply, call);
+        (void) job_call_wait(call, NULL, NULL, NULL, &err);
+}
+
 void lun_watch_update(Monitor *m, json_object *inventory)
 {
         json_object *luns = json_get(inventory, "luns");
         int r;
 
         if (!luns) {
-                if (rounds_are_wanted(m))
+                if (lun_watch_is_following(m))
                         timer_arm(m->core->event, &m->luns.timer, SETTLE_USEC, on_settled, m);
                 return;
         }
@@ -173,6 +197,9 @@ void lun_watch_update(Monitor *m, json_object *inventory)
                 publish(m, w->wwid, NULL);
                 watched_remove(&m->luns, w);
         }
+        json_object_put(m->luns.inventory);
+        m->luns.inventory = json_object_get(inventory);
+        storage_watch_take_luns(m);
         r = save_losses(m);
         if (r < 0)
                 log_warning("can't save the lost paths, so a restart forgets them: %s", strerror(-r));

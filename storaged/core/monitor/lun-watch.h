@@ -2,7 +2,7 @@
 #pragma once
 /* What monitoring remembers about each LUN of this node. */
 #include "base/strmap.h"
-#include "core/core.h"
+#include "core/job/job.h"
 
 typedef struct Monitor Monitor;
 
@@ -21,10 +21,18 @@ typedef struct LunWatch {
         LIST_HEAD(, WatchedLun) items;
         StrMap by_wwid;
         sd_event_source *timer;
-        json_object *losses; /* as saved for the next daemon: {wwid: {paths, since, timeout}}; or NULL */
+        json_object *inventory; /* the last one; or NULL */
+        bool is_used;           /* a storage is on a LUN */
+        json_object *losses;    /* as saved for the next daemon: {wwid: {paths, since, timeout}}; or NULL */
 } LunWatch;
 
 void lun_watch_init(Monitor *m);
 void lun_watch_deinit(LunWatch *w);
 /* As CoreEvents.luns_changed. */
 void lun_watch_update(Monitor *m, json_object *inventory);
+/* Whether each change leads to a new inventory. If not, the last one may be outdated. */
+bool lun_watch_is_following(const Monitor *m);
+/* Has the LUNs read soon, unless the last inventory is still current. */
+void lun_watch_request(Monitor *m);
+/* Waits for a current inventory. */
+void job_lun_watch_read(Job *j);

@@ -8,6 +8,7 @@
 #include "core/monitor/monitor.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
+#include "core/storage/status.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
 
@@ -92,9 +93,10 @@ static void add_storage(Page *p, enum storage_metric metric, const StorageConfig
 {
         const StorageStatus *status = storage_get_status(p->core, s);
         bool is_up = status->state == STORAGE_ACTIVE;
-        const char *state = s->broken                    ? "broken"
-                            : is_up && status->reason[0] ? "degraded"
-                                                         : storage_state_to_string(status->state);
+        const char *state = s->broken ? "broken"
+                            : is_up && metric == STATE && status_is_degraded(p->core, s)
+                                    ? "degraded"
+                                    : storage_state_to_string(status->state);
         const struct {
                 bool is_known;
                 double value;

@@ -3,8 +3,12 @@
 
 #include "base/clock.h"
 #include "core/monitor/notify-file.h"
+#include "core/monitor/problems.h"
+#include "core/storage/storage.h"
 
-int monitor_open(Core *c, const char *worker_path)
+static const StorageFacts storage_facts = { problems_of_storage, storage_watch_get_luns };
+
+int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks)
 {
         Monitor *m = calloc(1, sizeof(*m));
         int r;
@@ -13,7 +17,9 @@ int monitor_open(Core *c, const char *worker_path)
                 return -ENOMEM;
         m->core = c;
         m->start_usec = now_usec();
+        m->checks = checks;
         c->monitor = m;
+        storage_table_set_facts(c->storages, &storage_facts);
         r = delivery_init(&m->delivery, worker_path);
         if (r >= 0)
                 r = notify_config_parse("", 0, &m->config);
@@ -27,6 +33,7 @@ int monitor_open(Core *c, const char *worker_path)
         lun_watch_init(m);
         storage_watch_sync(m);
         relay_resume(m);
+        dead_holders_request(m);
         rounds_request(m);
         return 0;
 }
@@ -45,6 +52,7 @@ void monitor_close(Core *c)
         relay_deinit(&m->relay);
         events_deinit(&m->events);
         changes_deinit(m);
+        dead_holders_deinit(&m->holders);
         lun_watch_deinit(&m->luns);
         storage_watch_deinit(&m->storages);
         notify_config_deinit(&m->config);
@@ -68,6 +76,7 @@ void monitor_on_members(Core *c)
                 return;
         changes_report_members(c->monitor);
         relay_advance(c->monitor);
+        dead_holders_request(c->monitor);
         if (rounds_are_wanted(c->monitor))
                 rounds_request(c->monitor);
 }
@@ -97,6 +106,8 @@ void monitor_on_volume(Core *c, const char *storage, const char *action, const c
                 return;
         changes_report_volume(c->monitor, storage, action, volname);
         storage_watch_touch(c->monitor, storage);
+        if (c->monitor->holders.found.n > 0)
+                dead_holders_request(c->monitor);
         if (str_eq(action, "repair"))
                 inspection_request(c->monitor);
 }

@@ -6,11 +6,13 @@
 #include "core/monitor/delivery.h"
 #include "core/monitor/events.h"
 #include "core/monitor/history.h"
+#include "core/monitor/holders.h"
 #include "core/monitor/inspection.h"
 #include "core/monitor/lun-watch.h"
 #include "core/monitor/notify-config.h"
 #include "core/monitor/relay.h"
 #include "core/monitor/rounds.h"
+#include "core/problem/problem.h"
 
 struct Monitor {
         Core *core;
@@ -19,6 +21,8 @@ struct Monitor {
         bool is_config_known;
         StorageWatch storages;
         LunWatch luns;
+        DeadHolders holders;
+        const ProblemCheck *checks;
         Changes changes;
         Events events;
         Relay relay;
@@ -30,7 +34,7 @@ struct Monitor {
 };
 
 /* Sets Core.monitor. storaged-notify is expected beside the worker. */
-int monitor_open(Core *c, const char *worker_path);
+int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks);
 /* After the jobs and the links to other nodes have ended; before tasks and locks are freed. */
 void monitor_close(Core *c);
 

@@ -17,6 +17,18 @@ static bool is_error(const char *code)
         return false;
 }
 
+static const char *find_remedy(const char *code)
+{
+        static const char *const remedies[][2] = {
+                { "POOL_FULL", "raise the pool's quota with `pvesm ceph pool set POOL --quota-bytes N`, or add OSDs" },
+        };
+
+        for (size_t i = 0; i < sizeof(remedies) / sizeof(remedies[0]); i++)
+                if (str_eq(code, remedies[i][0]))
+                        return remedies[i][1];
+        return NULL;
+}
+
 /* 0 if no check begins here. */
 static size_t code_length(const char *text)
 {
@@ -54,7 +66,7 @@ int reason_add_checks(const char *reason, json_object *findings)
                 check = json_object_new_object();
                 if (json_add_string(check, "code", code) < 0 || json_add_string(check, "summary", code + len + 2) < 0 ||
                     json_add_string(check, "severity", is_error(code) ? "error" : "warning") < 0 ||
-                    json_push(findings, TAKE(check)) < 0)
+                    json_add_string(check, "action", find_remedy(code)) < 0 || json_push(findings, TAKE(check)) < 0)
                         return -ENOMEM;
                 n_errors += is_error(code);
         }

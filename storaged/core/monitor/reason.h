@@ -3,5 +3,6 @@
 /* Ceph's storages name the cluster's health checks in the reason of their status: "CODE: summary; CODE: summary". */
 #include <json-c/json.h>
 
-/* Appends {code, severity, summary} for each check in any text. Returns how many are errors, or -ENOMEM. Fuzzed. */
+/* Appends {code, severity, summary, action?} for each check in any text. Returns how many are errors, or -ENOMEM.
+ * Fuzzed. */
 int reason_add_checks(const char *reason, json_object *findings);

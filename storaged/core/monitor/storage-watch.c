@@ -6,9 +6,10 @@
 #include "core/monitor/fingerprint.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/timer.h"
+#include "core/san/lun.h"
 #include "core/storage/status.h"
 #include "core/storage/storage.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define TOUCH_DELAY_USEC (100 * USEC_PER_MSEC)
 /* The usage of a busy storage differs at every probe: changes below a thousandth of its size wait this long. */
@@ -24,6 +25,7 @@ static void watched_remove(StorageWatch *table, WatchedStorage *w)
         LIST_REMOVE(w, entry);
         strmap_remove(&table->by_id, &w->by_id);
         free(w->health);
+        json_object_put(w->luns);
         free(w);
 }
 
@@ -68,6 +70,87 @@ static void publish_status(Monitor *m, const StorageConfig *s)
                 events_publish(m, EVENT_STATUS, &b);
 }
 
+void storage_watch_announce(Monitor *m, const char *id)
+{
+        const StorageConfig *s = config_find(m->core->config, id);
+
+        if (s)
+                publish_status(m, s);
+}
+
+/* --- the LUNs of each storage */
+
+static json_object *describe_lun(const Monitor *m, json_object *lun)
+{
+        static const char *const keys[] = { "wwid", "state", "reason", "n_paths", "n_active", NULL };
+        const WatchedLun *w = strmap_get(&m->luns.by_wwid, json_get_string(lun, "wwid"));
+        AUTO_JSON *row = json_object_new_object();
+
+        if (json_copy_members(row, lun, keys) < 0)
+                return NULL;
+        /* The inventory lacks the paths that the kernel has deleted. */
+        if (w && w->n_expected > w->n_paths &&
+            (json_add_uint(row, "n_paths", w->n_expected) < 0 ||
+             (str_eq(json_get_string(lun, "state"), "ok") && json_add_string(row, "state", "degraded") < 0)))
+                return NULL;
+        return TAKE(row);
+}
+
+/* Nothing can be read from a LUN without paths, so only the last inventory tells whose it is. */
+static void keep_lost_luns(const Monitor *m, const WatchedStorage *w, json_object *by_storage)
+{
+        const StorageConfig *s = config_find(m->core->config, w->id);
+        bool is_active = s && storage_get_status(m->core, s)->state == STORAGE_ACTIVE;
+        json_object *old;
+
+        for (size_t i = 0; (old = json_get_row(w->luns, i)); i++) {
+                const char *wwid = json_get_string(old, "wwid");
+                json_object *lun = json_find_row(json_get(m->luns.inventory, "luns"), "wwid", wwid), *row;
+
+                if (json_find_row(json_get(by_storage, w->id), "wwid", wwid) ||
+                    (lun ? json_get_uint(lun, "n_active", 0) > 0
+                         : is_active && str_eq(json_get_string(old, "state"), "missing")))
+                        continue;
+                row = lun ? describe_lun(m, lun) : json_object_new_object();
+                if (!lun && (json_add_string(row, "wwid", wwid) < 0 || json_add_string(row, "state", "missing") < 0))
+                        json_object_put(row);
+                else
+                        (void) json_push(json_ensure(by_storage, w->id, json_object_new_array), row);
+        }
+}
+
+void storage_watch_take_luns(Monitor *m)
+{
+        AUTO_JSON *by_storage = json_object_new_object();
+        json_object *luns = json_get(m->luns.inventory, "luns"), *lun, *id;
+        WatchedStorage *w;
+
+        if (!luns || !by_storage || luns_mark_storages(m->core, luns) < 0)
+                return;
+        for (size_t i = 0; (lun = json_get_row(luns, i)); i++)
+                for (size_t k = 0; (id = json_get_row(json_get(lun, "storages"), k)); k++)
+                        (void) json_push(json_ensure(by_storage, json_object_get_string(id), json_object_new_array),
+                                         describe_lun(m, lun));
+        LIST_FOREACH (w, &m->storages.items, entry) {
+                keep_lost_luns(m, w, by_storage);
+                if (json_object_equal(w->luns, json_get(by_storage, w->id)))
+                        continue;
+                json_object_put(w->luns);
+                w->luns = json_object_get(json_get(by_storage, w->id));
+                storage_watch_announce(m, w->id);
+        }
+        m->luns.is_used = json_object_object_length(by_storage) > 0;
+}
+
+json_object *storage_watch_get_luns(const Core *c, const char *id)
+{
+        const WatchedStorage *w = c->monitor ? storage_watch_find(c->monitor, id) : NULL;
+
+        return w ? w->luns : NULL;
+}
+
+/* --- definitions and statuses */
+
 static uint64_t definition_of(const StorageConfig *s)
 {
         uint64_t hash = fingerprint_add(FINGERPRINT_INIT, s->type_name);
@@ -98,6 +181,7 @@ static void take_definition(Monitor *m, const StorageConfig *s)
         if (w->location != location_of(s)) {
                 w->minute = (SeriesPoint) { 0 };
                 w->forecast = (Forecast) { 0 };
+                json_object_put(TAKE(w->luns));
         }
         w->definition = definition;
         w->location = location_of(s);
@@ -121,6 +205,7 @@ void storage_watch_sync(Monitor *m)
         }
         for (size_t i = 0; i < config->n_storages; i++)
                 take_definition(m, config->storages[i]);
+        storage_watch_take_luns(m);
         if (has_removed)
                 history_prune(m);
 }
@@ -152,6 +237,8 @@ void storage_watch_take_status(Monitor *m, const char *id)
         if (state != w->state) { /* Ceph names its health checks in the reason */
                 w->inspected_usec = 0;
                 inspection_request(m);
+                if (storage_config_get(s, "vgname"))
+                        lun_watch_request(m);
         }
         w->state = state;
         w->published_used = now->used_bytes;

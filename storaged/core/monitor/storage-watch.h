@@ -12,7 +12,8 @@ typedef struct WatchedStorage {
         StrMapEntry by_id;
         uint64_t definition, location, state; /* fingerprints */
         uint64_t published_used, published_total, published_usec;
-        bool is_touched; /* a volume has changed, so the status is to be refreshed */
+        bool is_touched;   /* a volume has changed, so the status is to be refreshed */
+        json_object *luns; /* that it is on, as its status shows them; or NULL */
 
         SeriesPoint minute; /* samples that are not in the history yet */
         Forecast forecast;
@@ -40,3 +41,9 @@ void storage_watch_sync(Monitor *m);
 void storage_watch_take_status(Monitor *m, const char *id);
 /* One of its volumes has changed. */
 void storage_watch_touch(Monitor *m, const char *id);
+/* There is a new inventory of LUNs. */
+void storage_watch_take_luns(Monitor *m);
+/* Borrowed, or NULL. */
+json_object *storage_watch_get_luns(const Core *c, const char *id);
+/* Its problems have changed, though its plugin's status has not. */
+void storage_watch_announce(Monitor *m, const char *id);

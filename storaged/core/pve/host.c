@@ -30,7 +30,7 @@ static bool exists(const Core *c, const char *name)
 
 bool pve_is_host(const Core *c)
 {
-        return exists(c, GUEST_QM);
+        return exists(c, GUEST_QM) || exists(c, "/usr/bin/pveversion");
 }
 
 bool pve_has_package(const Core *c)

@@ -78,6 +78,15 @@ static int mark_storages(const Core *c, json_object *lun)
         return json_add(lun, "storages", TAKE(names));
 }
 
+int luns_mark_storages(const Core *c, json_object *luns)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < json_object_array_length(luns); i++)
+                r = mark_storages(c, json_object_array_get_idx(luns, i));
+        return r;
+}
+
 static int mark_one(const Core *c, json_object *lun, const StrList *held)
 {
         json_object_object_del(lun, "storages");

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "core/config/foreign.h"
+#include "core/problem/problem.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
 #include "wire/catalog.h"
@@ -85,9 +86,80 @@ static const char *reason_without_name(const char *reason, const char *id)
         return rest ? rest : reason;
 }
 
-static void add_trouble(StrBuf *row, const StorageStatus *known)
+/* --- what the list of problems adds to the plugin's status */
+
+typedef struct Trouble {
+        Problems problems;
+        char reason[STORAGED_ERROR_TEXT];
+        uint64_t since; /* 0: not known */
+} Trouble;
+
+static void trouble_deinit(Trouble *t)
 {
-        jsonw_add_uint(row, "since", known->since);
+        problems_deinit(&t->problems);
+}
+
+/* The cause of a failure replaces the plugin's reason, which only names the symptom. */
+static void find_trouble(Core *c, const StorageConfig *s, Trouble *t)
+{
+        const StorageFacts *facts = storage_table_get_facts(c->storages);
+        const StorageStatus *known = storage_get_status(c, s);
+        bool is_active = known->state == STORAGE_ACTIVE;
+
+        t->problems = (Problems) { c, .check = "storages" };
+        t->since = !is_active || known->reason[0] ? known->since : 0;
+        (void) snprintf(t->reason, sizeof(t->reason), "%s", known->reason);
+        if (facts)
+                facts->find_problems(&t->problems, s);
+        PROBLEMS_EACH (p, &t->problems) {
+                size_t used = is_active ? strlen(t->reason) : 0;
+
+                if (!p->reason || (!is_active && !str_eq(p->code, "STORAGE_LUN_BROKEN")))
+                        continue;
+                (void) snprintf(t->reason + used, sizeof(t->reason) - used, "%s%s", used ? "; " : "", p->reason);
+                t->since = t->since ?: p->since;
+        }
+}
+
+bool status_is_degraded(Core *c, const StorageConfig *s)
+{
+        AUTO(trouble_deinit) Trouble t = { 0 };
+
+        find_trouble(c, s, &t);
+        return t.reason[0] != '\0';
+}
+
+static void add_json(StrBuf *row, const char *key, json_object *o)
+{
+        const char *text = o ? json_text(o) : NULL;
+
+        if (!text)
+                return;
+        jsonw_key(row, key);
+        jsonw_raw(row, text, strlen(text));
+}
+
+static void add_facts(StrBuf *row, Core *c, const StorageConfig *s, const Problems *problems)
+{
+        const StorageFacts *facts = storage_table_get_facts(c->storages);
+        AUTO_JSON *rows = problems->found.n > 0 ? json_object_new_array() : NULL;
+
+        /* A plugin's findings name volumes, which not every reader of the status may see. */
+        PROBLEMS_EACH (p, problems) {
+                Problem shown = *p;
+
+                if (p->is_cached && p->alarm.detail)
+                        shown.summary = "a health check has failed";
+                (void) json_push(rows, problem_to_json(&shown, c->node));
+        }
+        add_json(row, "problems", rows);
+        add_json(row, "luns", facts ? facts->get_luns(c, s->id) : NULL);
+}
+
+/* --- rows */
+
+static void add_last_figures(StrBuf *row, const StorageStatus *known)
+{
         if (known->state == STORAGE_ACTIVE || known->last.time == 0)
                 return;
         jsonw_key(row, "last");
@@ -113,9 +185,12 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
 {
         const StorageStatus *known = storage_get_status(c, s);
         bool asked = storage_config_is_usable_on(s, c->node), active = asked && known->state == STORAGE_ACTIVE;
-        const char *word = storage_state_to_string(known->state), *reason = known->reason;
+        const char *word = storage_state_to_string(known->state), *reason;
+        AUTO(trouble_deinit) Trouble trouble = { 0 };
         char unsupported[STORAGED_ERROR_TEXT];
 
+        find_trouble(c, s, &trouble);
+        reason = trouble.reason;
         if (!s->type || !s->type->has_plugin) {
                 (void) snprintf(unsupported, sizeof(unsupported), "no plugin for type '%s' is installed", s->type_name);
                 word = "unsupported";
@@ -128,7 +203,7 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
                 word = "disabled";
                 reason = NULL;
         }
-        if (active && *known->reason)
+        if (active && *trouble.reason)
                 word = "degraded";
         jsonw_add_uint(row, "active", active);
         jsonw_add_string(row, "state", word);
@@ -137,14 +212,17 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
                 jsonw_add_string(row, "reason", reason);
                 catalog_write(row, "reason_msg", reason);
         }
-        if (asked && known->since && (!active || *known->reason))
-                add_trouble(row, known);
+        if (asked && trouble.since)
+                jsonw_add_uint(row, "since", trouble.since);
+        if (asked)
+                add_last_figures(row, known);
         jsonw_add_uint(row, "total", active ? known->total_bytes : 0);
         jsonw_add_uint(row, "used", active ? known->used_bytes : 0);
         jsonw_add_uint(row, "avail", active ? known->avail_bytes : 0);
         if (active && known->total_bytes > 0)
                 jsonw_add_double(row, "used_fraction", (double) known->used_bytes / (double) known->total_bytes);
         proof_add_to_row(c, s->id, row);
+        add_facts(row, c, s, &trouble.problems);
         if (asked && known->checked_usec)
                 add_seconds(row, "age", now_usec() - known->checked_usec);
 }
@@ -254,8 +332,9 @@ static bool query_refresh(StatusQuery *q)
                         continue;
                 known = storage_get_status(q->core, s);
                 /* An unresponsive storage is asked by its own timer. */
-                if (!q->filter.is_fresh && (known->state == STORAGE_UNRESPONSIVE ||
-                                            (known->checked_usec && now - known->checked_usec < FRESH_USEC)))
+                if (!q->filter.is_fresh &&
+                    (known->state == STORAGE_UNRESPONSIVE ||
+                     (!q->filter.is_patient && known->checked_usec && now - known->checked_usec < FRESH_USEC)))
                         continue;
                 any_unknown |= known->state == STORAGE_UNKNOWN;
                 q->n_pending++;
@@ -287,7 +366,7 @@ void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userda
         }
         q->n_pending = 1; /* held until all are asked */
         grace = query_refresh(q) ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC;
-        if (filter->is_fresh)
+        if (filter->is_fresh || filter->is_patient)
                 grace = GRACE_FRESH_USEC;
         q->n_pending--;
         if (q->n_pending == 0) {

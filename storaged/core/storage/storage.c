@@ -62,6 +62,7 @@ struct StorageTable {
         Core *core;
         Lender *lender;
         Survey *surveys;
+        const StorageFacts *facts;
         VEC(StorageRuntime *) retired;
         VEC(StorageRuntime *) items;
         StrMap by_id; /* the items */
@@ -88,6 +89,16 @@ static StorageRuntime *runtime_find(StorageTable *t, const char *id)
 unsigned storage_table_count_unknown(const StorageTable *t)
 {
         return t ? t->n_unknown : 0;
+}
+
+void storage_table_set_facts(StorageTable *t, const StorageFacts *facts)
+{
+        t->facts = facts;
+}
+
+const StorageFacts *storage_table_get_facts(const StorageTable *t)
+{
+        return t ? t->facts : NULL;
 }
 
 /* --- the state */

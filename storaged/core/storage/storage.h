@@ -53,6 +53,17 @@ int storage_table_new(StorageTable **ret, Core *c);
 StorageTable *storage_table_free(StorageTable *t);
 DEFINE_CLEANUP(StorageTable *, storage_table_free)
 
+/* What the rooms above know about a storage, for its status. Neither waits. */
+struct Problems;
+typedef struct StorageFacts {
+        void (*find_problems)(struct Problems *list, const StorageConfig *s);
+        json_object *(*get_luns)(const Core *c, const char *id);
+} StorageFacts;
+
+void storage_table_set_facts(StorageTable *t, const StorageFacts *facts);
+/* NULL if there are none. */
+const StorageFacts *storage_table_get_facts(const StorageTable *t);
+
 /* After a change of the configuration: retires storages that are gone or have changed, and starts with new ones. */
 void storage_table_sync(StorageTable *t);
 /* How many storages have not reported a state yet. */

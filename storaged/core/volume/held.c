@@ -7,30 +7,23 @@
 #include "wire/json.h"
 
 typedef struct Search {
-        const char *node;      /* or NULL, and: */
-        const StrList *others; /* any node but these */
-        StrList *volumes;
+        held_fn fn;
+        void *userdata;
 } Search;
-
-static bool is_wanted(const Search *s, const char *holder)
-{
-        return s->node ? str_eq(holder, s->node) : holder && *holder && !strlist_has(s->others, holder);
-}
 
 /* A record that is damaged is reported when its volume is used. */
 static int read_lease(const Search *s, const char *path)
 {
         AUTO_JSON *record = NULL;
         int r = record_read(path, &record);
+        const char *node = json_get_string(record, "node"), *partner = json_get_string(record, "partner"),
+                   *volume = json_get_string(record, "volume") ?: path;
 
         if (r < 0)
                 return r == -ENOENT || r == -EBADMSG ? 0 : r;
-        if (!is_wanted(s, json_get_string(record, "node")) && !is_wanted(s, json_get_string(record, "partner")))
-                return 0;
-        for (size_t i = 0; i < s->volumes->n; i++)
-                if (volid_is_same(s->volumes->items[i], json_get_string(record, "volume")))
-                        return 0;
-        return strlist_adds(s->volumes, json_get_string(record, "volume") ?: path);
+        if (node && *node)
+                r = s->fn(s->userdata, node, volume);
+        return r >= 0 && partner && *partner ? s->fn(s->userdata, partner, volume) : r;
 }
 
 static int each_entry(const Search *s, const char *dir, int (*fn)(const Search *s, const char *path))
@@ -65,12 +58,39 @@ static int search(Core *c, void *data, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't read the leases in %s: %s", c->paths.priv, fs_strerror(r)) : 0;
 }
 
+int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err)
+{
+        return job_aside(j, search, &(Search) { fn, userdata }, err);
+}
+
+int held_add_once(StrList *volumes, const char *volume)
+{
+        for (size_t i = 0; i < volumes->n; i++)
+                if (volid_is_same(volumes->items[i], volume))
+                        return 0;
+        return strlist_adds(volumes, volume) < 0 ? -ENOMEM : 1;
+}
+
+typedef struct NodeSearch {
+        const char *node;      /* or NULL, and: */
+        const StrList *others; /* any node but these */
+        StrList *volumes;
+} NodeSearch;
+
+static int add_if_held(void *userdata, const char *node, const char *volume)
+{
+        const NodeSearch *s = userdata;
+
+        return (s->node ? str_eq(node, s->node) : !strlist_has(s->others, node)) ? held_add_once(s->volumes, volume)
+                                                                                 : 0;
+}
+
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
-        return job_aside(j, search, &(Search) { .node = node, .volumes = ret }, err);
+        return job_each_held_volume(j, add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, err);
 }
 
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)
 {
-        return job_aside(j, search, &(Search) { .others = others, .volumes = ret }, err);
+        return job_each_held_volume(j, add_if_held, &(NodeSearch) { .others = others, .volumes = ret }, err);
 }

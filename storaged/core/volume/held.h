@@ -7,3 +7,9 @@
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err);
 /* The same of all nodes but `others`. */
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err);
+
+/* Calls `fn` for each holder of each lease, in a thread. A linked clone comes under both of its ids. */
+typedef int (*held_fn)(void *userdata, const char *node, const char *volume);
+int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err);
+/* 1: it was added; 0: the list has it under one of its ids; -ENOMEM. */
+int held_add_once(StrList *volumes, const char *volume);

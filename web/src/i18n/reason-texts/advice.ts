@@ -8,9 +8,9 @@ export const advice: ReasonTexts = {
     'запустіть відсутні вузли; перевірте мережу через corosync-cfgtool -s',
   ],
   DO_START_NODE: [
-    'starten oder aus dem Cluster entfernen',
-    '启动它，或将其移出集群',
-    'запустіть його або вилучіть із кластера',
+    'starten; ist er verloren, erst `pvesm fence NODE` ausführen, dann seine Volumes übernehmen oder ihn entfernen',
+    '启动它；如已丢失，先运行 `pvesm fence NODE`，再接管其卷或将其移除',
+    'запустіть його; якщо його втрачено, виконайте `pvesm fence NODE`, перш ніж перебирати його томи чи вилучати його',
   ],
   DO_CHECK_DAEMON: [
     'prüfen, ob storaged dort läuft, und sein Protokoll lesen',
@@ -48,14 +48,14 @@ export const advice: ReasonTexts = {
     'виправте визначення: pvesm set',
   ],
   DO_INSTALL_PLUGIN: [
-    "das Plugin installieren oder diesen Knoten aus 'nodes' des Speichers nehmen",
-    "安装插件，或从存储的 'nodes' 中移除此节点",
-    "встановіть плагін або вилучіть цей вузол із 'nodes' сховища",
+    'das Paket von storaged für diesen Typ installieren und storaged neu starten',
+    '安装 storaged 用于此类型的软件包，然后重启 storaged',
+    'встановіть пакунок storaged для цього типу й перезапустіть storaged',
   ],
   DO_FREE_WORKERS: [
-    'den Speicher reparieren, auf den sie warten, oder neu starten',
-    '修复它们等待的存储，或重启',
-    'відновіть сховище, на яке вони чекають, або перезавантажте вузол',
+    'den Speicher reparieren, auf den sie warten; oder alle Gäste wegbewegen und neu starten',
+    '修复它们等待的存储；或迁走所有客户机后重启',
+    'відновіть сховище, на яке вони чекають; або перенесіть усіх гостей і перезавантажте вузол',
   ],
   DO_DECIDE_MIGRATION: [
     'pvesm migrate commit, wenn der Gast auf dem Ziel läuft, sonst pvesm migrate abort',
@@ -92,5 +92,20 @@ export const advice: ReasonTexts = {
     'die Ursache beheben oder diesen Knoten auslassen',
     '排除原因，或排除此节点',
     'усуньте причину або виключіть цей вузол',
+  ],
+  DO_USE_OWN_TOOLS: [
+    "storaged unterstützt diesen Typ nicht: den Speicher mit seinen eigenen Werkzeugen nutzen; braucht ihn auf diesem Knoten nichts, in 'nodes' nur die anderen nennen",
+    "storaged 不支持此类型：请用其自带工具管理；如果此节点不需要它，在 'nodes' 中只列出其他节点",
+    "storaged не підтримує цей тип: користуйтеся власними засобами сховища; якщо на цьому вузлі воно не потрібне, залиште в 'nodes' лише інші вузли",
+  ],
+  DO_MAKE_ROOM: [
+    'vergrößern, sein Kontingent erhöhen oder Volumes auf einen anderen Speicher verschieben',
+    '扩容、提高配额，或将卷移到其他存储',
+    'збільште його, підвищте квоту або перенесіть томи до іншого сховища',
+  ],
+  DO_TAKE_OVER: [
+    'um seine Gäste anderswo zu starten: `pvesm fence {node}`, dann `pvesm activate VOLUME --force` auf ihrem neuen Knoten',
+    '要在别处运行其客户机：先 `pvesm fence {node}`，再在新节点上 `pvesm activate VOLUME --force`',
+    'щоб запустити його гостей деінде: `pvesm fence {node}`, потім `pvesm activate VOLUME --force` на їхньому новому вузлі',
   ],
 };

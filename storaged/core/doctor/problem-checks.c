@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The checks that make up the list of problems. */
+#include "core/doctor/problem-checks.h"
+
+#include "core/monitor/problems.h"
+
+const ProblemCheck problem_checks[] = {
+        { "quorum", problems_of_members },
+        { "cluster directory", problems_of_cluster_directory },
+        { "certificate", problems_of_certificates },
+        { "workers", problems_of_workers },
+        { "storages", problems_of_storages },
+        { "paths", problems_of_luns },
+        { 0 },
+};

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The checks of problem/problem.h that rest on what the daemon knows already. None of them waits. */
+#include "core/config/config.h"
+#include "core/problem/problem.h"
+
+/* node-problems.c */
+void problems_of_members(Problems *list);
+void problems_of_cluster_directory(Problems *list);
+void problems_of_certificates(Problems *list);
+void problems_of_workers(Problems *list);
+/* lun-problems.c */
+void problems_of_luns(Problems *list);
+/* Those of its LUNs. Returns what is wrong with one that can't be used, or NULL. */
+const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
+/* storage-problems.c */
+void problems_of_storages(Problems *list);
+void problems_of_storage(Problems *list, const StorageConfig *s);
+/* Whether its usage has reached the limit of the alarm. */
+bool storage_is_nearly_full(Core *c, const StorageConfig *s);
+
+/* "2026-12-31", in UTC. */
+const char *problems_format_day(Problems *list, int64_t when);

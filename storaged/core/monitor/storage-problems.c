@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The problems of a storage: whatever keeps a guest on this node from using it, or soon will. */
+#include "core/monitor/monitor.h"
+#include "core/monitor/problems.h"
+#include "core/monitor/reason.h"
+#include "core/storage/storage.h"
+#include "wire/json-rows.h"
+
+#define FULL_ERROR_PERCENT 95
+#define FULL_DEGRADED_PERCENT 99
+#define FULL_MARGIN_PERCENT 2 /* the alarm ends this far below its limit, so that it does not flap */
+
+static const char *const alarms[] = { "storage-full", "health-check", "storage-unresponsive", "storage-unusable" };
+
+#define N_ALARMS (sizeof(alarms) / sizeof(alarms[0]))
+
+/* A quota or a file system's reserve can leave nothing available, although much is unused. */
+static double percent_used(const StorageStatus *status)
+{
+        if (status->state != STORAGE_ACTIVE || status->total_bytes == 0)
+                return 0;
+        return status->avail_bytes == 0 && status->used_bytes > 0
+                       ? 100
+                       : 100.0 * (double) status->used_bytes / (double) status->total_bytes;
+}
+
+bool storage_is_nearly_full(Core *c, const StorageConfig *s)
+{
+        return percent_used(storage_get_status(c, s)) >= (double) c->monitor->config.full_percent;
+}
+
+static void check_space(Problems *list, const StorageConfig *s, const WatchedStorage *w)
+{
+        double percent = percent_used(storage_get_status(list->core, s));
+        Problem p = { "STORAGE_FULL", percent >= FULL_ERROR_PERCENT ? SEVERITY_ERROR : SEVERITY_WARNING, s->id,
+                      .remedy = "enlarge it, raise its quota, or move volumes to another storage",
+                      .alarm = { "storage-full", .is_shared = s->is_shared } };
+        const char *summary;
+
+        if (!storage_is_nearly_full(list->core, s)) {
+                if (percent >= (double) list->core->monitor->config.full_percent - FULL_MARGIN_PERCENT)
+                        problem_undecided(list, p.alarm.name, s->id);
+                return;
+        }
+        summary = problem_text(list, "it is %d%% full", (int) percent);
+        p.reason = percent >= FULL_DEGRADED_PERCENT ? summary : NULL;
+        if (w->forecast.full)
+                p.alarm.text =
+                        problem_text(list, "storage '%s' is %d%% full; at its recent growth it will be full on %s",
+                                     s->id, (int) percent, problems_format_day(list, w->forecast.full));
+        else
+                p.alarm.text = problem_text(list, "storage '%s' is %d%% full; %s", s->id, (int) percent,
+                                            w->forecast.span ? "it has not grown recently"
+                                                             : "there is not enough history for a forecast");
+        problem_add(list, &p, "%s", summary);
+}
+
+static void add_check(Problems *list, const StorageConfig *s, json_object *check, Problem p)
+{
+        const char *summary = json_get_string(check, "summary");
+
+        p.code = json_get_string(check, "code");
+        p.severity = str_eq(json_get_string(check, "severity"), "error") ? SEVERITY_ERROR : SEVERITY_WARNING;
+        p.storage = s->id;
+        p.alarm = (ProblemAlarm) { "health-check", .detail = p.code, .is_shared = s->is_shared,
+                                   .text = problem_text(list, "storage '%s' reports %s: %s", s->id, p.code, summary) };
+        problem_add(list, &p, "%s", summary);
+}
+
+/* What the plugin says in the status is current. Its other checks are as old as the last inspection. */
+static void check_health(Problems *list, const StorageConfig *s, const WatchedStorage *w)
+{
+        const StorageStatus *status = storage_get_status(list->core, s);
+        AUTO_JSON *current = status->reason[0] ? json_object_new_array() : NULL, *inspected = NULL;
+        const char *of_ceph = str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs")
+                                      ? "run `pvesm ceph health` for details"
+                                      : NULL;
+        json_object *check;
+
+        if (status->reason[0])
+                list->has_failed |= reason_add_checks(status->reason, current) < 0;
+        for (size_t i = 0; (check = json_get_row(current, i)); i++)
+                add_check(list, s, check,
+                          (Problem) { .remedy = json_get_string(check, "action") ?: of_ceph, .since = status->since });
+        if (status->reason[0] && json_count_rows(current) == 0)
+                problem_add(list,
+                            &(Problem) { "DEGRADED", .storage = s->id, .since = status->since,
+                                         .alarm = { "health-check", .detail = "DEGRADED", .is_shared = s->is_shared } },
+                            "%s", status->reason);
+        if (str_eq(w->health, "[]"))
+                return;
+        if (!w->health || !rounds_are_wanted(list->core->monitor) ||
+            json_parse(w->health, strlen(w->health), &inspected) < 0)
+                problem_undecided(list, "health-check", s->id);
+        for (size_t i = 0; (check = json_get_row(inspected, i)); i++)
+                if (!json_find_row(current, "code", json_get_string(check, "code")))
+                        add_check(list, s, check,
+                                  (Problem) { .remedy = "`pvesm health STORAGE` says what to do", .is_cached = true });
+}
+
+static void check_holders(Problems *list, const StorageConfig *s)
+{
+        const DeadHolders *all = &list->core->monitor->holders;
+
+        for (size_t i = 0; i < all->found.n; i++) {
+                const DeadHolder *h = &all->found.items[i];
+                Problem p = { "DEAD_HOLDER", .storage = s->id, .member = h->node, .is_cached = !h->is_member };
+
+                if (!str_eq(h->storage, s->id))
+                        continue;
+                p.remedy = problem_text(list,
+                                        "to run its guests elsewhere: `pvesm fence %s`, then `pvesm activate VOLUME "
+                                        "--force` on their new node",
+                                        h->node);
+                if (list->use == PROBLEMS_EXAMINED) /* other users may not see each volume */
+                        problem_add(list, &p, "node '%s' is away and holds %u volume(s), including '%s'", h->node,
+                                    h->n_volumes, h->volume);
+                else
+                        problem_add(list, &p, "node '%s' is away and holds %u volume(s)", h->node, h->n_volumes);
+        }
+}
+
+static void check_failure(Problems *list, const StorageConfig *s, const char *cause)
+{
+        const StorageStatus *status = storage_get_status(list->core, s);
+        const char *node = list->core->node, *reason = s->broken ?: cause ?: status->reason;
+        Problem p = { "INACTIVE",
+                      SEVERITY_ERROR,
+                      s->id,
+                      .since = status->since,
+                      .remedy = "remove the cause; pvesm status shows when it works again",
+                      .alarm = { "storage-unusable", .is_shared = s->is_shared } };
+
+        /* Nothing ends until it is active again, not even when one kind of failure turns into the other. */
+        for (size_t i = 0; i < N_ALARMS; i++)
+                problem_undecided(list, alarms[i], s->id);
+        if (!s->broken && status->state == STORAGE_UNKNOWN)
+                return;
+        p.alarm.text = problem_text(list, "storage '%s' can't be used on node '%s': %s", s->id, node, reason);
+        if (s->broken) {
+                p.code = "BROKEN";
+                p.remedy = "correct its definition: pvesm set";
+                problem_add(list, &p, "%s", reason);
+                return;
+        }
+        if (status->state == STORAGE_UNRESPONSIVE) {
+                p.code = "UNRESPONSIVE";
+                p.alarm.name = "storage-unresponsive";
+                p.alarm.text = problem_text(list, "storage '%s' does not answer node '%s'%s%s", s->id, node,
+                                            cause ? ": " : "", cause ?: "");
+        }
+        problem_add(list, &p, "%s: %s", storage_state_to_string(status->state), reason);
+}
+
+/* A type without a plugin is no fault: Proxmox VE may serve it. */
+static bool is_served(const Core *c, const StorageConfig *s)
+{
+        return s->type && s->type->has_plugin && storage_config_is_enabled_on(s, c->node);
+}
+
+void problems_of_storage(Problems *list, const StorageConfig *s)
+{
+        const Monitor *m = list->core->monitor;
+        const WatchedStorage *w = m ? storage_watch_find(m, s->id) : NULL;
+        const char *cause;
+
+        if (!is_served(list->core, s)) {
+                for (size_t i = 0; !s->is_disabled && i < N_ALARMS; i++)
+                        problem_elsewhere(list, alarms[i], s->id);
+                return;
+        }
+        cause = problems_of_luns_below(list, s);
+        if (s->broken || storage_get_status(list->core, s)->state != STORAGE_ACTIVE) {
+                check_failure(list, s, cause);
+        } else if (w) {
+                check_space(list, s, w);
+                check_health(list, s, w);
+        }
+        if (w)
+                check_holders(list, s);
+}
+
+void problems_of_storages(Problems *list)
+{
+        const Core *c = list->core;
+
+        for (size_t i = 0; c->is_config_unknown && i < N_ALARMS; i++)
+                problem_undecided(list, alarms[i], NULL);
+        for (size_t i = 0; !c->is_config_unknown && i < c->config->n_storages; i++)
+                problems_of_storage(list, c->config->storages[i]);
+}

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "core/problem/problem.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "wire/catalog.h"
+#include "wire/json.h"
+
+void problems_deinit(Problems *list)
+{
+        VEC_DEINIT(&list->found);
+        json_object_put(TAKE(list->unknown));
+        json_object_put(TAKE(list->elsewhere));
+        strlist_deinit(&list->texts);
+}
+
+int problems_find(Problems *list, const ProblemCheck *checks, struct storaged_error *err)
+{
+        for (; checks->name && !list->core->is_stopping; checks++) {
+                list->check = checks->name;
+                checks->run(list);
+        }
+        if (list->core->is_stopping)
+                return error_set(err, -ECANCELED, "storaged is stopping");
+        return list->has_failed ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+/* JSON must stay valid, whatever bytes a server or a file name has put into a sentence. */
+static void clean(char *text)
+{
+        for (size_t i = 0, len = strlen(text), n; i < len; i += n ? n : 1) {
+                n = str_utf8_sequence(text + i, len - i);
+                if (n == 0 || (unsigned char) text[i] < ' ')
+                        text[i] = '?';
+        }
+}
+
+static const char *keep(Problems *list, const char *text)
+{
+        if (!text)
+                return NULL;
+        if (strlist_adds(&list->texts, text) < 0) {
+                list->has_failed = true;
+                return "";
+        }
+        clean(list->texts.items[list->texts.n - 1]);
+        return list->texts.items[list->texts.n - 1];
+}
+
+__attribute__((format(printf, 2, 0))) static const char *keep_formatted(Problems *list, const char *fmt, va_list ap)
+{
+        char text[STORAGED_ERROR_TEXT];
+
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        return keep(list, text);
+}
+
+const char *problem_text(Problems *list, const char *fmt, ...)
+{
+        const char *text;
+        va_list ap;
+
+        va_start(ap, fmt);
+        text = keep_formatted(list, fmt, ap);
+        va_end(ap);
+        return text;
+}
+
+void problem_add(Problems *list, const Problem *p, const char *fmt, ...)
+{
+        Problem copy = *p;
+        const char **const texts[] = { &copy.code,         &copy.storage,      &copy.lun,       &copy.member,
+                                       &copy.object,       &copy.remedy,       &copy.reason,    &copy.alarm.name,
+                                       &copy.alarm.object, &copy.alarm.detail, &copy.alarm.text };
+        va_list ap;
+
+        if (p->is_cached && list->use == PROBLEMS_EXAMINED)
+                return;
+        for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+                *texts[i] = keep(list, *texts[i]);
+        copy.object = copy.object ?: copy.storage ?: copy.lun ?: copy.member;
+        copy.check = list->check;
+        va_start(ap, fmt);
+        copy.summary = keep_formatted(list, fmt, ap);
+        va_end(ap);
+        list->has_failed |= VEC_PUSH(&list->found, copy) < 0;
+}
+
+static void set_add(Problems *list, json_object **set, const char *alarm, const char *object)
+{
+        char key[ALARM_ID_SIZE];
+
+        if (list->use != PROBLEMS_ALARMED)
+                return;
+        if (!*set)
+                *set = json_object_new_object();
+        (void) snprintf(key, sizeof(key), "%s%s%s", alarm, object ? ":" : "", object ?: "");
+        list->has_failed |= json_add_int(*set, key, 1) < 0;
+}
+
+void problem_undecided(Problems *list, const char *alarm, const char *object)
+{
+        set_add(list, &list->unknown, alarm, object);
+}
+
+void problem_elsewhere(Problems *list, const char *alarm, const char *object)
+{
+        set_add(list, &list->elsewhere, alarm, object);
+}
+
+const char *severity_to_string(enum severity severity)
+{
+        return severity == SEVERITY_ERROR ? "error" : "warning";
+}
+
+static const char *get_own_object(const Problem *p)
+{
+        return p->alarm.is_of_node ? NULL : p->alarm.object ?: p->object;
+}
+
+const char *problem_get_alarm_object(const Problem *p, const char *node)
+{
+        return get_own_object(p) ?: node;
+}
+
+void problem_format_alarm_id(const Problem *p, const char *node, char ret[static ALARM_ID_SIZE])
+{
+        const ProblemAlarm *a = &p->alarm;
+        bool needs_node = !a->is_shared && get_own_object(p);
+
+        (void) snprintf(ret, ALARM_ID_SIZE, "%s:%s%s%s%s%s", a->name, problem_get_alarm_object(p, node),
+                        a->detail ? ":" : "", a->detail ?: "", needs_node ? "@" : "", needs_node ? node : "");
+}
+
+json_object *problem_to_json(const Problem *p, const char *node)
+{
+        char id[ALARM_ID_SIZE];
+        const char *const pairs[][2] = {
+                { "node", node },    { "check", p->check },   { "severity", severity_to_string(p->severity) },
+                { "code", p->code }, { "object", p->object }, { "storage", p->storage },
+                { "lun", p->lun },   { "member", p->member }, { "alarm", p->alarm.name ? id : NULL }
+        };
+        AUTO_JSON *row = json_object_new_object();
+
+        if (p->alarm.name)
+                problem_format_alarm_id(p, node, id);
+        for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
+                if (!row || json_add_string(row, pairs[i][0], pairs[i][1]) < 0)
+                        return NULL;
+        if (catalog_add(row, "summary", p->summary) < 0 || catalog_add(row, "action", p->remedy) < 0 ||
+            (p->since && json_add_uint(row, "since", p->since) < 0))
+                return NULL;
+        return TAKE(row);
+}
