@@ -111,6 +111,33 @@ int access_require(Core *c, const char *caller, Privileges any, const char *path
                          names.data ? names.data : "");
 }
 
+static bool is_for_all_guests(const char *content)
+{
+        return str_eq(content, "iso") || str_eq(content, "vztmpl") || str_eq(content, "import");
+}
+
+static bool is_disk(const char *content)
+{
+        return str_eq(content, "images") || str_eq(content, "rootdir");
+}
+
+int access_require_content(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid,
+                           struct storaged_error *err)
+{
+        bool is_backup = str_eq(content, "backup") && vmid > 0;
+        char guest[16];
+        int r;
+
+        if (is_for_all_guests(content))
+                return access_require(c, caller, PRIV_DATASTORE_ALLOCATE_TEMPLATE, "/storage", storage, err);
+        /* The rest includes snippets, which run as root if they are hook scripts. */
+        if ((!is_disk(content) && !is_backup) || access_may(c, caller, PRIV_DATASTORE_ALLOCATE, "/storage", storage))
+                return access_require(c, caller, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
+        r = access_require(c, caller, PRIV_DATASTORE_ALLOCATE_SPACE, "/storage", storage, err);
+        (void) snprintf(guest, sizeof(guest), "%u", vmid);
+        return r < 0 || !is_backup ? r : access_require(c, caller, PRIV_VM_BACKUP, "/vms", guest, err);
+}
+
 bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid)
 {
         Privileges has = access_get_privileges(c, caller, "/storage", storage);
@@ -118,14 +145,14 @@ bool access_may_see_volume(Core *c, const char *caller, const char *storage, con
 
         if (has & PRIV_DATASTORE_ALLOCATE)
                 return true;
-        if (str_eq(content, "iso") || str_eq(content, "vztmpl") || str_eq(content, "import"))
+        if (is_for_all_guests(content))
                 return has & PRIV_SEE_STORAGE;
         if (vmid == 0)
                 return false;
         (void) snprintf(guest, sizeof(guest), "%u", vmid);
         if (str_eq(content, "backup"))
                 return (has & PRIV_DATASTORE_ALLOCATE_SPACE) && access_may(c, caller, PRIV_VM_BACKUP, "/vms", guest);
-        return (str_eq(content, "images") || str_eq(content, "rootdir")) && (has & PRIV_DATASTORE_AUDIT) &&
+        return is_disk(content) && (has & PRIV_DATASTORE_AUDIT) &&
                access_may(c, caller, PRIV_VM_CONFIG_DISK, "/vms", guest);
 }
 

@@ -27,6 +27,9 @@ bool access_may(Core *c, const char *caller, Privileges any, const char *path, c
 int access_require(Core *c, const char *caller, Privileges any, const char *path, const char *name,
                    struct storaged_error *err);
 
+/* Whether the caller may put such content on the storage, in whatever way; else -EACCES. `vmid`: its owner, or 0. */
+int access_require_content(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid,
+                           struct storaged_error *err);
 /* `content`: "images", "iso", …; `vmid`: the volume's owner, or 0. */
 bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid);
 /* `owner`: the user or token in the task's UPID. */

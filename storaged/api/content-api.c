@@ -4,6 +4,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "access/access.h"
 #include "api/details.h"
 #include "api/upload.h"
 #include "api/visible.h"
@@ -87,6 +88,8 @@ int content_check_target(const Request *r, const char *content, const char *name
         const char *id = request_get(r, "storage");
         const StorageConfig *s = config_find(r->core->config, id);
 
+        if (access_require_content(r->core, r->user, id, content, 0, err) < 0)
+                return -EACCES;
         if (!s)
                 return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", id);
         if (!(s->contents & content_from_string(content)))

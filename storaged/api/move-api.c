@@ -10,7 +10,7 @@
 #include "wire/volname.h"
 
 #define MOVE_PATH "/nodes/{node}/storage/{storage}/content/{volume}/move"
-#define PRIV_TARGET (PRIV_DATASTORE_ALLOCATE_SPACE | PRIV_DATASTORE_ALLOCATE)
+#define PRIV_TARGET (PRIV_DATASTORE_ALLOCATE_SPACE | PRIV_DATASTORE_ALLOCATE_TEMPLATE | PRIV_DATASTORE_ALLOCATE)
 
 static int permit_volume(const Request *r, const char *volid, struct storaged_error *err)
 {
@@ -34,6 +34,18 @@ static int read_volumes(const Request *r, StrList *ret, struct storaged_error *e
         return 0;
 }
 
+/* The plan checks this again, and so do the moves of a drain. Here it is refused before a task begins. */
+static int permit_target(const Request *r, const char *volid, const char *target, struct storaged_error *err)
+{
+        AUTO_JSON *name = NULL;
+        int n = access_require(r->core, r->user, PRIV_TARGET, "/storage", target, err);
+
+        if (n < 0 || str_eq(r->route->method, "GET"))
+                return n;
+        n = volume_info(r->core, volid, &name, err);
+        return n < 0 ? n : move_require_target(r->core, r->user, name, target, err);
+}
+
 static int permit_move(const Request *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
@@ -42,7 +54,9 @@ static int permit_move(const Request *r, struct storaged_error *err)
 
         for (size_t i = 0; n >= 0 && i < volumes.n; i++)
                 n = permit_volume(r, volumes.items[i], err);
-        return n < 0 || !target ? n : access_require(r->core, r->user, PRIV_TARGET, "/storage", target, err);
+        for (size_t i = 0; n >= 0 && target && i < volumes.n; i++)
+                n = permit_target(r, volumes.items[i], target, err);
+        return n;
 }
 
 static int permit_unmark(const Request *r, struct storaged_error *err)
@@ -146,7 +160,7 @@ static const ParamSpec unmark_params[] = {
 
 #define MOVE                                                                   \
         PERMIT_AND("/storage/{storage}", PRIV_DATASTORE_ALLOCATE, permit_move, \
-                   "the same for each further volume; on the target Datastore.AllocateSpace or Datastore.Allocate")
+                   "the same for each further volume; on the target, what creating such content takes")
 
 const Route move_routes[] = {
         { "GET", MOVE_PATH, plan_params, .permission = MOVE,

@@ -39,6 +39,9 @@ int job_move_list(Job *j, json_object **ret, struct storaged_error *err);
 /* Deletes an old volume that a move has kept. 0 also if it is gone; -EINVAL: it exists, and is not marked. */
 int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err);
 
+/* -EACCES unless the user may put that volume on the storage. `name`: from volume_info(). */
+int move_require_target(Core *c, const char *user, json_object *name, const char *storage, struct storaged_error *err);
+
 /* The same as jobs of their own; move_begin() replies with a UPID. */
 void move_begin(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
 void move_plan(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);

@@ -286,9 +286,18 @@ static bool check_space(Plan *p)
         return true;
 }
 
+static bool check_rights(Plan *p)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (move_require_target(p->core, p->spec->user, json_get(p->source, "name"), p->to->id, &why) < 0)
+                return refuse(p, "forbidden", "ask an administrator for this privilege", "%s", why.text);
+        return true;
+}
+
 static void decide(Plan *p)
 {
-        if (!check_mark(p) || !check_storage(p) || !check_backing(p) || !choose_format(p))
+        if (!check_mark(p) || !check_storage(p) || !check_rights(p) || !check_backing(p) || !choose_format(p))
                 return;
         choose_link(p);
         choose_snapshots(p);
