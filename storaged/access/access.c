@@ -33,18 +33,13 @@ static void free_users(void *value)
         (void) users_free(value);
 }
 
-static const AccessFileType users_file = { "user.cfg", "file-user_cfg", parse_users, free_users };
+static const AccessFileType users_file = { "user.cfg", "file-user_cfg", parse_users, free_users, login_on_users };
 
 int access_open(Core *c)
 {
         static const AccessFileType *const files[] = {
-                &users_file,
-                &login_domains_file,
-                &login_shadow_file,
-                &login_token_file,
-                &login_tfa_file,
-                &login_keys_file,
-                NULL,
+                &users_file,     &login_domains_file, &login_shadow_file,   &login_token_file,
+                &login_tfa_file, &login_keys_file,    &login_sessions_file, NULL,
         };
 
         return access_files_open(c, files);
@@ -244,6 +239,7 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
         if (r < 0)
                 return error_set(err, r, "can't read user.cfg: %s",
                                  r == -EBADMSG ? "it contains NUL bytes; repair or restore it" : strerror(-r));
+        (void) access_file_refresh(job_get_core(j), &users_file); /* this change must not hide the last one */
         r = users_format(u, &before);
         if (r >= 0)
                 r = e->edit(j, u, e->data, err);
@@ -263,6 +259,9 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
 int job_edit_users(Job *j, users_edit_fn edit, void *data, struct storaged_error *err)
 {
         UsersEdit e = { edit, data };
+        int r = job_edit_file(j, &users_file, edit_users, &e, err);
 
-        return job_edit_file(j, &users_file, edit_users, &e, err);
+        if (r >= 0)
+                job_login_store_sessions(j);
+        return r;
 }

@@ -94,7 +94,7 @@ static int parse_content(AccessFile *f, const Content *x)
 {
         const char *text = x->text ? x->text : "";
         char digest[DIGEST_SHA1_HEX];
-        void *value = NULL;
+        void *value = NULL, *before = f->value;
         int r;
 
         digest_sha1_hex(text, x->len, digest);
@@ -103,10 +103,12 @@ static int parse_content(AccessFile *f, const Content *x)
         r = f->type->parse(text, x->len, &value);
         if (r < 0)
                 return r;
-        if (f->value)
-                f->type->free(f->value);
         f->value = value;
         (void) memcpy(f->digest, digest, sizeof(digest));
+        if (f->type->changed)
+                f->type->changed(f->core, before, value);
+        if (before)
+                f->type->free(before);
         return 0;
 }
 
@@ -206,6 +208,13 @@ const void *access_file_get(Core *c, const AccessFileType *type)
                 check_file(f);
         }
         return f->value;
+}
+
+const void *access_file_refresh(Core *c, const AccessFileType *type)
+{
+        if (c->access)
+                find_file(c, type)->is_checked = false;
+        return access_file_get(c, type);
 }
 
 void access_files_expire(Core *c)

@@ -15,6 +15,8 @@ typedef struct AccessFileType {
         /* The text is NUL-terminated, and empty if there is no file. After a failure the last value stays in force. */
         int (*parse)(const char *text, size_t len, void **ret);
         void (*free)(void *value);
+        /* A new content is in force; `before` is NULL for the first. May be NULL. */
+        void (*changed)(Core *c, const void *before, const void *value);
 } AccessFileType;
 
 /* `types` ends with NULL. Sets Core.access and reads the files. */
@@ -27,6 +29,8 @@ void access_files_changed(Core *c, const char *name);
 
 /* The parsed file; borrowed until the caller waits or returns to the event loop. NULL: it could never be read. */
 const void *access_file_get(Core *c, const AccessFileType *type);
+/* The same, but checks again whether the file has changed. That ends what was borrowed of this file. */
+const void *access_file_refresh(Core *c, const AccessFileType *type);
 
 /* Takes the file's lock; release it with cluster_lock_release(). Order: tfa.cfg, user.cfg, the others. */
 int job_lock_file(Job *j, const AccessFileType *type, ClusterLock **ret, struct storaged_error *err);

@@ -7,7 +7,8 @@
 #define LOGIN_ID_SIZE (USER_ID_MAX + 256) /* of a user or token */
 #define LOGIN_SECRET_SIZE 37
 
-extern const AccessFileType login_domains_file, login_shadow_file, login_token_file, login_tfa_file, login_keys_file;
+extern const AccessFileType login_domains_file, login_shadow_file, login_token_file, login_tfa_file, login_keys_file,
+        login_sessions_file;
 
 /* Sets Core.login. storaged-login is expected in the directory of storaged-worker. */
 int login_open(Core *c, const char *worker_path);
@@ -30,6 +31,13 @@ typedef struct LoginHeaders {
  * they are invalid, and `err` has the reason phrase that clients expect.
  */
 int login_authenticate(Core *c, const LoginHeaders *h, char ret[static LOGIN_ID_SIZE], struct storaged_error *err);
+
+/* --- sessions, which end when their user is deleted or disabled */
+
+/* AccessFileType.changed of user.cfg. */
+void login_on_users(Core *c, const void *before, const void *users);
+/* Stores what this node has noticed about users, for the other nodes. If that fails, it is repeated later. */
+void job_login_store_sessions(Job *j);
 
 /* --- logging in */
 

@@ -16,9 +16,13 @@ static bool has(SecretFormat format, const char *text, const char *name, const c
 static void check(SecretFormat format, const char *text, const char *name, const char *other)
 {
         AUTO(strbuf_deinit) StrBuf set = STRBUF_INIT, removed = STRBUF_INIT;
+        AUTO(secret_index_freep) SecretIndex *index = NULL;
         Slice found = secret_lines_find(format, text, other);
         AUTO(freep) char *before = strndup(found.data, found.len);
 
+        assert(secret_index_new(format, text, &index) == 0);
+        found = secret_index_find(index, other);
+        assert(crypto_is_equal(found.data, found.len, before));
         assert(secret_lines_set(format, text, name, "new", &set) == 0);
         assert(has(format, set.data, name, "new") && has(format, set.data, other, before));
         if (format == SECRET_TOKEN)

@@ -10,7 +10,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import main, wait_until
-from logins import KEY, LoginChecks, attempt, read, totp, write, write_users
+from logins import KEY, PASSWORD, LoginChecks, attempt, read, totp, write, write_users
 
 KEYS = "priv/storaged/ticket.keys"
 
@@ -61,6 +61,22 @@ class Cluster(LoginChecks, ClusterfsTest):
             self.denied("used before", "bob@pve", otp=next_code, on=n3.d)
         self.denied("locked", "bob@pve", otp=next_code, on=n3.d)
         self.assertIn("quorum", n3.d.pvesm("passwd", "ann@pve", "--password", "brand new", check=False).err)
+
+    def test_sessions_end_on_all_nodes(self):
+        n1, n2, n3 = self.start_all()
+        n1.d.post("/access/users", userid="ann@pve", password=PASSWORD)
+        ticket = self.admitted(on=n2.d)["ticket"]
+        n1.d.put("/access/password", userid="ann@pve", password=PASSWORD)
+        for n in self.nodes:
+            self.admitted(password=ticket, on=n.d)
+        n3.d.stop()
+        n1.d.delete("/access/users/ann@pve")
+        n1.d.post("/access/users", userid="ann@pve", password=PASSWORD)
+        new = self.admitted(on=n2.d)["ticket"]
+        n3.start()
+        for n in self.nodes:
+            wait_until(lambda: attempt(n.d, password=new).status == 200, f"{n.name} accepts the new user's ticket")
+            self.denied("since this login", password=ticket, on=n.d)
 
 
 if __name__ == "__main__":

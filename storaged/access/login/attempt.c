@@ -16,6 +16,7 @@ typedef struct Outcome {
         char user[LOGIN_ID_SIZE];
         json_object *challenge; /* set if the second factor is still missing */
         bool is_renewal;
+        int64_t since; /* login_get_valid_since() */
 } Outcome;
 
 static void outcome_deinit(Outcome *o)
@@ -71,7 +72,8 @@ static int renew(Core *c, const char *ticket, Outcome *o, struct storaged_error 
 {
         KeyRing ring = login_get_keys(c);
         char owner[LOGIN_ID_SIZE];
-        int r = signed_check_ticket(&ring, (Slice) { ticket, strlen(ticket) }, time(NULL), owner, sizeof(owner));
+        Slice text = { ticket, strlen(ticket) };
+        int r = signed_check_ticket(&ring, text, time(NULL), owner, sizeof(owner));
 
         if (r == -EBADMSG)
                 return r;
@@ -81,6 +83,8 @@ static int renew(Core *c, const char *ticket, Outcome *o, struct storaged_error 
         if (!o->is_renewal && !str_eq(owner, ROOT_USER))
                 return error_set(err, -EKEYREJECTED, "the ticket belongs to '%s'", owner);
         r = check_user(c, owner, err);
+        if (r >= 0)
+                r = login_check_session(c, owner, signed_get_time(SIGNED_TICKET, text), err);
         if (r >= 0 && !o->is_renewal)
                 log_info(ROOT_USER " asks for a ticket of user '%s'", o->user);
         return r;
@@ -93,11 +97,12 @@ static int prove(Job *j, const LoginAttempt *a, Outcome *o, struct storaged_erro
 
         if (a->challenge) {
                 KeyRing ring = login_get_keys(c);
+                Slice text = { a->challenge, strlen(a->challenge) };
 
-                if (signed_check(&ring, SIGNED_CHALLENGE, o->user, (Slice) { a->challenge, strlen(a->challenge) },
-                                 time(NULL)) < 0)
+                if (signed_check(&ring, SIGNED_CHALLENGE, o->user, text, time(NULL)) < 0)
                         return error_set(err, -EKEYREJECTED, "the tfa-challenge is invalid or has expired");
-                return job_tfa_verify(j, o->user, a->password, err);
+                r = login_check_session(c, o->user, signed_get_time(SIGNED_CHALLENGE, text), err);
+                return r < 0 ? r : job_tfa_verify(j, o->user, a->password, err);
         }
         r = renew(c, a->password, o, err);
         if (r != -EBADMSG)
@@ -127,10 +132,11 @@ static int add_ticket(Core *c, const Outcome *o, json_object *answer)
 {
         KeyRing ring = login_get_keys(c);
         const char *factors = o->challenge ? json_text(o->challenge) : "";
-        AUTO(freep) char *csrf = signed_make(&ring, SIGNED_CSRF, o->user, NULL, time(NULL));
+        int64_t now = time(NULL);
+        AUTO(freep) char *csrf = signed_make(&ring, SIGNED_CSRF, o->user, NULL, now);
         AUTO(freep)
         char *ticket = factors ? signed_make(&ring, o->challenge ? SIGNED_CHALLENGE : SIGNED_TICKET, o->user, factors,
-                                             time(NULL))
+                                             now > o->since ? now : o->since)
                                : NULL;
 
         if (!ticket || !csrf || json_add_string(answer, "ticket", ticket) < 0)
@@ -154,6 +160,16 @@ static json_object *make_answer(Core *c, const Outcome *o, bool has_ticket)
         return r < 0 ? NULL : TAKE(answer);
 }
 
+/* The user may have been replaced while the proof was checked. Nothing may wait between this and the signature. */
+static int check_same_user(Core *c, Outcome *o, struct storaged_error *err)
+{
+        int r;
+
+        access_files_expire(c);
+        r = check_user(c, o->user, err);
+        return r < 0 ? r : login_check_session(c, o->user, o->since, err);
+}
+
 int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_error *err)
 {
         AUTO(outcome_deinit) Outcome o = { 0 };
@@ -166,12 +182,18 @@ int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_
                         adds_realm ? a->realm : "");
         r = check_user(c, o.user, err);
         if (r >= 0)
+                r = login_get_valid_since(c, o.user, &o.since, err);
+        if (r >= 0)
                 r = prove(j, a, &o, err);
         if (r >= 0 && a->path)
                 r = check_privileges(c, a, &o, err);
+        if (r >= 0) {
+                job_login_prepare_key(j);
+                job_login_store_sessions(j);
+                r = check_same_user(c, &o, err);
+        }
         if (r < 0)
                 return refuse(r, a->address, o.user, err);
-        job_login_prepare_key(j);
         *ret = make_answer(c, &o, !a->path);
         if (!*ret)
                 return error_set(err, -ENOMEM, "out of memory");

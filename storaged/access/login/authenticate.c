@@ -19,10 +19,13 @@ static int check_ticket(Core *c, const LoginHeaders *h, Slice ticket, char *user
         int r = signed_check_ticket(&ring, ticket, now, user, LOGIN_ID_SIZE);
 
         /* Browsers encode the cookie and programs don't; a user's name may contain a percent sign. */
-        if (r < 0 && http_decode(ticket.data, ticket.len, false, &decoded) >= 0)
-                r = signed_check_ticket(&ring, (Slice) { decoded, strlen(decoded) }, now, user, LOGIN_ID_SIZE);
+        if (r < 0 && http_decode(ticket.data, ticket.len, false, &decoded) >= 0) {
+                ticket = (Slice) { decoded, strlen(decoded) };
+                r = signed_check_ticket(&ring, ticket, now, user, LOGIN_ID_SIZE);
+        }
         /* npm's proxmox-api logs in again only after this phrase. Not logged: fail2ban would ban an old browser tab. */
-        if (r < 0 || access_check_caller(c, user, err) < 0)
+        if (r < 0 || access_check_caller(c, user, err) < 0 ||
+            login_check_session(c, user, signed_get_time(SIGNED_TICKET, ticket), err) < 0)
                 return error_set(err, -EKEYREJECTED, "permission denied - invalid PVE ticket");
         if (h->needs_csrf && signed_check(&ring, SIGNED_CSRF, user, (Slice) { csrf, strlen(csrf) }, now) < 0)
                 return error_set(err, -EKEYREJECTED, "Permission denied - invalid csrf token");
@@ -31,7 +34,7 @@ static int check_ticket(Core *c, const LoginHeaders *h, Slice ticket, char *user
 
 static int check_secret(Core *c, Slice token, char *id, struct storaged_error *err)
 {
-        const char *secrets = access_file_get(c, &login_token_file);
+        const SecretIndex *secrets = access_file_get(c, &login_token_file);
         char *secret;
         Slice stored;
 
@@ -45,7 +48,7 @@ static int check_secret(Core *c, Slice token, char *id, struct storaged_error *e
         }
         if (!secrets)
                 return login_fail_unread(&login_token_file, err);
-        stored = secret_lines_find(SECRET_TOKEN, secrets, id);
+        stored = secret_index_find(secrets, id);
         if (stored.len == 0 || !crypto_is_equal(stored.data, stored.len, secret))
                 return error_set(err, -EKEYREJECTED, "%s", stored.len > 0 ? "wrong token secret" : "no such token");
         return access_check_caller(c, id, err);

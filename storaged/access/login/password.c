@@ -11,14 +11,36 @@
 #define PASSWORD_MIN 8
 #define PASSWORD_MAX 64
 
-static int keep_text(const char *text, size_t len, void **ret)
+static int parse_shadow(const char *text, size_t len, void **ret)
 {
-        *ret = strndup(text, len);
-        return *ret ? 0 : -ENOMEM;
+        (void) len;
+        return secret_index_new(SECRET_SHADOW, text, (SecretIndex **) ret);
 }
 
-const AccessFileType login_shadow_file = { "priv/shadow.cfg", "file-priv_shadow_cfg", keep_text, free };
-const AccessFileType login_token_file = { "priv/token.cfg", "file-priv_token_cfg", keep_text, free };
+static int parse_tokens(const char *text, size_t len, void **ret)
+{
+        (void) len;
+        return secret_index_new(SECRET_TOKEN, text, (SecretIndex **) ret);
+}
+
+static void free_index(void *index)
+{
+        (void) secret_index_free(index);
+}
+
+const AccessFileType login_shadow_file = { "priv/shadow.cfg", "file-priv_shadow_cfg", parse_shadow, free_index,
+                                           login_on_shadow };
+const AccessFileType login_token_file = { "priv/token.cfg", "file-priv_token_cfg", parse_tokens, free_index };
+
+Slice login_find_hash(const SecretIndex *shadow, const char *userid)
+{
+        char name[USER_ID_MAX];
+
+        if (!str_ends_with(userid, "@pve"))
+                return (Slice) { "", 0 };
+        (void) snprintf(name, sizeof(name), "%.*s", (int) (strlen(userid) - strlen("@pve")), userid);
+        return secret_index_find(shadow, name);
+}
 
 /* Without the realm. The caller frees it. */
 static char *name_of(const char *userid)
@@ -42,12 +64,12 @@ static int make_args(Core *c, const char *userid, const char *password, json_obj
 
 static int add_hash(Core *c, json_object *args, struct storaged_error *err)
 {
-        const char *shadow = access_file_get(c, &login_shadow_file);
+        const SecretIndex *shadow = access_file_get(c, &login_shadow_file);
         Slice hash;
 
         if (!shadow)
                 return login_fail_unread(&login_shadow_file, err);
-        hash = secret_lines_find(SECRET_SHADOW, shadow, json_get_string(args, "user"));
+        hash = secret_index_find(shadow, json_get_string(args, "user"));
         if (hash.len == 0)
                 return error_set(err, -EKEYREJECTED, "no password is set");
         return json_add_new(args, "hash", json_object_new_string_len(hash.data, (int) hash.len));
@@ -106,6 +128,8 @@ static int store_hash(Job *j, const char *userid, const char *hash, struct stora
 
         if (!name)
                 return error_set(err, -ENOMEM, "out of memory");
+        if (hash)
+                job_login_announce_hash(j, userid, hash);
         return job_edit_file(j, &login_shadow_file, edit_secret, &(Change) { SECRET_SHADOW, name, hash }, err);
 }
 

@@ -65,3 +65,65 @@ int secret_lines_remove_tokens(const char *text, const char *userid, StrBuf *ret
         }
         return strbuf_error(ret);
 }
+
+/* All lines with one name. */
+typedef struct SecretLines {
+        StrMapEntry entry;
+        char *name;
+        StrBuf text;
+} SecretLines;
+
+static int index_line(SecretIndex *index, const char *line)
+{
+        const char *start = line + strspn(line, BLANKS);
+        AUTO(freep) char *name = strndup(start, strcspn(start, index->format == SECRET_SHADOW ? ":\n" : " \n"));
+        SecretLines *lines = strmap_get(&index->by_name, name);
+
+        if (!lines) {
+                lines = calloc(1, sizeof(*lines));
+                if (!name || !lines || VEC_PUSH(&index->names, lines) < 0) {
+                        free(lines);
+                        return -ENOMEM;
+                }
+                lines->name = TAKE(name);
+                strmap_add(&index->by_name, &lines->entry, lines->name, lines);
+        }
+        copy_line(line, &lines->text);
+        return strbuf_error(&lines->text);
+}
+
+int secret_index_new(SecretFormat format, const char *text, SecretIndex **ret)
+{
+        AUTO(secret_index_freep) SecretIndex *index = calloc(1, sizeof(*index));
+
+        if (!index)
+                return -ENOMEM;
+        index->format = format;
+        for (const char *line = text; *line; line = next_line(line))
+                if (index_line(index, line) < 0)
+                        return -ENOMEM;
+        *ret = TAKE(index);
+        return 0;
+}
+
+SecretIndex *secret_index_free(SecretIndex *index)
+{
+        if (!index)
+                return NULL;
+        for (size_t i = 0; i < index->names.n; i++) {
+                strbuf_deinit(&index->names.items[i]->text);
+                free(index->names.items[i]->name);
+                free(index->names.items[i]);
+        }
+        VEC_DEINIT(&index->names);
+        strmap_deinit(&index->by_name);
+        free(index);
+        return NULL;
+}
+
+Slice secret_index_find(const SecretIndex *index, const char *name)
+{
+        const SecretLines *lines = strmap_get(&index->by_name, name);
+
+        return secret_lines_find(index->format, lines ? lines->text.data : "", name);
+}

@@ -2,6 +2,8 @@
 #pragma once
 /* shadow.cfg ("NAME:HASH:") and token.cfg ("TOKENID SECRET"). Changes keep all other lines. Pure; fuzzed. */
 #include "base/str.h"
+#include "base/strmap.h"
+#include "base/vec.h"
 #include "wire/http.h"
 
 typedef enum SecretFormat {
@@ -15,3 +17,16 @@ Slice secret_lines_find(SecretFormat format, const char *text, const char *name)
 int secret_lines_set(SecretFormat format, const char *text, const char *name, const char *secret, StrBuf *ret);
 /* Removes all tokens of a user from token.cfg. */
 int secret_lines_remove_tokens(const char *text, const char *userid, StrBuf *ret);
+
+/* For many lookups in one text. */
+typedef struct SecretIndex {
+        SecretFormat format;
+        StrMap by_name;
+        VEC(struct SecretLines *) names;
+} SecretIndex;
+
+int secret_index_new(SecretFormat format, const char *text, SecretIndex **ret);
+SecretIndex *secret_index_free(SecretIndex *index);
+DEFINE_CLEANUP(SecretIndex *, secret_index_free)
+/* As secret_lines_find(). */
+Slice secret_index_find(const SecretIndex *index, const char *name);

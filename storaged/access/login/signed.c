@@ -116,9 +116,19 @@ static bool is_signed_by(const SigningKey *key, SignedKind kind, const char *use
         return crypto_is_equal(text.data + visible.len, SIGNATURE_LEN, signature);
 }
 
+static size_t get_tail_length(SignedKind kind)
+{
+        return TIME_LEN + strlen(separator(kind)) + SIGNATURE_LEN;
+}
+
+int64_t signed_get_time(SignedKind kind, Slice text)
+{
+        return strtoll(text.data + text.len - get_tail_length(kind), NULL, 16); /* the separator ends it */
+}
+
 int signed_check(const KeyRing *ring, SignedKind kind, const char *user, Slice text, int64_t now)
 {
-        size_t tail = TIME_LEN + strlen(separator(kind)) + SIGNATURE_LEN;
+        size_t tail = get_tail_length(kind);
         bool has_previous = now - ring->current.created <= SIGNED_LIFE_S + SIGNED_SKEW_S;
         char time[TIME_LEN + 1] = "";
         int64_t age;

@@ -46,3 +46,5 @@ char *signed_make(const KeyRing *ring, SignedKind kind, const char *user, const 
 int signed_check(const KeyRing *ring, SignedKind kind, const char *user, Slice text, int64_t now);
 /* The same for a ticket of any user, whose name is stored in ret_user. */
 int signed_check_ticket(const KeyRing *ring, Slice text, int64_t now, char *ret_user, size_t size);
+/* When a text was issued, that has passed its check. */
+int64_t signed_get_time(SignedKind kind, Slice text);

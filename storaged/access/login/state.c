@@ -6,6 +6,7 @@
 #include "access/login/state.h"
 
 #include "access/login/crypto.h"
+#include "access/login/session-table.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/membership.h"
@@ -66,7 +67,7 @@ static void on_rotated(void *userdata, const Reply *reply, const struct storaged
         ((Login *) userdata)->is_rotating = false;
 }
 
-static bool can_write(const Core *c)
+bool login_can_write(const Core *c)
 {
         return c->locks && membership_is_quorate(c->members);
 }
@@ -75,7 +76,8 @@ static void rotate_if_due(Core *c)
 {
         KeyRing ring = login_get_keys(c);
 
-        if (!ring.current.secret[0] || !keyring_is_due(&ring, time(NULL)) || !can_write(c) || c->login->is_rotating)
+        if (!ring.current.secret[0] || !keyring_is_due(&ring, time(NULL)) || !login_can_write(c) ||
+            c->login->is_rotating)
                 return;
         c->login->is_rotating = true;
         job_begin(c, &(JobSpec) { .name = "rotate", .id = "ticket.keys", .run = rotate }, on_rotated, c->login);
@@ -86,7 +88,7 @@ void job_login_prepare_key(Job *j)
         struct storaged_error err = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
 
-        if (!login_get_keys(c).current.secret[0] && can_write(c))
+        if (!login_get_keys(c).current.secret[0] && login_can_write(c))
                 (void) rotate(j, NULL, NULL, &err);
         rotate_if_due(c);
 }
@@ -126,6 +128,8 @@ void login_close(Core *c)
         if (!c->login)
                 return;
         (void) sd_event_source_disable_unref(c->login->rotation_timer);
+        (void) sd_event_source_disable_unref(c->login->sessions_timer);
+        session_table_deinit(&c->login->unstored);
         (void) verifiers_free(c->login->verifiers);
         json_putp(&c->login->attempts);
         free(TAKE(c->login));

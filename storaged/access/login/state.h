@@ -2,6 +2,7 @@
 #pragma once
 /* What the files of access/login/ share. */
 #include "access/login.h"
+#include "access/login/secret-lines.h"
 #include "access/login/signed.h"
 #include "access/login/verifiers.h"
 
@@ -14,8 +15,11 @@ typedef struct Login {
         sd_event_source *rotation_timer;
         bool is_rotating;
         json_object *attempts; /* by user: what this node knows about their second factors (tfa.c) */
+        Records unstored;      /* sessions.c */
+        sd_event_source *sessions_timer;
 } Login;
 
+bool login_can_write(const Core *c);
 KeyRing login_get_keys(Core *c);
 /* Creates the cluster's key if there is none, or begins to replace an old one. Logins go on if that fails. */
 void job_login_prepare_key(Job *j);
@@ -26,3 +30,14 @@ int login_fail_unread(const AccessFileType *type, struct storaged_error *err);
 /* password.c: asks the user's realm. `err` is for the log only. */
 int job_check_password(Job *j, const char *userid, const char *password, const char *address,
                        struct storaged_error *err);
+/* Of a user of the realm pve, in the content of shadow.cfg; its length is 0 if there is none. */
+Slice login_find_hash(const SecretIndex *shadow, const char *userid);
+
+/* --- sessions.c */
+/* The time that the user's tickets must have at least. */
+int login_get_valid_since(Core *c, const char *user, int64_t *ret, struct storaged_error *err);
+/* -EKEYREJECTED if the session of a ticket or challenge with that time has ended. */
+int login_check_session(Core *c, const char *user, int64_t issued, struct storaged_error *err);
+void login_on_shadow(Core *c, const void *before, const void *shadow);
+/* Call this before the hash is stored. Otherwise the new password ends the user's sessions. */
+void job_login_announce_hash(Job *j, const char *user, const char *hash);

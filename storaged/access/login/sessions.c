@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Ends the sessions of a user who was deleted or disabled, so that its tickets are worth nothing to a namesake. Proxmox
+ * VE would drop a field of ours from user.cfg, and its changes and an editor's must count, too. So a file of our own
+ * says how each user with a ticket was last seen, and each node compares that with user.cfg and shadow.cfg. What a node
+ * notices is in force there at once, and is stored as soon as possible.
+ */
+#include <time.h>
+
+#include "access/access.h"
+#include "access/login/session-table.h"
+#include "access/login/state.h"
+#include "base/clock.h"
+#include "base/digest.h"
+#include "base/log.h"
+
+#define RETRY_USEC (10 * USEC_PER_SEC)
+
+/* If the stored `since` is neither of the two, another node has noticed the same change, and its word counts. */
+typedef struct Unstored {
+        Sessions sessions;
+        int64_t base, writing;
+} Unstored;
+
+static void free_table(void *table)
+{
+        session_table_deinit(table);
+        free(table);
+}
+
+static int parse_table(const char *text, size_t len, void **ret)
+{
+        Records *table = calloc(1, sizeof(*table));
+        int r = table ? session_table_parse(text, table) : -ENOMEM;
+
+        (void) len;
+        if (r >= 0)
+                *ret = table;
+        else if (table)
+                free_table(table);
+        return r;
+}
+
+const AccessFileType login_sessions_file = { "priv/storaged/sessions", "storaged-sessions", parse_table, free_table };
+
+static int64_t get_stored_since(const Records *table, const char *user)
+{
+        const Sessions *s = records_find(table, user);
+
+        return s ? s->since : 0;
+}
+
+static bool is_current(const Unstored *u, const Records *table)
+{
+        int64_t since = get_stored_since(table, u->sessions.record.id);
+
+        return since == u->base || since == u->writing;
+}
+
+static const Sessions *find(const Core *c, const Records *table, const char *user)
+{
+        const Unstored *u = records_find(&c->login->unstored, user);
+
+        return u && is_current(u, table) ? &u->sessions : records_find(table, user);
+}
+
+/* --- storing */
+
+static int merge(Records *unstored, Records *table)
+{
+        for (size_t i = 0; i < unstored->n; i++) {
+                Unstored *u = unstored->items[i];
+                Sessions *s;
+
+                if (!is_current(u, table))
+                        continue;
+                s = records_ensure(table, u->sessions.record.id, sizeof(*s));
+                if (!s)
+                        return -ENOMEM;
+                u->base = s->since;
+                u->writing = u->sessions.since;
+                sessions_copy(s, &u->sessions);
+        }
+        return 0;
+}
+
+/* Keeps what was noticed while the file was being written. */
+static void forget_stored(Records *unstored, const Records *table)
+{
+        size_t n = 0;
+
+        for (size_t i = 0; i < unstored->n; i++) {
+                Unstored *u = unstored->items[i];
+                const Sessions *s = records_find(table, u->sessions.record.id);
+
+                if (!is_current(u, table) || (s && sessions_are_equal(s, &u->sessions)))
+                        free(u);
+                else
+                        unstored->items[n++] = u;
+        }
+        unstored->n = n;
+}
+
+static int store(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(session_table_deinit) Records table = { 0 };
+        AUTO(strbuf_deinit) StrBuf next = STRBUF_INIT;
+        Records *unstored = &job_get_core(j)->login->unstored;
+        AUTO(freep) char *text = NULL;
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, login_sessions_file.lock, false, LOGIN_LOCK_WAIT_USEC, &lock, err);
+
+        (void) data, (void) ret;
+        if (r >= 0)
+                r = job_read_file(j, &login_sessions_file, &text, NULL, err);
+        if (r >= 0 && (session_table_parse(text, &table) < 0 || merge(unstored, &table) < 0 ||
+                       session_table_format(&table, time(NULL), &next) < 0))
+                r = error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && !str_eq(text, next.data))
+                r = job_write_file(j, &login_sessions_file, lock, next.data, err);
+        if (r >= 0) {
+                (void) access_file_refresh(job_get_core(j), &login_sessions_file); /* another node may have written */
+                forget_stored(unstored, &table);
+        }
+        (void) cluster_lock_release(lock);
+        if (r < 0 && r != -ECANCELED)
+                log_warning("can't store which tickets are valid: %s", err->text);
+        return r;
+}
+
+void job_login_store_sessions(Job *j)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const Core *c = job_get_core(j);
+
+        if (c->login->unstored.n > 0 && login_can_write(c))
+                (void) store(j, NULL, NULL, &err); /* the timer tries again */
+}
+
+static void store_later(Core *c, uint64_t usec);
+
+static void on_stored(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) reply, (void) err;
+        store_later(userdata, RETRY_USEC);
+}
+
+static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Core *c = userdata;
+
+        (void) source, (void) usec;
+        if (c->login->unstored.n > 0 && login_can_write(c))
+                job_begin(c, &(JobSpec) { .name = "store", .id = "sessions", .run = store }, on_stored, c);
+        else
+                store_later(c, RETRY_USEC);
+        return 0;
+}
+
+static void store_later(Core *c, uint64_t usec)
+{
+        Login *l = c->login;
+
+        l->sessions_timer = sd_event_source_disable_unref(l->sessions_timer);
+        if (l->unstored.n > 0 && !c->is_stopping) /* without the timer, the next login stores them */
+                (void) sd_event_add_time_relative(c->event, &l->sessions_timer, CLOCK_MONOTONIC, usec, 1, on_timer, c);
+}
+
+/* --- noticing */
+
+static int note(Core *c, const Records *table, const char *user, const Sessions *s)
+{
+        Unstored *u = records_ensure(&c->login->unstored, user, sizeof(*u));
+
+        if (!u)
+                return -ENOMEM;
+        if (!is_current(u, table))
+                u->base = u->writing = get_stored_since(table, user);
+        sessions_copy(&u->sessions, s);
+        store_later(c, 0);
+        return 0;
+}
+
+static const char *make_mark(Slice hash, char digest[static DIGEST_SHA1_HEX])
+{
+        if (hash.len == 0)
+                return SESSION_NO_PASSWORD;
+        digest_sha1_hex(hash.data, hash.len, digest);
+        digest[SESSION_MARK_SIZE - 1] = '\0';
+        return digest;
+}
+
+static bool is_open(const UserConfig *users, const char *user)
+{
+        const User *found = records_find(&users->users, user);
+
+        return found && found->is_enabled;
+}
+
+/* `users` and `shadow`: NULL for one that may be out of date. A user without a line gets one. */
+static int see(Core *c, const Records *table, const char *user, const UserConfig *users, const SecretIndex *shadow)
+{
+        const Sessions *known = find(c, table, user);
+        Sessions s = known ? *known : (Sessions) { .password = SESSION_NO_PASSWORD, .next = SESSION_NO_PASSWORD };
+        char digest[DIGEST_SHA1_HEX];
+        bool is_changed = !known;
+
+        if (shadow)
+                is_changed |= sessions_see_password(&s, make_mark(login_find_hash(shadow, user), digest), time(NULL));
+        s.is_open |= !known;
+        if (users)
+                is_changed |= sessions_see_user(&s, is_open(users, user), time(NULL));
+        return is_changed ? note(c, table, user, &s) : 0;
+}
+
+static void see_all(Core *c, const UserConfig *before, const UserConfig *users, const SecretIndex *shadow)
+{
+        const Records *table = c->login ? access_file_refresh(c, &login_sessions_file) : NULL;
+        int r = 0;
+
+        if (!table)
+                return;
+        for (size_t i = 0; r >= 0 && i < table->n; i++)
+                r = see(c, table, ((const Record *) table->items[i])->id, users, shadow);
+        for (size_t i = 0; r >= 0 && i < c->login->unstored.n; i++)
+                if (is_current(c->login->unstored.items[i], table))
+                        r = see(c, table, ((const Record *) c->login->unstored.items[i])->id, users, shadow);
+        /* A node of 0.2.0 issues tickets without a line. */
+        for (size_t i = 0; r >= 0 && before && i < before->users.n; i++) {
+                const User *user = before->users.items[i];
+
+                if (user->is_enabled && !is_open(users, user->record.id))
+                        r = see(c, table, user->record.id, users, NULL);
+        }
+        if (r < 0)
+                log_error("out of memory: the tickets of deleted users may stay valid");
+}
+
+void login_on_users(Core *c, const void *before, const void *users)
+{
+        see_all(c, before, users, NULL);
+}
+
+void login_on_shadow(Core *c, const void *before, const void *shadow)
+{
+        (void) before;
+        see_all(c, NULL, NULL, shadow);
+}
+
+int login_get_valid_since(Core *c, const char *user, int64_t *ret, struct storaged_error *err)
+{
+        const UserConfig *users = access_get_users(c);
+        const SecretIndex *shadow = str_ends_with(user, "@pve") ? access_file_get(c, &login_shadow_file) : NULL;
+        const Records *table = access_file_get(c, &login_sessions_file);
+
+        if (!table)
+                return login_fail_unread(&login_sessions_file, err);
+        if (see(c, table, user, users, shadow) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = find(c, table, user)->since;
+        return 0;
+}
+
+int login_check_session(Core *c, const char *user, int64_t issued, struct storaged_error *err)
+{
+        int64_t since = 0;
+        int r = login_get_valid_since(c, user, &since, err);
+
+        if (r >= 0 && issued < since)
+                return error_set(err, -EKEYREJECTED, "the user was disabled, deleted or replaced since this login");
+        return r;
+}
+
+void job_login_announce_hash(Job *j, const char *user, const char *hash)
+{
+        Core *c = job_get_core(j);
+        const SecretIndex *shadow = access_file_refresh(c, &login_shadow_file);
+        const Records *table = access_file_refresh(c, &login_sessions_file);
+        char digest[DIGEST_SHA1_HEX];
+        Sessions s;
+
+        if (!table || !find(c, table, user) || see(c, table, user, NULL, shadow) < 0)
+                return;
+        s = *find(c, table, user);
+        (void) snprintf(s.next, sizeof(s.next), "%.16s", make_mark((Slice) { hash, strlen(hash) }, digest));
+        if (note(c, table, user, &s) >= 0)
+                job_login_store_sessions(j);
+}
