@@ -1,73 +1,16 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm fence and unfence on three nodes with an export of Ganesha: proofs, refusals, and the hook's contract."""
-import json
 import os
 import sys
-import tempfile
-import unittest
-import uuid
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import REPO, main, needs_program, run, wait_until
-
-SERVER = os.path.join(REPO, "tests/lib/nfs-server")
+from fencecase import FenceCase
+from harness import main, run, wait_until
 
 
-@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
-@needs_program("ganesha.nfsd")
-class Fence(ClusterfsTest):
-    def setUp(self):
-        self.server = self.enterContext(tempfile.TemporaryDirectory())
-        self.addCleanup(run, SERVER, "stop", "--dir", self.server)
-        port = json.loads(run(SERVER, "start", "--dir", self.server).out)["port"]  # before the bridge, or it listens only on loopback
-        super().setUp()
-        run("ip", "addr", "add", "10.77.0.254/24", "dev", "br0")
-        self.n1, self.n2, self.n3 = self.start_all()
-        self.config = "".join(f"nfs: s{name}\n\tserver 10.77.0.254\n\texport /{name}\n\tpath /mnt/pve/{name}\n"
-                              f"\toptions vers=4,port={port}\n\tdisable\n{more}\n"
-                              for name, more in (("x", ""), ("y", "\tnodes n3\n")))
-        self.define(self.config, "sx")
-        for n in self.nodes:
-            wait_until(lambda n=n: self.node_state(n.name)["addresses"] == n.ip, f"{n.name} has recorded its address")
-            self.wait_reachable(n)
-
-    def define(self, text, storage):
-        Path(self.n1.pve, "storage.cfg").write_text(text)
-        for n in self.nodes:
-            wait_until(lambda n=n: any(s["storage"] == storage for s in n.d.get("/storage")), f"{n.name} knows {storage}")
-
-    def wait_reachable(self, n):
-        wait_until(lambda: self.n1.quorate() and self.n1.d.request("GET", f"/nodes/{n.name}/clock").status == 200, f"n1 reaches {n.name}", 90)
-
-    def hook(self, script=None, mode=0o755):
-        path = Path(self.n1.root, "etc/storaged/export-hooks/default")
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text("#!/bin/sh\n" + (script or f'exec {REPO}/dist/storaged-export-ganesha --pid-file {self.server}/ganesha.pid "$@"'))
-        path.chmod(mode)
-
-    def node_state(self, name="n3"):
-        return next(row for row in self.n1.d.get("/cluster/fence")["nodes"] if row["node"] == name)
-
-    def writers(self, storage="sx"):
-        return [n.name for n in self.nodes
-                if not n.d.post(f"/nodes/{n.name}/fence-step", storage=storage, action="fence-try", params="{}")["refused"]]
-
-    def denied(self, text, *words, on=None):
-        r = (on or self.n1).d.pvesm(*words, check=False)
-        self.assertNotEqual(r.rc, 0, r)
-        self.assertIn(text, r.out + r.err)
-
-    def reboot(self, n):
-        boot = str(uuid.uuid4())
-        Path(n.root, "boot_id").write_text(boot + "\n")
-        n.d.stop()
-        n.start(wrapper=("unshare", "-m", "sh", "-c", f'mount --bind {n.root}/boot_id /proc/sys/kernel/random/boot_id && exec "$@"', "sh"))
-        wait_until(lambda: boot in Path(self.n1.pve, f"priv/storaged/fencing/node-{n.name}.json").read_text(), "the reboot is recorded")
-        self.wait_reachable(n)
-
+class Fence(FenceCase):
     def test_fenced_until_it_has_rebooted(self):
         before = Path(self.server, "ganesha.conf").read_text()
         self.hook()
