@@ -24,8 +24,8 @@ LDFLAGS_OURS := -Wl,-z,relro,-z,now,--gc-sections,--as-needed $(SAN)
 PKG := pkg-config
 LIBS_COMMON := -ljson-c -lnettle
 # A cluster is known from Corosync where its libraries are; storaged/cluster/corosync-none.c stands in where not.
-HAVE_COROSYNC := $(shell $(PKG) --exists libquorum libcmap 2>/dev/null && echo yes)
-LIBS_COROSYNC := $(if $(HAVE_COROSYNC),$(shell $(PKG) --libs libquorum libcmap))
+HAVE_COROSYNC := $(shell $(PKG) --exists libquorum libcmap libcpg libvotequorum 2>/dev/null && echo yes)
+LIBS_COROSYNC := $(if $(HAVE_COROSYNC),$(shell $(PKG) --libs libquorum libcmap libcpg libvotequorum))
 LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(LIBS_COMMON)
 LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
@@ -38,7 +38,7 @@ CORE_ROOMS += pve
 CORE_ROOMS += problem
 ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access access/login api
 MAINS := storaged/main.c storaged/host/worker-main.c
-NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c)
+NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c storaged/cluster/corosync-pulse.c)
 LIB_SRC := $(filter-out $(MAINS) $(NOT_BUILT),$(foreach r,$(ROOMS),$(wildcard storaged/$(r)/*.c)))
 LIB_OBJ := $(LIB_SRC:%.c=$(B)/obj/%.o)
 CLI_SRC := $(wildcard cli/*.c)

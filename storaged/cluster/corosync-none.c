@@ -4,6 +4,7 @@
  * read-only without it.
  */
 #include "cluster/member-source.h"
+#include "cluster/pulse.h"
 
 int member_source_new(MemberSource **ret, const MemberEvents *events, sd_event *event)
 {
@@ -22,4 +23,16 @@ MemberSource *member_source_free(MemberSource *s)
 void member_source_reread(MemberSource *s)
 {
         (void) s;
+}
+
+int pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata)
+{
+        (void) ret, (void) event, (void) silence_usec, (void) fn, (void) userdata;
+        return -EOPNOTSUPP;
+}
+
+Pulse *pulse_free(Pulse *p)
+{
+        (void) p;
+        return NULL;
 }

@@ -136,6 +136,32 @@ static void read_node(cmap_handle_t h, unsigned pos, MemberList *list)
         (void) VEC_PUSH(&list->nodes, n); /* if there is no memory, the node is missing until the next look */
 }
 
+static uint32_t get_number(cmap_handle_t h, const char *key, uint32_t otherwise)
+{
+        uint32_t n = 0;
+
+        return cmap_get_uint32(h, key, &n) == CS_OK ? n : otherwise;
+}
+
+static bool get_flag(cmap_handle_t h, const char *key)
+{
+        uint8_t flag = 0;
+
+        return cmap_get_uint8(h, key, &flag) == CS_OK && flag != 0;
+}
+
+/* The other numbers are Corosync's defaults. */
+static void read_rules(cmap_handle_t h, MemberList *list)
+{
+        list->expected_votes = get_number(h, "quorum.expected_votes", 0);
+        list->is_two_node = get_flag(h, "runtime.votequorum.two_node"); /* it ignores the option where it can't apply */
+        list->is_last_man_standing = get_flag(h, "quorum.last_man_standing");
+        list->allows_downscale = get_flag(h, "quorum.allow_downscale");
+        list->stall_ms = get_number(h, "runtime.config.totem.token", 3000) +
+                         get_number(h, "runtime.config.totem.consensus", 3600) +
+                         (list->device_votes > 0 ? get_number(h, "quorum.device.sync_timeout", 30000) : 0);
+}
+
 static bool read_list(MemberList *list)
 {
         char key[CMAP_KEYNAME_MAXLEN + 1];
@@ -164,6 +190,7 @@ static bool read_list(MemberList *list)
         if (get_string(h, "quorum.device.model", key, sizeof(key)) &&
             cmap_get_uint32(h, "quorum.device.votes", &list->device_votes) != CS_OK)
                 list->device_votes = (uint32_t) list->nodes.n - 1; /* Corosync's default */
+        read_rules(h, list);
         (void) cmap_finalize(h);
         return list->local_id != 0;
 }

@@ -14,6 +14,9 @@ typedef struct MemberList {
         char name[256]; /* of the cluster */
         uint64_t version;
         uint32_t local_id, device_votes;
+        uint32_t expected_votes; /* 0: not set */
+        bool is_two_node, is_last_man_standing, allows_downscale;
+        uint32_t stall_ms; /* for so long no message may pass after a node has failed */
         VEC(Member) nodes;
 } MemberList;
 

@@ -20,9 +20,11 @@
 #include "base/log.h"
 #include "base/str.h"
 #include "cluster/member-source.h"
+#include "cluster/pulse.h"
 
 #define ONLINE_MAX 256u
 #define CONF_SIZE_MAX (1u << 20)
+#define SILENCE_MARGIN_USEC (4 * USEC_PER_SEC)
 
 /* A path where corosync.conf can be. */
 typedef struct Conf {
@@ -42,6 +44,11 @@ struct Membership {
         size_t n_online;
         bool is_cluster, has_list, has_quorum, is_quorate;
         bool is_lost_told;
+        Pulse *pulse;
+        uint64_t pulse_usec;
+        bool is_pulse_requested;
+        bool is_pulse_majority; /* by the last beat */
+        bool is_silent;         /* the beats have stopped, so what Corosync said last is void */
         void (*fn)(void *userdata);
         void *userdata;
 };
@@ -54,36 +61,87 @@ static int compare_ids(const void *a, const void *b)
 }
 
 /*
- * Only a quorate node knows that another one is out; without quorum, it may itself be the one that is cut off. So the
+ * Only a node of the majority knows that another one is out; otherwise it may itself be the one that is cut off. So the
  * time starts when both are true, and again after each interruption.
  */
-static void member_mark_gone(const Membership *m, Member *n)
+static void member_mark_gone(Member *n, bool is_majority)
 {
-        bool is_gone = m->is_cluster && m->has_quorum && m->is_quorate && m->has_list && !n->is_online;
-
-        if (!is_gone)
+        if (!is_majority || n->is_online)
                 n->gone_usec = 0;
         else if (n->gone_usec == 0)
                 n->gone_usec = now_usec();
 }
 
-static void membership_mark(Membership *m)
+static bool is_reported(const Membership *m, const Member *n)
 {
-        for (size_t i = 0; i < m->list.nodes.n; i++) {
-                Member *n = &m->list.nodes.items[i];
+        for (size_t i = 0; i < m->n_online; i++)
+                if (m->online[i] == n->id)
+                        return true;
+        return false;
+}
 
-                n->is_online = n->is_local; /* whoever reads this is talking to it */
-                for (size_t k = 0; k < m->n_online; k++)
-                        n->is_online |= m->online[k] == n->id;
-                member_mark_gone(m, n);
+static bool is_most(const Membership *m, uint64_t votes)
+{
+        uint64_t all = m->list.device_votes;
+
+        for (size_t i = 0; i < m->list.nodes.n; i++)
+                all += m->list.nodes.items[i].votes;
+        return 2 * votes > all;
+}
+
+static void on_beat(void *userdata, const PulseBeat *beat);
+
+/* A complete cluster needs no pulse, and stays idle. */
+static void keep_pulse(Membership *m)
+{
+        bool is_wanted = m->is_pulse_requested;
+        int r;
+
+        for (size_t i = 0; i < m->list.nodes.n; i++)
+                is_wanted |= !is_reported(m, &m->list.nodes.items[i]);
+        if (!is_wanted || !m->is_quorate || !m->has_list) {
+                m->pulse = pulse_free(m->pulse);
+                m->is_silent = m->is_pulse_majority = false;
+        } else if (!m->pulse) {
+                r = pulse_new(&m->pulse, m->event, membership_get_stall_usec(m) + SILENCE_MARGIN_USEC, on_beat, m);
+                if (r < 0)
+                        log_full(LOG_ERR, r, NULL, "cluster: can't send messages through Corosync");
         }
 }
 
 static void membership_tell(Membership *m)
 {
-        membership_mark(m);
+        bool is_majority;
+
+        keep_pulse(m);
+        for (size_t i = 0; i < m->list.nodes.n; i++) {
+                Member *n = &m->list.nodes.items[i];
+
+                /* Whoever reads this is talking to the local node. */
+                n->is_online = n->is_local || (!m->is_silent && is_reported(m, n));
+        }
+        is_majority = membership_is_majority(m);
+        for (size_t i = 0; i < m->list.nodes.n; i++)
+                member_mark_gone(&m->list.nodes.items[i], is_majority);
         if (m->fn)
                 m->fn(m->userdata);
+}
+
+/* With auto_tie_breaker, half of the votes are quorate although the threshold is more than half. */
+static void on_beat(void *userdata, const PulseBeat *beat)
+{
+        Membership *m = userdata;
+        bool was_majority = membership_is_majority(m), was_silent = m->is_silent;
+
+        m->is_silent = !beat;
+        m->is_pulse_majority = beat && beat->is_quorate && (is_most(m, beat->votes) || is_most(m, beat->threshold));
+        if (m->is_pulse_majority)
+                m->pulse_usec = beat->usec;
+        if (m->is_silent != was_silent)
+                log_warning("cluster: %s", beat ? "Corosync delivers messages again"
+                                                : "Corosync delivers no messages, no quorum until it does");
+        if (m->is_silent != was_silent || membership_is_majority(m) != was_majority)
+                membership_tell(m);
 }
 
 /* Sets the list to this node alone: there is no cluster, or nothing is known about it yet. */
@@ -250,7 +308,46 @@ bool membership_is_cluster(const Membership *m)
 
 bool membership_is_quorate(const Membership *m)
 {
-        return !m->is_cluster || m->is_quorate;
+        return !m->is_cluster || (m->is_quorate && !m->is_silent);
+}
+
+bool membership_is_majority(const Membership *m)
+{
+        uint64_t votes = 0;
+
+        if (!m->is_cluster)
+                return true;
+        for (size_t i = 0; i < m->list.nodes.n; i++)
+                votes += m->list.nodes.items[i].is_online ? m->list.nodes.items[i].votes : 0;
+        return membership_is_quorate(m) && m->has_list && (is_most(m, votes) || m->is_pulse_majority);
+}
+
+const char *membership_get_split_option(const Membership *m)
+{
+        if (m->list.is_two_node)
+                return "two_node";
+        if (m->list.is_last_man_standing)
+                return "last_man_standing";
+        if (m->list.allows_downscale)
+                return "allow_downscale";
+        return m->list.expected_votes > 0 && !is_most(m, m->list.expected_votes / 2 + 1) ? "expected_votes" : NULL;
+}
+
+uint64_t membership_get_pulse_usec(const Membership *m)
+{
+        return m->pulse_usec;
+}
+
+void membership_request_pulse(Membership *m, bool is_requested)
+{
+        m->is_pulse_requested = is_requested;
+        if (!m->is_silent) /* the next report decides */
+                keep_pulse(m);
+}
+
+uint64_t membership_get_stall_usec(const Membership *m)
+{
+        return m->list.stall_ms * USEC_PER_MSEC;
 }
 
 int membership_check_quorum(const Membership *m, struct storaged_error *err)
@@ -261,7 +358,7 @@ int membership_check_quorum(const Membership *m, struct storaged_error *err)
                 return 0;
         for (size_t i = 0; i < m->list.nodes.n; i++)
                 n_online += m->list.nodes.items[i].is_online;
-        if (!m->has_quorum || m->n_online == 0)
+        if (!m->has_quorum || m->n_online == 0 || m->is_silent)
                 return error_set(err, -EROFS,
                                  "no quorum: Corosync does not answer on node '%s'; nothing was changed, see "
                                  "systemctl status corosync",
@@ -366,6 +463,7 @@ Membership *membership_free(Membership *m)
         if (!m)
                 return NULL;
         (void) member_source_free(m->source);
+        (void) pulse_free(m->pulse);
         VEC_DEINIT(&m->list.nodes);
         for (size_t i = 0; i < m->conf.n; i++)
                 free(m->conf.items[i].path);

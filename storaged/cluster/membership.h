@@ -24,7 +24,7 @@ typedef struct Member {
         char ip[64]; /* numeric, of the first ring; "": unknown */
         char other_ips[MEMBER_LINKS_MAX - 1][64];
         bool is_online, is_local;
-        uint64_t gone_usec; /* CLOCK_MONOTONIC; since then offline without a break while we were quorate; or 0 */
+        uint64_t gone_usec; /* CLOCK_MONOTONIC; since then offline without a break while we were the majority; or 0 */
 } Member;
 
 /*
@@ -46,6 +46,23 @@ bool membership_is_cluster(const Membership *m);
 bool membership_is_quorate(const Membership *m);
 /* 0, or -EROFS with a message that begins with "no quorum". */
 int membership_check_quorum(const Membership *m, struct storaged_error *err);
+/*
+ * Whether no other part of the cluster can say the same. A quorum is less than that: with two_node, or with fewer
+ * expected votes, both sides of a split have one.
+ */
+bool membership_is_majority(const Membership *m);
+/* The option of corosync.conf by which both sides of a split can be quorate, or NULL. */
+const char *membership_get_split_option(const Membership *m);
+
+/*
+ * When the last message was sent that came back through a majority (CLOCK_MONOTONIC), or 0. Such messages are sent only
+ * while a member is offline, or on request. If they stop coming back, the quorum is lost.
+ */
+uint64_t membership_get_pulse_usec(const Membership *m);
+void membership_request_pulse(Membership *m, bool is_requested);
+/* For how long no message may pass after a node has failed. */
+uint64_t membership_get_stall_usec(const Membership *m);
+
 /* All members sorted by id, including this node. Valid until the event loop runs again. */
 const Member *membership_get_members(const Membership *m, size_t *ret_n);
 const Member *membership_find(const Membership *m, const char *name);

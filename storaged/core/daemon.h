@@ -16,7 +16,7 @@ typedef struct DaemonOptions {
         unsigned max_abandoned;  /* maximum number of workers that hang in the kernel */
         unsigned lock_life_s;    /* lifetime of cluster locks in a plain directory; 0: default */
         unsigned node_grace_s;   /* added to the time in which another node must show a sign of life */
-        unsigned gone_after_s;   /* after this time out of the cluster a node counts as fenced; 0: default */
+        unsigned gone_after_s;   /* after this time out of the cluster a node is presumed dead; 0: default */
         bool is_passive; /* only reads, beside a running daemon: no storages, tasks or locks, and creates no files */
 } DaemonOptions;
 

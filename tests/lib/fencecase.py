@@ -16,13 +16,17 @@ SERVER = os.path.join(REPO, "tests/lib/nfs-server")
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
 @needs_program("ganesha.nfsd")
 class FenceCase(ClusterfsTest):
+    arguments = ()
+    has_watchdogs = False  # files that grow when they are fed
+
     def setUp(self):
         self.server = self.enterContext(tempfile.TemporaryDirectory())
         self.addCleanup(run, SERVER, "stop", "--dir", self.server)
         port = json.loads(run(SERVER, "start", "--dir", self.server).out)["port"]  # before the bridge, or it listens only on loopback
         super().setUp()
         run("ip", "addr", "add", "10.77.0.254/24", "dev", "br0")
-        self.n1, self.n2, self.n3 = self.start_all()
+        self.start_all(*self.arguments, env=self.make_watchdogs() if self.has_watchdogs else None)
+        self.n1, self.n2, self.n3 = [*self.nodes, None][:3]
         self.config = "".join(f"nfs: s{name}\n\tserver 10.77.0.254\n\texport /{name}\n\tpath /mnt/pve/{name}\n"
                               f"\toptions vers=4,port={port}\n\tdisable\n{more}\n"
                               for name, more in (("x", ""), ("y", "\tnodes n3\n")))
@@ -30,6 +34,17 @@ class FenceCase(ClusterfsTest):
         for n in self.nodes:
             wait_until(lambda n=n: self.node_state(n.name)["addresses"] == n.ip, f"{n.name} has recorded its address")
             self.wait_reachable(n)
+
+    def make_watchdogs(self):
+        shim = os.path.join(self.tmp, "watchdog.so")
+        run("cc", "-shared", "-fPIC", "-o", shim, os.path.join(REPO, "tests/lib/watchdog.c"))
+        for n in self.nodes:
+            Path(n.root, "dev").mkdir()
+            Path(n.root, "dev/watchdog").touch()
+        return {"LD_PRELOAD": shim, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+
+    def configure(self, text):
+        Path(self.n1.pve, "cluster.cfg").write_text(text)
 
     def define(self, text, storage):
         Path(self.n1.pve, "storage.cfg").write_text(text)

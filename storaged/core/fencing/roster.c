@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/parse.h"
 #include "cluster/membership.h"
+#include "core/fencing/rules.h"
 #include "core/volume/lease.h"
 #include "wire/datacenter.h"
 
@@ -129,11 +130,22 @@ static int load(Core *c, void *data, struct storaged_error *err)
         return fenced_load(&c->paths, &r->fenced, err);
 }
 
+static void check_automatic(const Core *c, FencingOptions *o)
+{
+        const AutomaticFacts facts = { .watchdog_s = o->watchdog_s,
+                                       .gone_after_s = c->gone_after_s,
+                                       .stall_usec = membership_get_stall_usec(c->members),
+                                       .split_option = membership_get_split_option(c->members) };
+
+        o->is_automatic = o->is_automatic && fencing_may_be_automatic(&facts, o->error, sizeof(o->error));
+}
+
 int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
+        int r;
 
         if (c->is_stopping) /* a file system that hangs must not delay the stop */
                 return error_set(err, -ECANCELED, "storaged is stopping");
@@ -141,7 +153,9 @@ int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
         for (size_t i = 0; ret->is_cluster && i < n; i++)
                 if (strlist_adds(&ret->nodes, members[i].name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        return job_aside(j, load, ret, err);
+        r = job_aside(j, load, ret, err);
+        check_automatic(c, &ret->options);
+        return r;
 }
 
 int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Three duties, each a job that events start and that is repeated after a failure. They are separate because each may
+ * Several duties, each a job that events start and that is repeated after a failure. They are separate because each may
  * wait for a long time: a dead SAN must not keep a node from noticing that it is fenced. Without a shared storage that
  * can fence, nothing runs.
  */
@@ -15,11 +15,13 @@
 #include "cluster/membership.h"
 #include "core/fencing/fence-node.h"
 #include "core/fencing/roster.h"
+#include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/fencing/watchdog.h"
 #include "core/monitor/timer.h"
 #include "host/uevents.h"
 
+#define ALIVE_DIR "priv/storaged/alive" /* not in FENCED_DIR, whose changes wake all nodes */
 #define RETRY_USEC (5 * USEC_PER_SEC)
 #define RETRY_MAX_USEC (320 * USEC_PER_SEC)
 
@@ -29,6 +31,7 @@ typedef struct Duty {
         Fencing *fencing;
         const char *id;
         int (*run)(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err);
+        bool is_without_roster; /* then `run` gets an empty one */
         sd_event_source *timer;
         uint64_t retry_usec; /* 0: the last run succeeded */
         bool is_running, is_wanted;
@@ -36,7 +39,7 @@ typedef struct Duty {
 
 struct Fencing {
         Core *core;
-        Duty record, keys, losses;
+        Duty record, keys, losses, alive;
         FencingOptions options;
         Watchdog *watchdog;
         bool is_recorded;    /* the cluster has this node's present record */
@@ -54,7 +57,7 @@ static int duty_run(Job *j, void *data, json_object **ret, struct storaged_error
 {
         AUTO(roster_deinit) Roster roster = { 0 };
         Duty *d = data;
-        int r = job_roster_load(j, &roster, err);
+        int r = d->is_without_roster ? 0 : job_roster_load(j, &roster, err);
 
         (void) ret;
         if (r >= 0)
@@ -236,9 +239,39 @@ static int watch_addresses(Fencing *f)
         return sd_event_source_set_io_fd_own(f->addresses, true);
 }
 
+static int write_alive(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *dir = NULL, *path = NULL;
+        int r;
+
+        (void) data;
+        if (str_printf(&dir, "%s/" ALIVE_DIR, c->paths.cluster) < 0 || str_printf(&path, "%s/%s", dir, c->node) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = fs_write_atomic(path, "", 0, 0600); /* empty, so that a full cluster file system resets nobody */
+        if (r == -ENOENT && fs_mkdir_p(dir, 0700) >= 0)
+                r = fs_write_atomic(path, "", 0, 0600);
+        return r < 0 ? error_set(err, r, "can't write %s: %s", path, fs_strerror(r)) : 0;
+}
+
+/* It does not read the roster: a damaged record must not reset all nodes. The watchdog reports failures. */
+static int keep_alive(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        bool is_written =
+                f->watchdog && membership_is_quorate(f->core->members) && job_aside(j, write_alive, NULL, &why) >= 0;
+
+        (void) roster;
+        if (f->watchdog && is_written)
+                watchdog_note_write(f->watchdog);
+        if (f->watchdog)
+                duty_want(&f->alive,
+                          is_written ? fencing_get_write_interval_usec(f->options.watchdog_s) : USEC_PER_SEC);
+        return job_check_stop(j, err);
+}
+
 /*
- * It is first armed with quorum, so that a node that boots alone is not reset again and again. A storaged that restarts
- * without quorum arms it all the same if the node's record says so, because the others rely on that record.
+ * It is first armed in a majority, so that a node that boots alone is not reset again and again. A storaged that
+ * restarts without quorum arms it all the same if the node's record says so, because the others rely on that record.
  */
 static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, struct storaged_error *err)
 {
@@ -254,8 +287,10 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
         if (!is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s)
                 f->watchdog = watchdog_free(f->watchdog);
         f->options = *o;
-        if (is_wanted && !f->watchdog && (is_promised || membership_is_quorate(f->core->members)))
+        if (is_wanted && !f->watchdog && (is_promised || membership_is_majority(f->core->members))) {
                 r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
+                duty_want(&f->alive, 0);
+        }
         if (f->watchdog)
                 watchdog_set_fenced(f->watchdog, fenced_has(roster->fenced, f->core->node) &&
                                                          str_eq(json_get_string(entry, "boot"), boot));
@@ -294,7 +329,7 @@ static int keep_record(Job *j, Fencing *f, const Roster *roster, struct storaged
 /* Of the nodes whose storaged is known to run, the one with the lowest id fences. */
 static bool is_in_charge(const Core *c, const Roster *roster)
 {
-        for (size_t i = 0; membership_is_quorate(c->members) && i < roster->nodes.n; i++) {
+        for (size_t i = 0; membership_is_majority(c->members) && i < roster->nodes.n; i++) {
                 const char *node = roster->nodes.items[i];
 
                 if (roster_is_online(c, node) && roster_has_watchdog(roster, node) && !fenced_has(roster->fenced, node))
@@ -353,7 +388,8 @@ void fencing_on_members(Core *c)
 {
         const Fencing *f = c->fencing;
 
-        if (f && (!f->is_recorded || f->record.retry_usec > 0 || f->options.is_automatic || has_fences(f)))
+        if (f && (!f->is_recorded || f->record.retry_usec > 0 || f->options.is_automatic || f->options.error[0] ||
+                  has_fences(f)))
                 fencing_look(c);
 }
 
@@ -378,7 +414,8 @@ int fencing_open(Core *c)
         *f = (Fencing) { .core = c,
                          .record = { f, "record", keep_record },
                          .keys = { f, "keys", keep_keys },
-                         .losses = { f, "losses", fence_lost } };
+                         .losses = { f, "losses", fence_lost },
+                         .alive = { f, "alive", keep_alive, .is_without_roster = true } };
         c->fencing = f;
         fencing_look(c);
         return 0;
@@ -398,6 +435,7 @@ void fencing_close(Core *c)
         (void) sd_event_source_disable_unref(f->record.timer);
         (void) sd_event_source_disable_unref(f->keys.timer);
         (void) sd_event_source_disable_unref(f->losses.timer);
+        (void) sd_event_source_disable_unref(f->alive.timer);
         (void) sd_event_source_disable_unref(f->addresses);
         (void) uevents_free(f->paths);
         json_object_put(f->fenced);

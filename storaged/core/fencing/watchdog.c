@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/fencing/rules.h"
 
 #define FEED_USEC USEC_PER_SEC
 
@@ -17,17 +18,26 @@ struct Watchdog {
         Core *core;
         int fd;
         sd_event_source *timer;
+        unsigned timeout_s;
+        uint64_t armed_usec, write_usec;
         bool is_fenced, is_starving;
 };
 
 static int on_timer(sd_event_source *timer, uint64_t usec, void *userdata)
 {
         Watchdog *w = userdata;
-        bool is_starving = w->is_fenced || !membership_is_quorate(w->core->members);
+        uint64_t pulse_usec = membership_get_pulse_usec(w->core->members), now = now_usec();
+        const char *why = fencing_judge_watchdog(
+                &(WatchdogFacts) { .timeout_s = w->timeout_s,
+                                   .is_fenced = w->is_fenced,
+                                   .is_majority = membership_is_majority(w->core->members),
+                                   .pulse_age_usec = now - (pulse_usec > w->armed_usec ? pulse_usec : w->armed_usec),
+                                   .write_age_usec = now - w->write_usec });
+        bool is_starving = why != NULL;
 
         (void) usec;
         if (is_starving && !w->is_starving)
-                log_error("this node %s: the watchdog will reset it", w->is_fenced ? "is fenced" : "has no quorum");
+                log_error("this node %s: if that lasts, the watchdog will reset it", why);
         if (!is_starving && w->is_starving)
                 log_warning("the watchdog is being fed again");
         w->is_starving = is_starving;
@@ -43,9 +53,12 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
         AUTO(watchdog_freep) Watchdog *w = malloc(sizeof(*w));
         AUTO(freep) char *path = NULL;
         int r, timeout = (int) timeout_s;
+        uint64_t now = now_usec();
 
         if (w)
-                *w = (Watchdog) { .core = c, .fd = -EBADF };
+                *w = (Watchdog) {
+                        .core = c, .fd = -EBADF, .timeout_s = timeout_s, .armed_usec = now, .write_usec = now
+                };
         if (!w || str_printf(&path, "%s%s", c->paths.root, device) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         w->fd = open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
@@ -54,12 +67,17 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
                                  path);
         if (ioctl(w->fd, WDIOC_SETTIMEOUT, &timeout) < 0)
                 return error_set(err, -errno, "can't set the timeout of the watchdog %s to %u s: %m", path, timeout_s);
+        if (timeout > (int) c->gone_after_s) /* a driver may round it up */
+                return error_set(err, -ERANGE,
+                                 "the watchdog %s takes %d s, more than --gone-after: lower watchdog-timeout", path,
+                                 timeout);
         r = sd_event_add_time_relative(c->event, &w->timer, CLOCK_MONOTONIC, FEED_USEC, 0, on_timer, w);
         if (r >= 0)
                 r = sd_event_source_set_enabled(w->timer, SD_EVENT_ON);
         if (r < 0)
                 return error_set(err, r, "can't create a timer for the watchdog: %s", strerror(-r));
         log_info("the watchdog %s is armed with %d s", path, timeout);
+        membership_request_pulse(c->members, true);
         *ret = TAKE(w);
         return 0;
 }
@@ -71,6 +89,7 @@ Watchdog *watchdog_free(Watchdog *w)
         if (w->fd >= 0 && !w->is_fenced && write(w->fd, "V", 1) != 1)
                 log_error("can't disarm the watchdog: %s", strerror(errno));
         closep(&w->fd);
+        membership_request_pulse(w->core->members, false);
         (void) sd_event_source_disable_unref(w->timer);
         free(w);
         return NULL;
@@ -79,4 +98,9 @@ Watchdog *watchdog_free(Watchdog *w)
 void watchdog_set_fenced(Watchdog *w, bool is_fenced)
 {
         w->is_fenced = is_fenced;
+}
+
+void watchdog_note_write(Watchdog *w)
+{
+        w->write_usec = now_usec();
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A watchdog device that resets this node when it is fenced, stays without quorum, or when storaged hangs. */
+/* A watchdog device that resets this node when it is fenced or out of touch with the cluster, or storaged hangs. */
 #include "core/core.h"
 
 typedef struct Watchdog Watchdog;
@@ -10,3 +10,5 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
 /* Disarms it, unless this node is fenced. */
 Watchdog *watchdog_free(Watchdog *w);
 void watchdog_set_fenced(Watchdog *w, bool is_fenced);
+/* A write to the cluster file system has just succeeded. */
+void watchdog_note_write(Watchdog *w);

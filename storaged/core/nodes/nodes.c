@@ -101,10 +101,33 @@ int node_check_no_member(const Core *c, const char *name, struct storaged_error 
         return 0;
 }
 
+/* The time counts only as far as a round trip through the majority has confirmed it. */
+static int check_member_gone(const Core *c, const Member *m, struct storaged_error *err)
+{
+        const char *option = membership_get_split_option(c->members);
+        uint64_t pulse_usec = membership_get_pulse_usec(c->members);
+        uint64_t out_s = pulse_usec > m->gone_usec ? (pulse_usec - m->gone_usec) / USEC_PER_SEC : 0;
+
+        if (m->is_online)
+                return error_set_param(err, -EBUSY, "dead-node",
+                                       "node '%s' is an online member of the cluster, so it is not dead", m->name);
+        if (option || m->gone_usec == 0)
+                return error_set_param(err, -EBUSY, "dead-node",
+                                       "node '%s' may be running with a quorum of its own (%s): run `pvesm fence %s`, "
+                                       "or power it off and remove it with `pvecm delnode`",
+                                       m->name, option ?: "this side has no majority", m->name);
+        if (out_s < c->gone_after_s)
+                return error_set_param(err, -EBUSY, "dead-node",
+                                       "node '%s' left the cluster %llu s ago, and is not fenced: run `pvesm fence "
+                                       "%s`, or power it off and try again in %llu s (--gone-after is %u s)",
+                                       m->name, (unsigned long long) out_s, m->name,
+                                       (unsigned long long) (c->gone_after_s - out_s), c->gone_after_s);
+        return NODE_E_GONE;
+}
+
 int node_check_gone(const Core *c, const char *name, struct storaged_error *err)
 {
         const Member *m = membership_find(c->members, name);
-        uint64_t out_s;
         int r;
 
         if (str_eq(name, c->node))
@@ -118,17 +141,7 @@ int node_check_gone(const Core *c, const char *name, struct storaged_error *err)
                 return error_set_param(err, -EBUSY, "dead-node", "Corosync does not know the members yet: try again");
         if (!m)
                 return node_check_no_member(c, name, err);
-        if (m->is_online || m->gone_usec == 0)
-                return error_set_param(err, -EBUSY, "dead-node",
-                                       "node '%s' is an online member of the cluster, so it is not dead", name);
-        out_s = (now_usec() - m->gone_usec) / USEC_PER_SEC;
-        if (out_s < c->gone_after_s)
-                return error_set_param(err, -EBUSY, "dead-node",
-                                       "node '%s' left the cluster %llu s ago, and is not fenced: run `pvesm fence "
-                                       "%s`, or power it off and try again in %llu s (--gone-after is %u s)",
-                                       name, (unsigned long long) out_s, name,
-                                       (unsigned long long) (c->gone_after_s - out_s), c->gone_after_s);
-        return NODE_E_GONE;
+        return check_member_gone(c, m, err);
 }
 
 static int add_id(json_object *o, const Member *m)

@@ -22,7 +22,7 @@ int node_has_own_name(const Core *c, const Member *m);
 int node_check_no_member(const Core *c, const char *name, struct storaged_error *err);
 
 /*
- * Whether volumes and locks of node `name` may be taken over. NODE_E_GONE: yes, because the quorate side has not seen
+ * Whether volumes and locks of node `name` may be taken over. NODE_E_GONE: yes, because the majority has not seen
  * it for c->gone_after_s, so it has been reset. 0: this node can't know, because it is not in a cluster with that node;
  * the caller decides. -EBUSY, -EROFS with `err`: no.
  */

@@ -14,13 +14,18 @@
 #include "base/log.h"
 #include "cluster/member-source.h"
 #include "cluster/membership.h"
+#include "cluster/pulse.h"
 #include "tests/unit/scratch.h"
 
 /* membership.c calls these; here they are the test's. */
 int __wrap_member_source_new(MemberSource **ret, const MemberEvents *e, sd_event *event);
 MemberSource *__wrap_member_source_free(MemberSource *s);
 void __wrap_member_source_reread(MemberSource *s);
+int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata);
+Pulse *__wrap_pulse_free(Pulse *p);
 
+static pulse_fn beat; /* NULL: no pulse runs */
+static MemberList rules;
 static MemberEvents events;
 static int source_error;
 static unsigned n_sources, n_rereads, n_changes;
@@ -48,6 +53,21 @@ void __wrap_member_source_reread(MemberSource *s)
         n_rereads++;
 }
 
+int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata)
+{
+        (void) event, (void) silence_usec;
+        beat = fn;
+        *ret = userdata;
+        return 0;
+}
+
+Pulse *__wrap_pulse_free(Pulse *p)
+{
+        (void) p;
+        beat = NULL;
+        return NULL;
+}
+
 typedef struct Fixture {
         char dir[SCRATCH_MAX], conf[96];
         Membership *m;
@@ -69,6 +89,7 @@ static int setup(void **state)
         (void) snprintf(f->conf, sizeof(f->conf), "%s/corosync.conf", f->dir);
         log_set_max_level(LOG_ERR);
         source_error = 0;
+        rules = (MemberList) { .name = "testbed", .version = 4, .local_id = 2 };
         n_sources = n_rereads = n_changes = 0;
         *state = f;
         if (membership_new(&f->m, "n2", conf, NULL) < 0)
@@ -97,10 +118,10 @@ static void configure(Fixture *f, const char *text)
 /* Not in the order of their ids. */
 static void give_list(unsigned n)
 {
-        MemberList list = { .name = "testbed", .version = 4, .local_id = 2 };
+        MemberList list = rules;
 
         for (unsigned i = n; i >= 1; i--) {
-                Member m = { .id = i, .is_local = i == 2 };
+                Member m = { .id = i, .votes = 1, .is_local = i == 2 };
 
                 (void) snprintf(m.name, sizeof(m.name), "n%u", i);
                 assert_int_equal(VEC_PUSH(&list.nodes, m), 0);
@@ -236,6 +257,86 @@ static void gone_counts_from_when_a_quorate_side_saw_it(void **state)
         assert_int_equal(membership_find(f->m, "n3")->gone_usec, 0);
 }
 
+static void quorum_that_both_sides_can_have_is_no_majority(void **state)
+{
+        static const struct {
+                unsigned n_nodes, n_online, device_votes;
+                PulseBeat beat;
+                bool is_majority;
+        } rows[] = {
+                { 3, 2, 0, { 7, true, 2, 2 }, true },
+                { 3, 2, 0, { 7, true, 2, 1 }, true },  /* fewer expected votes, on the larger side */
+                { 3, 1, 0, { 7, true, 1, 1 }, false }, /* and on the smaller one */
+                { 2, 1, 0, { 7, true, 1, 1 }, false }, /* two_node */
+                { 4, 2, 0, { 7, true, 2, 2 }, false }, /* last_man_standing */
+                { 4, 2, 0, { 7, true, 2, 3 }, true },  /* auto_tie_breaker */
+                { 2, 1, 1, { 7, true, 2, 2 }, true },  /* the quorum device votes for this side */
+                { 2, 1, 1, { 7, true, 1, 1 }, false }, /* it does not, and `pvecm expected 1` was run */
+                { 2, 1, 1, { 7, false, 1, 2 }, false },
+        };
+        const uint32_t online[] = { 2, 3 };
+        Fixture *f = *state;
+
+        configure(f, "totem {}");
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+                PulseBeat b = rows[i].beat;
+
+                b.usec += i;
+                events.lost(events.userdata);
+                rules.device_votes = rows[i].device_votes;
+                give_list(rows[i].n_nodes);
+                events.quorum(events.userdata, true, online, rows[i].n_online);
+                beat(f->m, &b);
+                assert_true(membership_is_quorate(f->m));
+                assert_int_equal(membership_is_majority(f->m), rows[i].is_majority);
+                assert_int_equal(membership_find(f->m, "n1")->gone_usec > 0, rows[i].is_majority);
+                assert_int_equal(membership_get_pulse_usec(f->m) == b.usec, rows[i].is_majority);
+        }
+}
+
+static void options_that_allow_two_quorums_are_named(void **state)
+{
+        Fixture *f = *state;
+
+        configure(f, "totem {}");
+        for (rules.expected_votes = 0; rules.expected_votes < 7; rules.expected_votes++) {
+                give_list(5);
+                assert_int_equal(membership_get_split_option(f->m) != NULL,
+                                 rules.expected_votes >= 1 && rules.expected_votes <= 3);
+        }
+        rules.allows_downscale = true;
+        give_list(5);
+        assert_string_equal(membership_get_split_option(f->m), "allow_downscale");
+        rules.is_last_man_standing = true;
+        give_list(5);
+        assert_string_equal(membership_get_split_option(f->m), "last_man_standing");
+        rules.is_two_node = true;
+        give_list(2);
+        assert_string_equal(membership_get_split_option(f->m), "two_node");
+}
+
+static void silent_corosync_is_lost_quorum(void **state)
+{
+        const uint32_t online[] = { 1, 2, 3 };
+        Fixture *f = *state;
+
+        configure(f, "totem {}");
+        give_list(3);
+        events.quorum(events.userdata, true, online, 3);
+        assert_true(beat == NULL);
+        membership_request_pulse(f->m, true);
+        assert_true(beat != NULL);
+        membership_request_pulse(f->m, false);
+        assert_true(beat == NULL);
+        events.quorum(events.userdata, true, online, 2);
+        beat(f->m, NULL);
+        assert_int_equal(membership_check_quorum(f->m, NULL), -EROFS);
+        assert_false(membership_find(f->m, "n1")->is_online);
+        assert_int_equal(membership_find(f->m, "n3")->gone_usec, 0);
+        beat(f->m, &(PulseBeat) { 1, true, 2, 2 });
+        assert_true(membership_is_majority(f->m) && membership_find(f->m, "n1")->is_online);
+}
+
 static void list_without_this_node_is_not_taken(void **state)
 {
         Fixture *f = *state;
@@ -310,6 +411,9 @@ int main(void)
                 TEST(minority_says_how_many_it_reaches),
                 TEST(lost_corosync_is_lost_quorum),
                 TEST(gone_counts_from_when_a_quorate_side_saw_it),
+                TEST(quorum_that_both_sides_can_have_is_no_majority),
+                TEST(options_that_allow_two_quorums_are_named),
+                TEST(silent_corosync_is_lost_quorum),
                 TEST(list_without_this_node_is_not_taken),
                 TEST(changed_configuration_is_read_again),
                 TEST(configuration_that_came_with_a_package_is_no_cluster),

@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libquorum reports only changes, and a Corosync that hangs reports nothing. So a thread sends messages to a process
+ * group of its own. It may block for ever, and shares nothing with the event loop but a socket: it writes the beats
+ * there, and ends when the other side is closed.
+ */
+#include "cluster/pulse.h"
+
+#include <corosync/cpg.h>
+#include <corosync/votequorum.h>
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <storaged/cleanup.h>
+
+#include "base/clock.h"
+
+#define INTERVAL_MS 1000
+#define BUSY_MS 100
+#define LAST_CALL_USEC (2 * USEC_PER_SEC)
+#define THREAD_STACK (2u << 20) /* cpg_dispatch() has a buffer of 1 MiB */
+
+struct Pulse {
+        pulse_fn fn;
+        void *userdata;
+        uint64_t silence_usec;
+        sd_event_source *io, *timer;
+        bool is_overdue;
+};
+
+typedef struct Sender {
+        int fd, cpg_fd;
+        cpg_handle_t cpg;
+        votequorum_handle_t votequorum;
+        bool is_delivered;
+} Sender;
+
+/* --- in the thread */
+
+/* False if the pulse has been freed. */
+static bool rest(const Sender *s, int ms)
+{
+        return poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, ms) <= 0;
+}
+
+static void on_message(cpg_handle_t h, const struct cpg_name *group, uint32_t node, uint32_t pid, void *message,
+                       size_t len)
+{
+        void *context = NULL;
+
+        (void) group, (void) node, (void) pid, (void) message, (void) len;
+        if (cpg_context_get(h, &context) == CS_OK)
+                ((Sender *) context)->is_delivered = true;
+}
+
+static bool round_trip(Sender *s)
+{
+        struct pollfd fds[] = { { .fd = s->fd, .events = POLLIN }, { .fd = s->cpg_fd, .events = POLLIN } };
+        char byte = 0;
+        cs_error_t r;
+
+        s->is_delivered = false;
+        do
+                r = cpg_mcast_joined(s->cpg, CPG_TYPE_AGREED, &(struct iovec) { &byte, 1 }, 1);
+        while (r == CS_ERR_TRY_AGAIN && rest(s, BUSY_MS));
+        while (r == CS_OK && !s->is_delivered) {
+                if ((poll(fds, 2, -1) < 0 && errno != EINTR) || fds[0].revents || (fds[1].revents & POLLHUP))
+                        return false;
+                r = cpg_dispatch(s->cpg, CS_DISPATCH_ALL);
+        }
+        return r == CS_OK;
+}
+
+/* A Corosync that wakes up may deliver one message with the token that it held when it stopped, but not a second. */
+static bool beat(Sender *s)
+{
+        PulseBeat b = { .usec = now_usec() };
+        struct votequorum_info info;
+        cs_error_t r;
+
+        for (int i = 0; i < 2; i++)
+                if (!round_trip(s))
+                        return false;
+        r = votequorum_getinfo(s->votequorum, 0, &info);
+        if (r != CS_OK)
+                return r == CS_ERR_TRY_AGAIN;
+        b.is_quorate = info.flags & VOTEQUORUM_INFO_QUORATE;
+        b.votes = info.total_votes;
+        b.threshold = info.quorum;
+        (void) send(s->fd, &b, sizeof(b), MSG_NOSIGNAL | MSG_DONTWAIT); /* a later beat replaces a lost one */
+        return true;
+}
+
+static bool join(Sender *s)
+{
+        struct cpg_name group = { 0 };
+        unsigned node = 0;
+
+        if (cpg_local_get(s->cpg, &node) != CS_OK)
+                return false;
+        group.length = (uint32_t) snprintf(group.value, sizeof(group.value), "storaged-pulse-%u-%d", node, gettid());
+        return cpg_context_set(s->cpg, s) == CS_OK && cpg_fd_get(s->cpg, &s->cpg_fd) == CS_OK &&
+               cpg_join(s->cpg, &group) == CS_OK;
+}
+
+/* Returns when the connection fails. */
+static void keep_beating(Sender *s)
+{
+        if (cpg_initialize(&s->cpg, &(cpg_callbacks_t) { .cpg_deliver_fn = on_message }) != CS_OK)
+                return;
+        if (votequorum_initialize(&s->votequorum, NULL) == CS_OK) {
+                for (bool is_up = join(s); is_up;)
+                        is_up = beat(s) && rest(s, INTERVAL_MS);
+                (void) votequorum_finalize(s->votequorum);
+        }
+        (void) cpg_finalize(s->cpg);
+}
+
+static void *sender_run(void *userdata)
+{
+        AUTO(freep) Sender *s = userdata;
+
+        do
+                keep_beating(s);
+        while (rest(s, 2 * BUSY_MS));
+        closep(&s->fd);
+        return NULL;
+}
+
+/* --- on the event loop */
+
+/* Takes the descriptor if it succeeds. */
+static int sender_start(int *fd)
+{
+        AUTO(freep) Sender *s = calloc(1, sizeof(*s));
+        pthread_attr_t attr;
+        pthread_t thread;
+        int r = s ? pthread_attr_init(&attr) : ENOMEM;
+
+        if (r != 0)
+                return -r;
+        s->fd = *fd;
+        (void) pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
+        (void) pthread_attr_setstacksize(&attr, THREAD_STACK);
+        r = pthread_create(&thread, &attr, sender_run, s);
+        (void) pthread_attr_destroy(&attr);
+        if (r != 0)
+                return -r;
+        (void) TAKE(s);
+        *fd = -EBADF;
+        return 0;
+}
+
+static void expect(Pulse *p, uint64_t usec)
+{
+        (void) sd_event_source_set_time(p->timer, now_usec() + usec);
+        (void) sd_event_source_set_enabled(p->timer, SD_EVENT_ONESHOT);
+}
+
+static int on_beat(sd_event_source *source, int fd, uint32_t events, void *userdata)
+{
+        Pulse *p = userdata;
+        PulseBeat b;
+
+        (void) source, (void) events;
+        if (recv(fd, &b, sizeof(b), MSG_DONTWAIT) != (ssize_t) sizeof(b))
+                return 0;
+        p->is_overdue = false;
+        expect(p, p->silence_usec);
+        p->fn(p->userdata, &b);
+        return 0;
+}
+
+/* It may be this process that was stopped, so the thread gets some more time. */
+static int on_silence(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Pulse *p = userdata;
+
+        (void) source, (void) usec;
+        if (p->is_overdue) {
+                p->fn(p->userdata, NULL);
+                return 0;
+        }
+        p->is_overdue = true;
+        expect(p, LAST_CALL_USEC);
+        return 0;
+}
+
+DEFINE_CLEANUP(Pulse *, pulse_free)
+
+int pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata)
+{
+        AUTO(pulse_freep) Pulse *p = malloc(sizeof(*p));
+        AUTO(closep) int ours = -EBADF, theirs = -EBADF;
+        int r, pair[2];
+
+        if (!p)
+                return -ENOMEM;
+        *p = (Pulse) { .fn = fn, .userdata = userdata, .silence_usec = silence_usec };
+        if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+                return -errno;
+        ours = pair[0];
+        theirs = pair[1];
+        r = sd_event_add_io(event, &p->io, ours, EPOLLIN, on_beat, p);
+        if (r < 0)
+                return r;
+        (void) sd_event_source_set_io_fd_own(p->io, true); /* can't fail for a source of this type */
+        (void) TAKE_FD(ours);
+        r = sd_event_add_time(event, &p->timer, CLOCK_MONOTONIC, now_usec() + silence_usec, 0, on_silence, p);
+        if (r >= 0)
+                r = sender_start(&theirs);
+        if (r >= 0)
+                *ret = TAKE(p);
+        return r;
+}
+
+Pulse *pulse_free(Pulse *p)
+{
+        if (!p)
+                return NULL;
+        (void) sd_event_source_disable_unref(p->io);
+        (void) sd_event_source_disable_unref(p->timer);
+        free(p);
+        return NULL;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Evidence that Corosync's view is current: once a second, a message makes a round trip through the cluster. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <systemd/sd-event.h>
+
+typedef struct Pulse Pulse;
+
+/* What votequorum said after a round trip. */
+typedef struct PulseBeat {
+        uint64_t usec; /* CLOCK_MONOTONIC; when the message was sent */
+        bool is_quorate;
+        uint32_t votes;     /* of this side, with those that the quorum device has given to it */
+        uint32_t threshold; /* the votes that make a quorum now */
+} PulseBeat;
+
+/* `beat` NULL: there has been none for the time that pulse_new() was given. It may free the pulse. */
+typedef void (*pulse_fn)(void *userdata, const PulseBeat *beat);
+
+int pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata);
+Pulse *pulse_free(Pulse *p);

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each of these asks for positive evidence: what is not known counts against acting. */
+#include "core/fencing/rules.h"
+
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "base/str.h"
+#include "core/nodes/fenced.h"
+
+#define RECENT_USEC (3 * USEC_PER_SEC)
+#define STALL_MARGIN_S 2
+
+bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t size)
+{
+        unsigned least_s = (unsigned) ((f->stall_usec + USEC_PER_SEC - 1) / USEC_PER_SEC) + STALL_MARGIN_S;
+
+        if (f->split_option)
+                (void) snprintf(ret_why, size,
+                                "cluster.cfg: fencing can't be automatic, because with %s in corosync.conf both sides "
+                                "of a split can have quorum: use a third node or a quorum device instead",
+                                f->split_option);
+        else if (f->watchdog_s > f->gone_after_s)
+                (void) snprintf(ret_why, size,
+                                "cluster.cfg: invalid watchdog-timeout '%u': use at most the %u seconds of storaged's "
+                                "--gone-after, or a lost node's volumes could be taken over before its reset",
+                                f->watchdog_s, f->gone_after_s);
+        else if (f->watchdog_s < least_s)
+                (void) snprintf(ret_why, size,
+                                "cluster.cfg: invalid watchdog-timeout '%u': use at least %u seconds, or all nodes "
+                                "could be reset while Corosync waits for one that has failed",
+                                f->watchdog_s, least_s);
+        else
+                return true;
+        return false;
+}
+
+uint64_t fencing_get_write_interval_usec(unsigned timeout_s)
+{
+        return timeout_s * USEC_PER_SEC / 6;
+}
+
+const char *fencing_judge_watchdog(const WatchdogFacts *f)
+{
+        if (f->is_fenced)
+                return "is fenced";
+        if (!f->is_majority)
+                return "is not part of a majority";
+        if (f->pulse_age_usec > RECENT_USEC)
+                return "gets no messages through Corosync";
+        /* Then it would not learn that it is fenced. */
+        if (f->write_age_usec > fencing_get_write_interval_usec(f->timeout_s) + RECENT_USEC)
+                return "can't write to the cluster file system";
+        return NULL;
+}

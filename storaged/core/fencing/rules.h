@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The decisions of fencing, as pure functions. `fenced` is the record of core/nodes/fenced.h. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <json-c/json.h>
+
+typedef struct AutomaticFacts {
+        unsigned watchdog_s, gone_after_s;
+        uint64_t stall_usec;      /* membership_get_stall_usec() */
+        const char *split_option; /* membership_get_split_option() */
+} AutomaticFacts;
+
+/* Whether `fencing: auto` is safe. If not, `ret_why` says what to do. */
+bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t size);
+
+typedef struct WatchdogFacts {
+        unsigned timeout_s;
+        bool is_fenced, is_majority;
+        uint64_t pulse_age_usec; /* of the last round trip through Corosync */
+        uint64_t write_age_usec; /* of the last write to the cluster file system */
+} WatchdogFacts;
+
+uint64_t fencing_get_write_interval_usec(unsigned timeout_s);
+/* Why the watchdog must not be fed, after "this node"; or NULL. */
+const char *fencing_judge_watchdog(const WatchdogFacts *f);

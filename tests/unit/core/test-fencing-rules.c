@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The decisions of fencing. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "core/fencing/rules.h"
+#include "wire/json.h"
+
+#define S USEC_PER_SEC
+
+static void automatic_fencing_needs_one_quorum_and_a_fitting_timeout(void **state)
+{
+        static const struct {
+                AutomaticFacts facts;
+                const char *why;
+        } rows[] = {
+                { { 60, 150, 8 * S, NULL }, NULL },
+                { { 150, 150, 8 * S, NULL }, NULL },
+                { { 151, 150, 8 * S, NULL }, "at most the 150 seconds" },
+                { { 10, 150, 8 * S, NULL }, NULL },
+                { { 10, 150, 8 * S + 1, NULL }, "at least 11 seconds" },
+                { { 60, 150, 8 * S, "two_node" }, "with two_node in" },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+                char why[256] = "";
+
+                assert_int_equal(fencing_may_be_automatic(&rows[i].facts, why, sizeof(why)), !rows[i].why);
+                assert_true(rows[i].why ? strstr(why, rows[i].why) != NULL : !*why);
+        }
+}
+
+static void watchdog_is_fed_only_on_recent_evidence(void **state)
+{
+        (void) state;
+        assert_null(fencing_judge_watchdog(&(WatchdogFacts) { 60, false, true, 3 * S, 13 * S }));
+        assert_non_null(fencing_judge_watchdog(&(WatchdogFacts) { 60, true, true, 0, 0 }));
+        assert_non_null(fencing_judge_watchdog(&(WatchdogFacts) { 60, false, false, 0, 0 }));
+        assert_non_null(fencing_judge_watchdog(&(WatchdogFacts) { 60, false, true, 3 * S + 1, 0 }));
+        assert_non_null(fencing_judge_watchdog(&(WatchdogFacts) { 60, false, true, 0, 13 * S + 1 }));
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(automatic_fencing_needs_one_quorum_and_a_fitting_timeout),
+                cmocka_unit_test(watchdog_is_fed_only_on_recent_evidence),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
