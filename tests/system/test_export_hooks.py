@@ -1,0 +1,86 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The export hooks prove a fence only if the server's entries explain the node's access, and leave it no other way in.
+
+The kernel's server can't run here, so exportfs is a script that writes its table. lab_fence.py has the real one.
+"""
+import json
+import os
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from harness import REPO, main, needs_program, run
+
+KNFSD = """set -e; cd "$1"; shift
+cp /etc/ld.so.cache etc; mount --bind etc /etc; mount -t tmpfs none /var/lib; mkdir /var/lib/nfs
+for d in /srv /srv/tank /srv/tank/vm; do mkdir -p $d; mount -t tmpfs none $d; done; mkdir /srv/tank/dir
+PATH=$PWD:$PATH; exportfs -r; "$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT"
+cat /etc/exports.d/*
+"""
+EXPORTFS = r"""#!/bin/sh
+for f in /etc/exports /etc/exports.d/*.exports; do
+    [ ! -e "$f" ] || grep -v '^#' "$f" | while read -r path clients; do set -f; for c in $clients; do echo "$path $c"; done; done
+done > /var/lib/nfs/etab
+"""
+
+
+class Hooks(unittest.TestCase):
+    def setUp(self):
+        self.tmp = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def knfsd(self, exports, export):
+        top = Path(tempfile.mkdtemp(dir=self.tmp))
+        (top / "etc").mkdir()
+        (top / "etc/exports").write_text(exports + "\n")
+        (top / "exportfs").write_text(EXPORTFS)
+        (top / "exportfs").chmod(0o755)
+        r = run("env", f"EXPORT={export}", "unshare", "-m", "sh", "-c", KNFSD, "sh", str(top), f"{REPO}/dist/storaged-export-knfsd", check=False)
+        return r.rc == 0, r.out + r.err
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_knfsd(self):
+        parent, entry = "/srv/tank 10.0.0.0/24(rw,crossmnt,fsid=0)\n", "/srv/tank/vm 10.0.0.3(ro,ro,crossmnt)\n"
+        for exports, is_fenced, text in (
+                (parent + "/srv/tank/vm 10.0.0.99(ro)", True, entry),
+                (parent + "/srv/tank/vm @backup(ro)", True, entry),
+                ("/srv 10.0.0.3(rw,crossmnt)\n/srv/tank/vm 10.0.0.99(ro)", True, entry),
+                ("/srv/tank/vm 10.0.0.0/24(rw,fsid=7)", True, "/srv/tank/vm 10.0.0.3(ro,ro,fsid=7)\n"),
+                ("/srv/tank/vm *.example.com(ro)", True, "no write access"),
+                ("/srv/tank/vm 192.168.0.1(rw)", False, "no entry of /srv/tank/vm is for 10.0.0.3"),
+                ("/srv/tank/vm 192.168.0.1(rw) @backup(ro)", False, "no entry of"),
+                ("/srv/tank 10.0.0.0/24(rw)\n/srv/tank/vm 10.0.0.99(ro)", False, "no entry of"),
+                ("/srv *(rw,crossmnt)\n/srv/tank/dir 10.0.0.0/24(rw)", False, "as client * of /srv")):
+            with self.subTest(exports):
+                result = self.knfsd(exports, exports.splitlines()[-1].split()[0])
+                self.assertEqual(result[0], is_fenced, result[1])
+                self.assertIn(text, result[1])
+
+    @needs_program("ganesha.nfsd")
+    def test_ganesha(self):
+        server = [os.path.join(REPO, "tests/lib/nfs-server")]
+        self.addCleanup(run, *server, "stop", "--dir", str(self.tmp))
+        path = json.loads(run(*server, "start", "--dir", str(self.tmp), "--clients", "10.0.0.0/24").out)["exports"]["/x"]
+        conf = self.tmp / "ganesha.conf"
+        before = conf.read_text()
+
+        def hook(verb, address):
+            return run(f"{REPO}/dist/storaged-export-ganesha", "--pid-file", f"{self.tmp}/ganesha.pid", verb, "n3", address, "/x", check=False)
+
+        for verb in ("fence-export", "check-export"):
+            self.assertIn("admits none of 10.1.0.3", hook(verb, "10.1.0.3").err)
+        for verb in ("fence-export", "fence-export", "check-export"):
+            self.assertEqual(hook(verb, "10.1.0.3,10.0.0.3").rc, 0)
+        fenced = conf.read_text()
+        for other, access, is_open in ((path, "", True), (os.path.dirname(path), "", True), (path, "Access_Type = RO;", False),
+                                       (path, "Access_Type = None; CLIENT { Clients = 10.5.0.1, @all; Access_Type = RW; }", True)):
+            conf.write_text(fenced + f"EXPORT {{ Export_Id = 9; Path = {other}; Pseudo = /other; {access} FSAL {{ Name = VFS; }} }}\n")
+            self.assertEqual("through the export of" in hook("check-export", "10.1.0.3,10.0.0.3").err, is_open, (other, access))
+        conf.write_text(fenced)
+        self.assertEqual((hook("unfence-export", "10.1.0.3,10.0.0.3").rc, conf.read_text()), (0, before))
+
+
+if __name__ == "__main__":
+    main(namespace=True)
