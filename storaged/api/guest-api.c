@@ -13,6 +13,7 @@ static void list_guests(Request *r)
 {
         InventoryQuery q = { INVENTORY_ALL, params_get_bool(&r->params, "layers", true), request_get(r, "volume") };
 
+        q.with_others = params_get_bool(&r->params, "others", false);
         for (size_t i = 0; inventory_depths[i]; i++)
                 if (str_eq(inventory_depths[i], request_get(r, "depth")))
                         q.depth = i;
@@ -66,6 +67,9 @@ static const ParamSpec list_params[] = {
         { .name = "layers",
           .type = PARAM_BOOLEAN,
           .description = "Read the backing files of stopped guests from their images; default: 1." },
+        { .name = "others",
+          .type = PARAM_BOOLEAN,
+          .description = "Also list the other processes, loop devices and mounts that have a volume open." },
         { 0 },
 };
 

@@ -53,13 +53,13 @@ static int run_command(json_object *guest, json_object *args, json_object **ret,
 static int scan(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *found = json_object_new_object();
-        json_object *places = json_get(args, "places"), *guests = json_ensure(found, "guests", json_object_new_array);
+        json_object *guests = json_ensure(found, "guests", json_object_new_array);
         json_object *containers = json_ensure(found, "containers", json_object_new_array);
-        const char *volid = json_get_string(args, "volume");
-        int r = guests && containers ? 0 : -ENOMEM;
+        json_object *others = json_ensure(found, "others", json_object_new_array);
+        int r = guests && containers && others ? 0 : -ENOMEM;
 
         if (r >= 0)
-                r = scan_guests(root, places, volid, guests);
+                r = scan_guests(root, args, guests, json_get_bool(args, "others", false) ? others : NULL);
         if (r >= 0)
                 r = guest_process_list_containers(root, containers);
         if (r < 0)

@@ -4,7 +4,7 @@
 
 #include <pthread.h>
 
-#include "guest/lookup.h"
+#include "guest/open-files.h"
 #include "guest/place.h"
 #include "guest/qmp.h"
 #include "host/guest-process.h"
@@ -132,65 +132,39 @@ static int add_arguments(const Probe *p, json_object *places, json_object *needs
         return 0;
 }
 
-/* The one volume that matters, if it is a file or a device. */
-typedef struct Subject {
-        const char *volid, *path;
-        struct stat st; /* st_ino is 0 if it is not a file, or can't be reached */
-} Subject;
+typedef struct ScanFilter {
+        Subject subject;
+        const char *storage;
+} ScanFilter;
 
-typedef struct Files {
-        Probe *probe;
-        json_object *places;
-        const Subject *subject;
-} Files;
-
-/*
- * The guest may have opened the volume through a link, another mount, or a mount that was detached since. A new mount
- * of an export may be another device, so the name has to do if the path leads to no storage.
- */
-static bool is_subject(const Subject *s, const OpenFile *f, bool is_located)
+static void filter_deinit(ScanFilter *f)
 {
-        AUTO(lookup_deinit) Lookup found = { 0 };
-
-        if (s->st.st_ino == 0 || guest_process_get_inode(f) != s->st.st_ino)
-                return false;
-        if (!is_located && str_eq(strrchr(f->path, '/'), strrchr(s->path, '/')))
-                return true;
-        return lookup_path(f->link, &found) >= 0 && found.st.st_dev == s->st.st_dev;
+        subject_deinit(&f->subject);
 }
 
-static int add_file(void *userdata, const OpenFile *f)
+static bool has_wanted(json_object *volids, const ScanFilter *only)
 {
-        const Files *files = userdata;
-        json_object *volids = f->is_written ? files->probe->written : files->probe->read;
-        size_t n_before = json_count_rows(volids);
-        int r = place_find_open(files->places, f->path, volids);
+        for (size_t i = 0; i < json_count_rows(volids); i++) {
+                const char *volid = json_object_get_string(json_get_row(volids, i));
 
-        if (r >= 0 && is_subject(files->subject, f, json_count_rows(volids) > n_before))
-                r = json_push_unique(volids, files->subject->volid);
-        return r;
-}
-
-static bool has_volume(json_object *volids, const char *volid)
-{
-        for (size_t i = 0; i < json_count_rows(volids); i++)
-                if (volid_is_same(json_object_get_string(json_get_row(volids, i)), volid))
+                if (only->subject.volid ? volid_is_same(volid, only->subject.volid)
+                                        : (str_skip(volid, only->storage) ?: "")[0] == ':')
                         return true;
+        }
         return false;
 }
 
 /* A guest that can't have the volume is not asked, so that its monitor neither is disturbed nor delays the answer. */
-static int begin_probe(Probe *p, json_object *places, const Subject *subject)
+static int begin_probe(Probe *p, json_object *places, const ScanFilter *only)
 {
-        const char *only = subject->volid;
+        bool wants_all = !only->subject.volid && !only->storage;
         int r;
 
         p->pid = (pid_t) json_get_int(p->process, "pid", 0);
         p->written = json_object_new_array();
         p->read = json_object_new_array();
-        r = p->written && p->read ? guest_process_each_file(p->pid, add_file, &(Files) { p, places, subject })
-                                  : -ENOMEM;
-        p->is_asked = r >= 0 && (!only || has_volume(p->written, only) || has_volume(p->read, only));
+        r = p->written && p->read ? open_files_of_guest(p->pid, places, &only->subject, p->written, p->read) : -ENOMEM;
+        p->is_asked = r >= 0 && (wants_all || has_wanted(p->written, only) || has_wanted(p->read, only));
         p->has_thread = p->is_asked && pthread_create(&p->thread, NULL, ask, p) == 0;
         return r;
 }
@@ -217,21 +191,18 @@ static int add_guest(const Probe *p, json_object *places, json_object *guests)
         return r < 0 ? r : json_push(guests, TAKE(guest));
 }
 
-static void find_subject(json_object *places, const char *volid, char **ret_path, Subject *ret)
+/* librbd has no descriptor for an image. */
+static bool has_descriptors(json_object *places, const char *storage)
 {
-        AUTO(lookup_deinit) Lookup found = { 0 };
-
-        if (!volid || place_name(places, volid, ret_path) < 0 || (*ret_path)[0] != '/')
-                return; /* all guests are asked */
-        *ret = (Subject) { volid, *ret_path };
-        if (lookup_path(ret->path, &found) >= 0 && S_ISREG(found.st.st_mode))
-                ret->st = found.st;
+        return (json_get_string(json_find_row(places, "storage", storage), "dir") ?: "")[0] == '/';
 }
 
-int scan_guests(const char *root, json_object *places, const char *only, json_object *guests)
+int scan_guests(const char *root, json_object *args, json_object *guests, json_object *others)
 {
-        AUTO(freep) char *path = NULL;
-        Subject subject = { 0 };
+        json_object *places = json_get(args, "places");
+        const char *storage = json_get_string(args, "storage");
+        AUTO(filter_deinit)
+        ScanFilter only = { .storage = storage && has_descriptors(places, storage) ? storage : NULL };
         AUTO_JSON *processes = json_object_new_array();
         int r = processes ? guest_process_list_qemu(root, processes) : -ENOMEM;
         size_t n = json_count_rows(processes);
@@ -239,11 +210,13 @@ int scan_guests(const char *root, json_object *places, const char *only, json_ob
 
         if (r < 0 || !probes)
                 return r < 0 ? r : -ENOMEM;
-        if (n > 0)
-                find_subject(places, only, &path, &subject);
+        if (n > 0 || others)
+                subject_init(&only.subject, places, json_get_string(args, "volume"));
+        if (others)
+                r = open_files_of_others(places, &only.subject, others);
         for (size_t i = 0; r >= 0 && i < n; i++) {
                 probes[i].process = json_get_row(processes, i);
-                r = begin_probe(&probes[i], places, &subject);
+                r = begin_probe(&probes[i], places, &only);
         }
         for (Probe *p = probes; p < probes + n; p++) {
                 if (p->has_thread)

@@ -3,7 +3,8 @@
 #include "wire/json.h"
 
 /*
- * Appends this node's QEMU processes as guests (wire/guest.h), with their "monitors". `places`: see place.h. With the
- * id of a file or device in `only`, the guests that don't have it open are not asked for their state and disks.
+ * Appends this node's QEMU processes as guests (wire/guest.h), with their "monitors". `args`: {"places": see place.h,
+ * "volume"?, "storage"?}. With one of these two, guests that have no such file or device open are not asked for their
+ * state and disks. `others` (or NULL): see open_files_of_others().
  */
-int scan_guests(const char *root, json_object *places, const char *only, json_object *guests);
+int scan_guests(const char *root, json_object *args, json_object *guests, json_object *others);

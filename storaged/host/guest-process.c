@@ -57,7 +57,7 @@ bool guest_process_has_ended(json_object *process, int wait_ms)
                (fd >= 0 && poll(&(struct pollfd) { .fd = fd, .events = POLLIN }, 1, wait_ms) > 0);
 }
 
-static bool is_qemu(pid_t pid)
+bool guest_process_is_qemu(pid_t pid)
 {
         char link[64], program[PATH_MAX] = "";
         const char *name;
@@ -68,6 +68,25 @@ static bool is_qemu(pid_t pid)
         name = strrchr(program, '/') ?: "";
         return str_skip(name, "/qemu-system-") || str_skip(name, "/qemu-kvm") || str_eq(name, "/kvm") ||
                str_eq(name, "/kvm (deleted)");
+}
+
+/* What a worker has started, such as qemu-nbd, may take a moment to end. */
+const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size)
+{
+        for (pid_t at = pid; at > 1 || at == pid;) {
+                AUTO(freep) char *stat = NULL;
+                const char *name, *end;
+
+                if (read_proc(at, "stat", &stat, NULL) < 0 || !(name = strchr(stat, '(')) ||
+                    !(end = strrchr(name, ')')))
+                        return at == pid ? NULL : buf;
+                if (str_skip(name, "(storaged)") || str_skip(name, "(storaged-worker)"))
+                        return NULL;
+                if (at == pid)
+                        (void) snprintf(buf, size, "process %d %.*s", pid, (int) (end + 1 - name), name);
+                at = (pid_t) strtol(end + strlen(") S"), NULL, 10);
+        }
+        return buf;
 }
 
 static bool is_below(const char *path, const char *root)
@@ -122,7 +141,7 @@ int guest_process_list_qemu(const char *root, json_object *rows)
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
                 uint64_t pid;
 
-                if (parse_u64(names.items[i], &pid) >= 0 && is_qemu((pid_t) pid))
+                if (parse_u64(names.items[i], &pid) >= 0 && guest_process_is_qemu((pid_t) pid))
                         r = add_process((pid_t) pid, root, rows);
         }
         return r;
@@ -139,7 +158,7 @@ bool guest_process_any_qemu(const char *root)
         if (fs_list_dir("/proc", &names) < 0)
                 return true;
         for (size_t i = 0; i < names.n; i++)
-                if (parse_u64(names.items[i], &pid) >= 0 && is_qemu((pid_t) pid))
+                if (parse_u64(names.items[i], &pid) >= 0 && guest_process_is_qemu((pid_t) pid))
                         return true;
         return false;
 }

@@ -12,7 +12,10 @@
 int guest_process_list_qemu(const char *root, json_object *rows);
 /* The "started" of a process, which tells it from a later one with the same id. -ESRCH: it has ended. */
 int guest_process_get_start(pid_t pid, char **ret);
-/* Whether there may be one. On the real system (root ""), it reads nothing that a hung process could block. */
+bool guest_process_is_qemu(pid_t pid);
+/* Writes "process PID (NAME)" and returns `buf`. NULL: it has ended, or is storaged or was started by it. */
+const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size);
+/* Whether there may be a QEMU. On the real system (root ""), it reads nothing that a hung process could block. */
 bool guest_process_any_qemu(const char *root);
 /* Appends the VMIDs of Proxmox VE's running containers. */
 int guest_process_list_containers(const char *root, json_object *vmids);

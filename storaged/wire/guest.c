@@ -22,6 +22,7 @@ const GuestOwner guest_owners[GUEST_OWNER_MAX] = {
         [GUEST_QEMU] = { "qemu", OF_VMID_CONF },
         [GUEST_LIBVIRT] = { "libvirt", { [NEED_DISK] = ANY_IMAGE } },
         [GUEST_PVE] = { "pve", OF_VMID_CONF, { [NEED_DISK] = FILE_SYSTEM, [NEED_UNUSED] = FILE_SYSTEM } },
+        [GUEST_NONE] = { "none" },
 };
 
 static const char *const roles[NEED_ROLE_MAX] = {

@@ -8,7 +8,13 @@
 
 #define GUEST_WORD_ENDS " \t:/,;=@'\"" /* what may stand beside the name of a volume in a configuration */
 
-enum guest_owner { GUEST_QEMU, GUEST_LIBVIRT, GUEST_PVE, GUEST_OWNER_MAX };
+enum guest_owner {
+        GUEST_QEMU,
+        GUEST_LIBVIRT,
+        GUEST_PVE,
+        GUEST_NONE, /* not a guest: another process, a loop device or a mount. Its id says which */
+        GUEST_OWNER_MAX,
+};
 
 enum need_role {
         NEED_UNKNOWN, /* a reference that is not understood; `path` has its text */

@@ -139,6 +139,17 @@ class OneNode(Refusals, DaemonTest):
             self.d.pvesm("deactivate", other)
             self.d.pvesm("free", other)
 
+    def test_a_mounted_logical_volume_is_seen(self):
+        with open(self.root + "/etc/pve/storage.cfg", "a", encoding="utf-8") as f:
+            f.write("\nlvm: san\n\tvgname my-vg\n\tdisable\n")
+        wait_until(lambda: self.d.request("GET", "/storage/san").status == 200, "it has the storage")
+        os.mkdir(self.tmp + "/mnt")
+        run("mount", "-t", "tmpfs", "/dev/mapper/my--vg-vm--100--disk--0", self.tmp + "/mnt")  # only the name of its source counts
+        self.addCleanup(run, "umount", self.tmp + "/mnt")
+        self.assertEqual([(g["id"], g["volumes"]) for g in self.d.get("/nodes/n1/guests", others=1)],
+                         [(f"the mount at {self.tmp}/mnt", ["san:vm-100-disk-0"])])
+        self.assertEqual(self.d.get("/nodes/n1/guests"), [])
+
     def test_an_upload_does_not_replace_the_image_in_a_drive(self):
         iso = self.file("st:iso/a.iso")
         pathlib.Path(self.tmp, "a.iso").write_bytes(bytes(4096))

@@ -12,7 +12,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from accounts import AccessTest
-from harness import DaemonTest, MiB, main, needs_root, tmpfs, wait_until
+from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
 from moving import SIZE, Moving, Writer
 from nodes import Nodes
 from qemuguest import QemuGuest
@@ -259,6 +259,44 @@ class Stopped(Case):
         with subprocess.Popen(["qemu-io", "-f", "raw", self.d.path(volume)], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as writer:
             self.assertEqual(writer.stdout.read(8), b"qemu-io>")
             self.assertIn("open for writing", self.failure(self.begin(volume, "bb", delete=1)))
+        self.is_undone()
+
+    def test_quiet_writer_is_noticed_before_and_after_the_copy(self):
+        volume = self.disk("aa")
+        reason = f"is held open for writing by process {os.getpid()} ("
+        with open(self.d.path(volume), "r+b"):
+            self.assertIn(reason, self.plan(volume)["bb"]["reason"])
+        upid = self.begin_slowly(volume, "bb")
+        with open(self.d.path(volume), "r+b"):
+            self.release(upid)
+            self.assertIn(reason, self.failure(upid))
+        self.is_undone()
+
+    def test_nothing_is_deleted_under_a_reader(self):
+        tree = self.d.alloc("aa", 101, size=0, format="subvol")
+        backup = "aa:backup/vzdump-qemu-100-2026_01_01-10_00_00.vma"
+        for volume, inside in (self.disk("aa"), ""), (tree, "/file"), (backup, ""):
+            path = pathlib.Path(self.d.path(volume) + inside)
+            path.touch()
+            with path.open("rb"):
+                self.assertEqual([row["source"] for row in self.d.done(self.begin(volume, "bb", delete=1))], ["kept"])
+                if volume != backup:
+                    self.assertIn(f"is held open by process {os.getpid()} (", self.d.pvesm("free", volume, check=False).err)
+            self.d.pvesm("free", volume)
+
+    @needs_root()
+    def test_volume_of_a_loop_device_stays(self):
+        volume, other = self.disk("aa"), self.tmp + "/other"
+        os.mkdir(other)
+        run("mount", "--bind", os.path.dirname(self.d.path(volume)), other)
+        self.addCleanup(run, "umount", "-l", other)
+        for path in self.d.path(volume), other + "/vm-100-disk-0.raw":
+            device = run("losetup", "--find", "--show", path).out.strip()
+            try:
+                self.assertIn("by loop device " + device, self.failure(self.begin(volume, "bb", delete=1)))
+                self.assertIn("by loop device " + device, self.d.pvesm("free", volume, check=False).err)
+            finally:
+                run("losetup", "--detach", device)
         self.is_undone()
 
     def test_recovery_keeps_both_copies_of_a_disk_that_was_detached(self):

@@ -95,12 +95,25 @@ static enum guard_verdict judge_move(const Guest *g, const Need *n, const char *
         return judge_switch(g, n, volid, err);
 }
 
+/* A reader does not mind a copy. */
+static enum guard_verdict judge_other(const Guest *g, const Need *n, const char *volid, enum guard_intent intent,
+                                      struct storaged_error *err)
+{
+        if (intent != GUARD_FREE && intent != GUARD_DISCARD && !(intent == GUARD_MOVE && n->is_written))
+                return GUARD_PASS;
+        (void) error_set(err, -EBUSY, "volume '%s' is held open%s by %s on node %s: close or unmount it first", volid,
+                         n->is_written ? " for writing" : "", g->id, g->node);
+        return GUARD_REFUSE;
+}
+
 static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *volid, enum guard_intent intent,
                                      struct storaged_error *err)
 {
         const char *why = NULL;
         char slot[SLOT_MAX];
 
+        if (g->owner == GUEST_NONE)
+                return judge_other(g, n, volid, intent, err);
         if (intent == GUARD_MOVE)
                 return judge_move(g, n, volid, err);
         /* Guests that only read a volume need no lease, and share it. */
@@ -155,9 +168,19 @@ enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_int
 int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err)
 {
         const Need *overlay = intent > GUARD_CHANGE && intent != GUARD_MOVE ? overlays_get(v, volid) : NULL;
+        bool is_mirrored = false;
 
+        /* The guests first: they explain what their swtpm or loop device has open. */
+        INVENTORY_EACH (g, v) {
+                const Need *n = NULL;
+
+                if (g->owner != GUEST_NONE && guard_judge(g, volid, intent, &n, err) == GUARD_REFUSE)
+                        return -EBUSY;
+                is_mirrored |= intent == GUARD_MOVE && n && n->is_drive && n->is_attached;
+        }
+        /* libvirt's lock manager holds the disks of a running guest open for writing. */
         INVENTORY_EACH (g, v)
-                if (guard_judge(g, volid, intent, NULL, err) == GUARD_REFUSE)
+                if (g->owner == GUEST_NONE && !is_mirrored && guard_judge(g, volid, intent, NULL, err) == GUARD_REFUSE)
                         return -EBUSY;
         if (overlay)
                 return error_set(err, -EBUSY,
@@ -209,7 +232,8 @@ InventoryQuery guard_get_query(const char *volid, enum guard_intent intent)
                 [GUARD_DISCARD] = INVENTORY_ALL,
         };
 
-        return (InventoryQuery) { depths[intent], .with_layers = intent > GUARD_CHANGE, .volid = volid };
+        return (InventoryQuery) { depths[intent], .with_layers = intent > GUARD_CHANGE, .volid = volid,
+                                  .with_others = intent == GUARD_FREE || intent >= GUARD_MOVE };
 }
 
 int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, struct storaged_error *err)

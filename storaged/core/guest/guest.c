@@ -133,7 +133,7 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
         InventoryQuery *copy = malloc(sizeof(*copy) + strlen(q->volid ?: "") + 1);
 
         if (copy)
-                *copy = (InventoryQuery) { q->depth, q->with_layers, .part = q->part };
+                *copy = (InventoryQuery) { q->depth, q->with_layers, .part = q->part, .with_others = q->with_others };
         if (copy && q->volid)
                 copy->volid = memcpy(copy + 1, q->volid, strlen(q->volid) + 1);
         job_begin(c, &(JobSpec) { .name = "list", .id = "guests", .run = list_run, .data = copy, .free_data = free },
@@ -189,7 +189,7 @@ int guest_find_use(const Inventory *v, const char *volid, json_object **ret, str
         if (guard_check(v, volid, GUARD_MOVE, err) < 0)
                 return -EBUSY;
         INVENTORY_EACH (g, v) {
-                if (guard_judge(g, volid, GUARD_MOVE, NULL, NULL) == GUARD_PASS)
+                if (g->owner == GUEST_NONE || guard_judge(g, volid, GUARD_MOVE, NULL, NULL) == GUARD_PASS)
                         continue;
                 if (found)
                         return error_set(err, -EBUSY,

@@ -302,6 +302,8 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
 
         strbuf_addf(&path, "/guests?depth=%s&part=%s&layers=%d", inventory_depths[q->depth], inventory_parts[q->part],
                     q->with_layers);
+        if (q->with_others)
+                strbuf_adds(&path, "&others=1");
         if (q->volid)
                 everywhere_add_param(&path, "volume", q->volid);
         if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)

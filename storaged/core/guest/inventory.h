@@ -41,9 +41,10 @@ typedef struct InventoryQuery {
         enum inventory_depth depth;
         bool with_layers;    /* reads the headers of stopped guests' images */
         const char *volid;   /* only this volume matters: other guests may be left out, other needs be incomplete */
-        const char *storage; /* asks only the nodes that share it; default: that of `volid`, else all nodes */
+        const char *storage; /* the same for all its volumes. Only the nodes that share it, or `volid`, are asked */
         const char *node;    /* asks only this node */
         enum inventory_part part;
+        bool with_others;    /* also whoever has a volume open without being a guest: GUEST_NONE */
         bool trusts_configs; /* a node that is online and does not answer is treated like one that is offline */
 } InventoryQuery;
 

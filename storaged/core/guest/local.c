@@ -485,18 +485,22 @@ static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
         return r;
 }
 
+static int add_others(Job *j, Local *l, struct storaged_error *err)
+{
+        (void) j, (void) err;
+        return inventory_add_json(&l->found, json_get(l->scan, "others"));
+}
+
 static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
-        add_domains,
-        choose_volumes, /* before the configurations, whose word counts */
-        add_confs,
-        add_layers,
+        add_domains, choose_volumes, /* before the configurations, whose word counts */
+        add_confs,   add_layers,     add_others,
 };
 
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
         AUTO(local_deinit) Local l = { .query = q, .args = guest_places_for(job_get_core(j), q->volid) };
         bool is_first_part = q->part == INVENTORY_BEFORE_LOCK;
-        int r = l.args ? 0 : -ENOMEM;
+        int r = json_add_bool01(l.args, "others", q->with_others) ?: json_add_string(l.args, "storage", q->storage);
 
         if (r >= 0 && !is_first_part)
                 r = job_agent(j, AGENT_QEMU, "scan", NULL, l.args, &l.scan, err);

@@ -71,6 +71,8 @@ static int add_storage(const Core *c, json_object *places, const StorageConfig *
                 { "iso=", "template/iso", "iso/" },
                 { "snippets=", "snippets", "snippets/" },
                 { "import=", "import", "import/" },
+                { "vztmpl=", "template/cache", "vztmpl/" },
+                { "backup=", "dump", "backup/" },
         };
         bool is_subject = volid && (str_skip(volid, s->id) ?: "")[0] == ':';
         int r = 0;

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Which volumes are open on this node, as the kernel shows it. `places`: see place.h. */
+#include <sys/stat.h>
+
+#include "wire/json.h"
+
+/* The one volume that matters, if it is a file or a device. Zeroed: all matter. */
+typedef struct Subject {
+        const char *volid;
+        char *path;
+        struct stat st; /* st_ino is 0 if it is not a file, or can't be reached */
+} Subject;
+
+/* `volid` is borrowed, and may be NULL. */
+void subject_init(Subject *s, json_object *places, const char *volid);
+void subject_deinit(Subject *s);
+
+/* Appends the ids of the volumes that a guest's process has open. */
+int open_files_of_guest(pid_t pid, json_object *places, const Subject *s, json_object *written, json_object *read);
+/*
+ * Appends the other processes, the loop devices and the mounts that have a volume open, as guests (wire/guest.h) of the
+ * owner "none". storaged's own processes are left out.
+ */
+int open_files_of_others(json_object *places, const Subject *s, json_object *guests);
