@@ -10,6 +10,7 @@
 #include "common/layout.h"
 #include "common/listing.h"
 #include "common/store.h"
+#include "wire/json.h"
 
 #define CODE_STALE "STALE_TEMPORARY"
 #define CODE_FOREIGN "FOREIGN_TEMPORARY"
@@ -137,6 +138,45 @@ static int tell_links(Checkup *c)
         return r;
 }
 
+typedef struct NameCheck {
+        Checkup *checkup;
+        const char *dir;
+} NameCheck;
+
+static int tell_name(void *userdata, const char *name, const TreeAttr *attr)
+{
+        const NameCheck *n = userdata;
+        char summary[TREE_PATH_MAX + 512], shown[TREE_NAME_MAX];
+
+        (void) attr;
+        if (name[0] == '.' || json_is_utf8(name, strlen(name)))
+                return 0;
+        (void) snprintf(shown, sizeof(shown), "%s", name);
+        for (char *p = shown; *p; p++)
+                if (*p < ' ' || *p > '~')
+                        *p = '?';
+        (void) snprintf(summary, sizeof(summary), "%s/%s/%s can't be used as a volume: its name is not UTF-8",
+                        n->checkup->fs->path, n->dir, shown);
+        return n->checkup->fn(n->checkup->userdata,
+                              &(struct storaged_finding) {
+                                      .size = sizeof(struct storaged_finding),
+                                      .code = "NAME_NOT_UTF8",
+                                      .severity = "warning",
+                                      .summary = summary,
+                                      .action = "rename the file with mv, and correct the guests that name it",
+                              });
+}
+
+/* A directory that can't be listed fails `list`, or is reported by tell_links(). */
+static void tell_names(Checkup *c)
+{
+        for (int i = 0; i < LAYOUT_N_CONTENTS; i++)
+                if (c->fs->contents & layout_contents[i].content &
+                    ~(STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR))
+                        (void) c->fs->control->ops->list(c->fs->control, c->fs->dirs[i], TREE_NAMES_ONLY, tell_name,
+                                                         &(NameCheck) { c, c->fs->dirs[i] });
+}
+
 int filestore_health(void *self, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
 {
         FileStore *fs = self;
@@ -148,6 +188,7 @@ int filestore_health(void *self, storaged_finding_fn fn, void *userdata, struct 
         r = fs->kind->health ? fs->kind->health(fs, fn, userdata, err) : 0;
         if (r != 0)
                 return r;
+        tell_names(&c);
         r = tell_links(&c);
         if (r == 0)
                 r = store_each_leftover(fs, tell_leftover, &c);

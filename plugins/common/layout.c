@@ -132,6 +132,11 @@ bool layout_is_image(const struct storaged_volname *vol)
         return vol->content == STORAGED_CONTENT_IMAGES || vol->content == STORAGED_CONTENT_ROOTDIR;
 }
 
+bool layout_may_be_link(const struct storaged_volname *vol)
+{
+        return !layout_is_image(vol) && vol->content != STORAGED_CONTENT_BACKUP;
+}
+
 /* Builds a name piece by piece. Not with snprintf, which took a fifth of the time of a listing. */
 typedef struct NameBuf {
         char *p;

@@ -22,6 +22,8 @@ uint32_t layout_parse_contents(const char *value);
 /* NULL for a content without directory. */
 const char *layout_dir(const FileStore *fs, uint32_t content);
 bool layout_is_image(const struct storaged_volname *vol); /* a guest's disk: images or rootdir */
+/* Files that are only read may be links into a library. */
+bool layout_may_be_link(const struct storaged_volname *vol);
 
 /* Relative paths. -EINVAL (with `err`) for a volume that isn't a file of its own (inside an OVA). */
 int layout_path(const FileStore *fs, const struct storaged_volname *vol, char ret[static TREE_PATH_MAX],

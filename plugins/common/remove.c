@@ -131,7 +131,8 @@ int filestore_free(void *self, STORAGED_VOL, struct storaged_error *err)
         r = fs->control->ops->stat(fs->control, rel, &attr);
         if (r < 0)
                 return store_fail_volume(fs, err, r, "find", vol, rel);
-        if (attr.type != (strcmp(vol->format, "subvol") == 0 ? TREE_DIR : TREE_FILE))
+        if (attr.type != (strcmp(vol->format, "subvol") == 0 ? TREE_DIR : TREE_FILE) &&
+            !(attr.type == TREE_LINK && layout_may_be_link(vol))) /* only the link is removed */
                 return error_set(err, -EINVAL,
                                  "%s storage \"%s\": not removed: the type of %s/%s doesn't match its name (a link, a "
                                  "directory or a file)",

@@ -12,6 +12,7 @@
 #include "common/listing.h"
 #include "common/notes.h"
 #include "common/store.h"
+#include "wire/json.h"
 
 #define NS 1000000000
 #define NOTES_LIST_MAX 4096u
@@ -98,13 +99,14 @@ static int64_t backup_time(const char *file)
         return t > 0 ? (int64_t) t : 0;
 }
 
-/* A file that isn't a guest image. Skips names that the naming scheme doesn't allow. */
+/* A file that isn't a guest image. Skips names that the naming scheme doesn't allow, or that no request can have. */
 static int give_file(Rows *rows, const char *name, const TreeAttr *attr, bool has_notes, bool is_protected)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         AUTO(freep) char *notes = NULL;
         char volname[STORAGED_VOLNAME_MAX], rel[TREE_PATH_MAX];
         const char *word = "";
+        TreeAttr target;
         int64_t when;
         int n;
 
@@ -112,8 +114,15 @@ static int give_file(Rows *rows, const char *name, const TreeAttr *attr, bool ha
                 if (layout_contents[i].content == rows->content)
                         word = layout_contents[i].name;
         n = snprintf(volname, sizeof(volname), "%s/%s", word, name);
-        if (attr->type != TREE_FILE || name[0] == '.' || n < 0 || (size_t) n >= sizeof(volname) ||
+        if (name[0] == '.' || n < 0 || (size_t) n >= sizeof(volname) || !json_is_utf8(name, strlen(name)) ||
             rows->fs->host->parse_volname(rows->fs->host->handle, volname, &vol, NULL) < 0)
+                return 0;
+        if (attr->type == TREE_LINK && layout_may_be_link(&vol) && layout_path(rows->fs, &vol, rel, NULL) == 0 &&
+            tree_local_stat_target(rows->fs->control, rel, &target) == 0) {
+                target.used_bytes = 0; /* it takes no space here */
+                attr = &target;
+        }
+        if (attr->type != TREE_FILE)
                 return 0;
         if (rows->filter && rows->filter->vmid && vol.vmid != rows->filter->vmid)
                 return 0;

@@ -9,6 +9,7 @@
  */
 #include "common/tree-local.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <string.h>
@@ -69,6 +70,20 @@ static bool is_trusted(Tree *t, const char *path)
                 memcpy(dir, path, (size_t) (p - path));
                 dir[p - path] = '\0';
         }
+}
+
+int tree_local_stat_target(Tree *t, const char *path, TreeAttr *ret)
+{
+        const char *name;
+        AUTO(closep) int parent = -EBADF, fd = -EBADF;
+
+        if (t->ops->list != tree_local_list || !is_trusted(t, path))
+                return -ELOOP;
+        parent = tree_local_open_parent(t, path, &name);
+        if (parent < 0)
+                return parent;
+        fd = openat(parent, name, O_PATH | O_CLOEXEC);
+        return fd < 0 ? -errno : tree_local_attr(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, ret);
 }
 
 static int follow(Tree *t, const char *path)

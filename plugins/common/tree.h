@@ -131,6 +131,8 @@ int tree_local_new(const char *root, Tree **ret);
  * (tree-local-links.c says which). Below any other link the result is still -ELOOP.
  */
 int tree_local_follow(Tree *t, const char *const *dirs, size_t n);
+/* What the link `path` leads to, if an administrator has made it. Else, and for other trees, -ELOOP. */
+int tree_local_stat_target(Tree *t, const char *path, TreeAttr *ret);
 /* The descriptor of the root, borrowed. */
 int tree_local_root_fd(Tree *t);
 /* openat2(2) below the root, without following links; a new descriptor or -errno. */

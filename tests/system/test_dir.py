@@ -410,6 +410,27 @@ class Dir(DaemonTest):
         self.assertIn("not followed", self.fails(self.d.request("POST", self.at + "/content", {"vmid": 100, "filename": "", "size": 1024})))
         self.assertFalse(os.path.exists(self.tmp + "/big"))
 
+    def test_iso_image_that_is_a_link(self):
+        library, link = self.tmp + "/debian.iso", self.path + "/template/iso/debian.iso"
+        with open(library, "wb") as f:
+            f.write(bytes(2048))
+        os.symlink(library, link)
+        os.symlink(self.tmp + "/missing", self.path + "/template/iso/dangling.iso")
+        os.symlink(self.tmp, self.path + "/template/iso/directory.iso")
+        self.assertEqual([(v["volid"], v["size"]) for v in self.d.get(self.at + "/content")], [("st:iso/debian.iso", 2048)])
+        os.chmod(os.path.dirname(link), 0o777)  # anybody could have made it
+        self.assertEqual(self.d.volids("st"), [])
+        os.chmod(os.path.dirname(link), 0o755)
+        self.d.pvesm("free", "st:iso/debian.iso")
+        self.assertEqual((os.path.lexists(link), os.path.getsize(library)), (False, 2048))
+
+    def test_name_in_another_encoding_is_reported_instead_of_listed(self):
+        for encoding in "latin-1", "utf-8":
+            open(self.path.encode() + "/template/iso/büro.iso".encode(encoding), "wb").close()
+        self.assertEqual(self.d.volids("st"), ["st:iso/büro.iso"])
+        [finding] = [f for f in self.d.get(self.at + "/health") if f["code"] == "NAME_NOT_UTF8"]
+        self.assertIn("template/iso/b?ro.iso", finding["summary"])
+
     @needs_root()
     def test_links_that_others_could_have_made(self):
         vol = self.qcow2()
