@@ -33,6 +33,7 @@ static const BlockPrefix *parse_block_name(const BlockPrefix *prefixes, const ch
 
                 if (len <= n || strncmp(s, prefixes->text, n) != 0)
                         continue;
+                n += strspn(s + n, "0"); /* Proxmox VE accepts vm-0100-disk-0, which is not vm-100-disk-0 */
                 digits = strspn(s + n, "0123456789");
                 if (len < n + digits + 2 || s[n + digits] != '-' || parse_vmid(s + n, digits, ret_vmid) < 0)
                         return NULL;

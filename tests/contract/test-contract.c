@@ -606,7 +606,7 @@ static void hostile_volume_names(void **state)
                 "100/vm-100-disk-0.raw\n",
                 "\x01",
                 "vm-99-disk-0",
-                "vm-0100-disk-0",
+                "vm-0099-disk-0",
                 "99/vm-99-disk-0.raw",
                 "vm-4294967396-disk-0",
                 "-rf",

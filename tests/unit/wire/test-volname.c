@@ -74,6 +74,7 @@ static const struct {
         { THIN, "vm-100-disk-0", "images", "vm-100-disk-0", 100, "", 0, false, "raw" },
         { THIN, "base-100-disk-0", "images", "base-100-disk-0", 100, "", 0, true, "raw" },
         { RBD, "vm-100-disk-0", "images", "vm-100-disk-0", 100, "", 0, false, "raw" },
+        { RBD, "vm-0100-disk-0", "images", "vm-0100-disk-0", 100, "", 0, false, "raw" },
         { RBD, "base-100-disk-0", "images", "base-100-disk-0", 100, "", 0, true, "raw" },
         { RBD, "base-100-disk-0/vm-101-disk-1", "images", "vm-101-disk-1", 101, "base-100-disk-0", 100, false, "raw" },
         { ZFS, "vm-100-disk-0", "images", "vm-100-disk-0", 100, "", 0, false, "raw" },
