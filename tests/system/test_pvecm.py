@@ -65,6 +65,7 @@ class WithoutServices(DaemonTest):
     def test_single_node_has_no_cluster(self):
         self.assertEqual(self.pvecm("apiver").out, "1\n")
         self.cli_refused(self.pvecm("status"), 255, "not in a cluster")
+        self.cli_refused(self.pvecm("status"), 255, "is this node part of a cluster?")
         self.cli_refused(self.pvecm("token"), 255, "service-control")
         self.refused(self.d.request("GET", "/cluster/config/join"), 424)
         run("install", "-D", "/dev/null", f"{self.root}/usr/bin/pmxcfs")

@@ -30,8 +30,11 @@ int job_conf_read(Job *j, json_object **ret, struct storaged_error *err)
         AUTO(freep) char *text = NULL;
         int r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
 
+        /* Scripts look for the question, which is Proxmox VE's. */
         if (r == -ENOENT || (r >= 0 && corosync_conf_is_alone(text)))
-                return error_set(err, -ENOENT, "node '%s' is not in a cluster: use pvecm create or pvecm add",
+                return error_set(err, -ENOENT,
+                                 "node '%s' is not in a cluster: use pvecm create or pvecm add. Corosync's "
+                                 "configuration does not exist - is this node part of a cluster?",
                                  job_get_core(j)->node);
         return r < 0 ? r : coroconf_parse(text, ret, err);
 }
