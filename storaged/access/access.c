@@ -8,22 +8,23 @@
 #include "access/login.h"
 #include "access/names.h"
 #include "access/rights.h"
+#include "access/users-check.h"
 #include "base/log.h"
 #include "wire/json.h"
 
-#define WARNINGS_MAX 10
-
 static int parse_users(const char *text, size_t len, void **ret)
 {
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         AUTO(users_freep) UserConfig *u = NULL;
         int r = users_parse(text, len, &u);
 
         if (r >= 0)
                 r = rights_index(u);
+        if (r >= 0)
+                r = users_check(text, len, u, &ignored);
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < u->ignored.n && i < WARNINGS_MAX; i++)
-                log_warning("user.cfg:%u: invalid or unknown line; it is kept, but has no effect", u->ignored.items[i]);
+        ignored_report("user.cfg", &ignored);
         *ret = TAKE(u);
         return 0;
 }

@@ -217,6 +217,12 @@ const void *access_file_refresh(Core *c, const AccessFileType *type)
         return access_file_get(c, type);
 }
 
+void access_files_check(Core *c)
+{
+        for (size_t i = 0; c->access && i < c->access->n_files; i++)
+                (void) access_file_get(c, c->access->files[i].type);
+}
+
 void access_files_expire(Core *c)
 {
         for (size_t i = 0; c->access && i < c->access->n_files; i++)

@@ -24,6 +24,8 @@ int access_files_open(Core *c, const AccessFileType *const *types);
 void access_files_close(Core *c);
 /* A request begins: the next use of each file checks whether it has changed. */
 void access_files_expire(Core *c);
+/* Uses all files, so that what is reported of their lines is current. */
+void access_files_check(Core *c);
 /* A file in the cluster directory has changed; NULL: any file may have. */
 void access_files_changed(Core *c, const char *name);
 

@@ -2,6 +2,7 @@
 /* Questions about all nodes: their storages, whether they reach the same ones, the doctor. */
 #include <errno.h>
 
+#include "access/file.h"
 #include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
@@ -58,11 +59,13 @@ static void try_storage(Request *r)
 
 static void examine_node(Request *r)
 {
+        access_files_check(r->core);
         doctor_run(r->core, request_on_problems, r);
 }
 
 static void examine_cluster(Request *r)
 {
+        access_files_check(r->core);
         doctor_run_all(r->core, request_on_problems, r);
 }
 

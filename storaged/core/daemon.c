@@ -18,6 +18,7 @@
 #include "base/cluster-id.h"
 #include "base/fs.h"
 #include "base/guard.h"
+#include "base/ignored.h"
 #include "base/log.h"
 #include "base/mounts.h"
 #include "base/proc.h"
@@ -27,8 +28,10 @@
 #include "core/ceph/ceph.h"
 #include "core/config/config-file.h"
 #include "core/config/foreign.h"
+#include "core/config/options.h"
 #include "core/doctor/problem-checks.h"
 #include "core/guest/agent.h"
+#include "core/fencing/roster.h"
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
 #include "core/guest/guard.h"
@@ -130,6 +133,13 @@ static void on_read(void *userdata, const struct storaged_error *err)
         config_read_later(c);
 }
 
+/* Nothing else would read these files before they are needed. */
+static void check_options(Core *c, const char *name)
+{
+        options_on_file(c, name);
+        roster_on_file(c, name);
+}
+
 static int on_config_event(sd_event_source *source, const struct inotify_event *event, void *userdata)
 {
         Core *c = userdata;
@@ -137,6 +147,7 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
         (void) source;
         monitor_on_file(c, event->len > 0 ? event->name : NULL);
         fencing_on_file(c, event->len > 0 ? event->name : NULL);
+        check_options(c, event->len > 0 ? event->name : NULL);
         if (event->len > 0 && str_skip(event->name, "multipath"))
                 multipath_config_freshen(c);
         access_files_changed(c, event->len > 0 ? event->name : NULL);
@@ -187,6 +198,7 @@ static void on_cluster_change(void *userdata, const char *path)
         if (!path || str_eq(path, CLUSTER_ID_FILE))
                 links_look(c->links);
         fencing_on_file(c, path);
+        check_options(c, path);
         if (c->recovery && (!path || str_skip(path, "priv/storaged/tickets")))
                 recovery_look(c->recovery);
 }
@@ -350,6 +362,7 @@ static void on_cluster_answers(Core *c)
         links_look(c->links);
         monitor_on_file(c, NULL);
         fencing_on_file(c, NULL);
+        check_options(c, NULL);
         recovery_look(c->recovery);
         drains_resume(c);
 }
@@ -464,6 +477,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = c->is_late ? config_parse(c->schema, "", 0, &c->config) : config_reload(c, err);
         if (r < 0 || c->is_passive)
                 return r;
+        check_options(c, NULL);
         r = cluster_locks_new(&c->locks, c->paths.cluster, c->paths.lib, c->node, c->event, err);
         if (r < 0)
                 return r;
@@ -602,6 +616,7 @@ Core *daemon_free(Core *c)
         inventory_end(c);
         login_close(c);
         access_files_close(c);
+        ignored_forget_all();
         (void) cluster_locks_free(c->locks);
         (void) membership_free(c->members);
         oneshot_drop_spare(c);

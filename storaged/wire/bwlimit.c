@@ -40,3 +40,20 @@ int bwlimit_find(const char *text, const char *operation, uint64_t *ret)
         }
         return own || fallback ? parse_rate(own ? own : fallback, ret) : -ENOENT;
 }
+
+bool bwlimit_is_valid(const char *text)
+{
+        AUTO(strlist_deinit) StrList pairs = STRLIST_INIT;
+        bool is_valid = strlist_split(&pairs, text, ", ") >= 0;
+
+        for (size_t i = 0; is_valid && i < pairs.n; i++) {
+                char *value = pairs.items[i];
+                const char *key = strsep(&value, "=");
+                uint64_t rate;
+
+                is_valid = value && parse_rate(value, &rate) >= 0 &&
+                           (str_eq(key, "clone") || str_eq(key, "default") || str_eq(key, "migration") ||
+                            str_eq(key, "move") || str_eq(key, "restore"));
+        }
+        return is_valid;
+}

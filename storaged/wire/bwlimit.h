@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The value of bwlimit in storage.cfg and datacenter.cfg: "default=10240,move=512.5", in KiB/s. Pure; fuzzed. */
+#include <stdbool.h>
 #include <stdint.h>
 
 /*
@@ -8,3 +9,5 @@
  * be NULL, has neither; -EINVAL: it is malformed.
  */
 int bwlimit_find(const char *text, const char *operation, uint64_t *ret);
+/* Whether each part names an operation of Proxmox VE, and a rate. */
+bool bwlimit_is_valid(const char *text);

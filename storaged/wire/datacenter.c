@@ -6,6 +6,7 @@
 
 #include "base/parse.h"
 #include "base/textfile.h"
+#include "wire/bwlimit.h"
 
 /* Values of the form "a=1,b=2". */
 static bool is_object(const char *key)
@@ -54,30 +55,92 @@ static int add_object(json_object *to, const char *key, char *text)
         return r < 0 ? r : json_add_new(to, key, TAKE(o));
 }
 
-static int add_line(json_object *to, const TextLine *line)
-{
-        AUTO(freep) char *key = strndup(line->s, line->len);
-        char *value;
+typedef struct Reader {
+        const OptionsFormat *format;
+        json_object *options, *lines; /* by key: its value, and the number of its line */
+        IgnoredLines *ignored;
+} Reader;
 
-        if (!key)
+static int note_option(const Reader *p, unsigned number, const char *key, const char *value)
+{
+        const char *reason = p->format->check(key, value);
+        unsigned earlier = (unsigned) json_get_uint(p->lines, key, 0);
+
+        if (reason)
+                return ignored_add(p->ignored, number, "'%.64s' is ignored: %s", key, reason)
+                               ?: json_add_uint(p->lines, key, number);
+        if (earlier > 0 && ignored_add(p->ignored, earlier, "'%.64s' is ignored: line %u replaces it", key, number) < 0)
                 return -ENOMEM;
-        value = key + strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789_-");
-        if (value == key || *value != ':')
-                return 0;
-        *value++ = '\0';
-        value += strspn(value, " \t");
-        return is_object(key) ? add_object(to, key, value) : add_value(to, key, value);
+        return json_add_uint(p->lines, key, number);
 }
 
-int datacenter_parse(const char *text, size_t len, json_object **ret)
+/* Values are never quoted: that of http_proxy has a password. */
+static int add_line(const Reader *p, const TextLine *line, unsigned number)
+{
+        AUTO(freep) char *copy = strndup(line->s, line->len);
+        char *key, *value;
+        int r;
+
+        if (!copy)
+                return -ENOMEM;
+        key = copy + strspn(copy, " \t");
+        if (*key == '#' || (size_t) (key - copy) == line->len)
+                return 0;
+        value = key + strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789_-");
+        if (value == key || *value != ':')
+                return ignored_add(p->ignored, number,
+                                   "this line is ignored: write 'key: value', with the key in lower case and no blank "
+                                   "before the colon");
+        *value++ = '\0';
+        value += strspn(value, " \t");
+        if (key != copy && !p->format->allows_indent)
+                return ignored_add(p->ignored, number, "'%.64s' is ignored: remove the blanks before it", key);
+        r = note_option(p, number, key, value);
+        return r < 0 ? r : is_object(key) ? add_object(p->options, key, value) : add_value(p->options, key, value);
+}
+
+int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, json_object **ret,
+                     IgnoredLines *ignored)
 {
         AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
-        AUTO_JSON *options = json_object_new_object();
-        int r = options ? textfile_read(text, len, TEXTFILE_TRIM, &file) : -ENOMEM;
+        AUTO_JSON *options = json_object_new_object(), *lines = json_object_new_object();
+        const Reader reader = { format, options, lines, ignored };
+        int r = options && lines ? textfile_read(text, len, TEXTFILE_TRIM, &file) : -ENOMEM;
 
         for (size_t i = 0; r >= 0 && i < file.n_lines; i++)
-                r = add_line(options, &file.lines[i]);
+                r = add_line(&reader, &file.lines[i], (unsigned) i + 1);
         if (r >= 0)
                 *ret = TAKE(options);
         return r;
 }
+
+/* The keys are those of Proxmox VE 8 and 9. Only the values that storaged uses are checked. */
+static const char *check_datacenter(const char *key, const char *value)
+{
+        static const char *const keys[] = { "bwlimit",
+                                            "consent-text",
+                                            "console",
+                                            "description",
+                                            "email_from",
+                                            "fencing",
+                                            "http_proxy",
+                                            "keyboard",
+                                            "language",
+                                            "location",
+                                            "mac_prefix",
+                                            "max_workers",
+                                            "migration_unsecure",
+                                            "registered-tags" };
+
+        if (str_eq(key, "bwlimit") && !bwlimit_is_valid(value))
+                return "use a list like default=10240,move=5120, of clone, default, migration, move and restore";
+        if (str_eq(key, "fencing") && (str_eq(value, "auto") || str_eq(value, "manual")))
+                return "storaged's fencing is set in cluster.cfg";
+        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+                if (str_eq(key, keys[i]))
+                        return NULL;
+        return is_object(key) ? NULL : "there is no such key";
+}
+
+/* Proxmox VE reads indented lines, too. */
+const OptionsFormat datacenter_format = { .allows_indent = true, .check = check_datacenter };

@@ -1,7 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* datacenter.cfg, the options of a Proxmox VE cluster: lines of "key: value". Pure; fuzzed. */
+/* datacenter.cfg, the options of a Proxmox VE cluster, and cluster.cfg: lines of "key: value". Pure; fuzzed. */
+#include "base/ignored.h"
 #include "wire/json.h"
 
-/* The options as GET /cluster/options shows them. Other lines are ignored. */
-int datacenter_parse(const char *text, size_t len, json_object **ret);
+typedef struct OptionsFormat {
+        bool allows_indent;
+        /* NULL, or why that line has no effect. */
+        const char *(*check)(const char *key, const char *value);
+} OptionsFormat;
+
+extern const OptionsFormat datacenter_format;
+
+/* The options as GET /cluster/options shows them, also those that fail the check. `ignored` may be NULL. */
+int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, json_object **ret,
+                     IgnoredLines *ignored);

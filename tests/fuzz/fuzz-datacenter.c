@@ -10,10 +10,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         AUTO_JSON *options = NULL;
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         const char *text;
         uint64_t rate = 0;
 
-        assert(datacenter_parse((const char *) data, size, &options) == 0);
+        assert(datacenter_parse((const char *) data, size, &datacenter_format, &options, &ignored) == 0);
         text = json_text(options);
         assert(json_is_utf8(text, strlen(text)));
         (void) bwlimit_find(json_get_string(options, "bwlimit"), "move", &rate);

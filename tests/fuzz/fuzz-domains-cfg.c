@@ -31,6 +31,16 @@ static void check(const char *before, const char *after, const char *comment)
         assert(domain_get_flag(json_get(all, "office"), "default", false) == (comment != NULL));
 }
 
+/* A realm is never closed without a word. */
+static void check_lines(const char *text)
+{
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
+        AUTO_JSON *all = NULL, *unprotected = NULL;
+
+        assert(domains_parse(text, &all) == 0 && domains_check(text, all, &ignored, &unprotected) == 0);
+        assert(json_object_object_length(unprotected) == 0 || ignored.n > 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -42,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         /* These bytes mean UTF-16 once their line is the first. */
         if (strstr(text, "\xff\xfe") || strstr(text, "\xfe\xff"))
                 return 0;
+        check_lines(text);
         assert(domains_set(text, "office", "ldap", changes, &changed) == 0);
         check(text, changed.data, "a:\n%");
         assert(domains_remove(text, "office", &removed) == 0);

@@ -19,10 +19,12 @@ static void check(SecretFormat format, const char *text, const char *name, const
         AUTO(secret_index_freep) SecretIndex *index = NULL;
         Slice found = secret_lines_find(format, text, other);
         AUTO(freep) char *before = strndup(found.data, found.len);
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
 
         assert(secret_index_new(format, text, &index) == 0);
         found = secret_index_find(index, other);
         assert(crypto_is_equal(found.data, found.len, before));
+        assert(secret_lines_check(format, text, &ignored) == 0);
         assert(secret_lines_set(format, text, name, "new", &set) == 0);
         assert(has(format, set.data, name, "new") && has(format, set.data, other, before));
         if (format == SECRET_TOKEN)

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "access/rights.h"
+#include "access/users-check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -22,9 +23,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         AUTO(users_freep) UserConfig *a = NULL, *b = NULL;
         AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
 
         if (users_parse((const char *) data, size, &a) < 0)
                 return 0;
+        assert(users_check((const char *) data, size, a, &ignored) == 0 && (ignored.n > 0 || a->ignored.n == 0));
         assert(users_format(a, &text) == 0 && users_parse(text.data, text.len, &b) == 0);
         assert(rights_index(a) == 0 && rights_index(b) == 0);
         assert(a->users.n == b->users.n && a->tokens.n == b->tokens.n && a->groups.n == b->groups.n);

@@ -231,7 +231,7 @@ class Notify(DaemonTest):
         self.assertEqual(self.text(), text + f"\nscript: inbox\n\tpath {self.tmp}/inbox\n\tdisable 1\n")
         self.d.pvesm("notify", "remove", "inbox")
         self.assertEqual(*({name: what for name, what in state.items() if "notifications" in name} for state in (self.state(), before)))
-        self.assertIn("notifications.cfg, line 9", self.d.log)
+        self.assertIn("notifications.cfg:9: ", self.d.log)
         self.assertNotIn("s3cret", self.d.log)
 
 

@@ -2,12 +2,11 @@
 /* The grammar is that of storage.cfg. Comments are percent-encoded; of two sections for one realm, the last counts. */
 #include "access/login/domains.h"
 
-#include "base/log.h"
+#include <errno.h>
+
 #include "base/parse.h"
 #include "wire/http.h"
 #include "wire/section.h"
-
-#define WARNINGS_MAX 10
 
 typedef struct Parsed {
         const char *bytes; /* what the offsets of the lines refer to */
@@ -81,14 +80,15 @@ int domains_parse(const char *text, json_object **ret)
         return 0;
 }
 
-void domains_log_warnings(const char *text)
+int domains_decode(const char *bytes, size_t len, char **ret)
 {
-        AUTO(parsed_deinit) Parsed p = { 0 };
+        AUTO(textfile_deinit) TextFile t = TEXTFILE_INIT;
+        int r = textfile_read(bytes, len, 0, &t);
 
-        if (parsed_init(&p, text) < 0)
-                return;
-        for (size_t i = 0; i < p.file.n_warnings && i < WARNINGS_MAX; i++)
-                log_warning("domains.cfg:%u: %s", p.file.warnings[i].line, p.file.warnings[i].text);
+        if (r < 0 || t.nul_line > 0)
+                return r < 0 ? r : -EBADMSG;
+        *ret = str_eq(t.encoding, "UTF-8") ? strndup(bytes, len) : strdup(t.text ?: "");
+        return *ret ? 0 : -ENOMEM;
 }
 
 static void print_changes(json_object *changes, StrBuf *ret)

@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* domains.cfg, the list of realms. A change touches only the lines that it is about. Pure; fuzzed. */
+#include "base/ignored.h"
 #include "wire/json.h"
 
+/* The file's bytes as the text that the other functions take. -EBADMSG: it has a NUL character. */
+int domains_decode(const char *bytes, size_t len, char **ret);
 /* {REALM: {"type": …, KEY: VALUE}}, with all values as strings. The realms pam and pve are always there. */
 int domains_parse(const char *text, json_object **ret);
-/* Reports the lines that are ignored: one of them may be "tfa" or "verify". */
-void domains_log_warnings(const char *text);
+/*
+ * domains-check.c: finds the lines that have no effect. `realms` is the result of domains_parse(). *ret_unprotected is
+ * {REALM: the number of such a line that seems meant to protect it}.
+ */
+int domains_check(const char *text, json_object *realms, IgnoredLines *ignored, json_object **ret_unprotected);
 /* Applies {KEY: a string, or null to remove it} to a realm; adds its section if necessary. */
 int domains_set(const char *text, const char *realm, const char *type, json_object *changes, StrBuf *ret);
 int domains_remove(const char *text, const char *realm, StrBuf *ret);

@@ -11,16 +11,27 @@
 #define PASSWORD_MIN 8
 #define PASSWORD_MAX 64
 
+static int parse_secrets(SecretFormat format, const char *name, const char *text, size_t len, void **ret)
+{
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
+        int r = strlen(text) == len
+                        ? secret_lines_check(format, text, &ignored)
+                        : ignored_add(&ignored, 0, "all that follows its first NUL byte is ignored: save it as UTF-8");
+
+        if (r < 0)
+                return r;
+        ignored_report(name, &ignored);
+        return secret_index_new(format, text, (SecretIndex **) ret);
+}
+
 static int parse_shadow(const char *text, size_t len, void **ret)
 {
-        (void) len;
-        return secret_index_new(SECRET_SHADOW, text, (SecretIndex **) ret);
+        return parse_secrets(SECRET_SHADOW, login_shadow_file.name, text, len, ret);
 }
 
 static int parse_tokens(const char *text, size_t len, void **ret)
 {
-        (void) len;
-        return secret_index_new(SECRET_TOKEN, text, (SecretIndex **) ret);
+        return parse_secrets(SECRET_TOKEN, login_token_file.name, text, len, ret);
 }
 
 static void free_index(void *index)
@@ -54,7 +65,7 @@ static int make_args(Core *c, const char *userid, const char *password, json_obj
         AUTO_JSON *args = realm ? realm_make_args(c, user_id_get_realm(userid), realm) : NULL;
         AUTO(freep) char *name = name_of(userid);
 
-        if (!realm)
+        if (!realm || realm_check_protected(c, user_id_get_realm(userid), err) < 0)
                 return err->code;
         if (!name || json_add_string(args, "user", name) < 0 || json_add_string(args, "password", password) < 0)
                 return error_set(err, -ENOMEM, "out of memory");

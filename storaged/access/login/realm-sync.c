@@ -226,6 +226,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
 
         (void) ret;
         if (r >= 0)
+                r = realm_check_protected(c, s->realm, err);
+        if (r >= 0)
                 r = job_verify(j, c->login->verifiers, &call, &s->found, err);
         if (r < 0)
                 return r;

@@ -10,27 +10,41 @@
 #include "base/digest.h"
 
 typedef struct Realms {
-        json_object *all;
+        json_object *all, *unprotected;
         char digest[DIGEST_SHA1_HEX];
 } Realms;
 
-static int parse_file(const char *text, size_t len, void **ret)
+static void free_file(void *value)
 {
-        AUTO(freep) Realms *realms = calloc(1, sizeof(*realms));
-        int r = !realms ? -ENOMEM : strlen(text) != len ? -EBADMSG : domains_parse(text, &realms->all);
+        Realms *realms = value;
 
-        if (r < 0)
-                return r;
-        domains_log_warnings(text);
-        digest_sha1_hex(text, len, realms->digest);
-        *ret = TAKE(realms);
-        return 0;
+        json_putp(&realms->all);
+        json_putp(&realms->unprotected);
+        free(realms);
 }
 
-static void free_file(void *realms)
+static int parse_file(const char *bytes, size_t len, void **ret)
 {
-        json_putp(&((Realms *) realms)->all);
-        free(realms);
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
+        AUTO(freep) char *text = NULL;
+        Realms *realms = calloc(1, sizeof(*realms));
+        int r;
+
+        if (!realms)
+                return -ENOMEM;
+        r = domains_decode(bytes, len, &text);
+        if (r >= 0)
+                r = domains_parse(text, &realms->all);
+        if (r >= 0)
+                r = domains_check(text, realms->all, &ignored, &realms->unprotected);
+        if (r < 0) {
+                free_file(realms);
+                return r;
+        }
+        ignored_report(login_domains_file.name, &ignored);
+        digest_sha1_hex(bytes, len, realms->digest);
+        *ret = realms;
+        return 0;
 }
 
 const AccessFileType login_domains_file = { "domains.cfg", "file-domains_cfg", parse_file, free_file };
@@ -56,6 +70,19 @@ static json_object *find_in(json_object *all, const char *name, struct storaged_
 json_object *realm_find(Core *c, const char *name, struct storaged_error *err)
 {
         return find_in(realm_get_all(c, err), name, err);
+}
+
+int realm_check_protected(Core *c, const char *name, struct storaged_error *err)
+{
+        const Realms *realms = access_file_get(c, &login_domains_file);
+        uint64_t line = realms ? json_get_uint(realms->unprotected, name, 0) : 0;
+
+        if (line > 0)
+                return error_set(err, -EAGAIN,
+                                 "realm '%s' is closed, because line %u of domains.cfg looks like a protection but has "
+                                 "no effect: correct or remove it",
+                                 name, (unsigned) line);
+        return 0;
 }
 
 const char *realm_get_digest(Core *c)
@@ -185,17 +212,21 @@ static int probe(Job *j, json_object *realm, const RealmChange *change, struct s
         return job_verify(j, c->login->verifiers, &(VerifierCall) { "ldap-probe", args, change->name }, NULL, err);
 }
 
-static int check_target(const char *text, size_t len, const RealmChange *change, struct storaged_error *err)
+/* *ret_text is the caller's, also after an error. */
+static int check_target(const char *bytes, size_t len, const RealmChange *change, char **ret_text,
+                        struct storaged_error *err)
 {
         AUTO_JSON *all = NULL;
         char digest[DIGEST_SHA1_HEX];
-        int r = domains_parse(text, &all);
+        int r = domains_decode(bytes, len, ret_text);
 
+        if (r == -EBADMSG)
+                return error_set(err, r, "domains.cfg contains a NUL byte: repair it first");
+        if (r >= 0)
+                r = domains_parse(*ret_text, &all);
         if (r < 0)
                 return r;
-        if (strlen(text) != len)
-                return error_set(err, -EBADMSG, "domains.cfg contains a NUL byte: repair it first");
-        digest_sha1_hex(text, len, digest);
+        digest_sha1_hex(bytes, len, digest);
         if (change->digest && !str_eq(change->digest, digest))
                 return error_set_param(err, -EBUSY, "digest", "domains.cfg was changed meanwhile: read it again");
         if (!change->type)
@@ -209,11 +240,12 @@ static int check_target(const char *text, size_t len, const RealmChange *change,
         return 0;
 }
 
-static int edit_realm(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+static int edit_realm(Job *j, const char *bytes, size_t len, void *data, StrBuf *to, struct storaged_error *err)
 {
         const RealmChange *change = data;
         AUTO_JSON *all = NULL;
-        int r = check_target(text, len, change, err);
+        AUTO(freep) char *text = NULL;
+        int r = check_target(bytes, len, change, &text, err);
 
         /* Only pam and pve exist without a section, and their names are their types. */
         if (r >= 0)
@@ -235,10 +267,11 @@ int job_realm_change(Job *j, const RealmChange *change, struct storaged_error *e
         return job_edit_file(j, &login_domains_file, edit_realm, (void *) change, err);
 }
 
-static int remove_realm(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+static int remove_realm(Job *j, const char *bytes, size_t len, void *data, StrBuf *to, struct storaged_error *err)
 {
         const RealmChange *change = data;
-        int r = check_target(text, len, change, err);
+        AUTO(freep) char *text = NULL;
+        int r = check_target(bytes, len, change, &text, err);
 
         if (r >= 0)
                 r = domains_remove(text, change->name, to);

@@ -6,6 +6,9 @@
 /* These are borrowed from domains.cfg as domains_parse() gives it. NULL with `err`. */
 json_object *realm_get_all(Core *c, struct storaged_error *err);
 json_object *realm_find(Core *c, const char *name, struct storaged_error *err);
+/* Fails if the realm would work without a protection that was mistyped. Call it before a password is checked or sent.
+ */
+int realm_check_protected(Core *c, const char *name, struct storaged_error *err);
 /* Of the file, once a realm was found in it. */
 const char *realm_get_digest(Core *c);
 /* The arguments that every call of storaged-login has. NULL if out of memory. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "access/login/secret-lines.h"
 
+#include "wire/json.h"
+
 #define BLANKS " \t\r"
 
 static const char *next_line(const char *line)
@@ -34,6 +36,47 @@ Slice secret_lines_find(SecretFormat format, const char *text, const char *name)
                         found = (Slice) { secret, len };
         }
         return found;
+}
+
+/* The length of the name; 0: secret_lines_find() never takes this line. */
+static size_t measure_name(SecretFormat format, const char *line)
+{
+        size_t n = strcspn(line, format == SECRET_SHADOW ? BLANKS "\n:" : BLANKS "\n");
+        const char *end;
+
+        if (line[n] != (char) format)
+                return 0;
+        end = line + n + 1 + strcspn(line + n + 1, format == SECRET_SHADOW ? BLANKS "\n:" : BLANKS "\n");
+        if (format == SECRET_SHADOW)
+                return *end == ':' ? n : 0;
+        return end > line + n + 1 && strchr("\n", end[strspn(end, BLANKS)]) ? n : 0;
+}
+
+int secret_lines_check(SecretFormat format, const char *text, IgnoredLines *ignored)
+{
+        AUTO_JSON *lines = json_object_new_object();
+        unsigned number = 1;
+        int r = 0;
+
+        for (const char *line = text; r >= 0 && *line; line = next_line(line), number++) {
+                const char *start = line + strspn(line, BLANKS);
+                AUTO(freep) char *name = strndup(start, measure_name(format, start));
+
+                if (!name)
+                        return -ENOMEM;
+                if (strchr("#\n", *start))
+                        continue;
+                if (!*name || str_skip(name, "\xef\xbb\xbf"))
+                        r = ignored_add(ignored, number,
+                                        "this line is ignored: write '%s', in UTF-8 without a byte-order mark",
+                                        format == SECRET_SHADOW ? "NAME:HASH:" : "USER@REALM!NAME SECRET");
+                else if (json_get(lines, name))
+                        r = ignored_add(ignored, (unsigned) json_get_uint(lines, name, 0), "line %u replaces this one",
+                                        number);
+                if (r >= 0 && *name)
+                        r = json_add_uint(lines, name, number);
+        }
+        return r;
 }
 
 static void copy_line(const char *line, StrBuf *ret)

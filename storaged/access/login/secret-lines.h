@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* shadow.cfg ("NAME:HASH:") and token.cfg ("TOKENID SECRET"). Changes keep all other lines. Pure; fuzzed. */
+#include "base/ignored.h"
 #include "base/str.h"
 #include "base/strmap.h"
 #include "base/vec.h"
@@ -30,3 +31,5 @@ SecretIndex *secret_index_free(SecretIndex *index);
 DEFINE_CLEANUP(SecretIndex *, secret_index_free)
 /* As secret_lines_find(). */
 Slice secret_index_find(const SecretIndex *index, const char *name);
+/* Finds the lines that are malformed, or replaced by a later one. */
+int secret_lines_check(SecretFormat format, const char *text, IgnoredLines *ignored);

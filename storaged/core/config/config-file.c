@@ -18,6 +18,7 @@
 #include "base/digest.h"
 #include "base/fs-parts.h"
 #include "base/guard.h"
+#include "base/ignored.h"
 #include "base/log.h"
 #include "base/offload.h"
 #include "cluster/membership.h"
@@ -57,6 +58,7 @@ static void reading_run(Aside *work)
 static int reading_take(Core *c, const Reading *x, struct storaged_error *err)
 {
         AUTO(config_freep) Config *next = NULL;
+        IgnoredLines ignored = { 0 };
         const char *text = x->text ? x->text : "";
         char digest[DIGEST_SHA1_HEX];
         int r;
@@ -78,7 +80,8 @@ static int reading_take(Core *c, const Reading *x, struct storaged_error *err)
         (void) config_free(c->config);
         c->config = TAKE(next);
         for (size_t i = 0; i < c->config->n_warnings; i++)
-                log_warning("%s:%u: %s", c->paths.config, c->config->warnings[i].line, c->config->warnings[i].text);
+                (void) ignored_add(&ignored, c->config->warnings[i].line, "%s", c->config->warnings[i].text);
+        ignored_report("storage.cfg", &ignored);
         c->events->config_changed(c);
         return 0;
 }

@@ -524,6 +524,15 @@ static int new_local(StorageConfig **ret, const Schema *schema, unsigned line)
         return 0;
 }
 
+/* A header alone, as when its properties are not indented. Proxmox VE uses its built-in definition then, too. */
+static bool is_bare(const StorageConfig *s)
+{
+        for (size_t i = 0; i < s->n_pairs; i++)
+                if (!s->pairs[i].is_default)
+                        return false;
+        return true;
+}
+
 /* `local` is always the directory /var/lib/vz, on every node. */
 static int ensure_local(Config *c, const Schema *schema, SectionFile *f)
 {
@@ -544,12 +553,12 @@ static int ensure_local(Config *c, const Schema *schema, SectionFile *f)
                 c->n_storages++;
                 return 0;
         }
-        if (is_usable(c->storages[at]) && str_eq(c->storages[at]->type_name, "dir") &&
+        if (is_usable(c->storages[at]) && str_eq(c->storages[at]->type_name, "dir") && !is_bare(c->storages[at]) &&
             str_eq(storage_config_get(c->storages[at], "path"), CONFIG_LOCAL_PATH))
                 return 0;
-        r = section_file_warn(f, c->storages[at]->line,
-                              "storage 'local' is always the directory " CONFIG_LOCAL_PATH
-                              "; this definition is ignored");
+        r = section_file_warn(f, c->storages[at]->line, "storage 'local' %s; this definition is ignored",
+                              is_bare(c->storages[at]) ? "has no indented properties, so it keeps the built-in ones"
+                                                       : "is always the directory " CONFIG_LOCAL_PATH);
         if (r == 0)
                 r = new_local(&local, schema, c->storages[at]->line);
         if (r < 0)

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "core/job/aside.h"
 #include "wire/datacenter.h"
 
 #define FILE_MAX (1u << 20)
@@ -12,13 +13,16 @@ int options_read(Core *c, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         AUTO(freep) char *text = NULL;
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         size_t len = 0;
         int r = str_printf(&path, "%s/datacenter.cfg", c->paths.cluster);
 
         if (r >= 0)
                 r = fs_read_file(path, FILE_MAX, &text, &len);
         if (r >= 0 || r == -ENOENT)
-                r = datacenter_parse(text ? text : "", len, ret);
+                r = datacenter_parse(text ? text : "", len, &datacenter_format, ret, &ignored);
+        if (r >= 0)
+                ignored_report("datacenter.cfg", &ignored);
         return r < 0 ? error_set(err, r, "can't read %s/datacenter.cfg: %s", c->paths.cluster, fs_strerror(r)) : 0;
 }
 
@@ -30,4 +34,17 @@ static int read_options(Core *c, void *ret, struct storaged_error *err)
 int job_read_options(Job *j, json_object **ret, struct storaged_error *err)
 {
         return job_aside(j, read_options, ret, err);
+}
+
+static void check_run(Aside *work)
+{
+        AUTO_JSON *options = NULL;
+
+        (void) options_read(work->core, &options, NULL); /* whoever needs them gets the error */
+}
+
+void options_on_file(Core *c, const char *name)
+{
+        if (!c->is_late && (!name || str_eq(name, "datacenter.cfg")))
+                aside_detach(c, check_run);
 }

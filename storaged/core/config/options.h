@@ -7,3 +7,5 @@
 int job_read_options(Job *j, json_object **ret, struct storaged_error *err);
 /* The same for work that is done aside: it blocks. */
 int options_read(Core *c, json_object **ret, struct storaged_error *err);
+/* A file in the cluster directory has changed (NULL: any may have): logs the lines that have no effect. */
+void options_on_file(Core *c, const char *name);

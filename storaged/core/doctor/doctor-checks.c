@@ -103,20 +103,6 @@ static void check_conflicts(Doctor *d)
 
 /* --- storages and plugins */
 
-static void check_config(Doctor *d)
-{
-        const Core *c = d->core;
-        char line[32];
-
-        for (size_t i = 0; i < c->config->n_warnings && i < DOCTOR_ROWS_MAX; i++) {
-                (void) snprintf(line, sizeof(line), "line %u", c->config->warnings[i].line);
-                doctor_row(d, "warning", "CONFIG", line, "pvesm config check lists all problems", "storage.cfg: %s",
-                           c->config->warnings[i].text);
-        }
-        if (c->config->n_warnings == 0)
-                doctor_row(d, "ok", "CONFIG", NULL, NULL, "storage.cfg is valid; storages: %zu", c->config->n_storages);
-}
-
 static void check_workers(Doctor *d)
 {
         if (!doctor_has_row(d, "WORKERS_ABANDONED", NULL))

@@ -61,6 +61,9 @@ void check_leases(Doctor *d);
 void check_tickets(Doctor *d);
 void check_luns(Doctor *d);
 
+/* doctor-config.c */
+void check_config(Doctor *d);
+
 /* doctor-members.c */
 void check_node_name(Doctor *d);
 

@@ -12,6 +12,7 @@
 #include "base/parse.h"
 #include "cluster/membership.h"
 #include "core/fencing/rules.h"
+#include "core/job/aside.h"
 #include "core/volume/lease.h"
 #include "wire/datacenter.h"
 
@@ -46,16 +47,28 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
         if (str_eq(key, "watchdog-timeout"))
                 return take_seconds(value, 10, &o->watchdog_s) ? NULL : "10 to 3600 seconds";
         if (!str_eq(key, "watchdog"))
-                return NULL; /* it may be from a newer release */
+                return NULL; /* it may be from a newer release, so it leaves fencing as it is */
         if (!number || strlen(number) > 2 || number[strspn(number, "0123456789")])
                 return "/dev/watchdog or /dev/watchdogN";
         (void) snprintf(o->watchdog, sizeof(o->watchdog), "%s", value);
         return NULL;
 }
 
+static const char *check_option(const char *key, const char *value)
+{
+        if (!str_eq(key, "fencing") && !str_eq(key, "fence-delay") && !str_eq(key, "watchdog") &&
+            !str_eq(key, "watchdog-timeout"))
+                return "the keys are fencing, fence-delay, watchdog and watchdog-timeout";
+        return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fence-status" : NULL;
+}
+
+/* An indented line stays without effect: nodes of 0.2.0 skip it, and all nodes must agree. */
+static const OptionsFormat options_format = { .check = check_option };
+
 static int load_options(const Paths *p, FencingOptions *o)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         AUTO_JSON *lines = NULL;
         size_t len = 0;
         int r = str_printf(&path, "%s/cluster.cfg", p->cluster);
@@ -63,10 +76,11 @@ static int load_options(const Paths *p, FencingOptions *o)
         *o = (FencingOptions) { .delay_s = 20, .watchdog_s = 60, .watchdog = "/dev/watchdog" };
         if (r >= 0)
                 r = fs_read_file(path, OPTIONS_MAX, &text, &len);
-        if (r >= 0)
-                r = datacenter_parse(text, len, &lines);
+        if (r >= 0 || r == -ENOENT)
+                r = datacenter_parse(text ?: "", len, &options_format, &lines, &ignored);
         if (r < 0)
-                return r == -ENOENT ? 0 : r;
+                return r;
+        ignored_report("cluster.cfg", &ignored);
         json_object_object_foreach (lines, key, item) {
                 const char *value = json_object_get_string(item), *remedy = take_option(o, key, value);
                 char shown[64];
@@ -77,6 +91,17 @@ static int load_options(const Paths *p, FencingOptions *o)
         }
         o->is_automatic &= !o->error[0];
         return 0;
+}
+
+static void check_options(Aside *work)
+{
+        (void) load_options(&work->core->paths, &(FencingOptions) { 0 }); /* whoever needs them gets the error */
+}
+
+void roster_on_file(Core *c, const char *name)
+{
+        if (!c->is_late && (!name || str_eq(name, "cluster.cfg")))
+                aside_detach(c, check_options);
 }
 
 /* --- loading and saving */

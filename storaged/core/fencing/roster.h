@@ -24,6 +24,9 @@ typedef struct Roster {
         FencingOptions options;
 } Roster;
 
+/* Reports the lines of cluster.cfg that have no effect, also while no storage can fence. name NULL: any file. */
+void roster_on_file(Core *c, const char *name);
+
 void roster_deinit(Roster *r);
 int job_roster_load(Job *j, Roster *ret, struct storaged_error *err);
 /* The same under the cluster lock of fencing, which it keeps. */

@@ -78,3 +78,18 @@ bool aside_end(Core *c)
         free(a);
         return true;
 }
+
+static void free_work(Aside *work)
+{
+        free(work);
+}
+
+void aside_detach(Core *c, void (*run)(Aside *work))
+{
+        Aside *work = malloc(sizeof(*work));
+
+        if (!work)
+                return;
+        *work = (Aside) { .run = run, .done = free_work };
+        aside_begin(c, work);
+}

@@ -21,6 +21,8 @@ typedef struct Aside {
 
 /* The caller sets run, done and userdata. `done` may be called before this returns; until then `work` must not move. */
 void aside_begin(Core *c, Aside *work);
+/* For work that has no data and no result. Without memory, it is left undone. */
+void aside_detach(Core *c, void (*run)(Aside *work));
 /*
  * The daemon ends: finishes all work that was begun; later work is done at once. False: the file system hangs, so the
  * thread keeps its work, and the core's paths must not be freed.

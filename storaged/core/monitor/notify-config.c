@@ -14,7 +14,6 @@
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SEPARATORS ", "
 #define VALUE_MAX 4096u
-#define WARNINGS_MAX 32u
 
 /* --- values */
 
@@ -269,11 +268,7 @@ json_object *notify_config_find(const NotifyConfig *c, const char *name)
 
 static int warn(NotifyConfig *c, unsigned line, const char *text)
 {
-        AUTO(freep) char *warning = NULL;
-
-        if (c->warnings.n >= WARNINGS_MAX)
-                return 0;
-        return str_printf(&warning, "line %u: %s", line, text) < 0 ? -ENOMEM : strlist_adds(&c->warnings, warning);
+        return ignored_add(&c->ignored, line, "%s", text);
 }
 
 static int read_pair(NotifyConfig *c, const char *type, const SectionPair *pair, json_object *to)
@@ -287,6 +282,8 @@ static int read_pair(NotifyConfig *c, const char *type, const SectionPair *pair,
                 return warn(c, pair->line, "unknown property; it is ignored");
         if (notify_check_property(type, pair->key, strlen(pair->value) == pair->value_len ? pair->value : "", &err) < 0)
                 return json_add_string(to, "error", err.text) < 0 ? -ENOMEM : warn(c, pair->line, err.text);
+        if (!p->is_list && earlier && warn(c, pair->line, "this property is repeated; its earlier line is ignored") < 0)
+                return -ENOMEM;
         if (p->is_list && earlier && str_printf(&joined, "%s,%s", earlier, pair->value) < 0)
                 return -ENOMEM;
         return json_add_string(to, pair->key, joined ? joined : pair->value);
@@ -371,6 +368,6 @@ int notify_config_parse(const char *text, size_t len, NotifyConfig *ret)
 void notify_config_deinit(NotifyConfig *c)
 {
         json_object_put(TAKE(c->targets));
-        strlist_deinit(&c->warnings);
+        ignored_deinit(&c->ignored);
         strlist_deinit(&c->metrics_from);
 }

@@ -5,6 +5,7 @@
 #include <storaged/error.h>
 #include <storaged/types.h>
 
+#include "base/ignored.h"
 #include "base/str.h"
 
 #define NOTIFY_TARGETS_MAX 16u
@@ -15,7 +16,7 @@ typedef struct NotifyConfig {
         /* [{"name", "type", each property as text, "error"?: why it can't be used}]. Never changed after parsing. */
         json_object *targets;
         unsigned n_usable;
-        StrList warnings;
+        IgnoredLines ignored;
 
         bool is_always;
         uint64_t interval_s, delay_s, repeat_s, full_percent;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/monitor/notify-file.h"
 
-#include "base/log.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/shared-file.h"
 #include "core/nodes/everywhere.h"
@@ -14,9 +13,7 @@ static int take_text(Monitor *m, const StrBuf *text, struct storaged_error *err)
 
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
-        for (size_t i = 0; i < config.warnings.n; i++)
-                if (!strlist_has(&m->config.warnings, config.warnings.items[i]))
-                        log_warning("%s, %s", NOTIFY_FILE, config.warnings.items[i]);
+        ignored_report(NOTIFY_FILE, &config.ignored);
         notify_config_deinit(&m->config);
         m->config = config;
         m->is_config_known = true;

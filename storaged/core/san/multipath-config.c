@@ -110,7 +110,10 @@ static int read_text(const MultipathConfig *m, int i, char **ret, struct storage
         AUTO(freep) char *bytes = NULL;
         size_t len = 0;
         int r = fs_read_file(m->paths[i], MULTIPATH_CONFIG_MAX, &bytes, &len);
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
 
+        if (i == 0 && (r >= 0 || r == -ENOENT) && multipath_text_check(bytes ?: "", len, &ignored) >= 0)
+                ignored_report("multipath.cfg", &ignored);
         if (r == -ENOENT)
                 return 0;
         if (r < 0)

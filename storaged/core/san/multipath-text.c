@@ -12,6 +12,7 @@
 #include "wire/wwid.h"
 
 #define BLANKS " \t\r"
+#define SECTION_LINES_MAX 200u /* how far a repeated key is searched */
 
 static bool is_blank(const TextLine *l)
 {
@@ -132,6 +133,31 @@ int multipath_text_read_cfg(const char *name, const char *bytes, size_t len, cha
                 r = error_set(err, -ENOMEM, "out of memory");
         if (r >= 0)
                 *ret = strbuf_take(&b);
+        return r;
+}
+
+static size_t get_key(const TextLine *l, const char **ret)
+{
+        *ret = l->s + strspn(l->s, BLANKS);
+        return is_head(l) || is_comment(l) ? 0 : strcspn(*ret, BLANKS "\n");
+}
+
+int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored)
+{
+        AUTO(textfile_deinit) TextFile t = TEXTFILE_INIT;
+        int r = textfile_read(bytes, len, TEXTFILE_TRIM, &t);
+
+        for (size_t i = 0; r >= 0 && i < t.n_lines; i++) {
+                const char *key, *other;
+                size_t n = get_key(&t.lines[i], &key);
+
+                for (size_t k = i; n > 0 && i - k < SECTION_LINES_MAX && k-- > 0 && !is_head(&t.lines[k]);)
+                        if (get_key(&t.lines[k], &other) == n && memcmp(key, other, n) == 0) {
+                                r = ignored_add(ignored, (unsigned) i + 1,
+                                                "this key is also set in line %zu, and only one of them counts", k + 1);
+                                break;
+                        }
+        }
         return r;
 }
 

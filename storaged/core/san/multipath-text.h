@@ -6,6 +6,7 @@
  */
 #include <stddef.h>
 
+#include "base/ignored.h"
 #include "base/str.h"
 #include <storaged/error.h>
 
@@ -16,6 +17,8 @@
 int multipath_text_read(const char *name, const char *bytes, size_t len, char **ret, struct storaged_error *err);
 /* The same with WWIDs as multipath writes them; a LUN's second section in another spelling gets `again: WWID`. */
 int multipath_text_read_cfg(const char *name, const char *bytes, size_t len, char **ret, struct storaged_error *err);
+/* Finds repeated keys. With any other mistake, the plugin refuses the whole file. */
+int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored);
 /*
  * Appends the file with that LUN in it, and with that alias unless it is NULL. Other settings of its section are kept.
  * 1: changed; 0: nothing to change; -errno.

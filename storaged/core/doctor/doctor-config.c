@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The lines of all configuration files that have no effect (base/ignored.h). */
+#include <stdio.h>
+
+#include "base/ignored.h"
+#include "core/config/config.h"
+#include "core/config/options.h"
+#include "core/doctor/doctor.h"
+#include "core/monitor/notify-file.h"
+#include "wire/json.h"
+
+static void add_file(void *userdata, const char *file, const IgnoredLines *list)
+{
+        bool is_storage_cfg = str_eq(file, "storage.cfg");
+        const char *action = is_storage_cfg ? "pvesm config check lists all problems" : "correct or remove the line";
+        Doctor *d = userdata;
+
+        for (size_t i = 0; i < list->n && i < DOCTOR_ROWS_MAX; i++) {
+                char place[96];
+
+                if (is_storage_cfg)
+                        (void) snprintf(place, sizeof(place), "line %u", list->items[i].line);
+                else
+                        (void) snprintf(place, sizeof(place), "%s:%u", file, list->items[i].line);
+                doctor_row(d, "warning", "CONFIG", place, action, "%s: %s", is_storage_cfg ? file : place,
+                           list->items[i].text);
+        }
+        if (list->n > DOCTOR_ROWS_MAX && !is_storage_cfg)
+                doctor_row(d, "warning", "CONFIG", file, "see storaged's log", "%s has %zu more problems", file,
+                           list->n - DOCTOR_ROWS_MAX);
+}
+
+void check_config(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *options = NULL;
+
+        /* These are read only when they are needed. Another check reports a cluster directory that fails. */
+        if (job_read_options(d->job, &options, &why) >= 0 && d->core->monitor)
+                (void) job_notify_file_read(d->job, &why);
+        ignored_each(add_file, d);
+        if (d->core->config->n_warnings == 0)
+                doctor_row(d, "ok", "CONFIG", NULL, NULL, "storage.cfg is valid; storages: %zu",
+                           d->core->config->n_storages);
+}
