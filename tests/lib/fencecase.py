@@ -54,14 +54,14 @@ class FenceCase(ClusterfsTest):
     def wait_reachable(self, n):
         wait_until(lambda: self.n1.quorate() and self.n1.d.request("GET", f"/nodes/{n.name}/clock").status == 200, f"n1 reaches {n.name}", 90)
 
-    def hook(self, script=None, mode=0o755):
-        path = Path(self.n1.root, "etc/storaged/export-hooks/default")
+    def hook(self, script=None, mode=0o755, on=None):
+        path = Path((on or self.n1).root, "etc/storaged/export-hooks/default")
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("#!/bin/sh\n" + (script or f'exec {REPO}/dist/storaged-export-ganesha --pid-file {self.server}/ganesha.pid "$@"'))
         path.chmod(mode)
 
-    def node_state(self, name="n3"):
-        return next(row for row in self.n1.d.get("/cluster/fence")["nodes"] if row["node"] == name)
+    def node_state(self, name="n3", on=None):
+        return next(row for row in (on or self.n1).d.get("/cluster/fence")["nodes"] if row["node"] == name)
 
     def writers(self, storage="sx"):
         return [n.name for n in self.nodes

@@ -8,7 +8,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from fencecase import FenceCase
-from harness import main, wait_until
+from harness import main, run, wait_until
 
 
 class Watchdog(FenceCase):
@@ -40,6 +40,68 @@ class Watchdog(FenceCase):
         before = self.fed(n)
         self.wait_fed(self.n1, 3)
         return self.fed(n) == before
+
+
+class Split(FenceCase):
+    arguments = ("--gone-after", "10")
+
+    def split(self, *nodes, isolated="on"):
+        """Isolated ports of a bridge reach the server, but not each other."""
+        for n in nodes:
+            run("bridge", "link", "set", "dev", n.link, "isolated", isolated)
+
+    def hold_volume(self, n):
+        self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
+        volume = n.d.alloc("plain")
+        n.d.pvesm("activate", volume)
+        self.n1.wait_unlocked()
+        return volume
+
+
+class TwoNodes(Split):
+    n_nodes = 2
+    quorum = "    two_node: 1"
+    has_watchdogs = True
+
+    def test_the_storage_decides_between_two_quorums(self):
+        n1, n2 = self.nodes
+        self.hook(on=n1)
+        self.hook(on=n2)
+        self.configure("fencing: auto\nfence-delay: 1\nwatchdog-timeout: 10\n")
+        self.assertRegex(n1.d.pvesm("fence-status").out, "Fencing: manual\n.* with two_node in")
+        volume = self.hold_volume(n2)
+        self.split(n1, n2)
+        for n in self.nodes:
+            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+        self.denied("may be running with a quorum of its own (two_node)", "activate", volume, "--force", "--dead-node", "n2")
+        self.denied("sx: fenced by export hook", "fence", "n2")
+        self.denied("may be fenced itself", "fence", "n1", on=n2)
+        self.denied("may be fenced itself", "unfence", "n1", "--force", on=n2)
+        self.assertEqual(self.writers(), ["n1"])
+
+        for i in range(100):  # the side with more changes wins
+            Path(n2.pve, "notes").write_text(str(i))
+        self.split(n1, n2, isolated="off")
+        wait_until(Path(n1.pve, "notes").exists, "n1 takes the files of n2", 60)
+        wait_until(lambda: self.node_state("n2", on=n2)["state"] == "incomplete", "n2 learns that it is fenced", 60)
+        self.assertEqual((self.writers(), Path(n1.root, "dev/watchdog").stat().st_size), (["n1"], 0))
+
+    def test_unfence_ends_a_fence_whose_record_is_lost(self):
+        self.hook()
+        self.n1.d.pvesm("fence", "n2")
+        Path(self.n1.pve, "priv/storaged/fencing/state.json").unlink()
+        self.assertIn("sx: no fence is left", self.n1.d.pvesm("unfence", "n2", "--force").out)
+        self.assertEqual(self.writers(), ["n1", "n2"])
+
+
+class LoweredVotes(Split):
+    def test_a_minority_takes_nothing_over(self):
+        volume = self.hold_volume(self.n1)
+        self.n3.stop_network()
+        wait_until(lambda: not self.n3.quorate(), "n3 has no quorum", 60)
+        run(*self.n3.in_network(), "corosync-quorumtool", "-e", "1", check=False)
+        wait_until(lambda: self.n3.quorate() and self.n3.is_writable(), "n3 has a quorum of its own", 60)
+        self.denied("this side has no majority", "activate", volume, "--force", on=self.n3)
 
 
 if __name__ == "__main__":

@@ -213,6 +213,26 @@ static int register_others(const Cutoff *x, struct storaged_error *err)
         return 0;
 }
 
+/* A trial without a result is no obstacle for the majority: it may wait for locks of the node that is to be fenced. */
+int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *agent = pick_agent(x);
+        CutoffProof trial;
+        int r;
+
+        if (!is_user(x, agent) || !fencing_step_is_offered(find_storage(x), "fence-try"))
+                return 0;
+        r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
+        if (r == CUTOFF_E_REFUSED)
+                return error_set(err, -ESHUTDOWN,
+                                 "node '%s' can't write to storage '%s' (%.300s), and may be fenced itself", agent,
+                                 x->storage, trial.text);
+        if (r < 0 && !membership_is_majority(job_get_core(x->job)->members))
+                return error_set(err, r, "can't tell whether node '%s' is fenced itself: %.800s", agent, why.text);
+        return job_check_stop(x->job, err);
+}
+
 /* The node that was cut off need not answer, but if it does, it must not contradict the storage. */
 static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_error *err)
 {
@@ -249,7 +269,7 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
 {
         bool has_keys = fencing_step_is_offered(find_storage(x), "fence-register");
         AUTO_JSON *answer = NULL, *ours = NULL;
-        int r = has_keys ? register_others(x, err) : 0;
+        int r = has_keys ? register_others(x, err) : cutoff_check_own_access(x, err);
 
         if (r >= 0)
                 r = make_params(x, &ours, err);
@@ -356,6 +376,18 @@ int cutoff_revert(const Cutoff *x, struct storaged_error *err)
         if (r >= 0)
                 json_object_object_del(json_get(json_get(x->roster->fenced, x->node), "storages"), x->storage);
         return r;
+}
+
+int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
+{
+        AUTO_JSON *params = NULL;
+        int r = make_params(x, &params, err);
+
+        if (r >= 0 && json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && fencing_step_is_offered(find_storage(x), "fence-register"))
+                r = register_others(x, err); /* fails if the reservation is against this side */
+        return r < 0 ? r : act(x, pick_agent(x), "unfence", params, NULL, err);
 }
 
 /* --- for the separation of a node */

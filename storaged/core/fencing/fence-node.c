@@ -8,7 +8,9 @@
 
 #include <errno.h>
 
+#include "base/clock.h"
 #include "base/log.h"
+#include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/step.h"
@@ -92,6 +94,51 @@ static int set_state(Job *j, Roster *roster, const char *node, const char *state
         return r < 0 ? r : job_roster_save(j, roster, err);
 }
 
+/* Without a majority the other side may have quorum, too, and a record of its own. Then the storages are the judge. */
+static int check_not_shut_out(Job *j, Roster *roster, const char *node, const StrList *storages,
+                              struct storaged_error *err)
+{
+        for (size_t i = 0; i < storages->n && !membership_is_majority(job_get_core(j)->members); i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int r = cutoff_check_own_access(&(Cutoff) { j, roster, node, storages->items[i], 0 }, &why);
+
+                if (r == -ESHUTDOWN || r == -ECANCELED)
+                        return error_set(err, r == -ECANCELED ? r : -EBUSY,
+                                         "%.800s: this side has no majority, so nothing was changed. Repair the "
+                                         "cluster's network first",
+                                         why.text);
+        }
+        return 0;
+}
+
+/* If both sides fenced at once, both would lose the storages. The side with the lowest id goes first. */
+static int break_tie(Job *j, const Roster *roster, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+
+        if (membership_is_majority(c->members) || roster_is_online(c, roster->nodes.items[0]))
+                return 0;
+        job_log(j, "this side has no majority: waiting %u s, in case node %s fences first", roster->options.delay_s,
+                roster->nodes.items[0]);
+        return job_sleep(j, roster->options.delay_s * USEC_PER_SEC, err);
+}
+
+static int begin_fence(Job *j, Roster *roster, const char *node, const StrList *storages, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = break_tie(j, roster, err);
+
+        if (r >= 0)
+                r = check_not_shut_out(j, roster, node, storages, err);
+        if (r >= 0)
+                r = cutoff_enter(roster, node, "fencing", err);
+        if (r >= 0 &&
+            (json_add_string(json_get(roster->fenced, node), "by", c->node) < 0 ||
+             json_add_bool01(json_get(roster->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        return r < 0 ? r : job_roster_save(j, roster, err);
+}
+
 static int fence(Job *j, Roster *roster, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, done = STRLIST_INIT;
@@ -100,7 +147,7 @@ static int fence(Job *j, Roster *roster, const char *node, struct storaged_error
         if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
         if (r >= 0)
-                r = set_state(j, roster, node, "fencing", err);
+                r = begin_fence(j, roster, node, &storages, err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const char *id = storages.items[i];
@@ -149,17 +196,41 @@ static int check_rebooted(const Roster *roster, const char *node, struct storage
 static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret, struct storaged_error *err)
 {
         json_object *record = json_get(roster->records, node);
-        int r = 0;
+        int r;
 
         json_object_object_foreach (json_get(json_get(roster->fenced, node), "storages"), id, row)
                 if (strlist_adds(ret, id) < 0 || json_add_bool01(row, "fenced", false) < 0 ||
                     json_add_string(row, "proof", "being unfenced") < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        if (roster_has_watchdog(roster, node) && !roster_is_online(job_get_core(j), node)) {
+        r = check_not_shut_out(j, roster, node, ret, err);
+        if (r >= 0 && roster_has_watchdog(roster, node) && !roster_is_online(job_get_core(j), node)) {
                 json_object_object_del(record, "watchdog"); /* or it would be fenced again at once */
                 r = job_roster_write_record(j, node, record, err);
         }
         return r < 0 ? r : set_state(j, roster, node, "unfencing", err);
+}
+
+/* When a split heals, the record of one side is dropped, but its fences stay. */
+static int unfence_unrecorded(Job *j, Roster *roster, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        int r = list_storages(j, node, &storages, err);
+
+        if (r >= 0)
+                r = check_not_shut_out(j, roster, node, &storages, err);
+        if (r >= 0)
+                r = cutoff_enter(roster, node, "unfencing", err); /* for its addresses; it is not saved */
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int e = cutoff_revert_unrecorded(&(Cutoff) { j, roster, node, storages.items[i], 0 }, &why);
+
+                if (e != -EOPNOTSUPP)
+                        job_log(j, "%s: %s%s", storages.items[i],
+                                e < 0 ? "can't remove a fence that may be left: " : "no fence is left",
+                                e < 0 ? why.text : "");
+                r = job_check_stop(j, err);
+        }
+        return r;
 }
 
 static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, struct storaged_error *err)
@@ -170,7 +241,7 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
 
         if (!json_get(roster->fenced, node)) {
                 job_log(j, "node %s is not fenced", node);
-                return 0;
+                return is_forced ? unfence_unrecorded(j, roster, node, err) : 0;
         }
         r = is_forced ? 0 : check_rebooted(roster, node, err);
         if (r >= 0)

@@ -53,3 +53,13 @@ const char *fencing_judge_watchdog(const WatchdogFacts *f)
                 return "can't write to the cluster file system";
         return NULL;
 }
+
+bool fencing_explains_reservation(json_object *fenced, const char *vg)
+{
+        json_object_object_foreach (fenced, node, entry) {
+                json_object_object_foreach (json_get(entry, "storages"), id, row)
+                        if (*node && *id && json_get(row, "params") && str_eq(json_get_string(row, "place"), vg))
+                                return true;
+        }
+        return false;
+}

@@ -26,3 +26,9 @@ typedef struct WatchdogFacts {
 uint64_t fencing_get_write_interval_usec(unsigned timeout_s);
 /* Why the watchdog must not be fed, after "this node"; or NULL. */
 const char *fencing_judge_watchdog(const WatchdogFacts *f);
+
+/*
+ * Whether the record explains why the LUNs of a volume group are reserved. If not, a part of the cluster that this node
+ * has not heard from has reserved them, and may have fenced this node.
+ */
+bool fencing_explains_reservation(json_object *fenced, const char *vg);

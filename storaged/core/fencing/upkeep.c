@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/fencing/aftercare.h"
 #include "core/fencing/fence-node.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/rules.h"
@@ -20,6 +21,7 @@
 #include "core/fencing/watchdog.h"
 #include "core/monitor/timer.h"
 #include "host/uevents.h"
+#include "wire/json-rows.h"
 
 #define ALIVE_DIR "priv/storaged/alive" /* not in FENCED_DIR, whose changes wake all nodes */
 #define RETRY_USEC (5 * USEC_PER_SEC)
@@ -39,11 +41,12 @@ typedef struct Duty {
 
 struct Fencing {
         Core *core;
-        Duty record, keys, losses, alive;
+        Duty record, keys, losses, alive, restore;
         FencingOptions options;
         Watchdog *watchdog;
-        bool is_recorded;    /* the cluster has this node's present record */
-        json_object *fenced; /* as it was read last */
+        bool is_recorded;     /* the cluster has this node's present record */
+        json_object *fenced;  /* as it was read last */
+        json_object *dropped; /* its entries that this node made without a majority, and that have vanished; or NULL */
         char key[ROSTER_KEY_SIZE];
         Uevents *paths;
         sd_event_source *addresses;
@@ -123,6 +126,7 @@ static int act(Job *j, const Fencing *f, const char *storage, const char *action
 static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *storage, struct storaged_error *err)
 {
         AUTO(roster_deinit) Roster current = { 0 };
+        const StorageConfig *s;
         int r;
 
         if (roster_is_out(roster, f->core->node, storage))
@@ -132,10 +136,16 @@ static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *
                 return 0; /* nothing depends on the key */
         if (r != -ESHUTDOWN)
                 return r;
-        /* Our copy of the record may be from before we were fenced. With the lock it is current, and stays so. */
+        /* Our copy of the record may be from before we were fenced. With the majority's lock it is current. */
         r = job_roster_lock(j, &current, err);
         if (r < 0 || roster_is_out(&current, f->core->node, storage))
                 return r;
+        s = config_find(f->core->config, storage);
+        if (!s || !membership_is_majority(f->core->members) ||
+            !fencing_explains_reservation(current.fenced, storage_config_get(s, "vgname")))
+                return error_set(err, -ESHUTDOWN,
+                                 "its LUNs are reserved without this node's key, and another part of the cluster may "
+                                 "have fenced this node");
         return act(j, f, storage, "fence-register", true, err);
 }
 
@@ -191,6 +201,19 @@ static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
         return 0;
 }
 
+static int restore_dropped(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        int r = 0;
+
+        (void) roster;
+        while (r >= 0 && json_count_rows(f->dropped) > 0) {
+                r = job_aftercare_restore(j, json_get_row(f->dropped, 0), err);
+                if (r >= 0)
+                        (void) json_object_array_del_idx(f->dropped, 0, 1);
+        }
+        return r;
+}
+
 /* Paths matter only while a LUN may be reserved: before that, all nodes register again. */
 static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error *err)
 {
@@ -199,6 +222,10 @@ static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error
         bool had_fences = has_fences(f), was_out = json_get(f->fenced, c->node);
         int r = publish_key(f, fenced_has(roster->fenced, c->node) ? "" : roster_get_key(roster, c, c->node, key), err);
 
+        if (aftercare_find_dropped(c->node, f->fenced, roster->fenced, &f->dropped) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        if (json_count_rows(f->dropped) > 0)
+                duty_want(&f->restore, 0);
         json_object_put(f->fenced);
         f->fenced = json_object_get(roster->fenced);
         if (had_fences != has_fences(f) || was_out || f->keys.retry_usec > 0)
@@ -415,7 +442,8 @@ int fencing_open(Core *c)
                          .record = { f, "record", keep_record },
                          .keys = { f, "keys", keep_keys },
                          .losses = { f, "losses", fence_lost },
-                         .alive = { f, "alive", keep_alive, .is_without_roster = true } };
+                         .alive = { f, "alive", keep_alive, .is_without_roster = true },
+                         .restore = { f, "restore", restore_dropped, .is_without_roster = true } };
         c->fencing = f;
         fencing_look(c);
         return 0;
@@ -436,8 +464,10 @@ void fencing_close(Core *c)
         (void) sd_event_source_disable_unref(f->keys.timer);
         (void) sd_event_source_disable_unref(f->losses.timer);
         (void) sd_event_source_disable_unref(f->alive.timer);
+        (void) sd_event_source_disable_unref(f->restore.timer);
         (void) sd_event_source_disable_unref(f->addresses);
         (void) uevents_free(f->paths);
         json_object_put(f->fenced);
+        json_object_put(f->dropped);
         free(f);
 }

@@ -2,8 +2,9 @@
 #pragma once
 /*
  * The record of fenced nodes, which core/fencing writes:
- *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "storages": {ID: ROW}}}}
+ *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "by"?, "alone"?, "storages": {ID: ROW}}}}
  * `state` is fencing, incomplete, fenced or unfencing; or separated, if it was cut off single storages.
+ * `by` is the node that has fenced it; `alone` is 1 if that node had no majority.
  * ROW is {"fenced", "method", "proof", "place", "params"}; it has `params` once the storage may have been changed.
  */
 #include "base/paths.h"

@@ -46,11 +46,30 @@ static void watchdog_is_fed_only_on_recent_evidence(void **state)
         assert_non_null(fencing_judge_watchdog(&(WatchdogFacts) { 60, false, true, 0, 13 * S + 1 }));
 }
 
+static json_object *parse(const char *text)
+{
+        json_object *o = json_tokener_parse(text); /* it accepts single quotes */
+
+        assert_non_null(o);
+        return o;
+}
+
+static void reservation_is_explained_only_by_a_fence_that_reached_its_group(void **state)
+{
+        AUTO_JSON *fenced = parse("{'n1': {'storages': {'a': {'place': 'ibm'}, 'b': {'place': 'emc', 'params': {}}}}}");
+
+        (void) state;
+        assert_true(fencing_explains_reservation(fenced, "emc"));
+        assert_false(fencing_explains_reservation(fenced, "ibm"));
+        assert_false(fencing_explains_reservation(fenced, "other"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(automatic_fencing_needs_one_quorum_and_a_fitting_timeout),
                 cmocka_unit_test(watchdog_is_fed_only_on_recent_evidence),
+                cmocka_unit_test(reservation_is_explained_only_by_a_fence_that_reached_its_group),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What a fence needs after it was made. upkeep.c says when. */
+#include "core/fencing/roster.h"
+
+/*
+ * Compares two readings of the record. Appends the entries that `self` made without a majority and that are gone to the
+ * array *dropped, which it creates if need be. Each gets the member "node".
+ */
+int aftercare_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
+/* Puts such an entry back, if a storage confirms that it still refuses the node. */
+int job_aftercare_restore(Job *j, json_object *entry, struct storaged_error *err);
