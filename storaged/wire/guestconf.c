@@ -446,21 +446,43 @@ int guestconf_find_mapping(const char *text, size_t len, const char *id, const c
 
 /* --- editing */
 
-static enum guestconf_role role_of(const Entry *e, const char *volid)
+static bool is_volume(Text t, const char *volid)
 {
         char found[VOLID_SIZE];
-        Text volume = volume_of(e->value);
-        const Key *key = find_key(e->key);
-        bool is_unused = key->role == NEED_UNUSED;
 
-        if (volume.len == 0 || volume.len >= sizeof(found) ||
-            (key->syntax != SYNTAX_DRIVE && key->syntax != SYNTAX_VOLUME))
+        if (t.len == 0 || t.len >= sizeof(found))
+                return false;
+        memcpy(found, t.p, t.len);
+        found[t.len] = '\0';
+        return volid_is_same(found, volid);
+}
+
+/* Where the entry names the volume, at `from` or later; empty if it does not. `cicustom` may do so several times. */
+static Text find_volume(const Entry *e, const char *volid, const char *from)
+{
+        const Key *key = find_key(e->key);
+        Text rest = e->value, volume = volume_of(e->value);
+
+        if (key->syntax == SYNTAX_DRIVE || key->syntax == SYNTAX_VOLUME)
+                return volume.p >= from && is_volume(volume, volid) ? volume : (Text) { 0 };
+        while ((key->role == NEED_HOOK || key->role == NEED_SNIPPET) && rest.len > 0) {
+                volume = cut(&rest, ',');
+                if (memchr(volume.p, '=', volume.len))
+                        (void) cut(&volume, '=');
+                volume = trim(volume);
+                if (volume.p >= from && is_volume(volume, volid))
+                        return volume;
+        }
+        return (Text) { 0 };
+}
+
+static enum guestconf_role role_of(const Entry *e, const char *volid)
+{
+        if (find_volume(e, volid, e->line.p).len == 0)
                 return GUESTCONF_ABSENT;
-        memcpy(found, volume.p, volume.len);
-        found[volume.len] = '\0';
-        if (!volid_is_same(found, volid))
-                return GUESTCONF_ABSENT;
-        return e->is_in_snapshot ? GUESTCONF_SNAPSHOT : is_unused ? GUESTCONF_UNUSED : GUESTCONF_CURRENT;
+        if (e->is_in_snapshot)
+                return GUESTCONF_SNAPSHOT;
+        return find_key(e->key)->role == NEED_UNUSED ? GUESTCONF_UNUSED : GUESTCONF_CURRENT;
 }
 
 enum guestconf_role guestconf_role(const char *text, size_t len, const char *volid)
@@ -476,12 +498,13 @@ enum guestconf_role guestconf_role(const char *text, size_t len, const char *vol
 
 static void replace_in_line(const Entry *e, const GuestconfChange *change, StrBuf *ret)
 {
-        Text volume = volume_of(e->value), format = option_of(e->value, "format=");
+        Text volume = find_volume(e, change->from, e->line.p), format = option_of(e->value, "format=");
 
         for (const char *p = e->line.p; p < e->line.p + e->line.len;)
                 if (p == volume.p) {
                         strbuf_adds(ret, change->to);
                         p += volume.len;
+                        volume = find_volume(e, change->from, p);
                 } else if (p == format.p && format.len > 0 && change->format) {
                         strbuf_adds(ret, change->format);
                         p += format.len;
@@ -500,4 +523,17 @@ int guestconf_replace(const char *text, size_t len, const GuestconfChange *chang
                 else if (change->to)
                         replace_in_line(&e, change, ret);
         return strbuf_error(ret);
+}
+
+int guestconf_make_editable(char **text, size_t *len)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        int r = textfile_read(*text, *len, 0, &file);
+
+        if (r < 0 || (str_eq(file.encoding, "UTF-8") && (memchr(*text, '\n', *len) || file.n_lines <= 1)))
+                return r;
+        free(*text);
+        *text = TAKE(file.text);
+        *len = file.len;
+        return 0;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Reads the <vmid>.conf of a virtual machine or container of Proxmox VE, and replaces its disks. Pure; fuzzed. */
+/* Reads the <vmid>.conf of a virtual machine or container of Proxmox VE, and replaces its volumes. Pure; fuzzed. */
 #include <stddef.h>
 
 #include "wire/guest.h"
@@ -31,6 +31,9 @@ bool guestconf_may_name_volume(const char *text);
 
 /* Whether that is its "volume" or one of its "aliases". */
 bool guestconf_disk_is(json_object *disk, const char *volid);
+
+/* Replaces a text in UTF-16, or with lone CRs, by the same in UTF-8 with newlines, which the functions below need. */
+int guestconf_make_editable(char **text, size_t *len);
 
 enum guestconf_role { GUESTCONF_ABSENT, GUESTCONF_SNAPSHOT, GUESTCONF_UNUSED, GUESTCONF_CURRENT };
 

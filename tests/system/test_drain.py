@@ -80,6 +80,18 @@ class OneNode(DaemonTest):
         self.assertEqual(self.d.volids("old"), [])
         fill(self.d, 101)
 
+    def test_snippets_follow_with_all_guests_that_share_them(self):
+        for name in "old", "one":
+            self.d.put("/storage/" + name, content="images,iso,snippets")
+        for name in "snippets/hook.sh", "snippets/u.yaml", "iso/a.iso":
+            self.put_file("old:" + name)
+        text = ("#was old:snippets/hook.sh\ncicustom: user={0}:snippets/u.yaml,meta=two:snippets/u.yaml,vendor={0}:snippets/u.yaml\n"
+                "hookscript: {0}:snippets/hook.sh\nide2: {0}:iso/a.iso,media=cdrom\n\n[before]\nhookscript: {0}:snippets/hook.sh\n")
+        confs = [pathlib.Path(write_conf(self.d, vmid, text.format("old"))) for vmid in (100, 101, 102)]
+        self.d.done(drain(self.d, "one"))
+        self.assertEqual([conf.read_text() for conf in confs], [text.format("one")] * 3)
+        self.assertEqual(self.d.volids("one"), ["one:iso/a.iso", "one:snippets/hook.sh", "one:snippets/u.yaml"])
+
     def test_linked_clones_follow_their_template(self):
         volume = self.d.alloc("old", 100, format="qcow2")
         qemu_write(self.d.path(volume), 7, 0, "128k", "qcow2")

@@ -97,6 +97,14 @@ class OneNode(Refusals, DaemonTest):
         for volid, slot in ((unused, "unused0"), (unplugged, "scsi1")):  # as Proxmox VE does while the guest runs
             self.assertIn(f"as {slot}", self.d.pvesm("free", volid).err)
 
+    def test_a_shared_disk_does_not_confuse_guests(self):
+        os.unlink(self.root + "/usr/sbin/qm")
+        shared, own = self.d.alloc("st", 199, format="raw"), self.d.alloc("st", 101, format="raw")
+        self.conf(f"virtio0: {shared}\nvirtio1: {self.volid}\n")
+        self.conf(f"virtio0: {shared}\nvirtio1: {own}\n", 101)
+        QemuGuest(self, self.d, "web", [self.d.path(shared), self.d.path(own)], more=["-S"])
+        self.assertEqual({g["id"]: g["running"] for g in self.d.get("/nodes/n1/guests")}, {"100": 0, "101": 1})
+
     def test_a_running_container_keeps_its_volumes(self):
         raw, bound = self.d.alloc("st", 200, format="raw"), self.d.alloc("st", 201, size=0, format="subvol")
         self.conf(f"rootfs: {raw}\nmp0: {self.d.path(bound)}/data,mp=/data\n", 200, kind="lxc")

@@ -15,7 +15,7 @@ from accounts import AccessTest
 from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
 from moving import SIZE, Moving, Writer
 from nodes import Nodes
-from qemuguest import QemuGuest
+from qemuguest import QemuGuest, write_conf
 
 
 class Case(Moving, DaemonTest):
@@ -189,6 +189,54 @@ class Stopped(Case):
             self.configure(name)
             self.assertIn(reason, self.plan(volume)["bb"].get("reason", ""))
         self.assertEqual([self.move(name, "bb")], self.configured())
+
+    def test_configuration_in_utf16_or_with_lone_returns(self):
+        for encoding, end in ("utf-16", "\r\n"), ("utf-8", "\r"):
+            volume = self.d.alloc("aa", 100)
+            self.configure()
+            self.conf.write_bytes(f"name: wéb{end}virtio0: {volume}{end}".encode(encoding))
+            moved = self.move(volume, "bb", delete=1)
+            self.assertEqual((self.conf.read_text(), self.d.volids("aa")), (f"name: wéb\nvirtio0: {moved}\n", []))
+
+    def test_containers_and_tpm_states_stay_raw(self):
+        volume = self.d.alloc("aa", 100, format="raw")
+        for kind, text in (("lxc", "rootfs: {}\n"), ("lxc", "unused0: {}\n"), ("qemu-server", "tpmstate0: {}\n"),
+                           ("qemu-server", "unused0: {0}\n\n[before]\ntpmstate0: {0}\n")):
+            conf = write_conf(self.d, 100, text.format(volume), kind=kind)
+            self.assertIn("can't use it in format 'qcow2'", self.plan(volume, format="qcow2")["bb"].get("reason", ""), text)
+            os.unlink(conf)
+
+    def test_guests_that_share_a_snippet_all_stay_if_one_cannot_follow(self):
+        hook = "aa:snippets/hook.sh"
+        pathlib.Path(self.d.path(hook)).write_bytes(bytes(MiB))
+        confs = [pathlib.Path(write_conf(self.d, vmid, f"hookscript: {hook}\n")) for vmid in (100, 101, 102)]
+        upid = self.begin(hook, "bb", bwlimit=1, delete=1)
+        wait_until(self.marks, "the move has begun")
+        confs[2].write_text(f"hookscript: {hook}\nlock: backup\n")
+        self.release(upid)
+        self.assertIn("locked (backup)", self.failure(upid))
+        confs[2].write_text(f"hookscript: {hook}\n")
+        upid = self.begin(hook, "bb", bwlimit=1, delete=1)
+        wait_until(self.marks, "the move has begun")
+        confs[0].write_text(f"hookscript: {hook}\nlock: backup\n")  # this one is switched last
+        self.release(upid)
+        self.assertIn("locked (backup)", self.failure(upid))
+        self.is_undone()
+        self.assertEqual([conf.read_text().split()[1] for conf in confs], [hook] * 3)
+
+    def test_hookscript_of_a_running_guest_follows(self):
+        volume, hook = self.disk("aa"), "aa:snippets/hook.sh"
+        pathlib.Path(self.d.path(hook)).write_text("#!/bin/sh\n")
+        conf = pathlib.Path(write_conf(self.d, 100, f"virtio0: {volume}\nhookscript: {hook}\n"))
+        QemuGuest(self, self.d, 100, [self.d.path(volume)], more=["-S"])
+        self.move(hook, "bb", delete=1)
+        self.assertEqual((conf.read_text().split()[-1], self.d.volids("aa")), ("bb:snippets/hook.sh", [volume]))
+
+    def test_tpm_state_of_a_running_guest_stays(self):
+        volume, state = self.disk("aa"), self.d.alloc("aa", 100, format="raw")
+        write_conf(self.d, 100, f"virtio0: {volume}\ntpmstate0: {state}\n")
+        QemuGuest(self, self.d, "web", [self.d.path(volume)], more=["-S"])
+        self.assertIn("is in use by guest 100 (tpmstate0)", self.failure(self.begin(state, "bb", delete=1)))
 
     def test_snapshot_with_a_name_that_only_qemu_accepts(self):
         volume = self.disk("aa", "qcow2")

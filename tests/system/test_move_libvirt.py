@@ -92,7 +92,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.virsh("define", self.tmp + "/web.xml")
         needs = {n["volume"]: n["role"] for n in self.d.get("/nodes/n1/guests")[0]["needs"] if "volume" in n}
         self.assertEqual(needs, {self.volid: "backing", nvram: "nvram", kernel: "file", argument: "argument", shared: "directory", rom: "unknown"})
-        for volid in needs:
+        for volid in needs.keys() - {nvram}:  # that one follows
             self.assertIn("is needed by guest web", self.refusal("move", volid, "two", "--delete", "1") if volid != shared
                           else self.refusal("rename", volid, "--vmid", "300"))
 
@@ -108,6 +108,38 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.virsh("define", str(definition))
         self.virsh("start", "web")
         self.guest.writes()
+
+    def test_a_storage_is_drained_under_a_running_guest(self):
+        self.boot(self.volid)
+        self.assertIn("empty and disabled", self.d.pvesm("drain", "one", "--to", "two", timeout=PATIENCE).out)
+        volid = "two" + self.volid[3:]
+        self.domain_runs_on(volid)
+        self.assertEqual((self.marks(), list(pathlib.Path(self.d.get("/storage/one")["path"]).glob("images/*/*"))), ({}, []))
+        self.power_off(volid)
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
+
+    def test_uefi_variables_follow(self):
+        nvram = self.d.alloc("one", size="128")
+        variables = b"ENROLLED".ljust(128 * 1024, b"\0")
+        pathlib.Path(self.d.path(nvram)).write_bytes(variables)
+        pathlib.Path(self.tmp, "code.fd").write_bytes(bytes(128 * 1024))
+        self.boot(self.volid)
+        self.virsh("destroy", "web")
+        plain = self.stored().replace("<os>", "<features><acpi/></features><os>")
+        for storage, form in (("two", "<nvram template='{tmp}/code.fd'>{path}</nvram>"),
+                              ("one", "<nvram template='{tmp}/code.fd' type='file'><source file='{path}'/></nvram>")):
+            firmware = "<loader readonly='yes' type='pflash'>{tmp}/code.fd</loader>" + form + "</os>"
+            pathlib.Path(self.tmp, "web.xml").write_text(plain.replace("</os>", firmware.format(tmp=self.tmp, path=self.d.path(nvram))))
+            self.virsh("define", self.tmp + "/web.xml")
+            self.assertEqual(self.plan(nvram, format="qcow2")[storage].get("code"), "format")
+            old = self.d.path(nvram)
+            nvram = self.move(nvram, storage, delete=1)
+            self.virsh("start", "web", "--paused")
+            self.assertIn(self.d.path(nvram), self.virsh("dumpxml", "web"))
+            self.assertEqual((pathlib.Path(self.d.path(nvram)).read_bytes(), os.path.exists(old)), (variables, False))
+            self.assertIn("is in use by guest web (nvram)", self.refusal("move", nvram, "two" if storage == "one" else "one"))
+            self.virsh("destroy", "web")
 
     def test_running_paused_and_stopped_guests(self):
         second = self.d.alloc("one")

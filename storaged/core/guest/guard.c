@@ -47,6 +47,12 @@ static enum guard_verdict refuse(const Guest *g, const Need *n, const char *voli
         return GUARD_REFUSE;
 }
 
+/* Proxmox VE looks it up in the configuration each time, also while the guest runs. */
+static bool is_snippet(const Need *n)
+{
+        return n->role == NEED_HOOK || n->role == NEED_SNIPPET;
+}
+
 static bool is_layer(const Need *n)
 {
         return n->role == NEED_BACKING || n->role == NEED_DATA_FILE;
@@ -64,12 +70,12 @@ static const char *why_it_must_stay(const Need *n)
 /* Whether the guest's configuration can be given the volume's new name. */
 static enum guard_verdict judge_switch(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
 {
-        bool is_volume = n->is_drive || n->role == NEED_UNUSED || n->role == NEED_MEMORY;
+        bool is_in_conf = n->role == NEED_UNUSED || n->role == NEED_MEMORY || is_snippet(n);
         AUTO(freep) char *alias = NULL;
 
         if (why_it_must_stay(n))
                 return refuse(g, n, volid, why_it_must_stay(n), err);
-        if (!is_volume || (g->owner == GUEST_LIBVIRT && !n->is_drive))
+        if (!n->is_drive && !(g->owner == GUEST_LIBVIRT ? n->role == NEED_NVRAM : is_in_conf))
                 return refuse(g, n, volid, "storaged can't change that reference; remove it first", err);
         if (n->pinned || g->pinned)
                 return refuse(g, n, volid, n->pinned ?: g->pinned, err);
@@ -88,6 +94,8 @@ static enum guard_verdict judge_move(const Guest *g, const Need *n, const char *
                 return GUARD_PASS;
         if (g->is_unasked)
                 return refuse_in_use(g, n, volid, err);
+        if (is_snippet(n) && !n->is_attached)
+                return judge_switch(g, n, volid, err);
         if (n->is_drive && g->problem)
                 return refuse(g, n, volid, g->problem, err);
         if ((need_is_in_use(g, n) || is_expected) && !(n->is_drive && n->is_attached))
@@ -117,7 +125,7 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
         if (intent == GUARD_MOVE)
                 return judge_move(g, n, volid, err);
         /* Guests that only read a volume need no lease, and share it. */
-        if (intent == GUARD_RELEASE && (n->is_readonly || n->role == NEED_HOOK || n->role == NEED_SNIPPET))
+        if (intent == GUARD_RELEASE && (n->is_readonly || is_snippet(n)))
                 return GUARD_PASS;
         if (need_is_in_use(g, n))
                 return refuse_in_use(g, n, volid, err);

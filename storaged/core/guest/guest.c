@@ -155,6 +155,26 @@ int job_guests_of_nodes(Job *j, json_object **ret, struct storaged_error *err)
 
 /* --- the guest of a volume */
 
+/* Those that each of its references accepts: a disk may be the TPM state of a snapshot. */
+static int add_formats(const Guest *g, const char *volid, json_object *use)
+{
+        json_object *names = json_ensure(use, "formats", json_object_new_array);
+        uint32_t formats = UINT32_MAX;
+        int r = names ? 0 : -ENOMEM;
+
+        GUEST_EACH_NEED (n, g) {
+                if (!need_is_on(n, volid))
+                        continue;
+                formats &= need_get_formats(g, n);
+                if (r >= 0 && n->role == NEED_NVRAM)
+                        r = json_add_bool01(use, "needs_file", true);
+        }
+        for (uint32_t format = 1; r >= 0 && formats != UINT32_MAX && format <= formats; format <<= 1)
+                if (formats & format)
+                        r = json_push_unique(names, format_to_string(format));
+        return r;
+}
+
 static json_object *make_use(const Guest *g, const char *volid)
 {
         static const char *const lists[] = { "needs", "disks", "volumes", "open" };
@@ -164,8 +184,7 @@ static json_object *make_use(const Guest *g, const char *volid)
 
         GUEST_EACH_NEED (other, g)
                 is_in_snapshot |= g->vmid > 0 && other->is_in_snapshot && need_is_on(other, volid);
-        if (!row || json_add_bool01(use, "running", is_disk && n->is_attached) < 0 ||
-            json_copy_members(use, row, (const char *const[]) { "formats", NULL }) < 0 ||
+        if (!row || json_add_bool01(use, "running", is_disk && n->is_attached) < 0 || add_formats(g, volid, use) < 0 ||
             (is_in_snapshot && json_add_bool01(use, "is_in_snapshot", true) < 0) ||
             (is_disk && json_add(use, "disk", TAKE(row)) < 0))
                 return NULL;
@@ -182,23 +201,54 @@ static json_object *make_no_use(void)
                                                                                                        : TAKE(use);
 }
 
+/* Guests share such files, and none of them writes to it. */
+static bool only_reads(const Guest *g, const char *volid)
+{
+        GUEST_EACH_NEED (n, g)
+                if (need_is_on(n, volid) &&
+                    (n->is_attached || (n->role != NEED_HOOK && n->role != NEED_SNIPPET && n->role != NEED_MEDIUM)))
+                        return false;
+        return true;
+}
+
+static int add_follower(const Guest *first, const Guest *g, const char *volid, json_object *use,
+                        struct storaged_error *err)
+{
+        bool is_shared_file = only_reads(first, volid) && only_reads(g, volid);
+
+        if (!is_shared_file || !str_eq(first->node, g->node))
+                return error_set(err, -EBUSY,
+                                 "volume '%s' is used by guest %s on node %s and by guest %s on node %s: %s", volid,
+                                 first->id, first->node, g->id, g->node,
+                                 is_shared_file ? "copy it with `pvesm copy`, and change their configurations"
+                                                : "remove it from one of them");
+        if (g->lock)
+                return error_set(err, -EBUSY, "volume '%s' is also used by guest %s, which is locked (%s)", volid,
+                                 g->id, g->lock);
+        return json_push(json_ensure(use, "followers", json_object_new_array), make_use(g, volid)) < 0
+                       ? error_set(err, -ENOMEM, "out of memory")
+                       : 0;
+}
+
 int guest_find_use(const Inventory *v, const char *volid, json_object **ret, struct storaged_error *err)
 {
-        const Guest *found = NULL;
+        AUTO_JSON *use = NULL;
+        const Guest *first = NULL;
+        int r = guard_check(v, volid, GUARD_MOVE, err);
 
-        if (guard_check(v, volid, GUARD_MOVE, err) < 0)
-                return -EBUSY;
         INVENTORY_EACH (g, v) {
-                if (g->owner == GUEST_NONE || guard_judge(g, volid, GUARD_MOVE, NULL, NULL) == GUARD_PASS)
+                if (r < 0 || g->owner == GUEST_NONE || guard_judge(g, volid, GUARD_MOVE, NULL, NULL) == GUARD_PASS)
                         continue;
-                if (found)
-                        return error_set(err, -EBUSY,
-                                         "volume '%s' is used by guest %s on node %s and by guest %s on node %s: "
-                                         "remove it from one of them",
-                                         volid, found->id, found->node, g->id, g->node);
-                found = g;
+                if (first) {
+                        r = add_follower(first, g, volid, use, err);
+                } else {
+                        first = g;
+                        use = make_use(g, volid);
+                }
         }
-        *ret = found ? make_use(found, volid) : make_no_use();
+        if (r < 0)
+                return r;
+        *ret = first ? TAKE(use) : make_no_use();
         return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
 

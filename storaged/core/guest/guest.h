@@ -17,7 +17,8 @@ int job_guests_of_nodes(Job *j, json_object **ret, struct storaged_error *err);
 
 /*
  * Who uses the volume, on any node. *ret is a "use": the guest, with "disk" instead of its lists, and with the
- * "formats"? that it accepts for the volume and "is_in_snapshot"?; or
+ * "formats" that it accepts besides the present one, "needs_file"?, "is_in_snapshot"?, and "followers"?: the uses of
+ * other guests of its node that share a snippet or an ISO image; or
  * {"owner": "none", "running": 0}. "running" is 1 only if the guest has the volume attached. Unused disks and those of
  * snapshots have no "disk". -EBUSY: several guests use it, or the guard refuses to move it.
  */

@@ -195,20 +195,40 @@ static uint32_t vmid_of_process(const Local *l, const Guest *process)
         return vmid;
 }
 
-static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf)
+/* How many of the configuration's own disks the process writes to. */
+static size_t count_common_disks(const Guest *process, const Guest *conf)
 {
-        if (process->owner == GUEST_LIBVIRT || process->vmid > 0)
-                return false;
-        if (conf->owner == GUEST_PVE || vmid > 0)
-                return vmid == conf->vmid;
+        size_t count = 0;
+
         GUEST_EACH_NEED (n, conf) {
                 const Need *live =
                         n->volid && !n->section && need_is_exclusive(n) ? guest_find_need(process, n->volid) : NULL;
 
-                if (live && (live->is_drive || live->is_written) && !live->is_readonly)
-                        return true;
+                count += live && (live->is_drive || live->is_written) && !live->is_readonly;
         }
-        return false;
+        return count;
+}
+
+/* Guests may share a disk, so the configuration that fits best is taken; among equals, the one with fewer others. */
+static uint32_t vmid_by_disks(const Guest *process, const Inventory *confs)
+{
+        const Guest *best = NULL;
+        size_t most = 0;
+
+        INVENTORY_EACH (conf, confs) {
+                size_t count = conf->owner == GUEST_PVE ? 0 : count_common_disks(process, conf);
+
+                if (count > most || (best && count == most && conf->needs.n < best->needs.n)) {
+                        best = conf;
+                        most = count;
+                }
+        }
+        return best ? (uint32_t) best->vmid : 0;
+}
+
+static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf)
+{
+        return process->owner != GUEST_LIBVIRT && process->vmid == 0 && vmid == conf->vmid;
 }
 
 /* The same need as the running guest has it: as a drive, as a layer, or only as a file if QEMU was not asked. */
@@ -335,7 +355,8 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
         if (r >= 0)
                 r = locate_paths(j, l, &confs, err);
         for (size_t i = 0; r >= 0 && i < n_processes; i++)
-                vmids[i] = vmid_of_process(l, &l->found.guests.items[i]);
+                vmids[i] = vmid_of_process(l, &l->found.guests.items[i])
+                                   ?: vmid_by_disks(&l->found.guests.items[i], &confs);
         INVENTORY_EACH (conf, &confs)
                 if (r >= 0)
                         r = add_conf(l, vmids, n_processes, conf);

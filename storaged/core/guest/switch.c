@@ -46,6 +46,8 @@ static int read_conf(Core *c, void *data, struct storaged_error *err)
                 r = str_printf(&e->path, "%s/nodes/%s/%s/%u.conf", c->paths.cluster, e->node, kind, e->vmid);
         if (r >= 0)
                 r = fs_read_file(e->path, GUESTCONF_SIZE_MAX, &e->text, &e->len);
+        if (r >= 0)
+                r = guestconf_make_editable(&e->text, &e->len);
         return r < 0 ? error_set(err, r, "can't read the configuration of guest %u: %s", e->vmid, fs_strerror(r)) : 0;
 }
 
@@ -160,6 +162,17 @@ static int switch_domain(Job *j, json_object *use, const GuestSwitch *pairs, siz
         return r < 0 ? r : job_agent(j, AGENT_LIBVIRT, "switch", use, args, NULL, err);
 }
 
+static bool is_defined_with(json_object *domain, const char *volid)
+{
+        json_object *need;
+
+        for (size_t i = 0; (need = json_get_row(json_get(domain, "needs"), i)); i++)
+                if (str_eq(json_get_string(need, "role"), "nvram") && json_get(need, "configured") &&
+                    !json_get(need, "snapshot") && guestconf_disk_is(need, volid))
+                        return true;
+        return json_get(guest_get_disk(domain, volid), "configured");
+}
+
 static int which_in_domain(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
                            struct storaged_error *err)
 {
@@ -167,9 +180,9 @@ static int which_in_domain(Job *j, json_object *use, const char *from, const cha
         int r = job_guest_domain(j, use, &domain, err);
 
         if (r >= 0)
-                *ret = json_get(guest_get_disk(domain, from), "configured") ? GUEST_NAMES_FROM
-                       : json_get(guest_get_disk(domain, to), "configured") ? GUEST_NAMES_TO
-                                                                            : GUEST_NAMES_NEITHER;
+                *ret = is_defined_with(domain, from) ? GUEST_NAMES_FROM
+                       : is_defined_with(domain, to) ? GUEST_NAMES_TO
+                                                     : GUEST_NAMES_NEITHER;
         return r;
 }
 

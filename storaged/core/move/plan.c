@@ -226,6 +226,9 @@ static bool check_guest(Plan *p)
         if (json_get(p->use, "lock"))
                 return refuse(p, "in-use", "wait until it is unlocked", "guest %s is locked (%s)", id,
                               json_get_string(p->use, "lock"));
+        if (json_get(p->use, "needs_file") && p->to->type->naming != STORAGED_NAMING_FILE)
+                return refuse(p, "format", "choose a directory or NFS storage",
+                              "it holds the UEFI variables of guest %s, which must stay a file", id);
         if (!p->is_running && source_is_image(p->source) && json_get(disk, "format") &&
             !str_eq(json_get_string(disk, "format"), p->old_format))
                 return refuse(p, "format", "use `pvesm copy`, and change the guest by hand",

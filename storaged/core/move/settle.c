@@ -67,7 +67,7 @@ static int check_untouched(Job *j, json_object *disk, struct storaged_error *err
 
 static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error *err)
 {
-        json_object *d = json_get_row(m->disks, 0);
+        json_object *d = json_get_row(m->disks, 0), *followers = json_get(json_get(d, "use"), "followers");
         GuestSwitch pair = { .from = json_get_string(d, "from"),
                              .to = json_get_string(d, "to"),
                              .to_path = json_get_string(d, "to_path"),
@@ -80,7 +80,11 @@ static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error
         if (r < 0)
                 return r;
         job_undo(j);
-        r = (is_locked ? job_guest_switch_locked : job_guest_switch)(j, json_get(d, "use"), &pair, 1, err);
+        /* The first guest comes last, because its configuration says after a crash whether the move took place. */
+        for (size_t i = 0; r >= 0 && i < json_count_rows(followers); i++)
+                r = job_guest_switch(j, json_get_row(followers, i), &pair, 1, err);
+        if (r >= 0)
+                r = (is_locked ? job_guest_switch_locked : job_guest_switch)(j, json_get(d, "use"), &pair, 1, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.committed"), err);
         return r < 0 ? r : move_check_memory(json_add_string(d, "side", "to"), err);
@@ -229,13 +233,18 @@ static int drop_target(Job *j, Move *m, json_object *disk, struct storaged_error
                              .to_path = json_get_string(disk, "from_path"),
                              .format = json_get_string(json_get(json_get(disk, "source"), "row"), "format"),
                              .with_snapshots = true };
-        enum guest_names names = GUEST_NAMES_FROM;
+        json_object *use = json_get(disk, "use"), *followers = json_get(use, "followers");
         int r = json_get(m->journal, "was_announced") && back.from ? marks_is_ours(j, m, back.from, err) : 0;
+        size_t n_guests = r > 0 ? 1 + json_count_rows(followers) : 0;
 
-        if (r > 0)
-                r = move_read_config(j, json_get(disk, "use"), back.to, back.from, &names, err);
-        if (r >= 0 && names == GUEST_NAMES_TO)
-                r = job_guest_switch(j, json_get(disk, "use"), &back, 1, err);
+        for (size_t i = 0; r >= 0 && i < n_guests; i++) {
+                json_object *guest = i == 0 ? use : json_get_row(followers, i - 1);
+                enum guest_names names = GUEST_NAMES_FROM;
+
+                r = move_read_config(j, guest, back.to, back.from, &names, err);
+                if (r >= 0 && names == GUEST_NAMES_TO)
+                        r = job_guest_switch(j, guest, &back, 1, err);
+        }
         return r < 0 ? r : target_remove(j, m, disk, err);
 }
 

@@ -5,6 +5,7 @@
 #include <libxml/parser.h>
 
 #include "guest/libvirt/needs.h"
+#include "guest/place.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
 
@@ -138,12 +139,47 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
         return r;
 }
 
+/* 1 if the path is that of the pair's old volume. */
+static int is_old_file(json_object *places, const char *path, json_object *pair, bool *is_found)
+{
+        AUTO_JSON *file = json_object_new_object();
+        int r = path ? place_describe(places, path, file) : 0;
+        bool is_old = guestconf_disk_is(file, json_get_string(pair, "from"));
+
+        *is_found |= is_old || guestconf_disk_is(file, json_get_string(pair, "to"));
+        return r < 0 ? r : is_old;
+}
+
+/* The file is its text or its <source>. If it is missing at a start, libvirt silently makes a new one. */
+static int switch_nvram(virConnect *connection, xmlNode *nvram, json_object *places, json_object *pair, bool *is_found)
+{
+        const xmlChar *path = BAD_CAST json_get_string(pair, "path");
+        AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram);
+        AUTO_JSON *source = json_object_new_object();
+        int r = is_old_file(places, xml_get(nvram, "template"), pair, is_found);
+
+        if (r > 0 && !xmlSetProp(nvram, BAD_CAST "template", path))
+                return -ENOMEM;
+        if (r >= 0)
+                r = disk_xml_locate(connection, nvram, places, source);
+        if (r >= 0)
+                r = is_old_file(places, json_get_string(source, "path") ?: text, pair, is_found);
+        if (r <= 0)
+                return r;
+        (void) xmlUnsetProp(nvram, BAD_CAST "type");
+        xmlNodeSetContent(nvram, NULL);
+        return xmlAddChild(nvram, xmlNewText(path)) ? 0 : -ENOMEM;
+}
+
 static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *places, json_object *pair,
                          struct storaged_error *err)
 {
         const char *from = json_get_string(pair, "from"), *to = json_get_string(pair, "to");
+        xmlNode *nvram = xml_child(xml_child(xmlDocGetRootElement(doc), "os"), "nvram");
         bool is_found = false;
 
+        if (nvram && switch_nvram(connection, nvram, places, pair, &is_found) < 0)
+                return -ENOMEM;
         DISK_EACH (node, doc) {
                 AUTO_JSON *disk = json_object_new_object();
                 int r = disk_xml_locate(connection, node, places, disk);
