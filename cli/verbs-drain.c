@@ -41,6 +41,8 @@ static void show_plan(Cli *c, json_object *plan)
 
                 if (json_get(item, "volid"))
                         print_member("can't move ", item, "volid");
+                else if (json_get(item, "guest"))
+                        print_member("can't move all that is needed by guest ", item, "guest");
                 else
                         print_member("can't list the volumes on node ", item, "node");
                 print_member("  reason: ", item, "reason");

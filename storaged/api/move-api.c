@@ -85,6 +85,7 @@ static void move(Request *r)
                 .storage = request_get(r, "target-storage"),
                 .format = request_get(r, "format"),
                 .user = r->user,
+                .round = request_get(r, "round"),
                 .has_bwlimit = request_get(r, "bwlimit") != NULL,
                 .bwlimit = (uint64_t) params_get_int(&r->params, "bwlimit", 0),
                 .delete_source = params_get_bool(&r->params, "delete", false),
@@ -129,6 +130,11 @@ static const ParamSpec plan_params[] = {
           .description = "Only this storage." },
         FORMAT_PARAM,
         DROP_PARAM,
+        { .name = "round",
+          .max_length = 128,
+          .description =
+                  "For planning many volumes of a storage: for up to a minute, requests with the same text share "
+                  "one look at the guests." },
         { 0 },
 };
 

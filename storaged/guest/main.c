@@ -86,6 +86,14 @@ static int locate(json_object *args, json_object **ret)
         return r;
 }
 
+static int compare_places(json_object *args, json_object **ret)
+{
+        int r = place_is_same(json_get(args, "places"), json_get_string(args, "volume") ?: "",
+                              json_get_string(args, "other") ?: "");
+
+        return r < 0 ? r : (*ret = json_object_new_object()) ? json_add_bool01(*ret, "same", r) : -ENOMEM;
+}
+
 static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
 {
         json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
@@ -104,6 +112,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return fs_unlink(json_get_string(args, "log") ?: "");
         if (str_eq(op, "locate"))
                 return locate(args, ret);
+        if (str_eq(op, "compare"))
+                return compare_places(args, ret);
         if (str_eq(op, "layers"))
                 return layers_find(json_get(args, "places"), json_get(args, "disks"), ret);
         if (str_eq(op, "overlays"))

@@ -193,6 +193,28 @@ int place_name(json_object *places, const char *volid, char **ret)
         return *ret ? 0 : -ENOMEM;
 }
 
+/* Two mounts of one export may be different devices. */
+static bool is_same_directory(char *file, char *other)
+{
+        AUTO(lookup_deinit) Lookup a = { 0 }, b = { 0 };
+
+        *strrchr(file, '/') = *strrchr(other, '/') = '\0';
+        if (lookup_path(file, &a) < 0 || lookup_path(other, &b) < 0 || a.st.st_ino != b.st.st_ino)
+                return false;
+        return a.st.st_dev == b.st.st_dev ||
+               (a.st.st_ctim.tv_sec == b.st.st_ctim.tv_sec && a.st.st_ctim.tv_nsec == b.st.st_ctim.tv_nsec);
+}
+
+int place_is_same(json_object *places, const char *volid, const char *other)
+{
+        AUTO(freep) char *a = NULL, *b = NULL;
+        int r = place_name(places, volid, &a) ?: place_name(places, other, &b);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        return str_eq(a, b) || (a[0] == '/' && b[0] == '/' && is_same_directory(a, b));
+}
+
 int place_describe(json_object *places, const char *name, json_object *disk)
 {
         AUTO_JSON *volids = json_object_new_array(), *file = NULL;

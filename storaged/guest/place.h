@@ -13,5 +13,7 @@ int place_find(json_object *places, const char *name, json_object *volids);
 int place_find_open(json_object *places, const char *path, json_object *volids);
 /* The reverse: a name of the volume that place_find() understands. -ENOENT: its storage has no place. */
 int place_name(json_object *places, const char *volid, char **ret);
+/* Whether the two ids, of one name on two storages, lead to the same directory, volume group or pool. Or -ENOMEM. */
+int place_is_same(json_object *places, const char *volid, const char *other);
 /* Sets "path", "volume" and "aliases" of a disk, and "format" if the name has one. */
 int place_describe(json_object *places, const char *name, json_object *disk);

@@ -79,6 +79,7 @@ static const Field guest_fields[] = {
         { "problem", FIELD_TEXT, offsetof(Guest, problem) },
         { "pinned", FIELD_TEXT, offsetof(Guest, pinned) },
         { "lock", FIELD_TEXT, offsetof(Guest, lock) },
+        { "vmstatestorage", FIELD_TEXT, offsetof(Guest, state_storage) },
         { "vmid", FIELD_NUMBER, offsetof(Guest, vmid) },
         { "pid", FIELD_NUMBER, offsetof(Guest, pid) },
         { "running", FIELD_BOOL, offsetof(Guest, is_running) },

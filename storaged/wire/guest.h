@@ -73,6 +73,7 @@ typedef struct Guest {
         char *problem;       /* why it can't be controlled */
         char *pinned;        /* why its disks can't move */
         char *lock;          /* from <vmid>.conf */
+        char *state_storage; /* likewise: vmstatestorage */
         uint64_t order;
         bool has_order;
         VEC(Need) needs;

@@ -395,6 +395,8 @@ static int read_entry(const Entry *e, Guest *g)
                 return set_text(&g->name, e->value);
         if (!e->is_in_section && is_word(e->key, "lock"))
                 return set_text(&g->lock, e->value);
+        if (!e->is_in_section && is_word(e->key, "vmstatestorage"))
+                return set_text(&g->state_storage, e->value);
         if (!e->is_in_section && is_word(e->key, "startup"))
                 read_order(e->value, g);
         if (key->syntax == SYNTAX_DRIVE || key->syntax == SYNTAX_VOLUME)

@@ -2,12 +2,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm drain and undrain: the plan, the limits, crashes, and 30 volumes with a node cut off half-way."""
 import contextlib
+import ctypes
 import hashlib
 import http.client
 import os
 import pathlib
 import random
+import shutil
 import signal
+import socket
+import struct
 import sys
 import unittest
 
@@ -29,6 +33,19 @@ def fill(d, vmid, kib=256, storage="old"):
 def checksums(*folders):
     """(guest, SHA-256) of every file with guest data, so that leftovers and duplicates show, too."""
     return sorted((p.parent.name, hashlib.sha256(p.read_bytes()).hexdigest()) for f in folders for p in pathlib.Path(f).glob("images/*/*"))
+
+
+def count_opens(path, action):
+    """How often any process opens the file or directory meanwhile."""
+    libc, in_open, in_close = ctypes.CDLL(None), 0x20, 0x18  # the closes keep equal events from being merged
+    with open(libc.inotify_init1(os.O_NONBLOCK), "rb", buffering=0) as events:
+        assert libc.inotify_add_watch(events.fileno(), os.fsencode(path), in_open | in_close) > 0
+        action()
+        data, at, n = events.read(1 << 20) or b"", 0, 0
+    while at < len(data):
+        _, mask, _, length = struct.unpack_from("iIII", data, at)
+        at, n = at + 16 + length, n + bool(mask & in_open and length == 0)
+    return n
 
 
 def drain(d, to="one,two", **more):
@@ -144,6 +161,70 @@ class OneNode(DaemonTest):
     def test_guest_without_a_configuration_is_told_its_new_path(self):
         QemuGuest(self, self.d, "web", [self.d.path(fill(self.d, 100))])
         self.assertIn(f"start it with {self.targets[0]}/images/100/", self.d.pvesm("drain", "old", "--to", "one", timeout=PATIENCE).out)
+
+    def test_what_a_guest_needs_besides_volumes_blocks_the_drain(self):
+        volume = fill(self.d, 100)
+        stray, outside = f"{self.old}/images/100/vm-100-disk-0.snap1", f"{self.old}/share"
+        for line, text in ((f"scsi1: {stray}", f"{stray} (scsi1)"), (f"mp0: {outside},mp=/srv", f"{outside} (mp0)"),
+                           ("hookscript: old:snippets/hook.sh", "hook.sh (hookscript)"), ("vmstatestorage: old", "(vmstatestorage)")):
+            write_conf(self.d, 100, f"scsi0: {volume}\n{line}\n")
+            r = self.d.pvesm("drain", "old", "--to", "one", "--dry-run", check=False)
+            self.assertEqual(r.rc, 1, line)
+            self.assertIn("needed by guest 100", r.out)
+            self.assertIn(text, r.out)
+        self.cli_refused(self.d.pvesm("drain", "old", "--to", "one", check=False), text="nothing was changed")
+        write_conf(self.d, 100, f"scsi0: {volume}\nunused0: old:100/vm-100-disk-9.raw\nvmstatestorage: one\n")  # that disk is gone
+        self.assertEqual(self.d.done(drain(self.d)), {"moved": 1})
+
+    def test_another_name_of_the_same_directory_is_no_target(self):
+        fill(self.d, 100)
+        self.put_file("old:iso/a.iso")
+        os.symlink(self.old, self.tmp + "/link")
+        for name, path in ("twin", self.old), ("link", self.tmp + "/link"):
+            self.d.add_dir(name, path, content="images,iso")
+            self.assertEqual([b["code"] for b in self.plan(to=name)["blocked"]], ["same-place"] * 2)
+            self.cli_refused(self.d.pvesm("drain", "old", "--to", name, check=False), text="nothing was changed")
+
+    def fake_monitor(self, path):
+        """A guest that has the file open, and whose monitor only counts its callers."""
+        server = socket.socket(socket.AF_UNIX)
+        self.addCleanup(server.close)
+        guest = QemuGuest(self, self.d, os.path.basename(path), [path], more=["-S"])
+        os.unlink(guest.socket)
+        server.bind(guest.socket)
+        server.listen(64)
+        server.setblocking(False)
+
+        def count():
+            n = 0
+            with contextlib.suppress(BlockingIOError):
+                while True:
+                    server.accept()[0].close()
+                    n += 1
+            return n
+        return count
+
+    @needs_program("qemu-system-x86_64")
+    def test_a_plan_asks_each_guest_once_and_only_if_it_has_the_storage(self):
+        self.d.pvesm("guest", "policy", "--auto", "0")  # or it would look for paused guests meanwhile
+        volumes = [fill(self.d, vmid) for vmid in range(100, 104)]
+        here, elsewhere = (self.fake_monitor(self.d.path(v)) for v in (volumes[0], fill(self.d, 200, storage="one")))
+        self.assertEqual(len(self.plan(to="one,two")["moves"]), 3)
+        self.assertEqual((here(), elsewhere()), (1, 0))
+        for name in "first", "second":  # as a drain on another node asks
+            for volume in volumes:
+                self.d.get(self.d.at("old", f"/content/{volume}/move"), target_storage="one", round=name)
+            self.assertEqual((here(), elsewhere()), (1, 0))
+
+    def test_a_plan_does_not_look_at_all_volumes_for_each(self):
+        first = self.d.path(self.d.alloc("old", 100, format="qcow2"))
+        for vmid in range(101, 130):
+            os.mkdir(f"{self.old}/images/{vmid}")
+            shutil.copy(first, f"{self.old}/images/{vmid}/vm-{vmid}-disk-0.qcow2")
+            conf = write_conf(self.d, vmid, f"scsi0: old:{vmid}/vm-{vmid}-disk-0.qcow2\n")
+        for path in conf, os.path.dirname(first):  # in this order: the configuration is cached afterwards
+            n = count_opens(path, lambda: self.assertEqual(len(self.plan(to="one,two")["moves"]), 30))
+            self.assertIn(n, range(1, 20), path)
 
     def test_invalid_requests_change_nothing(self):
         self.d.pvesm("move", fill(self.d, 100), "one")

@@ -41,8 +41,10 @@ static void log_blocked(const Job *j, json_object *plan)
                 json_object *item = json_get_row(json_get(plan, "blocked"), i);
                 const char *volid = json_get_string(item, "volid");
 
-                job_log(j, "can't move %s on node '%s': %s", volid ? volid : "the volumes",
-                        json_get_string(item, "node"), json_get_string(item, "reason"));
+                if (!volid)
+                        volid = json_get(item, "guest") ? "all that a guest needs" : "the volumes";
+                job_log(j, "can't move %s on node '%s': %s", volid, json_get_string(item, "node"),
+                        json_get_string(item, "reason"));
                 job_log(j, "  remedy: %s", json_get_string(item, "remedy"));
         }
 }

@@ -5,8 +5,6 @@
 #include "cluster/membership.h"
 #include "core/drain/parts.h"
 #include "core/guest/guard.h"
-#include "core/guest/guest.h"
-#include "core/move/move.h"
 #include "core/nodes/everywhere.h"
 #include "core/volume/volume.h"
 
@@ -68,15 +66,22 @@ static void add_move_path(StrBuf *path, const Drain *d, json_object *item, const
 
 static int plan_here(Job *j, const Drain *d, MoveSpec *spec, json_object **ret, struct storaged_error *err)
 {
-        int r = d->guests->is_read ? 0 : job_guests_for_moves(j, d->storage, NULL, &d->guests->inventory, err);
+        spec->guests = &d->survey->guests;
+        return job_move_survey(j, d->storage, d->survey, err) ?: job_move_plan(j, spec, ret, err);
+}
 
-        if (r < 0) {
-                inventory_deinit(&d->guests->inventory);
-                return r;
-        }
-        d->guests->is_read = true;
-        spec->guests = &d->guests->inventory;
-        return job_move_plan(j, spec, ret, err);
+static int plan_there(Job *j, const Drain *d, json_object *item, const MoveSpec *spec, json_object **ret,
+                      struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, plain = STRBUF_INIT;
+        const char *node = json_get_string(item, "node");
+        int r;
+
+        add_move_path(&plain, d, item, spec);
+        add_move_path(&path, d, item, spec);
+        strbuf_addf(&path, "&round=%s-%" PRIu64, job_get_core(j)->node, d->round);
+        r = ask(j, node, d->user, "GET", &path, ret, err);
+        return r == -EINVAL ? ask(j, node, d->user, "GET", &plain, ret, err) : r; /* 0.2.0 has no such parameter */
 }
 
 int drain_try_move(Job *j, const Drain *d, json_object *item, const char *target, json_object **ret,
@@ -87,13 +92,9 @@ int drain_try_move(Job *j, const Drain *d, json_object *item, const char *target
                           .storage = target,
                           .user = d->user,
                           .drop_snapshots = drain_wants(d, "drop_snapshots") };
-        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
         AUTO_JSON *rows = NULL;
-        int r;
+        int r = is_here(j, item) ? plan_here(j, d, &spec, &rows, err) : plan_there(j, d, item, &spec, &rows, err);
 
-        add_move_path(&path, d, item, &spec);
-        r = is_here(j, item) ? plan_here(j, d, &spec, &rows, err)
-                             : ask(j, json_get_string(item, "node"), d->user, "GET", &path, &rows, err);
         if (r < 0)
                 return r;
         if (!json_get_string(json_get_row(rows, 0), "storage"))

@@ -5,22 +5,17 @@
 
 #include "base/clock.h"
 #include "core/drain/drain.h"
-#include "core/guest/inventory.h"
+#include "core/move/move.h"
 #include "core/storage/limit.h"
 #include "wire/json-rows.h"
-
-/* The guests are asked once for a plan, when the first volume needs them. Each move asks again. */
-typedef struct PlanGuests {
-        Inventory inventory;
-        bool is_read;
-} PlanGuests;
 
 typedef struct Drain {
         json_object *record;        /* the request; once it runs also "state", "node", "upid", "error"? */
         const char *storage, *user; /* borrowed from the record */
         bool is_begun;              /* the storage is closed, so kept old volumes are the drain's own */
         Limit *limit;
-        PlanGuests *guests; /* only within drain_plan() */
+        MoveSurvey *survey; /* only within drain_plan(). Each move asks the guests again */
+        uint64_t round;     /* likewise; tells this plan from others */
         unsigned n_moved, n_deleted;
         uint64_t moved_bytes;
         struct storaged_error failure; /* of the last move that failed */
@@ -52,9 +47,13 @@ int drain_reopen(Job *j, const Drain *d, struct storaged_error *err);
 /*
  * {"blocked": [item with "code", "reason", "remedy"], "moves": [item with "target", "format"?, "method"?], "old":
  * [item]}. An item is {"volid", "node", "size", "vmid"?, "template"?: its name if it is one, "base"?: that of its
- * template}. A blocked item without "volid" stands for all volumes of the node.
+ * template}. A blocked item with "guest" is something else that this guest needs; one with neither that nor "volid"
+ * stands for all volumes of the node.
  */
 int drain_plan(Job *j, const Drain *d, json_object **ret, struct storaged_error *err);
+
+/* --- stranded.c: appends blocked items for what guests need from the storage on that node, and no move would take */
+int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *blocked, struct storaged_error *err);
 
 /* --- moves.c: tries each move once. One that fails only sets d->failure. */
 int drain_run_moves(Job *j, Drain *d, json_object *moves, struct storaged_error *err);

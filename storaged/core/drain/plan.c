@@ -100,6 +100,8 @@ static int list_node(Job *j, const Plan *p, const char *node, json_object *items
         AUTO_JSON *rows = NULL;
         int r = drain_list(j, p->drain, node, &rows, &why);
 
+        if (r >= 0)
+                r = drain_find_stranded(j, p->drain, node, p->blocked, &why);
         if (r < 0) {
                 AUTO_JSON *all = json_object_new_object();
 
@@ -342,12 +344,13 @@ int drain_plan(Job *j, const Drain *d, json_object **ret, struct storaged_error 
         AUTO_JSON *plan = json_object_new_object(), *items = json_object_new_array();
         AUTO_JSON *taken = json_object_new_object(), *templates = json_object_new_object();
         AUTO(strlist_deinit) StrList homes = STRLIST_INIT;
-        PlanGuests guests = { 0 };
+        MoveSurvey survey = { 0 };
         Drain planning = *d;
         Plan p = { .drain = &planning, .taken = taken, .templates = templates };
         int r = -ENOMEM;
 
-        planning.guests = &guests;
+        planning.survey = &survey;
+        planning.round = now_usec();
         p.blocked = json_ensure(plan, "blocked", json_object_new_array);
         p.moves = json_ensure(plan, "moves", json_object_new_array);
         p.old = json_ensure(plan, "old", json_object_new_array);
@@ -361,7 +364,7 @@ int drain_plan(Job *j, const Drain *d, json_object **ret, struct storaged_error 
                 json_object_array_sort(items, compare_items);
         for (size_t i = 0; r >= 0 && i < json_count_rows(items); i++)
                 r = place(j, &p, json_get_row(items, i));
-        inventory_deinit(&guests.inventory);
+        inventory_deinit(&survey.guests);
         if (r == -ENOMEM || r == -ECANCELED)
                 return error_set(err, r, "can't plan the drain of storage '%s': %s", d->storage, strerror(-r));
         if (r >= 0)

@@ -280,6 +280,7 @@ static int join_conf(Guest *process, Guest *conf)
         move_text(&process->id, &conf->id);
         move_text(&process->name, &conf->name);
         move_text(&process->lock, &conf->lock);
+        move_text(&process->state_storage, &conf->state_storage);
         GUEST_EACH_NEED (n, conf) {
                 Need *live = find_live(process, n);
 

@@ -148,6 +148,31 @@ int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
+int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = json_object_new_object(), *answer = NULL;
+        json_object *places = json_ensure(args, "places", json_object_new_array);
+        VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
+        const Core *c = job_get_core(j);
+        const StorageConfig *from, *to = config_find(c->config, storage);
+        AUTO(freep) char *other = NULL;
+        char id[STORAGE_ID_MAX];
+        int r = volid_split(volid, id, &call.volname, err);
+
+        if (r < 0 || !(from = config_find(c->config, id)) || !to)
+                return r;
+        if (!places || add_storage(c, places, from, NULL) < 0 || add_storage(c, places, to, NULL) < 0 ||
+            str_printf(&other, "%s:%s", storage, call.volname) < 0 || json_add_string(args, "volume", volid) < 0 ||
+            json_add_string(args, "other", other) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_agent(j, AGENT_QEMU, "compare", NULL, args, &answer, err);
+        if (r < 0 || !json_get_bool(answer, "same", false))
+                return r;
+        /* An lvm and an lvmthin storage may share a volume group. */
+        return job_volume(j, &call, NULL, &ignored) >= 0 ? 1 : job_check_stop(j, err);
+}
+
 /* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
 static int locate_run(Job *j, void *name, json_object **ret, struct storaged_error *err)
 {

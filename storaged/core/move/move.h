@@ -3,6 +3,13 @@
 /* Moving volumes to another storage, whether their guest runs or not. All of it runs on this node. */
 #include "core/guest/inventory.h"
 
+/* One look at the guests and overlays for the plans of all volumes of a storage. Zeroed: not taken yet. */
+typedef struct MoveSurvey {
+        Inventory guests;
+        bool is_taken;
+        struct storaged_error failure;
+} MoveSurvey;
+
 typedef struct MoveSpec {
         const char *const *volumes; /* ids, NULL ends. Disks of one running guest switch together. */
         const char *storage;        /* the target */
@@ -14,13 +21,16 @@ typedef struct MoveSpec {
         bool drop_snapshots; /* move even if snapshots can't go along */
         bool skip_verify;    /* do not read the copy of a stopped volume back */
         bool has_steps;      /* the job's task shows the steps of the move */
-        /* For the plans of many volumes: from job_guests_for_moves(). NULL: the guests are asked now. */
+        /* For the plans of many volumes: from job_move_survey(). NULL: the guests are asked now. */
         const Inventory *guests;
+        const char *round; /* of move_plan(): requests with the same text share a survey; or NULL */
         /* NULL: the progress is that of the job's task. */
         void (*progress)(void *userdata, uint64_t done, uint64_t total);
         void *userdata;
 } MoveSpec;
 
+/* Takes it unless that was done or has failed before. Deinit its inventory also after an error. */
+int job_move_survey(Job *j, const char *storage, MoveSurvey *s, struct storaged_error *err);
 /*
  * Whether and how volumes[0] could move; changes nothing. An array with a row for spec->storage, or for each storage if
  * that is NULL: {"storage", "type", "possible", "code"?, "reason"?, "remedy"?, "node"?, "format"?, "method"?, "size",

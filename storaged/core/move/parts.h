@@ -93,6 +93,9 @@ bool source_needs_lease(json_object *source);
 /* --- plan.c: the rows of job_move_plan() */
 int plan_make(Job *j, const MoveSpec *spec, json_object *source, json_object **ret, struct storaged_error *err);
 
+/* --- survey.c: job_move_plan() for a spec with a round */
+int survey_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
+
 /* --- target.c */
 /* Journals disk["temporary"], the volume id under which the target is to be created. */
 int target_announce(Job *j, Move *m, json_object *disk, struct storaged_error *err);

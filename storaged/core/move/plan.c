@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "core/config/config.h"
+#include "core/guest/places.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/closed.h"
 #include "core/storage/status.h"
@@ -338,12 +339,25 @@ static json_object *plan_to_json(const Plan *p)
                          move_with(snapshots, "names", json_object_get(json_get(p->source, "snapshots"))));
 }
 
+/* This waits, like check_name(). */
+static int check_place(Job *j, Plan *p, struct storaged_error *err)
+{
+        const char *id = json_get_string(p->status, "storage");
+        int r = p->code || p->from->type->naming != p->to->type->naming ? 0 : job_is_also_on(j, p->volid, id, err);
+
+        if (r > 0)
+                (void) refuse(p, "same-place", "choose another storage",
+                              "storage '%s' is the same place, and has this very volume", id);
+        return r;
+}
+
 /* A file keeps its name. This waits, so afterwards the storages of the plan must not be used. */
 static void check_name(Job *j, Plan *p)
 {
         AUTO(freep) char *volid = NULL;
 
-        if (p->code || source_is_image(p->source) || str_printf(&volid, "%s%s", p->to->id, strchr(p->volid, ':')) < 0)
+        if (p->code || source_is_image(p->source) ||
+            str_printf(&volid, "%s%s", json_get_string(p->status, "storage"), strchr(p->volid, ':')) < 0)
                 return;
         if (move_do(j, VOLUME_STAT, volid, &p->why) >= 0)
                 (void) refuse(p, "exists", "delete one of the two", "volume '%s' exists already", volid);
@@ -390,6 +404,8 @@ int plan_make(Job *j, const MoveSpec *spec, json_object *source, json_object **r
                 p.old_format = json_get_string(p.stat, "format");
                 p.is_running = json_get_bool(p.use, "running", false);
                 decide(&p);
+                if (check_place(j, &p, err) < 0)
+                        return err->code;
                 check_name(j, &p);
                 r = move_check_memory(json_push(rows, plan_to_json(&p)), err);
         }

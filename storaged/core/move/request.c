@@ -26,12 +26,13 @@ static int request_init(MoveRequest *q, const MoveSpec *spec)
         for (size_t i = 0; spec->volumes[i]; i++)
                 if (strlist_adds(&q->volumes, spec->volumes[i]) < 0)
                         return -ENOMEM;
-        q->texts = TEXTS("storage", spec->storage, "format", spec->format, "user", spec->user);
+        q->texts = TEXTS("storage", spec->storage, "format", spec->format, "user", spec->user, "round", spec->round);
         q->spec = *spec;
         q->spec.volumes = (const char *const *) q->volumes.items;
         q->spec.storage = json_get_string(q->texts, "storage");
         q->spec.format = json_get_string(q->texts, "format");
         q->spec.user = json_get_string(q->texts, "user");
+        q->spec.round = json_get_string(q->texts, "round");
         q->spec.has_steps = true;
         return q->texts ? 0 : -ENOMEM;
 }
@@ -40,7 +41,7 @@ static int request_run(Job *j, void *data, json_object **ret, struct storaged_er
 {
         const MoveRequest *q = data;
 
-        return (job_get_upid(j) ? job_move : job_move_plan)(j, &q->spec, ret, err);
+        return (job_get_upid(j) ? job_move : q->spec.round ? survey_plan : job_move_plan)(j, &q->spec, ret, err);
 }
 
 static void request_begin(Core *c, const MoveSpec *spec, bool has_task, reply_fn fn, void *userdata)

@@ -38,6 +38,15 @@ int __wrap_drain_try_move(Job *j, const Drain *d, json_object *item, const char 
         return play_step(err, "try %d", (int) json_get_int(item, "vmid", 0));
 }
 
+int __wrap_drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *blocked,
+                               struct storaged_error *err);
+int __wrap_drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *blocked,
+                               struct storaged_error *err)
+{
+        (void) j, (void) d, (void) node, (void) blocked, (void) err;
+        return 0;
+}
+
 static int setup(void **state)
 {
         AUTO_JSON *own = play_json("{'abi':1,'name':'own','naming':'file','sharing':'flag','contents':['images'],"

@@ -29,6 +29,13 @@ void __wrap_status_query(Core *c, const StatusFilter *filter, reply_fn fn, void 
         play_reply(fn, userdata, json_text(rows), "status");
 }
 
+int __wrap_job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);
+int __wrap_job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err)
+{
+        (void) j, (void) volid, (void) storage, (void) err;
+        return 0;
+}
+
 static void add_type(const char *name, const char *naming, const char *features)
 {
         AUTO_JSON *type = play_json("{'abi':1,'name':'%s','naming':'%s','sharing':'flag','contents':['images','iso'],"

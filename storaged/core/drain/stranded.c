@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A drain moves what the storage lists. A guest may need more from it, and would lose that when it is switched off. */
+#include "core/config/config.h"
+#include "core/drain/parts.h"
+#include "core/volume/volume.h"
+#include "wire/volname.h"
+
+#define IMAGES (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)
+
+/* A volume that the storage would list and does not is gone; the files of a chain go with their volume. */
+static bool is_unlisted(Core *c, const StorageConfig *s, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const char *file = volid_get_file_name(volid);
+        AUTO_JSON *name = NULL;
+        uint32_t content;
+
+        if ((str_skip(volid, s->id) ?: "")[0] != ':' || str_skip(file, "snap-") || str_skip(file, "snap_"))
+                return false;
+        if (volume_info(c, volid, &name, &ignored) < 0)
+                return true;
+        content = content_from_string(json_get_string(name, "vtype") ?: "");
+        return !(s->contents & (content & IMAGES ? IMAGES : content));
+}
+
+/* `top` (or NULL): the storage's directory. With aliases, another storage has the file, too. */
+static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const Need *n)
+{
+        const char *rest = top && n->path ? str_skip(n->path, top) : NULL;
+
+        if (n->volid)
+                return n->aliases.n == 0 && is_unlisted(c, s, n->volid);
+        return rest && (rest[0] == '/' || rest[0] == '\0');
+}
+
+static int block(json_object *blocked, const Guest *g, const char *code, const char *reason, const char *remedy)
+{
+        json_object *item;
+
+        if (json_find_row(blocked, "reason", reason))
+                return 0;
+        item = json_push_object(blocked);
+        if (json_add_string(item, "node", g->node) < 0 || json_add_string(item, "guest", g->id) < 0 ||
+            json_add_string(item, "code", code) < 0 || json_add_string(item, "reason", reason) < 0)
+                return -ENOMEM;
+        return json_add_string(item, "remedy", remedy);
+}
+
+static int check_guest(Core *c, const StorageConfig *s, const char *top, const Guest *g, json_object *blocked)
+{
+        char reason[STORAGED_ERROR_TEXT];
+        int r = 0;
+
+        if (g->owner == GUEST_NONE || !storage_config_is_enabled_on(s, g->node))
+                return 0;
+        if (str_eq(g->state_storage, s->id)) {
+                (void) snprintf(reason, sizeof(reason), "guest %s saves its memory there (vmstatestorage)", g->id);
+                r = block(blocked, g, "referenced", reason, "set the guest's vmstatestorage to another storage");
+        }
+        GUEST_EACH_NEED (n, g) {
+                if (r < 0 || !is_stranded(c, s, top, n))
+                        continue;
+                (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
+                                n->path ?: n->volid, n->slot);
+                r = block(blocked, g, "unlisted", reason, "move it by hand, and change the guest's configuration");
+        }
+        return r;
+}
+
+int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *blocked, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, d->storage);
+        InventoryQuery q = { INVENTORY_ALL, .with_layers = true, .node = node };
+        bool is_surveyed = !s || s->is_shared || str_eq(node, c->node);
+        AUTO(inventory_deinit) Inventory there = { 0 };
+        const Inventory *v = is_surveyed ? &d->survey->guests : &there;
+        AUTO(freep) char *top = NULL;
+        int r = is_surveyed ? job_move_survey(j, d->storage, d->survey, err) : job_inventory(j, &q, &there, err);
+
+        s = config_find(c->config, d->storage);
+        if (r < 0 || !s)
+                return r;
+        if (storage_config_get(s, "path"))
+                r = paths_of_storage(&c->paths, storage_config_get(s, "path"), &top);
+        INVENTORY_EACH (g, v)
+                if (r >= 0)
+                        r = check_guest(c, s, top, g, blocked);
+        return r < 0 ? error_set(err, r, "out of memory") : 0;
+}
