@@ -15,11 +15,12 @@
 #include <string.h>
 
 #define INT64_SAFE_DIGITS 18
+#define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD, for each invalid byte */
 
 bool json_is_utf8(const char *text, size_t len)
 {
         for (size_t i = 0; i < len;) {
-                size_t n = str_utf8_sequence(text + i, len - i);
+                size_t n = (unsigned char) text[i] < 0x80 ? 1 : str_utf8_sequence(text + i, len - i);
 
                 if (n == 0 || text[i] == '\0')
                         return false;
@@ -202,9 +203,27 @@ int json_add_new(json_object *o, const char *key, json_object *value)
         return value ? json_add(o, key, value) : -ENOMEM;
 }
 
+/*
+ * A message may be cut inside a character, or quote a foreign name. json_parse() would refuse the whole record for
+ * that, so invalid bytes are replaced, as by the streaming writer.
+ */
+static json_object *new_text(const char *text)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        size_t len = strlen(text), n;
+
+        if (json_is_utf8(text, len))
+                return json_object_new_string(text);
+        for (size_t i = 0; i < len; i += n ?: 1) {
+                n = str_utf8_sequence(text + i, len - i);
+                strbuf_add(&b, n > 0 ? text + i : REPLACEMENT, n ?: strlen(REPLACEMENT));
+        }
+        return strbuf_error(&b) < 0 ? NULL : json_object_new_string(b.data);
+}
+
 int json_add_string(json_object *o, const char *key, const char *value)
 {
-        return value ? json_add_new(o, key, json_object_new_string(value)) : 0;
+        return value ? json_add_new(o, key, new_text(value)) : 0;
 }
 
 int json_add_text(json_object *o, const char *key, const char *value)
@@ -312,7 +331,7 @@ void jsonw_string(StrBuf *b, const char *s)
                 }
                 strbuf_add(b, s + start, i - start);
                 if (n == 0)
-                        strbuf_adds(b, "\xef\xbf\xbd"); /* U+FFFD for each invalid byte */
+                        strbuf_adds(b, REPLACEMENT);
                 else
                         add_escaped(b, p[i]);
                 start = ++i;

@@ -213,7 +213,7 @@ static int finish(Job *j, json_object *plan, int r, json_object **ret, struct st
                 return r;
         if (json_get(plan, "vg_uuid"))
                 job_log(j, "volume group %s was created and stays until the setup is resumed or undone", vg_of(plan));
-        (void) json_add_string(plan, "error", json_is_utf8(err->text, strlen(err->text)) ? err->text : strerror(-r));
+        (void) json_add_string(plan, "error", err->text);
         if (job_write_setup(j, storage_of(plan), plan, &why) < 0)
                 job_log(j, "%s", why.text);
         return r;

@@ -27,14 +27,5 @@ int row_printf(json_object *row, const char *key, const char *fmt, ...)
         va_start(ap, fmt);
         r = str_vprintf(&text, fmt, ap);
         va_end(ap);
-        if (r < 0)
-                return r;
-        for (size_t i = 0, len = strlen(text); i < len;) {
-                size_t n = str_utf8_sequence(text + i, len - i);
-
-                if (n == 0)
-                        text[i++] = '?';
-                i += n;
-        }
-        return json_add_string(row, key, text);
+        return r < 0 ? r : json_add_string(row, key, text);
 }

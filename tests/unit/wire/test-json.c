@@ -245,6 +245,16 @@ static void bytes_that_are_no_utf8_are_replaced(void **state)
         }
 }
 
+static void a_record_with_a_cut_message_is_read_back(void **state)
+{
+        AUTO_JSON *record = json_object_new_object(), *back = NULL;
+
+        (void) state;
+        assert_int_equal(json_add_string(record, "error", "été\xc3"), 0);
+        assert_int_equal(json_parse(json_text(record), strlen(json_text(record)), &back), 0);
+        assert_string_equal(json_get_string(back, "error"), "été\xef\xbf\xbd");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -257,6 +267,7 @@ int main(void)
                 cmocka_unit_test(written_commas),
                 cmocka_unit_test(written_strings_read_back),
                 cmocka_unit_test(bytes_that_are_no_utf8_are_replaced),
+                cmocka_unit_test(a_record_with_a_cut_message_is_read_back),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
