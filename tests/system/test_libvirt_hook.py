@@ -158,6 +158,21 @@ class Hook(DaemonTest):
         self.assertEqual(r.rc, 1)
         self.assertIn("no definition of pool 'lost'", r.err)
 
+    def test_the_base_of_an_external_snapshot_is_leased_and_released(self):
+        base = self.nodes["n1"].path(ONE)
+        disk = ("<domain><devices><disk type='file'><source file='{}'/><backingStore><source file='" + base + ".middle'/>"
+                f"<backingStore><source file='{base}'/></backingStore></backingStore></disk></devices></domain>")
+        beside, elsewhere = disk.format(base.replace(".raw", ".snap1")), disk.format(self.tmp + "/clone.qcow2")
+        self.hook("n1", "prepare", "begin", "-", xml=beside)
+        self.assertEqual((self.holders(ONE), self.hook("n2", "prepare", "begin", "-", xml=beside, check=False).rc), (["n1"], 1))
+        self.hook("n1", "release", "end", "-", xml=beside)
+        for node in "n1", "n2":  # guests may share it
+            self.hook(node, "prepare", "begin", "-", xml=elsewhere)
+        self.assertEqual(self.holders(ONE), [])
+        self.nodes["n1"].pvesm("activate", ONE)  # the guest was started before its snapshot
+        self.hook("n1", "release", "end", "-", xml=elsewhere)
+        self.assertEqual(self.holders(ONE), [])
+
     def test_what_is_not_ours(self):
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain><devices/></domain>").rc, 0)
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain>", check=False).rc, 1)

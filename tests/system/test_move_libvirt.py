@@ -100,6 +100,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.boot(self.volid)
         self.virsh("snapshot-create-as", "web", "snap1", "--disk-only", "--diskspec", "fda,snapshot=no")
         self.virsh("destroy", "web")
+        self.assertFalse(self.is_leased(self.volid))
         self.assertIn("nothing was changed", self.refusal("drain", "one", "--to", "two"))
         definition = pathlib.Path(self.tmp, "saved.xml")
         definition.write_text(self.stored())
@@ -107,6 +108,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.assertIn("vm-100-disk-0.snap1 is built on it", self.refusal("move", self.volid, "two", "--delete", "1"))
         self.virsh("define", str(definition))
         self.virsh("start", "web")
+        self.assertTrue(self.is_leased(self.volid))
         self.guest.writes()
 
     def test_a_storage_is_drained_under_a_running_guest(self):
