@@ -68,6 +68,13 @@ static const Param vg_here_params[] = { P_VGNAME(POS), P_NODE_END };
 
 static const Param convert_vg_params[] = { P_VGNAME(POS), P_LOCKING, P_END };
 
+static const Param accept_vg_params[] = {
+        P_VGNAME(POS),
+        { .name = "wwid",
+          .text = "Its LUNs or devices, separated by commas, if this node sees several groups or copies." },
+        P_END
+};
+
 static const Param guard_vg_params[] = {
         { .name = "vgname", .text = "More volume groups that belong to this node, separated by commas." },
         { .name = "off", .type = PARAM_BOOLEAN, .text = "Undo what this command has set up." },
@@ -182,6 +189,13 @@ const Verb san_verbs[] = {
           .params = convert_vg_params,
           .method = "POST",
           .path = "/cluster/vgs/{vgname}/convert",
+          .run = run_task },
+        { .name = "vg accept",
+          .text = "Use a volume group that was created anew or moved to another LUN. Its storages take the group that "
+                  "this node sees now.",
+          .params = accept_vg_params,
+          .method = "POST",
+          .path = "/cluster/vgs/{vgname}/accept",
           .run = run_task },
         { .name = "vg guard",
           .text = "Limit LVM on this node to its own disks. It then neither scans nor activates the volume groups of "

@@ -108,6 +108,7 @@ void lvm_cmd_deinit(LvmCmd *c)
         free(c->filter);
         c->filter = NULL;
         c->is_mapped = false;
+        vg_record_deinit(&c->pin.record);
 }
 
 int lvm_cmd_limit(LvmCmd *c, const char *const *devices, size_t n)
@@ -281,12 +282,14 @@ int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct stor
         va_end(ap);
         if (fclose(a.report) != 0 || a.is_cut)
                 return error_set(err, -ENOMEM, "out of memory");
-        if (r < 0)
+        o = r == 0 || c->takes_partial ? json_tokener_parse(text) : NULL;
+        if (!o && r < 0)
                 return r;
-        o = json_tokener_parse(text);
         if (!o)
                 return error_set(err, -EPROTO, "%s: cannot %s: LVM's report of %zu bytes is not valid JSON", c->what,
                                  action, size);
+        if (r < 0 && err)
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
         *ret = o;
         return 0;
 }

@@ -8,14 +8,18 @@
 
 #include <storaged/error.h>
 
+#include "common-lvm/pin.h"
+
 /* Settings for all commands on one volume group. LVM's own state is discarded after each command (see cmd.c). */
 typedef struct LvmCmd {
-        char *filter;     /* for `devices/filter`, quoted and separated by commas; NULL: the host's configuration */
-        bool is_mapped;   /* `filter` contains only device-mapper devices, so LVM needn't search all of /dev */
-        unsigned host_id; /* for sanlock; 0: the host's configuration */
-        bool is_hosts;    /* use only the host's configuration: to find out or change what the host's own LVM does */
-        bool uses_dlm;    /* the group is known to be shared by DLM */
-        bool is_unlocked; /* don't use lvmlockd: the last sanlock group is gone, and with it the global lock */
+        char *filter;       /* for `devices/filter`, quoted and separated by commas; NULL: the host's configuration */
+        bool is_mapped;     /* `filter` contains only device-mapper devices, so LVM needn't search all of /dev */
+        unsigned host_id;   /* for sanlock; 0: the host's configuration */
+        bool is_hosts;      /* use only the host's configuration: to find out or change what the host's own LVM does */
+        bool uses_dlm;      /* the group is known to be shared by DLM */
+        bool is_unlocked;   /* don't use lvmlockd: the last sanlock group is gone, and with it the global lock */
+        bool takes_partial; /* a report counts even if LVM has failed on some objects */
+        VgPin pin;          /* which group its name stands for */
         const char *vg; /* borrowed: if a command finds that the locks of this group are not started, start them; NULL:
                            fail */
         const char *what; /* borrowed, for error messages: the storage's id, or another description */

@@ -44,6 +44,11 @@ void dm_be_silent(void)
         dm_log_with_errno_init(say_nothing);
 }
 
+bool dm_is_present(void)
+{
+        return access("/sys/class/misc", F_OK) < 0 || access("/sys/class/misc/device-mapper", F_OK) == 0;
+}
+
 static int cannot(struct storaged_error *err, int code, const char *action, const char *vg, const char *lv)
 {
         return error_set(err, code ? -code : -EIO, "cannot %s the device of volume %s/%s: device-mapper: %s", action,

@@ -20,6 +20,8 @@ typedef struct DmDevice {
 
 /* Suppresses messages of libdevmapper; our errors contain the reason. */
 void dm_be_silent(void);
+/* False: the kernel has no device-mapper, or its module is not loaded. */
+bool dm_is_present(void);
 /* Looks up the device of VG/LV. If there is none, returns 0 and `exists` is false. */
 int dm_lookup(const char *vg, const char *lv, DmDevice *ret, STORAGED_ERR);
 /* Whether the device is of that VG; *ret_lv: the LV's UUID, within d->uuid. The VG's UUID may have dashes;

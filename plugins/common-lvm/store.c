@@ -7,6 +7,7 @@
  * volume.
  *
  *   cmd.c  the door to LVM          vg.c     what the VG is, kept while mda.c says that nothing was committed
+ *   pin.c  which VG is meant        search.c  on which devices it is
  *   dm.c   the kernel's devices     activate.c  on, off, stale devices
  *   volume.c, stream.c  what volumes have in common; unfinished.c what crashes leave
  */
@@ -60,13 +61,16 @@ int lvm_start_common(const struct storaged_host *host, const struct storaged_con
         l->fs.storage = l->storage;
         l->cmd.what = l->storage;
         l->cmd.vg = l->vg;
+        l->cmd.pin = (VgPin) { .host = host, .storage = l->storage, .is_shared = l->is_shared };
         return 0;
 }
 
 int lvm_reach(Lvm *l, struct storaged_error *err)
 {
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        int r;
 
+        l->cmd.pin.may_save = true;
+        r = vg_reload(&l->state, &l->cmd, l->vg, err);
         if (r < 0)
                 return r;
         if (l->state.is_exported)
@@ -87,6 +91,12 @@ int lvm_reach(Lvm *l, struct storaged_error *err)
         return r;
 }
 
+void lvm_unpin(Lvm *l)
+{
+        vg_forget(&l->state);
+        lvm_cmd_deinit(&l->cmd);
+}
+
 /* The VG's UUID is the same on all nodes that see its LUN. */
 int lvm_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
                  struct storaged_error *err)
@@ -97,7 +107,7 @@ int lvm_identify(void *self, const struct storaged_identify_spec *spec, struct s
 
         (void) spec;
         vg_forget(&l->state); /* always read it again: this is rarely called, and must be certain */
-        r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        r = vg_reload(&l->state, &l->cmd, l->vg, err);
         if (r < 0)
                 return r;
         ret->mark = STORAGED_MARK_NONE;

@@ -46,8 +46,10 @@ struct Lvm {
 /* --- lifecycle, store.c */
 int lvm_start_common(const struct storaged_host *host, const struct storaged_config *config, Lvm *l, STORAGED_ERR);
 void lvm_stop_common(Lvm *l);
-/* Checks that the VG exists, and starts its locks on this node. */
+/* Checks that the VG exists, records it if that is still to do, and starts its locks on this node. */
 int lvm_reach(Lvm *l, STORAGED_ERR);
+/* Forgets which group the name stood for, so that the next call reads the record or searches again. */
+void lvm_unpin(Lvm *l);
 /* The VG's UUID. */
 int lvm_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret, STORAGED_ERR);
 

@@ -4,8 +4,9 @@
  * committed since (mda.c). Naming the group avoids the global lock. We read the areas before the report: then a commit
  * in between only causes an unnecessary report next time.
  *
- * If a report fails or lacks devices, we repeat it without the limit to the VG's known devices, as it may have moved or
- * grown, and with the lock of a shared VG.
+ * LVM only ever sees the devices that we have chosen for the group (search.c), and each report is compared with its
+ * record (pin.c). If a report fails or lacks devices, we search again, as the group may have grown or its devices may
+ * have other names, and repeat it with the lock of a shared VG.
  */
 #include "common-lvm/vg.h"
 
@@ -14,6 +15,9 @@
 #include <string.h>
 
 #include <storaged/cleanup.h>
+
+#include "common-lvm/disk.h"
+#include "common-lvm/search.h"
 
 void vg_deinit(Vg *v)
 {
@@ -91,10 +95,12 @@ static int read_pvs(Vg *v, json_object *rows)
                 json_object *row = json_object_array_get_idx(rows, i);
 
                 v->pvs[v->n_pvs++] = (VgPv) { .device = text(row, "pv_name"),
+                                              .uuid = text(row, "pv_uuid"),
                                               .begin = number(row, "pe_start"),
                                               .is_missing = text(row, "pv_missing")[0] != '\0' &&
                                                             strcmp(text(row, "pv_missing"), "0") != 0,
                                               .has_mda = number(row, "pv_mda_used_count") > 0 };
+                disk_get_lun(v->pvs[i].device, v->pvs[i].lun);
         }
         return 0;
 }
@@ -136,7 +142,7 @@ static int limit(const Vg *v, LvmCmd *c)
         for (size_t i = 0; i < v->n_pvs; i++)
                 if (!v->pvs[i].is_missing && v->pvs[i].device[0] == '/')
                         devices[n++] = v->pvs[i].device;
-        r = lvm_cmd_limit(c, devices, v->n_missing > 0 ? 0 : n); /* missing disks may return as other devices */
+        r = n > 0 ? lvm_cmd_limit(c, devices, n) : 0;
         free(devices);
         return r;
 }
@@ -149,8 +155,12 @@ static bool is_unchanged(const Vg *v)
         if (!v->report || !v->is_sure)
                 return false;
         for (size_t i = 0; i < v->n_pvs; i++) {
+                char lun[WWID_SIZE];
                 MdaState now;
 
+                disk_get_lun(v->pvs[i].device, lun); /* a snapshot may have got the name of the device */
+                if (!str_eq(lun, v->pvs[i].lun))
+                        return false;
                 if (v->pvs[i].is_missing || !v->pvs[i].has_mda)
                         continue;
                 if (mda_read(v->pvs[i].device, &now) < 0 || !mda_state_equal(&now, &v->pvs[i].mda))
@@ -196,23 +206,76 @@ static int ask(LvmCmd *c, const char *name, const char *options, json_object **r
                 "fullreport %s %s --reportformat json --units b --nosuffix --configreport vg -o "
                 "vg_uuid,vg_seqno,vg_size,vg_free,vg_extent_size,vg_lock_type,vg_lock_args,vg_tags,"
                 "vg_missing_pv_count,vg_exported,vg_autoactivation,vg_mda_size,vg_mda_free --configreport pv -o "
-                "pv_name,pv_missing,pv_mda_used_count,pe_start --configreport lv -o "
+                "pv_name,pv_uuid,pv_missing,pv_mda_used_count,pe_start --configreport lv -o "
                 "lv_name,lv_uuid,lv_size,lv_tags,lv_time,lv_layout,pool_lv,origin "
                 "--configreport pvseg -o pvseg_start -S pvseg_start<0 --configreport seg -o seg_start -S "
                 "seg_start<0",
                 name, options);
 }
 
+/* The group as a record, without the devices that are missing. */
+static int describe(const Vg *v, const char *name, VgRecord *ret)
+{
+        int r = 0;
+
+        (void) snprintf(ret->name, sizeof(ret->name), "%s", name);
+        (void) snprintf(ret->uuid, sizeof(ret->uuid), "%s", v->uuid);
+        ret->has_locks = vg_is_shared(v);
+        ret->seqno = v->seqno;
+        for (const VgPv *pv = v->pvs; r == 0 && pv < v->pvs + v->n_pvs; pv++)
+                if (pv->device[0] == '/')
+                        r = vg_record_add(ret, pv->uuid, pv->lun, pv->device);
+        return r;
+}
+
+static int refuse_other(const LvmCmd *c, const VgRecord *found, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        vg_record_list_luns(&c->pin.record, &b);
+        strbuf_adds(&b, "; an old copy of it is on ");
+        vg_record_list_luns(found, &b);
+        return error_set_param(err, -ENOENT, "vgname", "%s: this node sees no volume group \"%s\" on %s", c->what,
+                               found->name, b.data ?: "its LUNs");
+}
+
 static int read_new(Vg *next, LvmCmd *c, const char *name, const char *options, struct storaged_error *err)
 {
-        int r = ask(c, name, options, &next->report, err);
+        AUTO(vg_record_deinit) VgRecord found = { 0 };
+        int r;
 
+        vg_deinit(next);
+        r = ask(c, name, options, &next->report, err);
         if (r < 0)
                 return r;
         r = read_report(next, next->report);
-        return r < 0 ? error_set(err, r, "%s: cannot read LVM's report on volume group \"%s\": %s", c->what, name,
-                                 strerror(-r))
-                     : 0;
+        if (r == 0)
+                r = describe(next, name, &found);
+        if (r < 0)
+                return error_set(err, r, "%s: cannot read LVM's report on volume group \"%s\": %s", c->what, name,
+                                 strerror(-r));
+        if (vg_record_exists(&c->pin.record) && !vg_record_admits(&c->pin.record, &found))
+                return refuse_other(c, &found, err);
+        if (next->n_missing == 0)
+                pin_follow(&c->pin, &found);
+        return 0;
+}
+
+static int find_and_read(Vg *next, LvmCmd *c, const char *name, struct storaged_error *err)
+{
+        int r = c->filter ? 0 : pin_load(&c->pin, name, err);
+
+        if (r >= 0 && !c->filter && !search_recall(c))
+                r = search_devices(c, name, err);
+        if (r < 0)
+                return r;
+        /* A device that another node has added also counts as missing. */
+        if (read_new(next, c, name, UNLOCKED, NULL) == 0 && next->n_missing == 0)
+                return 0;
+        r = pin_load(&c->pin, name, err);
+        if (r >= 0)
+                r = search_devices(c, name, err);
+        return r < 0 ? r : read_new(next, c, name, "", err);
 }
 
 static int report(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err)
@@ -227,22 +290,13 @@ static int report(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err
         for (size_t i = 0; i < v->n_pvs; i++)
                 if (v->pvs[i].has_mda)
                         (void) mda_read(v->pvs[i].device, &before[i]); /* stays zero if it can't be read: uncertain */
-        r = read_new(&next, c, name, UNLOCKED, err);
-        if (r < 0 ||
-            (next.n_missing > 0 && c->filter)) { /* a device that another node has added also counts as missing */
-                vg_deinit(&next);
-                (void) lvm_cmd_limit(c, NULL, 0);
-                r = read_new(&next, c, name, "", err);
-        }
+        r = find_and_read(&next, c, name, err);
         if (r == 0 && limit(&next, c) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
         if (r < 0) {
                 vg_deinit(&next);
-                return r == -ENOENT ? error_set_param(err, r, "vgname",
-                                                      "%s: this node sees no volume group \"%s\"; is its LUN mapped to "
-                                                      "this node? `pvesm scan lvm` lists the groups",
-                                                      c->what, name)
-                                    : r;
+                vg_forget(v);
+                return r;
         }
         next.is_sure = read_areas(v, &next, before);
         next.number = ++n_reports;
@@ -257,6 +311,17 @@ static int report(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err
 int vg_refresh(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err)
 {
         return is_unchanged(v) ? 0 : report(v, c, name, err);
+}
+
+int vg_reload(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err)
+{
+        int r = pin_load(&c->pin, name, err);
+
+        if (r < 0)
+                return r;
+        if (r > 0 || (c->pin.may_save && !c->pin.is_saved))
+                vg_forget(v);
+        return vg_refresh(v, c, name, err);
 }
 
 const VgLv *vg_find(const Vg *v, const char *lv)

@@ -15,8 +15,9 @@
 #define VG_UUID_BYTES 39 /* including dashes and the NUL */
 
 typedef struct VgPv {
-        const char *device;
-        uint64_t begin; /* bytes before its first extent; 0: unknown */
+        const char *device, *uuid;
+        char lun[WWID_SIZE]; /* disk.h; or "" */
+        uint64_t begin;      /* bytes before its first extent; 0: unknown */
         MdaState mda;
         bool is_missing;
         bool has_mda; /* it contains metadata */
@@ -53,9 +54,12 @@ typedef struct Vg {
 
 void vg_deinit(Vg *v);
 /*
- * Updates *v, unless the metadata areas are unchanged. -ENOENT: no such VG. Also limits LVM to the devices of the VG.
+ * Updates *v, unless the metadata areas are unchanged, and limits LVM to the devices of the VG. -ENOENT: no such VG, or
+ * not the one that c->pin has recorded. -ENOTUNIQ: there is no record, and several groups have the name.
  */
 int vg_refresh(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err);
+/* The same, but first reads the record again, which another node may have changed. */
+int vg_reload(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err);
 /* Makes the next vg_refresh() read the VG in any case. */
 void vg_forget(Vg *v);
 const VgLv *vg_find(const Vg *v, const char *lv);

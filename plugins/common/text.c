@@ -53,7 +53,7 @@ int text_read(const char *path, size_t max, char **ret)
         return 0;
 }
 
-static int write_all(int fd, const char *text)
+static int write_all(int fd, const char *text, bool is_public)
 {
         size_t len = strlen(text);
 
@@ -67,7 +67,7 @@ static int write_all(int fd, const char *text)
                 text += n;
                 len -= (size_t) n;
         }
-        return fchmod(fd, 0644) < 0 || fsync(fd) < 0 ? -errno : 0;
+        return (is_public && fchmod(fd, 0644) < 0) || fsync(fd) < 0 ? -errno : 0;
 }
 
 /* Makes the rename survive a power failure. */
@@ -88,7 +88,7 @@ static int sync_directory(const char *path)
         return 0;
 }
 
-static int replace(const char *path, const char *text)
+static int replace(const char *path, const char *text, bool is_public)
 {
         AUTO(freep) char *temporary = NULL;
         AUTO(closep) int fd = -EBADF;
@@ -99,7 +99,7 @@ static int replace(const char *path, const char *text)
         fd = mkostemp(temporary, O_CLOEXEC);
         if (fd < 0)
                 return -errno;
-        r = write_all(fd, text);
+        r = write_all(fd, text, is_public);
         if (r == 0 && rename(temporary, path) < 0)
                 r = -errno;
         if (r < 0)
@@ -109,9 +109,16 @@ static int replace(const char *path, const char *text)
 
 int text_write(const char *path, const char *text)
 {
-        int r = text ? replace(path, text) : unlink(path) < 0 ? -errno : 0;
+        int r = text ? replace(path, text, true) : unlink(path) < 0 ? -errno : 0;
 
         if (!text && r == -ENOENT)
                 return 0;
+        return r < 0 ? r : sync_directory(path);
+}
+
+int text_write_private(const char *path, const char *text)
+{
+        int r = replace(path, text, false);
+
         return r < 0 ? r : sync_directory(path);
 }

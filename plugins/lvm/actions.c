@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "common-lvm/dm.h"
+#include "common-lvm/group.h"
 #include "common-lvm/lockd.h"
 #include "lvm/cutoff.h"
 #include "lvm/dlm.h"
@@ -138,7 +139,9 @@ static int check_locking(Act *a)
 
         if (r < 0 || !a->vg)
                 return r;
+        a->cmd.pin.host = NULL; /* any group of that name counts */
         r = vg_refresh(&v, &a->cmd, a->vg, &none);
+        r = r == -ENOTUNIQ ? 0 : r;
         vg_deinit(&v);
         if (r < 0 && r != -ENOENT)
                 return error_set(a->err, r, "%s", none.text);
@@ -529,6 +532,7 @@ const struct storaged_action lvm_actions[] = {
         { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
           p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },
+        GROUP_ACTIONS,
         FENCING_ACTIONS,
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),
         FENCING_ACTION("fence-withdraw", "Remove this node's reservation key."),
@@ -540,12 +544,15 @@ const struct storaged_action lvm_actions[] = {
 int lvm_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
             storaged_json_fn fn, void *userdata, struct storaged_error *err)
 {
-        Act a = { .host = host, .l = self, .args = args, .err = err, .cmd = { .what = "volume group" } };
+        Act a = {
+                .host = host, .l = self, .args = args, .err = err, .cmd = { .what = "volume group", .pin.host = host }
+        };
         int r = -EOPNOTSUPP;
 
         if (fencing_is_action(action))
                 return lvm_fencing_act(self, &(FencingCall) { host, action, args, fn, userdata }, err);
-        if (guard_act(host, action, args, fn, userdata, &r, err))
+        if (guard_act(host, action, args, fn, userdata, &r, err) ||
+            group_act(host, self, action, args, fn, userdata, &r, err))
                 return r;
         a.vg = arg(&a, "vgname");
         if (a.vg)

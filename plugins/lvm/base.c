@@ -6,15 +6,13 @@
  */
 #include <ctype.h>
 #include <errno.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lvm/lvm.h"
 #include "wire/wwid.h"
 
-/* The WWID in a base; NULL: none. */
-static const char *base_wwid(const char *base)
+const char *base_wwid(const char *base)
 {
         const char *volume = strchr(base, ':'), *scsi = volume ? strstr(volume, "scsi-") : NULL;
         const char *wwid = scsi ? scsi + strlen("scsi-") : volume ? volume + 1 : "";
@@ -26,40 +24,6 @@ static const char *base_wwid(const char *base)
                 if (!isgraph((unsigned char) *p) || *p == '/')
                         return NULL;
         return wwid;
-}
-
-static bool read_line(const char *path, char *ret, size_t size)
-{
-        AUTO(fclosep) FILE *f = fopen(path, "re");
-
-        if (!f || !fgets(ret, (int) size, f))
-                return false;
-        ret[strcspn(ret, "\n")] = '\0';
-        return true;
-}
-
-/* From the UUID of a multipath map, or from what the kernel has read from a SCSI disk; false: none. */
-static bool device_wwid(const char *device, char ret[static WWID_SIZE])
-{
-        char real[PATH_MAX], path[PATH_MAX + 64], text[WWID_SIZE];
-
-        if (!realpath(device, real) || strncmp(real, "/dev/", 5) != 0)
-                return false;
-        (void) snprintf(path, sizeof(path), "/sys/block/%s/dm/uuid", real + 5);
-        if (read_line(path, text, sizeof(text)) && strncmp(text, "mpath-", 6) == 0) {
-                (void) snprintf(ret, WWID_SIZE, "%s", text + 6);
-                return true;
-        }
-        (void) snprintf(path, sizeof(path), "/sys/block/%s/device/wwid", real + 5);
-        if (!read_line(path, text, sizeof(text)))
-                return false;
-        if (strncmp(text, "naa.", 4) == 0)
-                (void) snprintf(ret, WWID_SIZE, "3%.250s", text + 4);
-        else if (strncmp(text, "eui.", 4) == 0)
-                (void) snprintf(ret, WWID_SIZE, "2%.250s", text + 4);
-        else
-                return false;
-        return true;
 }
 
 /* The WWID without the digit for its type, which a spelling may leave open. */
@@ -88,7 +52,7 @@ static bool is_same_lun(const char *a, const char *b)
 int lvm_check_base(Lvm *l, const char *base, struct storaged_error *err)
 {
         const char *wanted = base_wwid(base);
-        char found[400] = "", wwid[WWID_SIZE];
+        char found[400] = "";
         size_t n = 0;
 
         if (!wanted)
@@ -97,7 +61,8 @@ int lvm_check_base(Lvm *l, const char *base, struct storaged_error *err)
                                        "type multipath or iscsi",
                                        l->storage, base);
         for (size_t i = 0; i < l->state.n_pvs; i++) {
-                bool is_lun = device_wwid(l->state.pvs[i].device, wwid);
+                const char *wwid = l->state.pvs[i].lun;
+                bool is_lun = wwid[0] != '\0';
 
                 if (is_lun && is_same_lun(wwid, wanted))
                         return 0;

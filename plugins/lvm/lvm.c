@@ -83,6 +83,7 @@ static int lvm_start(const struct storaged_host *host, const struct storaged_con
                 free(l);
                 return r;
         }
+        l->cmd.pin.wanted = l->base ? base_wwid(l->base) : NULL;
         *ret_self = l;
         return 0;
 }
@@ -118,10 +119,14 @@ static int lvm_activate_storage(void *self, struct storaged_error *err)
 {
         Lvm *l = self;
         char why[STORAGED_ERROR_TEXT], told[512];
-        int r = lvm_reach(l, err);
+        int r = l->base ? vg_reload(&l->state, &l->cmd, l->vg, err) : 0;
 
-        if (r == 0 && l->base)
+        if (r == 0 && l->base) /* before the group is recorded */
                 r = lvm_check_base(l, l->base, err);
+        if (r == 0)
+                r = lvm_reach(l, err);
+        else if (!l->cmd.pin.is_saved)
+                lvm_unpin(l);
         if (r < 0 && err) {
                 (void) snprintf(why, sizeof(why), "%s", err->text);
                 lost_explain(l, why, told, sizeof(told));

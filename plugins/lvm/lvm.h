@@ -8,6 +8,8 @@ int lvm_clean_up(Lvm *l, STORAGED_ERR);
 
 /* --- base.c: -EINVAL if the group is not on the LUN that `base` names; l->state must be current */
 int lvm_check_base(Lvm *l, const char *base, STORAGED_ERR);
+/* The WWID in a base; NULL: none. */
+const char *base_wwid(const char *base);
 
 /* --- volume.c */
 int lvm_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR);

@@ -83,7 +83,7 @@ int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mod
 {
         Lvm *l = self;
         ChainWalk w = { l, mode, err };
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        int r = vg_reload(&l->state, &l->cmd, l->vg, err);
 
         if (r < 0)
                 return r;

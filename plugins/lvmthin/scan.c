@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common-lvm/group.h"
 #include "lvmthin/thin.h"
 
 #define DESCRIPTION "The volume group."
@@ -26,6 +27,7 @@ static const char *const columns[] = { "lv", NULL };
 const struct storaged_scan thin_scan_schema = { .params = scan_params, .columns = columns };
 
 const struct storaged_action thin_actions[] = {
+        GROUP_ACTIONS,
         { "pools", "List this node's thin pools with the usage of their data and metadata.", STORAGED_ACTION_READ,
           pools_params },
         { NULL, NULL, 0, scan_params },
@@ -112,13 +114,13 @@ static int add_pool(void *userdata, const char *vg, const char *lv, uint64_t byt
 int thin_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
              storaged_json_fn fn, void *userdata, struct storaged_error *err)
 {
-        json_object *all = json_object_new_array();
+        json_object *all;
         const char *vg = storaged_config_get(args, "vg"), *json;
         int r;
 
-        (void) host;
-        (void) self;
-        (void) action; /* there is only one */
+        if (group_act(host, self, action, args, fn, userdata, &r, err))
+                return r;
+        all = json_object_new_array(); /* the only other action: pools */
         r = each_pool(vg && *vg ? vg : NULL, add_pool, all, err);
         if (r == 0) {
                 json = json_object_to_json_string_ext(all, JSON_C_TO_STRING_PLAIN);

@@ -139,6 +139,12 @@ static const ParamSpec create_params[] = { P_VG, P_WWID, P_LOCKING, P_WIPE, P_PA
 static const ParamSpec extend_params[] = { P_WWID, P_WIPE, P_PATHS, { 0 } };
 static const ParamSpec reduce_params[] = { P_WWID, { 0 } };
 static const ParamSpec convert_params[] = { P_LOCKING, { 0 } };
+static const ParamSpec accept_params[] = {
+        { .name = "wwid",
+          .max_length = 4096,
+          .description = "Its LUNs, with commas, if the node sees several groups or copies." },
+        { 0 },
+};
 static const ParamSpec setup_params[] = {
         P_WWID,
         { .name = "vgname", .flags = PARAM_REQUIRED, .max_length = 127, .description = "The new volume group." },
@@ -178,6 +184,9 @@ const Route vg_routes[] = {
           .description = "Changes its lock type while none of its volumes is active; a task.", .handler = run_vg },
         { "POST", "/cluster/vgs/{vgname}/start", NULL, .op = VG_START, .permission = ALLOCATE,
           .description = "Starts its locks on all nodes, one after the other; a task.", .handler = run_vg },
+        { "POST", "/cluster/vgs/{vgname}/accept", accept_params, .op = VG_ACCEPT, .permission = SET_UP,
+          .description = "Makes its storages use the group of that name that this node sees now; a task.",
+          .handler = run_vg },
         { "GET", "/cluster/lun-setups", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Setups that run or have failed.", .handler = list_setups },
         { "POST", "/cluster/lun-setups", setup_params, .permission = SET_UP,

@@ -55,6 +55,7 @@
 #include "core/separate/separate.h"
 #include "core/pve/host.h"
 #include "core/storage/proof.h"
+#include "core/storage/group.h"
 #include "core/storage/storage.h"
 #include "core/volume/migrate.h"
 #include "host/worker.h"
@@ -371,6 +372,7 @@ static void on_config_changed(Core *c)
 {
         if (c->storages)
                 storage_table_sync(c->storages);
+        group_on_config(c);
         monitor_on_config(c);
         fencing_look(c);
 }

@@ -245,6 +245,7 @@ const DoctorCheck doctor_checks[] = {
         { "storages", check_storages },
         { "plugins", check_plugins },
         { "LUNs", check_luns },
+        { "volume groups", check_lookalikes },
         { "guests", check_guests },
         { "Proxmox VE", check_pve },
         { 0 },

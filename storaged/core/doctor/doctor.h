@@ -72,6 +72,9 @@ void doctor_examine(Doctor *d);
 /* Of the rows of all nodes, removes those that repeat an alarm. */
 void doctor_drop_repeated_alarms(Doctor *d);
 
+/* doctor-vg.c */
+void check_lookalikes(Doctor *d);
+
 /* doctor-pve.c */
 void check_pve(Doctor *d);
 

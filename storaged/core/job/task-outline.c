@@ -9,7 +9,7 @@ static const struct {
 } objects[] = {
         { "cephcreatepool", "pool" },  { "lunremove", "lun" }, { "lunresize", "lun" }, { "lunsetup", "storage" },
         { "lunsetupundo", "storage" }, { "vgconvert", "vg" },  { "vgcreate", "vg" },   { "vgdestroy", "vg" },
-        { "vgextend", "vg" },          { "vgreduce", "vg" },   { "vgstart", "vg" },
+        { "vgextend", "vg" },          { "vgreduce", "vg" },   { "vgstart", "vg" },    { "vgaccept", "vg" },
 };
 
 static json_object *object_new(const char *type, const char *id)

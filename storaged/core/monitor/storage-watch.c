@@ -6,6 +6,7 @@
 #include "core/monitor/fingerprint.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/timer.h"
+#include "core/san/lun-storages.h"
 #include "core/san/lun.h"
 #include "core/storage/status.h"
 #include "core/storage/storage.h"

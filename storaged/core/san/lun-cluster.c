@@ -11,6 +11,7 @@
 
 #include "core/job/job.h"
 #include "core/nodes/everywhere.h"
+#include "core/san/lun-storages.h"
 #include "core/san/lun-summary.h"
 #include "core/san/lun.h"
 #include "wire/json-rows.h"
@@ -136,7 +137,7 @@ static int compare(json_object *row, const NodeAnswer *answers, size_t n)
 {
         json_object *nodes = json_get(row, "nodes"), *first = NULL;
         int64_t most = most_paths(row);
-        int r = 0;
+        int r = lun_merge_storages(row);
 
         json_object_object_foreach (nodes, node, lun) {
                 (void) node;

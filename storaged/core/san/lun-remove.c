@@ -24,7 +24,7 @@
 #include "core/nodes/links.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-journal.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define TRIES 6u
 #define PAUSE_USEC (5 * USEC_PER_SEC)
@@ -104,11 +104,17 @@ static int check_node(json_object *node, json_object *lun, struct storaged_error
 
 static int check_content(const LunJob *l, json_object *lun, struct storaged_error *err)
 {
+        json_object *lookalike = json_get_row(json_get(lun, "lookalike_of"), 0);
         const char *vg = json_get_string(lun, "vg");
 
         if (length_of(lun, "storages") > 0)
                 return error_set(err, -EBUSY, "storage '%s' uses LUN %s; remove the storage first",
                                  first_of(lun, "storages"), l->wwid);
+        if (lookalike && !l->force)
+                return error_set(err, -EBUSY,
+                                 "LUN %s has a volume group %s, but not that of storage '%s'; use --force to remove "
+                                 "the LUN with its data",
+                                 l->wwid, json_get_string(lookalike, "vg"), json_get_string(lookalike, "storage"));
         if (vg && *vg && !l->force)
                 return error_set(err, -EBUSY,
                                  "LUN %s is a physical volume of volume group %s; destroy or reduce the group first, "

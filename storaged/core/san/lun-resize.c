@@ -10,7 +10,7 @@
 
 #include "core/san/lun-job.h"
 #include "core/san/vg.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 /* Every node that sees the LUN takes part; no node may be unknown. */
 static int find_nodes(json_object *matrix, json_object *lun, StrList *ret, struct storaged_error *err)
@@ -84,7 +84,7 @@ static int resize_maps(Job *j, const LunJob *l, const StrList *nodes, uint64_t s
         return r;
 }
 
-/* Once, here: all nodes share the metadata. */
+/* Once, here: all nodes share the metadata. A guest's group, or a copy of ours, is not ours to change. */
 static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_error *err)
 {
         const char *vg = json_get_string(lun, "vg"), *device = json_get_string(lun, "device");
@@ -93,7 +93,8 @@ static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_
         AUTO(vg_unlock) VgLocks locks = { 0 };
         int r;
 
-        if (!vg || !*vg || !device)
+        if (!vg || !*vg || !device ||
+            (json_get(lun, "lookalike_of") && json_count_rows(json_get(lun, "storages")) == 0))
                 return 0;
         r = job_lock_vg(j, vg, &locks, err);
         if (r < 0)

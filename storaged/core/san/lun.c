@@ -16,6 +16,7 @@
 #include "base/vec.h"
 #include "core/config/config.h"
 #include "core/san/lun-journal.h"
+#include "core/san/lun-storages.h"
 #include "core/san/lun-summary.h"
 #include "core/storage/storage.h"
 #include "host/uevents.h"
@@ -51,49 +52,12 @@ struct Luns {
 
 /* --- what only the daemon knows about LUNs */
 
-/* base: "MULTIPATHSTORE:WWID" */
-static bool is_base(const char *base, const char *wwid)
+static int mark_one(json_object *lun, const StrList *held)
 {
-        const char *colon = base ? strchr(base, ':') : NULL;
-
-        return colon && wwid && wwid_is_same(colon + 1, wwid);
-}
-
-/* A storage uses a LUN if it uses its volume group, or names the LUN as its base. */
-static int mark_storages(const Core *c, json_object *lun)
-{
-        const char *vg = json_get_string(lun, "vg"), *wwid = json_get_string(lun, "wwid");
-        AUTO_JSON *names = json_object_new_array();
-
-        if (!names)
-                return -ENOMEM;
-        for (size_t i = 0; i < c->config->n_storages; i++) {
-                const StorageConfig *s = c->config->storages[i];
-                const char *vgname = storage_config_get(s, "vgname");
-
-                if (((vg && *vg && str_eq(vg, vgname)) || is_base(storage_config_get(s, "base"), wwid)) &&
-                    json_object_array_add(names, json_object_new_string(s->id)) < 0)
-                        return -ENOMEM;
-        }
-        return json_add(lun, "storages", TAKE(names));
-}
-
-int luns_mark_storages(const Core *c, json_object *luns)
-{
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < json_object_array_length(luns); i++)
-                r = mark_storages(c, json_object_array_get_idx(luns, i));
-        return r;
-}
-
-static int mark_one(const Core *c, json_object *lun, const StrList *held)
-{
-        json_object_object_del(lun, "storages");
         json_object_object_del(lun, "held");
         if (strlist_has(held, json_get_string(lun, "wwid")) && json_add_bool01(lun, "held", true) < 0)
                 return -ENOMEM;
-        return mark_storages(c, lun);
+        return 0;
 }
 
 static void collect(void *userdata, const char *wwid)
@@ -110,8 +74,8 @@ static int lun_mark_all(const Core *c, json_object *luns)
         lun_journal_each(c, collect, &held);
 
         for (size_t i = 0; luns && r >= 0 && i < json_object_array_length(luns); i++)
-                r = mark_one(c, json_object_array_get_idx(luns, i), &held);
-        return r;
+                r = mark_one(json_object_array_get_idx(luns, i), &held);
+        return r < 0 ? r : luns_mark_storages(c, luns);
 }
 
 /* --- the worker */

@@ -23,8 +23,6 @@ enum luns_flags {
  * read again}. docs/luns.md describes a LUN's members. `fn` is called once, maybe before this returns.
  */
 void luns_query(Core *c, unsigned flags, reply_fn fn, void *userdata);
-/* Sets "storages" of each LUN in the array; reads no file. 0 or -ENOMEM. */
-int luns_mark_storages(const Core *c, json_object *luns);
 /* From the cached inventory, without waiting: borrowed, or NULL. */
 json_object *luns_find(const Core *c, const char *wwid);
 /*

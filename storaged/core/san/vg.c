@@ -437,13 +437,25 @@ static int start(Job *j, Vg *v, struct storaged_error *err)
         return r < 0 ? r : start_locks(j, v, 0, err);
 }
 
+static int accept_group(Job *j, Vg *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        AUTO(vg_unlock) VgLocks locks = { 0 };
+        int r = find_storages(v->core->config, v->name, &storages, err);
+
+        if (r >= 0)
+                r = job_lock_vg(j, v->name, &locks, err);
+        return r < 0 ? r : job_vg_accept(j, &(VgCall) { .vg = v->name, .wwid = v->wwid }, &storages, err);
+}
+
 static const struct {
         const char *task;
         int (*run)(Job *j, Vg *v, struct storaged_error *err);
 } works[] = {
-        [VG_CREATE] = { "vgcreate", create },    [VG_EXTEND] = { "vgextend", extend },
-        [VG_REDUCE] = { "vgreduce", reduce },    [VG_DESTROY] = { "vgdestroy", destroy },
-        [VG_CONVERT] = { "vgconvert", convert }, [VG_START] = { "vgstart", start },
+        [VG_CREATE] = { "vgcreate", create },       [VG_EXTEND] = { "vgextend", extend },
+        [VG_REDUCE] = { "vgreduce", reduce },       [VG_DESTROY] = { "vgdestroy", destroy },
+        [VG_CONVERT] = { "vgconvert", convert },    [VG_START] = { "vgstart", start },
+        [VG_ACCEPT] = { "vgaccept", accept_group },
 };
 
 static int vg_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -523,7 +535,7 @@ void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata)
                          .free_data = vg_free };
         Vg *v = NULL;
 
-        assert(call->vg && (call->wwid != NULL) == (call->work <= VG_REDUCE));
+        assert(call->vg && (call->work == VG_ACCEPT || (call->wwid != NULL) == (call->work <= VG_REDUCE)));
         if (membership_check_quorum(c->members, &err) >= 0) {
                 v = calloc(1, sizeof(*v));
                 if (v)

@@ -12,12 +12,12 @@
 #define VG_LOCK_NAME "storaged-vgs"
 #define VG_LOCK_WAIT_USEC (300 * USEC_PER_SEC)
 
-enum vg_work { VG_CREATE = 0, VG_EXTEND, VG_REDUCE, VG_DESTROY, VG_CONVERT, VG_START };
+enum vg_work { VG_CREATE = 0, VG_EXTEND, VG_REDUCE, VG_DESTROY, VG_CONVERT, VG_START, VG_ACCEPT };
 
 typedef struct VgCall {
         enum vg_work work;
         const char *vg;
-        const char *wwid;    /* create, extend, reduce */
+        const char *wwid;    /* create, extend, reduce; accept: several with commas, or NULL */
         const char *locking; /* "sanlock", "dlm", "none"; NULL: create uses what the nodes have */
         const char *wipe;    /* the signature that may be wiped; NULL: none may */
         uint32_t n_paths;    /* that each node must have; 0: as many as the node with the most */
@@ -40,6 +40,8 @@ typedef struct VgStages {
 
 /* The work as a part of a job that has the lock VG_LOCK_NAME. `stages` may be NULL. */
 int job_vg(Job *j, const VgCall *call, const VgStages *stages, struct storaged_error *err);
+/* vg-accept.c: records the group that this node sees for these storages, whose locks the job has. */
+int job_vg_accept(Job *j, const VgCall *call, const StrList *storages, struct storaged_error *err);
 /* The lock manager that a cluster has; for a single node "none". */
 const char *vg_get_default_locking(const Core *c);
 

@@ -235,7 +235,12 @@ static void act_here(Core *c, void *here_data, reply_fn fn, void *userdata)
 {
         const JobAction *a = here_data;
         struct storaged_pair args[N_ARGS];
-        ActionCall call = { .type = a->type, .action = a->action, .args = args, .user = a->user, .is_direct = true };
+        ActionCall call = { .type = a->type,
+                            .action = a->action,
+                            .storage = a->storage,
+                            .args = args,
+                            .user = a->user,
+                            .is_direct = true };
 
         for (size_t i = 0; i < N_ARGS; i++)
                 if (a->args[i].value)
@@ -257,6 +262,8 @@ int job_act(Job *j, const JobAction *a, Answers *ret, struct storaged_error *err
         for (size_t i = 0; i < N_ARGS; i++)
                 if (a->args[i].value)
                         everywhere_add_param(&form, a->args[i].key, a->args[i].value);
+        if (a->storage)
+                everywhere_add_param(&form, "storage", a->storage);
         strbuf_addf(&path, "/actions/%s/%s", a->type, a->action);
         if (a->is_question && form.len > 0)
                 strbuf_addf(&path, "?%s", form.data);

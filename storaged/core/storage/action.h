@@ -43,5 +43,6 @@ typedef struct JobAction {
         const char *user;         /* on this node; the others are asked as root@pam */
         bool is_question;         /* changes nothing */
         struct storaged_pair args[8];
+        const char *storage; /* for an action on a storage; else NULL */
 } JobAction;
 int job_act(Job *j, const JobAction *action, Answers *ret, struct storaged_error *err);

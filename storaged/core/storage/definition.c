@@ -20,6 +20,7 @@
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/closed.h"
+#include "core/storage/group.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
 #include "core/storage/revision.h"
@@ -361,6 +362,13 @@ static void conclude(Job *j, Edit *e, bool is_written)
                 e->core->events->defined(j, &e->defining, is_written);
 }
 
+/* A new storage must not inherit the record of a volume group, and one that is gone leaves none. */
+static void forget_group(Job *j, const Edit *e, const Config *config)
+{
+        if (config && group_get_name(config_find(config, e->id)))
+                job_group_forget(j, e->id);
+}
+
 /* The secrets come first, because the activation and the check of all nodes need them. */
 static int change(Job *j, Edit *e, struct storaged_error *err)
 {
@@ -372,6 +380,8 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
                 r = job_check_revision(j, e->id, e->revision, err);
         if (r >= 0)
                 r = make_text(e, err);
+        if (r >= 0 && e->kind == EDIT_ADD)
+                forget_group(j, e, e->after);
         if (r >= 0 && e->kind != EDIT_REMOVE)
                 r = settle_sharing(j, e, err);
         if (r < 0)
@@ -437,11 +447,15 @@ static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error
                 job_undo(j);
                 if (e->former.n > 0)
                         (void) with_secrets(j, e, restore_secrets, &why);
+                if (e->kind == EDIT_ADD)
+                        forget_group(j, e, e->after);
                 conclude(j, e, false);
                 return r;
         }
-        if (e->kind == EDIT_REMOVE)
+        if (e->kind == EDIT_REMOVE) {
+                forget_group(j, e, e->core->config);
                 (void) with_secrets(j, e, remove_secrets, &why);
+        }
         job_note_revision(j, e->id, e->kind == EDIT_REMOVE ? NULL : config_find(e->after, e->id), e->user);
         log_info("storage '%s' was %s", e->id, words[e->kind]);
         if (job_read_config(j, &why) < 0) {

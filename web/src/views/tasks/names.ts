@@ -57,6 +57,7 @@ export const taskName = catalogue({
   vgextend: ['Extend volume group', 'Volume-Gruppe erweitern', '扩展卷组', 'Розширення групи томів'],
   vgreduce: ['Reduce volume group', 'Volume-Gruppe verkleinern', '缩减卷组', 'Зменшення групи томів'],
   vgdestroy: ['Destroy volume group', 'Volume-Gruppe löschen', '销毁卷组', 'Знищення групи томів'],
+  vgaccept: ['Accept volume group', 'Volume-Gruppe übernehmen', '接受卷组', 'Прийняття групи томів'],
   vgconvert: ['Change lock type', 'Sperrtyp ändern', '更改锁类型', 'Зміна типу блокування'],
   vgstart: ['Start locks', 'Sperren starten', '启动锁', 'Запуск блокувань'],
   'ceph-repair': ['Repair Ceph', 'Ceph reparieren', '修复 Ceph', 'Виправлення Ceph'],

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A partition is on the LUN of its disk, and a map such as dm-crypt on those of its devices. A RAID has no WWID,
+ * because its disks may be replaced. A loop device is known by its file, as in LVM's devices file.
+ */
+#include "common-lvm/disk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "wire/json.h"
+
+#define DEPTH_MAX 8
+#define DELETED " (deleted)"
+
+static bool read_line(int dir, const char *name, char ret[static WWID_SIZE])
+{
+        AUTO(closep) int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);
+        ssize_t n = fd < 0 ? -1 : read(fd, ret, WWID_SIZE - 1);
+
+        ret[n < 0 ? 0 : n] = '\0';
+        ret[strcspn(ret, "\n")] = '\0';
+        return n >= 0;
+}
+
+/* As multipath spells it. The kernel spells vendors' texts (t10.) differently, so they count as none. */
+static void read_wwid(int dir, char ret[static WWID_SIZE])
+{
+        char text[WWID_SIZE];
+
+        ret[0] = '\0';
+        if (read_line(dir, "wwid", text)) { /* NVMe */
+                memcpy(ret, text, WWID_SIZE);
+        } else if (read_line(dir, "device/wwid", text)) {
+                if (str_skip(text, "naa.") || str_skip(text, "eui."))
+                        (void) snprintf(ret, WWID_SIZE, "%c%.250s", text[0] == 'n' ? '3' : '2', text + 4);
+        } else if (read_line(dir, "loop/backing_file", text)) {
+                if (str_ends_with(text, DELETED))
+                        text[strlen(text) - strlen(DELETED)] = '\0';
+                (void) snprintf(ret, WWID_SIZE, "file:%.250s", text);
+        }
+}
+
+static int add_lun(StrList *luns, const char *wwid)
+{
+        if (!json_is_utf8(wwid, strlen(wwid))) /* a record could not hold it */
+                wwid = "";
+        return strlist_has(luns, wwid) ? 0 : strlist_adds(luns, wwid);
+}
+
+static int walk(int parent, const char *name, unsigned depth, StrList *luns)
+{
+        AUTO(closep) int dir = depth < DEPTH_MAX ? openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -EBADF;
+        struct dirent **slaves = NULL;
+        char text[WWID_SIZE];
+        int n, r = 0;
+
+        if (dir < 0)
+                return add_lun(luns, "");
+        if (!read_line(dir, "dm/uuid", text)) {
+                if (faccessat(dir, "partition", F_OK, 0) == 0)
+                        return walk(dir, "..", depth + 1, luns);
+                read_wwid(dir, text);
+                return add_lun(luns, text);
+        }
+        if (str_skip(text, "mpath-"))
+                return add_lun(luns, str_skip(text, "mpath-"));
+        n = scandirat(dir, "slaves", &slaves, NULL, NULL);
+        for (int i = 0; i < n; i++) {
+                (void) snprintf(text, sizeof(text), "slaves/%.200s", slaves[i]->d_name);
+                if (r >= 0 && slaves[i]->d_name[0] != '.')
+                        r = walk(dir, text, depth + 1, luns);
+                free(slaves[i]);
+        }
+        free(slaves);
+        return r;
+}
+
+int disk_list_luns(dev_t device, StrList *luns)
+{
+        char path[64];
+
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", major(device), minor(device));
+        return walk(AT_FDCWD, path, 0, luns);
+}
+
+void disk_get_lun(const char *device, char ret[static WWID_SIZE])
+{
+        AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
+        struct stat st;
+
+        ret[0] = '\0';
+        if (stat(device, &st) == 0 && S_ISBLK(st.st_mode) && disk_list_luns(st.st_rdev, &luns) == 0 && luns.n == 1)
+                (void) snprintf(ret, WWID_SIZE, "%s", luns.items[0]);
+}
+
+bool disk_is_called(const char *device, const char *lun, const char *name)
+{
+        struct stat a, b;
+
+        if (lun[0] && (str_eq(lun, name) || wwid_is_same(lun, name)))
+                return true;
+        return name[0] == '/' && stat(name, &a) == 0 && stat(device, &b) == 0 && S_ISBLK(a.st_mode) &&
+               a.st_rdev == b.st_rdev;
+}

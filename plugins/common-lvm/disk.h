@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Which LUN a block device is on, from sysfs and without I/O. */
+#include <sys/types.h>
+
+#include "base/str.h"
+#include "wire/wwid.h"
+
+/* Adds those LUNs beneath the device that the list lacks; "" for a disk without a WWID. 0 or -ENOMEM. */
+int disk_list_luns(dev_t device, StrList *luns);
+/* The WWID of the one LUN beneath the device, or "". */
+void disk_get_lun(const char *device, char ret[static WWID_SIZE]);
+/* Whether `name` is the device, or its LUN `lun` in any spelling. */
+bool disk_is_called(const char *device, const char *lun, const char *name);

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common-lvm/group.h"
+
+#include <errno.h>
+#include <sys/sysmacros.h>
+
+#include "common-lvm/disk.h"
+#include "wire/json-rows.h"
+
+#define P_VG                                   \
+        { .name = "vgname",                    \
+          .type = STORAGED_PROPERTY_STRING,    \
+          .flags = STORAGED_PROPERTY_REQUIRED, \
+          .format = "storage-vgname",          \
+          .max_length = 127,                   \
+          .description = "The volume group." }
+
+const struct storaged_property group_no_params[] = { { 0 } };
+const struct storaged_property group_active_params[] = { P_VG, { 0 } };
+const struct storaged_property group_accept_params[] = {
+        P_VG,
+        { .name = "id",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The storage, which may be disabled." },
+        { .name = "shared", .type = STORAGED_PROPERTY_BOOLEAN, .description = "The record is for the whole cluster." },
+        { .name = "wwid",
+          .type = STORAGED_PROPERTY_STRING,
+          .description = "LUNs or devices that the group must be on, separated by commas." },
+        { .name = "in-use",
+          .type = STORAGED_PROPERTY_STRING,
+          .description = "The LUNs beneath its active volumes on all nodes, separated by commas." },
+        { 0 },
+};
+
+static int add_active(void *rows, const char *lv, const DmDevice *d)
+{
+        AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
+        json_object *row = json_push_object(rows);
+        json_object *list = row ? json_ensure(row, "luns", json_object_new_array) : NULL;
+        int r = list ? disk_list_luns(makedev(d->major, d->minor), &luns) : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < luns.n; i++)
+                r = luns.items[i][0] ? json_push_unique(list, luns.items[i]) : 0;
+        if (r >= 0)
+                r = json_add_string(row, "lv", lv);
+        return r < 0 ? r : json_add_uint(row, "open", d->is_error ? 0 : d->n_open);
+}
+
+/* {"active": [{"lv", "open", "luns"}]}. Nothing is active without device-mapper, or before its module is loaded. */
+static int list_active(const char *vg, json_object *answer, struct storaged_error *err)
+{
+        json_object *rows = json_ensure(answer, "active", json_object_new_array);
+
+        if (!rows)
+                return error_set(err, -ENOMEM, "out of memory");
+        return dm_is_present() ? dm_each(vg, "", add_active, rows, err) : 0;
+}
+
+/* The first of these LUNs that the group is not on, or NULL. */
+static const char *find_stranger(const VgRecord *record, const StrList *luns)
+{
+        for (size_t i = 0; i < luns->n; i++) {
+                bool is_there = false;
+
+                for (const VgRecordPv *pv = record->pvs; pv < record->pvs + record->n_pvs; pv++)
+                        is_there |= disk_is_called(pv->device, pv->lun, luns->items[i]);
+                if (!is_there)
+                        return luns->items[i];
+        }
+        return NULL;
+}
+
+static int check_luns(const VgRecord *record, const struct storaged_config *args, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList wanted = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList used = STRLIST_INIT;
+
+        if (strlist_split(&wanted, storaged_config_get(args, "wwid") ?: "", ",") < 0 ||
+            strlist_split(&used, storaged_config_get(args, "in-use") ?: "", ",") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (find_stranger(record, &wanted))
+                return error_set_param(err, -ENOENT, "wwid",
+                                       "this node sees no volume group \"%s\" on %s; see `pvesm lun list`",
+                                       record->name, find_stranger(record, &wanted));
+        if (find_stranger(record, &used))
+                return error_set(err, -EBUSY,
+                                 "volume group \"%s\" has active volumes on %s, which it would leave: stop their "
+                                 "guests and deactivate them; if that LUN is gone, run `pvesm vg cut-off %s` on their "
+                                 "nodes",
+                                 record->name, find_stranger(record, &used), record->name);
+        return 0;
+}
+
+/* {"uuid", "luns"} */
+static int accept_group(const struct storaged_host *host, const struct storaged_config *args, json_object *answer,
+                        struct storaged_error *err)
+{
+        const char *vg = storaged_config_get(args, "vgname"), *id = storaged_config_get(args, "id");
+        AUTO(lvm_cmd_deinit) LvmCmd cmd = { .what = id, .pin = { .wanted = storaged_config_get(args, "wwid") } };
+        AUTO(strbuf_deinit) StrBuf luns = STRBUF_INIT;
+        AUTO(vg_deinit) Vg v = { 0 };
+        int r;
+
+        if (!id || !id[0] || strchr(id, '/'))
+                return error_set_param(err, -EINVAL, "id", "invalid storage id '%.100s'", id ?: "");
+        r = vg_refresh(&v, &cmd, vg, err); /* without the old record */
+        if (r == 0 && v.n_missing > 0)
+                r = error_set(err, -ENODEV, "%llu of %zu devices of volume group %s are missing on this node",
+                              (unsigned long long) v.n_missing, v.n_pvs, vg);
+        if (r == 0)
+                r = check_luns(&cmd.pin.record, args, err);
+        if (r < 0)
+                return r;
+        cmd.pin.host = host;
+        cmd.pin.storage = id;
+        cmd.pin.is_shared = storaged_config_get_bool(args, "shared");
+        vg_record_list_luns(&cmd.pin.record, &luns);
+        if (json_add_string(answer, "uuid", v.uuid) < 0 || json_add_string(answer, "luns", luns.data) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return pin_save(&cmd.pin, err);
+}
+
+bool group_act(const struct storaged_host *host, Lvm *l, const char *action, const struct storaged_config *args,
+               storaged_json_fn fn, void *userdata, int *ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = json_object_new_object();
+
+        if (str_eq(action, "vg-active"))
+                *ret = list_active(storaged_config_get(args, "vgname") ?: "", answer, err);
+        else if (str_eq(action, "vg-accept"))
+                *ret = accept_group(host, args, answer, err);
+        else if (str_eq(action, "vg-reload"))
+                *ret = vg_reload(&l->state, &l->cmd, l->vg, err);
+        else
+                return false;
+        if (*ret == 0)
+                *ret = fn(userdata, json_text(answer), strlen(json_text(answer)));
+        return true;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The actions that both types have: which volume group a storage uses, and what is active of it. */
+#include "common-lvm/store.h"
+
+extern const struct storaged_property group_active_params[], group_accept_params[], group_no_params[];
+
+/* clang-format off */
+#define GROUP_ACTIONS \
+        { "vg-active", "List the volumes of a volume group that are active on this node, without reading the group.", \
+          STORAGED_ACTION_READ | STORAGED_ACTION_SERIES, group_active_params }, \
+        { "vg-accept", "Record the volume group that this node sees now as that of a storage.", \
+          STORAGED_ACTION_SLOW, group_accept_params }, \
+        { "vg-reload", "Read the record of the storage's volume group again.", STORAGED_ACTION_STORAGE, group_no_params }
+/* clang-format on */
+
+/* False: it is none of these actions. Else *ret is its result. */
+bool group_act(const struct storaged_host *host, Lvm *l, const char *action, const struct storaged_config *args,
+               storaged_json_fn fn, void *userdata, int *ret, STORAGED_ERR);

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Which storages are on a LUN, and which ones it only resembles. */
+#include "core/core.h"
+#include "wire/vg-record.h"
+
+/*
+ * Sets these members of each LUN in the array: "storages"; "by_name", those of them whose group has no record on this
+ * node; and "lookalike_of": [{"storage", "vg", "kind": "copy" or "namesake"}]. 0 or -ENOMEM.
+ */
+int luns_mark_storages(const Core *c, json_object *luns);
+/* Pure. What the LUN is to the recorded group; VG_KIN_OWN if any of its physical volumes belongs to it. */
+enum vg_kin lun_judge(json_object *lun, const VgRecord *record);
+/* Pure. Sets "storages" and "lookalike_of" of a row of luns_merge() from the views of its nodes. 0 or -ENOMEM. */
+int lun_merge_storages(json_object *row);

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "core/storage/group.h"
+
+#include <errno.h>
+
+#include "base/log.h"
+#include "core/storage/action.h"
+#include "wire/json-rows.h"
+
+const char *group_get_name(const StorageConfig *s)
+{
+        return s ? storage_config_get(s, "vgname") : NULL;
+}
+
+/* --- records */
+
+static int locate(const Core *c, const char *dir, const char *storage, char **ret)
+{
+        return str_printf(ret, "%s%s/%s" VG_RECORD_SUFFIX, c->paths.root, dir, storage);
+}
+
+static bool read_in(const Core *c, const char *dir, const StorageConfig *s, VgRecord *ret)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+
+        if (locate(c, dir, s->id, &path) < 0 || fs_glance_file(path, VG_RECORD_BYTES_MAX, &text, &len) < 0 ||
+            vg_record_parse(text, len, ret) < 0)
+                return false;
+        if (!str_eq(ret->name, group_get_name(s)))
+                vg_record_deinit(ret);
+        return vg_record_exists(ret);
+}
+
+/* This node's copy is cheaper to read, but it is kept up to date only while the storage is in use here. */
+void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret)
+{
+        bool is_cluster_first = s->is_shared && !storage_config_is_enabled_on(s, c->node);
+
+        if (!read_in(c, is_cluster_first ? VG_RECORDS_CLUSTER : VG_RECORDS_LOCAL, s, ret) && s->is_shared)
+                (void) read_in(c, is_cluster_first ? VG_RECORDS_LOCAL : VG_RECORDS_CLUSTER, s, ret);
+}
+
+static int remove_in(const Core *c, const char *dir, const char *storage)
+{
+        AUTO(freep) char *path = NULL;
+        int r = locate(c, dir, storage, &path);
+
+        if (r >= 0)
+                r = fs_exists(path);
+        return r > 0 ? fs_unlink(path) : r;
+}
+
+static int remove_records(Core *c, void *storage, struct storaged_error *err)
+{
+        int r = remove_in(c, VG_RECORDS_LOCAL, storage);
+
+        if (r >= 0)
+                r = remove_in(c, VG_RECORDS_CLUSTER, storage);
+        return r < 0 ? error_set(err, r, "storage '%s': can't remove the record of its volume group: %s",
+                                 (const char *) storage, fs_strerror(r))
+                     : 0;
+}
+
+void job_group_forget(Job *j, const char *storage)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (job_aside(j, remove_records, (void *) storage, &err) < 0)
+                log_warning("%s", err.text);
+}
+
+static int forget_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+{
+        (void) ret, (void) err;
+        if (storage)
+                job_group_forget(j, storage);
+        return 0;
+}
+
+static void on_forgotten(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply, (void) err; /* the next change of storage.cfg tries again */
+}
+
+void group_on_config(Core *c)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+
+        if (c->is_passive || c->is_stopping || c->is_config_unknown || !c->storages ||
+            str_printf(&dir, "%s" VG_RECORDS_LOCAL, c->paths.root) < 0 || fs_list_dir(dir, &names) < 0)
+                return;
+        for (size_t i = 0; i < names.n; i++) {
+                char *id = names.items[i];
+
+                if (!str_ends_with(id, VG_RECORD_SUFFIX))
+                        continue;
+                id[strlen(id) - strlen(VG_RECORD_SUFFIX)] = '\0';
+                if (!group_get_name(config_find(c->config, id)))
+                        job_begin(c,
+                                  &(JobSpec) { "forget", id, .run = forget_run, .data = strdup(id), .free_data = free },
+                                  on_forgotten, NULL);
+        }
+}
+
+/* --- active volumes */
+
+int job_group_ask_active(Job *j, const char *vg, const char *const *nodes, Answers *ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        JobAction a = { "lvm", "vg-active", .nodes = nodes, .is_question = true, .args = { { "vgname", vg } } };
+        int r = nodes && nodes[0] ? job_act(j, &a, ret, &why) : 0;
+
+        if (r < 0 && ret->n == 0)
+                return error_set(err, r, "%s", why.text);
+        for (NodeAnswer *one = ret->items; one < ret->items + ret->n; one++) {
+                AUTO(answers_deinit) Answers again = { 0 };
+
+                if (one->err.code != -ENOENT) /* 0.2.0 lacks the action */
+                        continue;
+                a.action = "vg-info";
+                a.node = one->node;
+                (void) job_act(j, &a, &again, &why);
+                if (again.n == 1) {
+                        one->data = TAKE(again.items[0].data);
+                        one->err = again.items[0].err;
+                }
+        }
+        return job_check_stop(j, err);
+}
+
+bool group_is_open(const NodeAnswer *a, const char *lv)
+{
+        return json_get_uint(json_find_row(json_get(a->data, "active"), "lv", lv), "open", 0) > 0;
+}

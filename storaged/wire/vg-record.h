@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The record of a storage's volume group: its UUID, and the LUN of each physical volume. A name identifies nothing: an
+ * array's snapshot has the same name and UUIDs, and a guest can create a group of any name. Pure; fuzzed.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/str.h"
+#include "wire/wwid.h"
+
+/* Below the root directory; each has a file for each storage. Only shared storages have one in the cluster. */
+#define VG_RECORDS_CLUSTER "/etc/pve/priv/storaged/vgs"
+#define VG_RECORDS_LOCAL "/var/lib/storaged/vgs"
+#define VG_RECORD_SUFFIX ".json"
+#define VG_RECORD_BYTES_MAX (1u << 20)
+#define VG_RECORD_UUID_SIZE 40
+
+typedef struct VgRecordPv {
+        char uuid[VG_RECORD_UUID_SIZE];
+        char lun[WWID_SIZE]; /* the WWID of its disk; "": that has none */
+        char device[256];    /* where this node found it last; or "" */
+} VgRecordPv;
+
+typedef struct VgRecord {
+        char name[128];
+        char uuid[VG_RECORD_UUID_SIZE]; /* "": there is no record */
+        bool has_locks;
+        uint64_t seqno; /* of the group's metadata when the record last changed */
+        VgRecordPv *pvs;
+        size_t n_pvs;
+} VgRecord;
+
+/* A physical volume that was found on a disk. No member is NULL; "": none, or unknown. */
+typedef struct VgFound {
+        const char *vg, *vg_uuid, *pv_uuid, *lun;
+} VgFound;
+
+enum vg_kin {
+        VG_KIN_NONE,
+        VG_KIN_OWN,      /* as recorded */
+        VG_KIN_ADDED,    /* of that group, but not in the record */
+        VG_KIN_COPY,     /* a recorded physical volume on another LUN */
+        VG_KIN_NAMESAKE, /* of another group with the same name */
+};
+
+static inline bool vg_record_exists(const VgRecord *r)
+{
+        return r->uuid[0] != '\0';
+}
+
+void vg_record_deinit(VgRecord *r);
+/* 0 or -ENOMEM. */
+int vg_record_add(VgRecord *r, const char *uuid, const char *lun, const char *device);
+const VgRecordPv *vg_record_find(const VgRecord *r, const char *pv_uuid);
+/* -EBADMSG, -ENOMEM. */
+int vg_record_parse(const char *text, size_t len, VgRecord *ret);
+/* The caller frees it; NULL: out of memory. */
+char *vg_record_format(const VgRecord *r, bool with_devices);
+/* Ignores devices and the sequence number. */
+bool vg_record_equal(const VgRecord *a, const VgRecord *b);
+enum vg_kin vg_record_judge(const VgRecord *r, const VgFound *pv);
+/* Whether `now`, the group as LVM reports it, is the recorded one, or what vgextend and vgreduce have made of it. */
+bool vg_record_admits(const VgRecord *r, const VgRecord *now);
+/* Appends its LUNs, or for disks without a WWID their devices, separated by commas. */
+void vg_record_list_luns(const VgRecord *r, StrBuf *b);
