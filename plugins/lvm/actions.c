@@ -20,6 +20,7 @@
 #include "common-lvm/dm.h"
 #include "common-lvm/group.h"
 #include "common-lvm/lockd.h"
+#include "common-lvm/search.h"
 #include "lvm/cutoff.h"
 #include "lvm/dlm.h"
 #include "lvm/fencing.h"
@@ -181,11 +182,33 @@ static int vg_create(Act *a)
         return r;
 }
 
+/* If a storage has recorded the group, limits LVM to its devices, and to `more` (or NULL). */
+static int limit_to_record(Act *a, const char *more)
+{
+        AUTO(strlist_deinit) StrList devices = STRLIST_INIT;
+        AUTO(vg_deinit) Vg v = { 0 };
+        int r = pin_load(&a->cmd.pin, a->vg, a->err);
+
+        if (r < 0 || !vg_record_exists(&a->cmd.pin.record))
+                return r;
+        r = vg_refresh(&v, &a->cmd, a->vg, a->err);
+        if (r < 0 || !more)
+                return r;
+        r = strlist_adds(&devices, more);
+        for (size_t i = 0; r == 0 && i < v.n_pvs; i++)
+                r = strlist_adds(&devices, v.pvs[i].device);
+        if (r == 0)
+                r = lvm_cmd_limit(&a->cmd, (const char *const *) devices.items, devices.n);
+        return r < 0 ? error_set(a->err, r, "out of memory") : 0;
+}
+
 static int vg_extend(Act *a)
 {
         const char *device = NULL;
         int r = device_arg(a, &device);
 
+        if (r == 0)
+                r = limit_to_record(a, device);
         if (r == 0)
                 r = make_empty(a, device, arg(a, "wipe-signature"));
         if (r == 0)
@@ -209,6 +232,8 @@ static int vg_reduce(Act *a)
         int r = device_arg(a, &device);
 
         if (r == 0)
+                r = limit_to_record(a, NULL);
+        if (r == 0)
                 r = lvm_cmd(&a->cmd, "remove the device from the volume group", a->err, "vgreduce -qq %s %s", a->vg,
                             device);
         if (r == 0)
@@ -223,6 +248,8 @@ static int pv_resize(Act *a)
         const char *device = NULL;
         int r = device_arg(a, &device);
 
+        if (r == 0)
+                r = limit_to_record(a, NULL);
         return r < 0 ? r : lvm_cmd(&a->cmd, "resize the physical volume", a->err, "pvresize -qq %s", device);
 }
 
@@ -258,8 +285,8 @@ static int lock_start(Act *a)
         Vg v = { 0 };
         int r = arg(a, "device") ? device_arg(a, &device) : 0;
 
-        if (r == 0 && device)
-                r = lvm_cmd_limit(&a->cmd, &device, 1);
+        if (r == 0)
+                r = device ? lvm_cmd_limit(&a->cmd, &device, 1) : limit_to_record(a, NULL);
         if (r == 0)
                 r = locks_start(a->host, &a->cmd, a->vg, a->err);
         if (r == 0 && guard_is_ours(a->host) && vg_refresh(&v, &a->cmd, a->vg, NULL) == 0)
@@ -271,6 +298,8 @@ static int lock_start(Act *a)
 
 static int lock_stop(Act *a)
 {
+        if (pin_load(&a->cmd.pin, a->vg, NULL) > 0)
+                (void) search_recall(&a->cmd); /* else by its name: stopping locks changes no disk */
         return lvm_cmd(&a->cmd, "stop the locks of the volume group", a->err, "vgchange --lock-stop %s", a->vg);
 }
 
@@ -278,6 +307,8 @@ static int vg_convert(Act *a)
 {
         int r = need_locks(a);
 
+        if (r == 0)
+                r = limit_to_record(a, NULL);
         return r < 0 ? r
                      : lvm_cmd(&a->cmd, "convert the volume group", a->err, "vgchange -y --locktype %s %s", locking(a),
                                a->vg);

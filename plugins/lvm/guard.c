@@ -6,8 +6,9 @@
  * Some protection always exists: LVM doesn't scan logical volumes (scan_lvs), guests' volumes are not activated at boot
  * and are marked for udev (57-storaged-dm.rules), and storaged's own commands only access the devices of their group.
  * This leaves LUNs and RBD images that a guest uses as a whole. Against these, `guard` creates a list of the devices
- * that LVM may use: those of groups that are shared or in use on this node. It changes nothing if an administrator has
- * configured a filter or a list. `doctor` checks the configuration, and which groups LVM actually sees.
+ * that LVM may use: those of storages' groups, and of groups that are shared or in use on this node. It changes nothing
+ * if an administrator has configured a filter or a list. `doctor` checks the configuration, and which groups LVM
+ * actually sees.
  */
 #include "lvm/guard.h"
 
@@ -18,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common-lvm/disk.h"
 #include "common-lvm/dm.h"
 #include "lvm/dlm.h"
 #include "lvm/host-lvm.h"
@@ -35,6 +37,7 @@ const struct storaged_property guard_params[] = {
 
 typedef struct HostPv {
         const char *device, *vg, *lock_type, *uuid; /* of the VG; "" */
+        const char *pv_uuid;
 } HostPv;
 
 /* What the host's LVM sees with its own configuration, but without hints, which lack groups created by other nodes. */
@@ -62,7 +65,7 @@ static int host_pvs_read(HostPvs *ret, struct storaged_error *err)
         LvmCmd cmd = { .what = "the host's LVM", .is_hosts = true };
         json_object *rows;
         int r = lvm_cmd_report(&cmd, "list physical volumes", &ret->report, err,
-                               "pvs --reportformat json -o pv_name,vg_name,vg_lock_type,vg_uuid "
+                               "pvs -a --reportformat json -o pv_name,pv_uuid,vg_name,vg_lock_type,vg_uuid "
                                "--config 'devices { hints=\"none\" }'");
 
         lvm_cmd_deinit(&cmd);
@@ -76,8 +79,10 @@ static int host_pvs_read(HostPvs *ret, struct storaged_error *err)
         for (size_t i = 0; rows && i < json_object_array_length(rows); i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
 
+                if (!text(row, "pv_uuid")[0]) /* -a shows duplicates, but also all other disks */
+                        continue;
                 ret->pvs[ret->n++] = (HostPv) { text(row, "pv_name"), text(row, "vg_name"), text(row, "vg_lock_type"),
-                                                text(row, "vg_uuid") };
+                                                text(row, "vg_uuid"), text(row, "pv_uuid") };
         }
         return 0;
 }
@@ -133,10 +138,22 @@ static bool is_named(const char *list, const char *vg)
         return false;
 }
 
-static bool is_hosts_own(const HostPv *pv, const char *named)
+static bool is_hosts_own(const struct storaged_host *host, const HostPv *pv, const char *named)
 {
+        AUTO(lvm_cmd_deinit) LvmCmd cmd = { .pin.host = host };
+        char lun[WWID_SIZE];
+
         if (!pv->vg[0] || is_guests(pv->device))
                 return false;
+        if (pin_load(&cmd.pin, pv->vg, NULL) > 0) { /* a storage's group, but no copy or namesake of it */
+                enum vg_kin kin;
+
+                disk_get_lun(pv->device, lun);
+                kin = vg_record_judge(&cmd.pin.record, &(VgFound) { pv->vg, pv->uuid, pv->pv_uuid, lun });
+                if (kin != VG_KIN_NAMESAKE)
+                        return kin == VG_KIN_OWN || kin == VG_KIN_ADDED;
+                return is_active(pv); /* the host may have booted from it */
+        }
         return is_named(named, pv->vg) || (pv->lock_type[0] && strcmp(pv->lock_type, "none") != 0) || is_active(pv);
 }
 
@@ -186,7 +203,7 @@ static int set_up(const struct storaged_host *host, const char *named, json_obje
         if (r == 0)
                 r = host_lvm_begin_list(host, err);
         for (size_t i = 0; r == 0 && i < all.n; i++) {
-                bool is_own = is_hosts_own(&all.pvs[i], named);
+                bool is_own = is_hosts_own(host, &all.pvs[i], named);
                 json_object *o = json_object_new_object();
 
                 add_text(o, "device", all.pvs[i].device);

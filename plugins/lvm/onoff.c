@@ -101,8 +101,11 @@ int lvm_deactivate_volume(void *self, STORAGED_VOL, const char *snap, struct sto
 {
         Lvm *l = self;
         ChainWalk w = { l, 0, err };
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        int r;
 
+        if (!dm_is_present())
+                return 0;
+        r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r < 0)
                 return lost_deactivate(l, vol, snap, r, err);
         if (snap)

@@ -111,6 +111,26 @@ class OneNode(Disks, DaemonTest):
             self.inactive(self.d, self.file_of(guests) + " has another group of that name")
         self.assertEqual(self.guests(self.d), [100])
 
+    def test_commands_on_the_group_follow_the_record(self):
+        self.add()
+        guests, more = self.group("vm-666-disk-0"), self.lockd.disk()
+        before = self.read(guests)
+        self.d.post("/nodes/localhost/actions/lvm/vg-extend", vgname="ibm", device=more)
+        self.guests(self.d)
+        self.assertEqual(self.recorded(), sorted(map(self.file_of, (self.lun, more))))
+        with self.away(self.lun), self.away(more):
+            reply = self.d.request("POST", "/nodes/localhost/actions/lvm/vg-extend", {"vgname": "ibm", "device": self.lockd.disk()})
+            self.assertIn("another group of that name", json.dumps(reply.json))
+        self.assertEqual(self.read(guests), before)
+
+    def test_without_a_record_the_hosts_filter_decides(self):
+        self.group("vm-666-disk-0")
+        self.assertIn("different volume groups", self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm", check=False).err)
+        with open(self.lockd.dir + "/etc/lvmlocal.conf", "w", encoding="ascii") as f:
+            f.write(f'devices {{ filter = [ "a|^{self.lun}$|", "r|.*|" ] }}\n')
+        self.add()
+        self.assertEqual(self.guests(self.d), [100])
+
     def test_an_old_storage_is_recorded_only_when_all_is_well(self):
         copy = self.snapshot(self.lun)
         self.volume("vm-101-disk-0", self.lun)
@@ -170,6 +190,11 @@ class OneNode(Disks, DaemonTest):
         self.assertIn("/dev/null", self.d.pvesm("vg", "accept", "ibm", "--wwid", "/dev/null", check=False).err)
         self.d.pvesm("vg", "accept", "ibm")
         self.assertEqual(self.guests(self.d), [200])
+
+    def test_a_failed_activation_keeps_no_lease(self):
+        self.add("--shared", 1)  # this LVM is configured to activate nothing
+        self.assertIn("device", self.d.pvesm("activate", "ibm:vm-100-disk-0", check=False).err)
+        self.assertEqual(glob.glob(self.d.root + "/etc/pve/priv/storaged/leases/*/*"), [])
 
     def test_a_damaged_record_is_not_ignored(self):
         self.add()

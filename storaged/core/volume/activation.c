@@ -296,6 +296,34 @@ static bool take_client(Activation *a, const char *body, size_t len)
                lease_set_client(&a->lease, activation_here(a), json_text(client));
 }
 
+static void on_withdrawn(void *userdata, const char *body, size_t len, const struct storaged_error *err)
+{
+        Activation *a = ((VolumeJob *) userdata)->activation;
+        struct storaged_error failure = a->refusal;
+
+        (void) body, (void) len;
+        if (err)
+                activation_fail(a, &failure);
+        else
+                undo_entry(a, &failure);
+}
+
+/* The plugin may have activated it in part. A new lease is given up once the volume is certain to be inactive. */
+static void withdraw(Activation *a, const struct storaged_error *failure)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        VolumeJob *j = a->job;
+        const StorageConfig *s = config_find(j->core->config, j->storage);
+        bool is_new = j->op == &volume_ops[VOLUME_ACTIVATE] && !lease_is_held(&a->before) && lease_is_held(&a->lease);
+
+        a->refusal = *failure;
+        json_object_object_del(j->args, "mode");
+        if (is_new && s && s->type && !type_has_op(s->type, SCHEMA_OP_ACTIVATE_VOLUME))
+                undo_entry(a, failure);
+        else if (!is_new || volume_job_submit_as(j, VOLUME_DEACTIVATE, on_withdrawn, &ignored) < 0)
+                activation_fail(a, failure);
+}
+
 static void on_plugin(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
         VolumeJob *j = userdata;
@@ -304,7 +332,7 @@ static void on_plugin(void *userdata, const char *body, size_t len, const struct
         if (err && is_refusal(err->code))
                 undo_entry(a, err);
         else if (err)
-                activation_fail(a, err);
+                withdraw(a, err);
         else if (take_client(a, body, len))
                 activation_store_lease(a, a->then);
         else

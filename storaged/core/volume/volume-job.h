@@ -89,6 +89,8 @@ void volume_job_on_progress(void *userdata, uint64_t done, uint64_t total);
 int volume_job_on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err);
 /* Has the worker do `op` with the job's args; `done` gets the answer. */
 int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct storaged_error *err);
+/* The same as another operation would, which may need less of the storage. */
+int volume_job_submit_as(VolumeJob *j, enum volume_op op, worker_done_fn done, struct storaged_error *err);
 /* volume-wipe.c: zeroes a volume that was removed, if its storage wants that. True: it does, and will end the job. */
 bool volume_wipe_begin(VolumeJob *j);
 /* volume-merge.c: answers a worker that returns the lock, or has returned it. */

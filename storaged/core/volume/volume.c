@@ -205,15 +205,15 @@ static bool job_is_long(const VolumeJob *j, const StorageConfig *s)
                                                  (str_eq(preallocation, "full") || str_eq(preallocation, "falloc")));
 }
 
-int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct storaged_error *err)
+static int submit(VolumeJob *j, const VolumeOp *as, const char *op, worker_done_fn done, struct storaged_error *err)
 {
         const StorageConfig *s = core_find_usable(j->core, j->storage, err);
         bool is_usable = s != NULL;
         StorageCall call = { .op = op,
                              .args = j->args,
                              .fd = j->stream_fd >= 0 ? j->stream_fd : -1,
-                             .timeout_usec = j->op->timeout_s * USEC_PER_SEC,
-                             .is_pure = volume_op_has(j->op, OP_PURE),
+                             .timeout_usec = as->timeout_s * USEC_PER_SEC,
+                             .is_pure = volume_op_has(as, OP_PURE),
                              .done = done,
                              .progress = volume_job_on_progress,
                              .ask = volume_job_on_ask,
@@ -221,11 +221,11 @@ int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct 
                              .userdata = j };
         int fd, r;
 
-        if (!s && volume_op_has(j->op, OP_PURE)) /* needs no access to the storage */
+        if (!s && volume_op_has(as, OP_PURE)) /* needs no access to the storage */
                 s = config_find(j->core->config, j->storage);
         if (!s)
                 return err->code;
-        call.needs_activation = volume_op_has(j->op, OP_DATA | (s->type->is_probed ? OP_LOST : OP_CONTROL));
+        call.needs_activation = volume_op_has(as, OP_DATA | (s->type->is_probed ? OP_LOST : OP_CONTROL));
         if (!is_usable || job_is_long(j, s)) {
                 call.timeout_usec = is_usable ? 0 : call.timeout_usec;
                 /* The worker has a copy; without ours the stream ends with it. `j` may be freed here. */
@@ -236,6 +236,16 @@ int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct 
                 return r;
         }
         return storage_submit(j->core, s, &call, err);
+}
+
+int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct storaged_error *err)
+{
+        return submit(j, j->op, op, done, err);
+}
+
+int volume_job_submit_as(VolumeJob *j, enum volume_op op, worker_done_fn done, struct storaged_error *err)
+{
+        return submit(j, &volume_ops[op], volume_ops[op].name, done, err);
 }
 
 /* Only a worker of its own can be cancelled. */
