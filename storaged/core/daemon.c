@@ -57,7 +57,9 @@
 #include "core/storage/proof.h"
 #include "core/storage/group.h"
 #include "core/storage/storage.h"
+#include "core/volume/managed.h"
 #include "core/volume/migrate.h"
+#include "core/volume/unleased.h"
 #include "host/worker.h"
 #include "wire/json.h"
 
@@ -419,6 +421,17 @@ static void on_luns_changed(Core *c, json_object *inventory)
                 resume_watch_wake(c);
 }
 
+/* Proxmox VE's own code would never give a lease back. */
+static void on_defined(Job *j, Defining *d, bool is_written)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        manage_on_defined(j, d, is_written);
+        if (is_written && group_get_name(d->storage) &&
+            (!pve_is_host(job_get_core(j)) || job_managed_get(j, d->id, &ignored) > 0))
+                unleased_adopt(j, d);
+}
+
 static bool may_change_limit(Core *c, const char *user, const char *storage)
 {
         return storage ? access_may(c, user, PRIV_DATASTORE_ALLOCATE, "/storage", storage)
@@ -436,7 +449,7 @@ static const CoreEvents events = {
         .status_known = on_status_known,
         .volume_changed = on_volume_changed,
         .defining = manage_on_defining,
-        .defined = manage_on_defined,
+        .defined = on_defined,
         .luns_changed = on_luns_changed,
 };
 

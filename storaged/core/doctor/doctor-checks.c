@@ -246,6 +246,7 @@ const DoctorCheck doctor_checks[] = {
         { "plugins", check_plugins },
         { "LUNs", check_luns },
         { "volume groups", check_lookalikes },
+        { "open volumes", check_open_volumes },
         { "guests", check_guests },
         { "Proxmox VE", check_pve },
         { 0 },

@@ -74,6 +74,7 @@ void doctor_drop_repeated_alarms(Doctor *d);
 
 /* doctor-vg.c */
 void check_lookalikes(Doctor *d);
+void check_open_volumes(Doctor *d);
 
 /* doctor-pve.c */
 void check_pve(Doctor *d);

@@ -19,6 +19,7 @@
 #include "core/volume/mark.h"
 #include "core/nodes/fenced.h"
 #include "core/volume/shared-disk.h"
+#include "core/volume/unleased.h"
 #include "host/guest-process.h"
 #include "wire/json.h"
 
@@ -435,6 +436,28 @@ static int enter(Activation *a, const char *mode, struct storaged_error *err)
         return r < 0 ? lease_refuse(&a->lease, err) : 0;
 }
 
+static void store_entry(Activation *a)
+{
+        (void) note_process(a);
+        activation_store_lease(a, entered);
+}
+
+static void on_others_asked(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) reply;
+        if (err)
+                activation_fail(userdata, err);
+        else
+                store_entry(userdata);
+}
+
+static bool must_ask_others(const Activation *a)
+{
+        const Core *c = a->job->core;
+
+        return !lease_is_held(&a->before) && unleased_can_be_active(c, config_find(c->config, a->job->storage));
+}
+
 static void activate(Activation *a)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -471,9 +494,10 @@ static void activate(Activation *a)
                 enter_again(a);
         } else if (enter(a, mode, &err) < 0) {
                 activation_fail(a, &err);
+        } else if (must_ask_others(a)) {
+                unleased_check(a->job, a->fenced, is_forced, on_others_asked, a);
         } else {
-                (void) note_process(a);
-                activation_store_lease(a, entered);
+                store_entry(a);
         }
 }
 

@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * That nobody has the lease does not show that nobody uses the volume. In a group with locks LVM refuses a second node.
+ * In one without, the kernels of the other nodes have to tell.
+ */
+#include "core/volume/unleased.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "core/nodes/fenced.h"
+#include "core/storage/action.h"
+#include "core/storage/group.h"
+#include "core/volume/lease.h"
+#include "core/volume/shared-disk.h"
+#include "wire/json-rows.h"
+
+#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
+
+bool unleased_can_be_active(const Core *c, const StorageConfig *s)
+{
+        AUTO(vg_record_deinit) VgRecord record = { 0 };
+
+        if (!group_get_name(s) || !s->is_shared)
+                return false;
+        group_read_record(c, s, &record);
+        return !record.has_locks;
+}
+
+/* --- before the first lease */
+
+typedef struct Check {
+        const VolumeJob *request; /* it waits for the check */
+        json_object *fenced;
+        bool is_forced;
+        char vg[128];
+} Check;
+
+static int list_others(const Check *k, const StorageConfig *s, StrList *ret)
+{
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
+        const Core *c = k->request->core;
+        int r = sharing_list_nodes(c, s, &all);
+
+        for (size_t i = 0; r >= 0 && i < all.n; i++)
+                if (!str_eq(all.items[i], c->node) &&
+                    !json_get_bool(fenced_get_row(k->fenced, all.items[i], s->id), "fenced", false))
+                        r = strlist_adds(ret, all.items[i]);
+        return r;
+}
+
+/* A node that has lost the storage can still tell that it does not use the volume, and then it stops no guest. */
+static int check_refusal(Job *j, const Check *k, const NodeAnswer *refusal, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const char *volname = k->request->volname;
+        int r = job_group_ask_active(j, k->vg, (const char *const[]) { refusal->node, NULL }, &answers, err);
+
+        if (r < 0 || (answers.items[0].data ? !group_is_open(&answers.items[0], volname) : k->is_forced))
+                return r;
+        if (answers.items[0].data)
+                return error_set(err, -EBUSY,
+                                 "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s",
+                                 k->request->storage, volname, refusal->node, refusal->err.text);
+        return error_set(err, -EBUSY,
+                         "can't activate volume '%s:%s': node '%s' may use it without a lease (%.500s); start "
+                         "storaged there, or use --force if you are sure that it doesn't",
+                         k->request->storage, volname, refusal->node, answers.items[0].err.text);
+}
+
+static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Check *k = data;
+        const StorageConfig *s = config_find(job_get_core(j)->config, k->request->storage);
+        JobAction a = { "lvm", "forget", .storage = k->request->storage,
+                        .args = { { "volume", k->request->volname } } };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
+
+        (void) ret;
+        if (list_others(k, s, &nodes) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (nodes.n == 0)
+                return 0;
+        (void) snprintf(k->vg, sizeof(k->vg), "%s", group_get_name(s));
+        a.nodes = (const char *const *) nodes.items;
+        r = job_act(j, &a, &answers, &why);
+        if (r < 0 && answers.n == 0)
+                return error_set(err, r, "%s", why.text);
+        r = 0;
+        for (size_t i = 0; r >= 0 && i < answers.n; i++)
+                if (answers.items[i].err.code < 0)
+                        r = check_refusal(j, k, &answers.items[i], err);
+        return r;
+}
+
+void unleased_check(const VolumeJob *request, json_object *fenced, bool is_forced, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Check *k = calloc(1, sizeof(*k));
+
+        if (!k) {
+                (void) error_set(&err, -ENOMEM, "out of memory");
+                fn(userdata, NULL, &err);
+                return;
+        }
+        *k = (Check) { request, fenced, is_forced };
+        job_begin(request->core, &(JobSpec) { "ask", request->volname, .run = check_run, .data = k, .free_data = free },
+                  fn, userdata);
+}
+
+/* --- when a storage is added */
+
+typedef struct Adoption {
+        Defining *defining;
+        Answers first, second; /* udev opens a volume only for a moment */
+        ClusterLock *lock;
+        Fence fence;
+} Adoption;
+
+static void adoption_deinit(Adoption *a)
+{
+        answers_deinit(&a->first);
+        answers_deinit(&a->second);
+        fence_deinit(&a->fence);
+        (void) cluster_lock_release(a->lock);
+}
+
+static void warn(Defining *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+static void warn(Defining *d, const char *fmt, ...)
+{
+        char text[STORAGED_ERROR_TEXT];
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        va_end(ap);
+        (void) strlist_adds(&d->warnings, text); /* doctor reports the same */
+}
+
+static bool is_used(const Adoption *a, size_t node, const char *lv)
+{
+        return group_is_open(&a->first.items[node], lv) && group_is_open(&a->second.items[node], lv);
+}
+
+static int give_lease(Core *c, Adoption *a, size_t node, const char *lv, struct storaged_error *err)
+{
+        AUTO(freep) Lease *lease = calloc(1, sizeof(*lease));
+        AUTO(freep) char *volid = NULL;
+        AUTO(freep) char *path = NULL;
+        const char *name = a->first.items[node].node;
+        int r;
+
+        if (!lease || str_printf(&volid, "%s:%s", a->defining->id, lv) < 0 ||
+            lease_path(&c->paths, a->defining->id, lv, false, &path) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = shared_disk_get(&c->paths, volid, err);
+        if (r != 0)
+                return r < 0 ? r : 0;
+        for (size_t other = 0; other < a->first.n; other++)
+                if (other != node && is_used(a, other, lv)) {
+                        if (other > node)
+                                warn(a->defining,
+                                     "volume '%s' is open on nodes '%s' and '%s', so it gets no lease; if that is "
+                                     "intended, run `pvesm share %s`",
+                                     volid, name, a->first.items[other].node, volid);
+                        return 0;
+                }
+        r = lease_load(path, volid, lease, err);
+        if (r < 0 || lease_is_held(lease))
+                return r;
+        lease_take(lease, volid, name, clock_usec(CLOCK_REALTIME));
+        return lease_store(path, lease, c->node, &a->fence, err);
+}
+
+static int give_leases(Core *c, void *data, struct storaged_error *err)
+{
+        Adoption *a = data;
+        json_object *row;
+        int r = 0;
+
+        for (size_t node = 0; node < a->first.n; node++)
+                for (size_t i = 0; r >= 0 && (row = json_get_row(json_get(a->first.items[node].data, "active"), i));
+                     i++) {
+                        const char *lv = json_get_string(row, "lv") ?: "";
+                        struct storaged_volname name;
+
+                        if (is_used(a, node, lv) && volname_parse(STORAGED_NAMING_LVM, lv, &name, NULL) >= 0)
+                                r = give_lease(c, a, node, lv, err);
+                }
+        return r;
+}
+
+/* The leases are written from here, so the other nodes needn't know the storage yet, and may be of 0.2.0. */
+static int adopt(Job *j, Adoption *a, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const StorageConfig *s = a->defining->storage;
+        bool is_any_active = false;
+        int r = sharing_list_nodes(job_get_core(j), s, &nodes);
+
+        if (r < 0)
+                return error_set(err, r, "out of memory");
+        r = job_group_ask_active(j, group_get_name(s), (const char *const *) nodes.items, &a->first, err);
+        for (const NodeAnswer *one = a->first.items; r >= 0 && one < a->first.items + a->first.n; one++) {
+                is_any_active |= json_count_rows(json_get(one->data, "active")) > 0;
+                if (!one->data)
+                        warn(a->defining, "the volumes that node '%s' uses get no leases: %.600s", one->node,
+                             one->err.text);
+        }
+        if (r < 0 || !is_any_active)
+                return r;
+        r = job_lock_storage(j, s->id, LOCK_WAIT_USEC, &a->lock, err);
+        if (r >= 0)
+                r = job_group_ask_active(j, group_get_name(s), (const char *const *) nodes.items, &a->second, err);
+        if (r >= 0)
+                r = cluster_lock_prove(a->lock, &a->fence, err);
+        return r < 0 ? r : job_aside(j, give_leases, a, err);
+}
+
+void unleased_adopt(Job *j, Defining *d)
+{
+        AUTO(adoption_deinit) Adoption a = { .defining = d };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (group_get_name(d->storage) && d->storage->is_shared && !d->storage->is_disabled &&
+            (d->is_new || pairs_get(d->given, "shared")) && adopt(j, &a, &err) < 0)
+                warn(d, "storage '%s': the volumes that are in use may lack their leases: %.600s", d->id, err.text);
+}
