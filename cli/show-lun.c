@@ -56,6 +56,8 @@ static const char *cell_content(json_object *row, char buf[OUTPUT_CELL_SIZE])
 
         if (strcmp(kind, "pv") == 0)
                 (void) snprintf(buf, OUTPUT_CELL_SIZE, vg && *vg ? "VG %.50s" : "PV without VG", vg ? vg : "");
+        else if (vg && *vg)
+                (void) snprintf(buf, OUTPUT_CELL_SIZE, "VG %.36s (%.8s)", vg, text_of(row, "signature"));
         else if (strcmp(kind, "none") == 0)
                 (void) snprintf(buf, OUTPUT_CELL_SIZE, "empty");
         else
@@ -239,6 +241,10 @@ void show_lun_result(Cli *c, json_object *data)
         } else if (json_get(data, "size")) {
                 (void) printf("%s: %s, was %s\n", text_of(data, "wwid"), size_text(json_get_uint(data, "size", 0), new),
                               size_text(json_get_uint(data, "old", 0), old));
+                if (json_get_string(data, "advice")) {
+                        output_text(stdout, json_get_string(data, "advice"));
+                        (void) fputc('\n', stdout);
+                }
         }
 }
 

@@ -18,15 +18,26 @@
 
 #include <storaged/cleanup.h>
 
-#include "multipath/lvmlabel.h"
 #include "multipath/work.h"
 
 #define PROBES_AT_ONCE 8
 #define PROBE_DEADLINE_MS 4000u
 
+typedef struct Area {
+        int fd;
+        uint64_t start;
+} Area;
+
+void content_deinit(Content *c)
+{
+        free(c->partitions);
+        *c = (Content) { 0 };
+}
+
 static int read_at(void *userdata, uint64_t offset, uint8_t *ret, size_t len)
 {
-        ssize_t n = pread(*(int *) userdata, ret, len, (off_t) offset);
+        const Area *a = userdata;
+        ssize_t n = pread(a->fd, ret, len, (off_t) (a->start + offset));
 
         return n < 0 ? -errno : (int) n;
 }
@@ -48,6 +59,28 @@ static const char *kind_of(const char *usage, const char *type)
         if (strcmp(usage, "raid") == 0)
                 return "raid";
         return "other";
+}
+
+/* From the table on the LUN: this node may have no devices for its partitions. */
+static int look_at_partitions(blkid_probe pr, int fd, Content *c)
+{
+        blkid_partlist list = blkid_probe_get_partitions(pr);
+        int n = list ? blkid_partlist_numof_partitions(list) : 0;
+
+        for (int i = 0; i < n && c->n_partitions < CONTENT_PARTITIONS_MAX; i++) {
+                blkid_partition p = blkid_partlist_get_partition(list, i);
+                ContentPartition *found = &c->partitions[c->n_partitions];
+                Area area = { fd, (uint64_t) blkid_partition_get_start(p) * 512 };
+                int r;
+
+                *found = (ContentPartition) { .number = blkid_partition_get_partno(p) };
+                r = blkid_partition_is_extended(p) ? -ENODATA : lvm_label_read(read_at, &area, &found->label);
+                if (found->label.pv_uuid[0])
+                        c->n_partitions++;
+                else if (r != -ENODATA)
+                        return r;
+        }
+        return 0;
 }
 
 static int look(int fd, Content *c)
@@ -80,6 +113,8 @@ static int look(int fd, Content *c)
                 (void) snprintf(c->kind, sizeof(c->kind), "other");
                 (void) snprintf(c->signature, sizeof(c->signature), "ambiguous");
         }
+        if (r == 0 && strcmp(c->kind, "partitions") == 0 && look_at_partitions(pr, fd, c) < 0)
+                r = -1;
         blkid_free_probe(pr);
         return r == -1 ? -EIO : 0;
 }
@@ -87,9 +122,11 @@ static int look(int fd, Content *c)
 static int probe_child(void *arg, int out)
 {
         ContentProbe *p = arg;
-        Content c = { 0 };
+        ContentPartition partitions[CONTENT_PARTITIONS_MAX];
+        Content c = { .partitions = partitions };
         LvmLabel label = { 0 };
         int fd = open(p->device, O_RDONLY | O_CLOEXEC | O_NONBLOCK), r;
+        size_t size;
 
         if (fd < 0)
                 return -errno;
@@ -97,20 +134,36 @@ static int probe_child(void *arg, int out)
         r = look(fd, &c);
         if (r < 0)
                 return r;
-        if (strcmp(c.kind, "pv") == 0 && lvm_label_read(read_at, &fd, &label) != -ENODATA) {
+        if (strcmp(c.kind, "pv") == 0 && lvm_label_read(read_at, &(Area) { fd, 0 }, &label) != -ENODATA) {
                 memcpy(c.vg, label.vg, sizeof(c.vg));
                 memcpy(c.pv_uuid, label.pv_uuid, sizeof(c.pv_uuid));
                 memcpy(c.vg_uuid, label.vg_uuid, sizeof(c.vg_uuid));
                 memcpy(c.lock_type, label.lock_type, sizeof(c.lock_type));
         }
-        return write(out, &c, sizeof(c)) == (ssize_t) sizeof(c) ? 0 : -EIO;
+        size = c.n_partitions * sizeof(*partitions);
+        return write(out, &c, sizeof(c)) == (ssize_t) sizeof(c) && write(out, partitions, size) == (ssize_t) size
+                       ? 0
+                       : -EIO;
+}
+
+/* The child's output: a Content, then its partitions. */
+static void take_content(Content *c, const Work *w)
+{
+        size_t size = w->out_len - sizeof(*c);
+        ContentPartition *partitions = size > 0 ? malloc(size) : NULL;
+
+        if (size > 0 && !partitions)
+                return;
+        memcpy(c, w->out, sizeof(*c));
+        c->n_partitions = size / sizeof(*partitions);
+        c->partitions = partitions ? memcpy(partitions, w->out + sizeof(*c), size) : NULL;
 }
 
 static void take_result(ContentProbe *p, const Work *w)
 {
         p->content = (Content) { .kind = "unknown" };
-        if (w->result == 0 && w->out_len == sizeof(Content))
-                memcpy(&p->content, w->out, sizeof(Content));
+        if (w->result == 0 && w->out_len >= sizeof(Content))
+                take_content(&p->content, w);
         else if (w->result == -ETIMEDOUT)
                 (void) snprintf(p->content.reason, sizeof(p->content.reason), "%.40s did not answer within %u s",
                                 p->device, PROBE_DEADLINE_MS / 1000);

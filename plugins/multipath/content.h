@@ -4,12 +4,24 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "multipath/lvmlabel.h"
+
+#define CONTENT_PARTITIONS_MAX 128 /* as in a GPT */
+
+/* A partition with a physical volume. */
+typedef struct ContentPartition {
+        int number;
+        LvmLabel label;
+} ContentPartition;
+
 typedef struct Content {
         char kind[16];      /* none, pv, filesystem, partitions, raid, other, unknown */
         char signature[32]; /* LVM2_member, xfs, gpt, … or "" */
         char label[72], uuid[72];
         char vg[128], pv_uuid[40], vg_uuid[40], lock_type[16];
         char reason[96]; /* why it is unknown */
+        size_t n_partitions;
+        ContentPartition *partitions; /* owned */
 } Content;
 
 typedef struct ContentProbe {
@@ -17,5 +29,6 @@ typedef struct ContentProbe {
         Content content; /* result; `unknown`, with a reason, if the device can't be read */
 } ContentProbe;
 
+void content_deinit(Content *c);
 /* Detects the content of all devices, each with its own timeout. */
 void content_probe(ContentProbe *probes, size_t n);

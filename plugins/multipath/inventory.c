@@ -31,6 +31,8 @@ void inventory_deinit(Inventory *inv)
 {
         path_list_deinit(&inv->paths);
         kernel_maps_deinit(&inv->maps);
+        for (size_t i = 0; i < inv->n_known; i++)
+                content_deinit(&inv->known[i].content);
         free(inv->known);
         *inv = (Inventory) { 0 };
 }
@@ -210,6 +212,7 @@ static void want(Inventory *inv, const Lun *l, const char *changed, Wanted *w, s
         k->is_seen = true;
         if (!must_look(k, l, changed))
                 return;
+        content_deinit(&k->content);
         k->bytes = l->bytes;
         (void) snprintf(k->dev, sizeof(k->dev), "%s", l->block);
         if (lun_count_usable(l) == 0 || l->bytes == 0) {
@@ -246,6 +249,8 @@ static int look_at_content(Inventory *inv, LunTable *t, const char *changed)
         for (size_t i = 0; i < inv->n_known; i++)
                 if (inv->known[i].is_seen)
                         inv->known[kept++] = inv->known[i];
+                else
+                        content_deinit(&inv->known[i].content);
         inv->n_known = kept;
         for (size_t i = 0; i < t->n; i++)
                 for (size_t k = 0; k < inv->n_known; k++)

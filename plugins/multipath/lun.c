@@ -162,6 +162,27 @@ static json_object *path_to_json(const Lun *l, const DiskPath *p, int sys)
         return o;
 }
 
+/* The LUN also gets the first of their groups as its own, which is all that nodes of 0.2.0 check. */
+static void add_partitions(json_object *o, const Content *c)
+{
+        json_object *rows = json_object_new_array();
+
+        for (const ContentPartition *p = c->partitions; p < c->partitions + c->n_partitions; p++) {
+                json_object *row = json_object_new_object();
+
+                json_add_int(row, "number", p->number);
+                json_add_string(row, "vg", p->label.vg);
+                json_add_text(row, "pv_uuid", p->label.pv_uuid);
+                json_add_text(row, "vg_uuid", p->label.vg_uuid);
+                json_push(rows, row);
+                if (p->label.vg[0] && !json_get(o, "vg")) {
+                        json_add_text(o, "vg", p->label.vg);
+                        json_add_text(o, "lock_type", p->label.lock_type);
+                }
+        }
+        json_add_new(o, "partitions", rows);
+}
+
 static void add_content(json_object *o, const Content *c)
 {
         json_add_text(o, "content", c ? c->kind : "unknown");
@@ -171,6 +192,8 @@ static void add_content(json_object *o, const Content *c)
         json_add_text(o, "label", c->label);
         json_add_text(o, "uuid", c->uuid);
         json_add_text(o, "content_reason", c->reason);
+        if (c->n_partitions > 0)
+                add_partitions(o, c);
         if (strcmp(c->kind, "pv") == 0) {
                 json_add_string(o, "vg", c->vg);
                 json_add_text(o, "pv_uuid", c->pv_uuid);

@@ -93,7 +93,7 @@ static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_
         AUTO(vg_unlock) VgLocks locks = { 0 };
         int r;
 
-        if (!vg || !*vg || !device ||
+        if (!vg || !*vg || !device || json_get(lun, "partitions") ||
             (json_get(lun, "lookalike_of") && json_count_rows(json_get(lun, "storages")) == 0))
                 return 0;
         r = job_lock_vg(j, vg, &locks, err);
@@ -101,6 +101,24 @@ static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_
                 return r;
         job_log(j, "physical volume %s of volume group %s", device, vg);
         return job_act_here(j, &call, NULL, err);
+}
+
+/* We don't change partition tables. */
+static int add_partition_advice(Job *j, json_object *lun, json_object *result)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        json_object *p;
+
+        for (size_t i = 0; (p = json_get_row(json_get(lun, "partitions"), i)); i++)
+                strbuf_addf(&b, "%spartition %" PRId64 " (volume group %s)", i ? ", " : "",
+                            json_get_int(p, "number", 0), json_get_string(p, "vg") ?: "");
+        if (b.len == 0)
+                return 0;
+        strbuf_adds(&b,
+                    " did not grow with the LUN: enlarge the partition (parted resizepart), update it on every node "
+                    "(kpartx -u, or partx -u), then run pvresize on it once");
+        job_log(j, "%s", b.data);
+        return json_add_string(result, "advice", b.data);
 }
 
 static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_error *err)
@@ -142,6 +160,7 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         (void) json_add_string(*ret, "wwid", l->wwid);
         (void) json_add_uint(*ret, "old", old);
         (void) json_add_uint(*ret, "size", size);
+        (void) add_partition_advice(j, lun, *ret);
         return 0;
 }
 
