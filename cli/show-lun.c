@@ -345,6 +345,24 @@ static char *joined(json_object *words)
         return strbuf_take(&b);
 }
 
+/* "a, b (open)", or "-" */
+static char *describe_active(json_object *volumes)
+{
+        StrBuf b = STRBUF_INIT;
+        size_t n = json_object_is_type(volumes, json_type_array) ? json_object_array_length(volumes) : 0;
+
+        for (size_t i = 0; i < n; i++) {
+                json_object *row = json_object_array_get_idx(volumes, i);
+
+                strbuf_addf(&b, "%s%s%s%s", i ? ", " : "", text_of(row, "lv"),
+                            json_get_uint(row, "open", 0) > 0 ? " (open)" : "",
+                            json_get_bool(row, "error", false) ? " (cut off)" : "");
+        }
+        if (n == 0)
+                strbuf_addc(&b, '-');
+        return strbuf_take(&b);
+}
+
 static void print_vg_nodes(json_object *nodes)
 {
         static const Column columns[] = {
@@ -358,7 +376,7 @@ static void print_vg_nodes(json_object *nodes)
         if (!json_object_is_type(nodes, json_type_object))
                 return;
         json_object_object_foreach (nodes, node, one) {
-                AUTO(freep) char *active = joined(json_get(one, "active"));
+                AUTO(freep) char *active = describe_active(json_get(one, "active"));
                 const char *error = json_get_string(one, "error");
                 json_object *row = json_object_new_object();
 

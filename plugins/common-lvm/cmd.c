@@ -35,6 +35,8 @@
 #include "common-lvm/lockspace.h"
 
 #define SAID_MAX 512
+#define LINE_CUT_AT 4090
+#define TAGS_KEY "\"lv_tags\":\""
 #define MAPPER "/dev/mapper/"
 #define START_TRIES 40
 #define START_PAUSE_MSEC 500
@@ -48,6 +50,22 @@ typedef struct Answer {
 
 static Answer *current;
 
+/*
+ * LVM cuts each line at 4 KiB, and only the tags of a volume can be that long. Keeps the complete ones, so that one
+ * volume doesn't make the whole group unreadable. The parser allows a comma after the last row.
+ */
+static int add_report_line(FILE *report, const char *line)
+{
+        const char *tags = strlen(line) >= LINE_CUT_AT ? strstr(line, TAGS_KEY) : NULL;
+        const char *end = tags ? strrchr(tags, ',') : NULL;
+
+        if (!tags)
+                return fprintf(report, "%s\n", line);
+        if (strchr(tags + strlen(TAGS_KEY), '"')) /* at most the end of the row is missing */
+                end = strchr(tags + strlen(TAGS_KEY), '"');
+        return fprintf(report, "%.*s\"},\n", (int) ((end ?: tags + strlen(TAGS_KEY)) - line), line);
+}
+
 static void on_line(int level, const char *file, int line, int dm_errno, const char *message)
 {
         Answer *a = current;
@@ -58,7 +76,7 @@ static void on_line(int level, const char *file, int line, int dm_errno, const c
         if (!a || !message)
                 return;
         if (level == LVM2_LOG_PRINT && file && strstr(file, "libdm-report")) {
-                if (a->report && fprintf(a->report, "%s\n", message) < 0)
+                if (a->report && add_report_line(a->report, message) < 0)
                         a->is_cut = true;
                 return;
         }

@@ -116,7 +116,6 @@ static int read_report(Vg *v, json_object *report)
         v->uuid = text(row, "vg_uuid");
         v->lock_type = text(row, "vg_lock_type");
         v->lock_args = text(row, "vg_lock_args");
-        v->tags = text(row, "vg_tags");
         v->bytes = number(row, "vg_size");
         v->free = number(row, "vg_free");
         v->extent = number(row, "vg_extent_size");
@@ -199,15 +198,16 @@ static bool read_areas(const Vg *old, Vg *v, const MdaState *before)
  */
 #define UNLOCKED "--lockopt skipvg"
 
+/* The tags come last, because a row may be cut there (cmd.c). */
 static int ask(LvmCmd *c, const char *name, const char *options, json_object **ret, struct storaged_error *err)
 {
         return lvm_cmd_report(
                 c, "read its volume group", ret, err,
                 "fullreport %s %s --reportformat json --units b --nosuffix --configreport vg -o "
-                "vg_uuid,vg_seqno,vg_size,vg_free,vg_extent_size,vg_lock_type,vg_lock_args,vg_tags,"
+                "vg_uuid,vg_seqno,vg_size,vg_free,vg_extent_size,vg_lock_type,vg_lock_args,"
                 "vg_missing_pv_count,vg_exported,vg_autoactivation,vg_mda_size,vg_mda_free --configreport pv -o "
                 "pv_name,pv_uuid,pv_missing,pv_mda_used_count,pe_start --configreport lv -o "
-                "lv_name,lv_uuid,lv_size,lv_tags,lv_time,lv_layout,pool_lv,origin "
+                "lv_name,lv_uuid,lv_size,lv_time,lv_layout,pool_lv,origin,lv_tags "
                 "--configreport pvseg -o pvseg_start -S pvseg_start<0 --configreport seg -o seg_start -S "
                 "seg_start<0",
                 name, options);

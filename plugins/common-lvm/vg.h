@@ -38,7 +38,6 @@ typedef struct Vg {
         const char *uuid;
         const char *lock_type; /* "dlm", "sanlock", "" */
         const char *lock_args; /* dlm: "1.0.0:CLUSTER" */
-        const char *tags;
         uint64_t bytes, free, extent, seqno;
         uint64_t mda_size, mda_free;
         uint64_t n_missing;

@@ -73,6 +73,7 @@ class Identity(LvmWords, LabCase):
         self.refused(1, f"pvesm activate {USED}", "n2")
         self.must(2, f"pvesm activate {USED}", timeout=120)
         self.assertEqual(self.findings(2, "VOLUME_OPEN_TWICE"), [])
+        self.assertRegex(self.must(1, "pvesm vg show ibm", timeout=120), r"n1 +vm-10.-disk-1, vm-10.-disk-1\nn2 +vm-100-disk-1 \(open\)")
         self.hold_open(1, USED)
         for n in NODES:
             self.assertEqual([(row["severity"], row["object"]) for row in self.findings(n, "VOLUME_OPEN_TWICE")], [("error", USED)])

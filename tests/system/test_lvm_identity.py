@@ -191,6 +191,15 @@ class OneNode(Disks, DaemonTest):
         self.d.pvesm("vg", "accept", "ibm")
         self.assertEqual(self.guests(self.d), [200])
 
+    def test_many_tags(self):
+        tags = [word for i in range(27) for word in ("--addtag", f"t{i:02}" + "x" * 900)]
+        self.volume("vm-101-disk-0", self.lun)
+        self.volume("vm-102-disk-0", self.lun)
+        self.lockd.lvm("vgchange", *tags, "ibm")
+        self.lockd.lvm("lvchange", *tags, "--addtag", "pve-vm-100", "ibm/vm-100-disk-0", "ibm/vm-102-disk-0")
+        self.add()
+        self.assertEqual(self.guests(self.d), [100, 101, 102])
+
     def test_a_failed_activation_keeps_no_lease(self):
         self.add("--shared", 1)  # this LVM is configured to activate nothing
         self.assertIn("device", self.d.pvesm("activate", "ibm:vm-100-disk-0", check=False).err)
