@@ -31,6 +31,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "common-lvm/disk.h"
 #include "common-lvm/lockd.h"
 #include "common-lvm/lockspace.h"
 
@@ -263,8 +264,21 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
+const char *lvm_cmd_find_protected(LvmCmd *c)
+{
+        const VgRecord *record = &c->pin.record;
+
+        for (const VgRecordPv *pv = record->pvs; pv < record->pvs + record->n_pvs; pv++) {
+                c->is_protected = disk_is_write_protected(pv->device);
+                if (c->is_protected)
+                        return pv->lun[0] ? pv->lun : pv->device;
+        }
+        return NULL;
+}
+
 int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const char *fmt, ...)
 {
+        const char *lun;
         Answer a = { 0 };
         va_list ap;
         int r;
@@ -281,7 +295,11 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
                 r = run(c, action, &a, err, fmt, ap);
                 va_end(ap);
         }
-        return r;
+        /* LVM only says that it could not write. */
+        lun = r == -EIO && strcasestr(a.said, "writ") ? lvm_cmd_find_protected(c) : NULL;
+        return lun ? error_set(err, -EIO, "%s: cannot %s: LUN %s is write-protected; lift that on the array", c->what,
+                               action, lun)
+                   : r;
 }
 
 int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct storaged_error *err, const char *fmt, ...)

@@ -19,6 +19,7 @@ typedef struct LvmCmd {
         bool uses_dlm;      /* the group is known to be shared by DLM */
         bool is_unlocked;   /* don't use lvmlockd: the last sanlock group is gone, and with it the global lock */
         bool takes_partial; /* a report counts even if LVM has failed on some objects */
+        bool is_protected;  /* the last result of lvm_cmd_find_protected() was a LUN */
         VgPin pin;          /* which group its name stands for */
         const char *vg; /* borrowed: if a command finds that the locks of this group are not started, start them; NULL:
                            fail */
@@ -39,5 +40,7 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
 /* The same for a report; free *ret with json_object_put(). */
 int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct storaged_error *err, const char *fmt, ...)
         __attribute__((format(printf, 5, 6)));
+/* Asks the LUNs of the group. The first that is write-protected, borrowed; or NULL. */
+const char *lvm_cmd_find_protected(LvmCmd *c);
 /* Starts the locks of a volume group unless they are started, and waits until they are ready. */
 int lvm_cmd_start_locks(LvmCmd *c, const char *vg, struct storaged_error *err);

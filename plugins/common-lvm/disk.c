@@ -8,11 +8,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "common/scsi-command.h"
 #include "wire/json.h"
 
 #define DEPTH_MAX 8
@@ -107,4 +110,12 @@ bool disk_is_called(const char *device, const char *lun, const char *name)
                 return true;
         return name[0] == '/' && stat(name, &a) == 0 && stat(device, &b) == 0 && S_ISBLK(a.st_mode) &&
                a.st_rdev == b.st_rdev;
+}
+
+bool disk_is_write_protected(const char *device)
+{
+        AUTO(closep) int fd = open(device, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        int is_read_only = 0;
+
+        return fd >= 0 && ((ioctl(fd, BLKROGET, &is_read_only) == 0 && is_read_only) || scsi_is_write_protected(fd));
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Which LUN a block device is on, from sysfs and without I/O. */
+/* Which LUN a block device is on. Only disk_is_write_protected() causes I/O. */
 #include <sys/types.h>
 
 #include "base/str.h"
@@ -12,3 +12,5 @@ int disk_list_luns(dev_t device, StrList *luns);
 void disk_get_lun(const char *device, char ret[static WWID_SIZE]);
 /* Whether `name` is the device, or its LUN `lun` in any spelling. */
 bool disk_is_called(const char *device, const char *lun, const char *name);
+/* By the kernel, or by the array. */
+bool disk_is_write_protected(const char *device);

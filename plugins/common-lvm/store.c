@@ -97,6 +97,32 @@ void lvm_unpin(Lvm *l)
         lvm_cmd_deinit(&l->cmd);
 }
 
+#define PROTECTED_TEXT "LUN %.120s is write-protected: the writes of guests fail"
+
+void lvm_tell_protected(Lvm *l, char *reason, size_t size)
+{
+        const char *lun = l->cmd.is_protected ? lvm_cmd_find_protected(&l->cmd) : NULL;
+
+        if (lun)
+                (void) snprintf(reason, size, "LUN_WRITE_PROTECTED: " PROTECTED_TEXT, lun);
+}
+
+int lvm_find_protected(Lvm *l, storaged_finding_fn fn, void *userdata)
+{
+        const char *lun = lvm_cmd_find_protected(&l->cmd);
+        char summary[256];
+        struct storaged_finding f = { .size = sizeof(f),
+                                      .code = "LUN_WRITE_PROTECTED",
+                                      .severity = "error",
+                                      .summary = summary,
+                                      .action = "lift the protection on the array" };
+
+        if (!lun)
+                return 0;
+        (void) snprintf(summary, sizeof(summary), PROTECTED_TEXT, lun);
+        return fn(userdata, &f);
+}
+
 /* The VG's UUID is the same on all nodes that see its LUN. */
 int lvm_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
                  struct storaged_error *err)

@@ -50,6 +50,10 @@ void lvm_stop_common(Lvm *l);
 int lvm_reach(Lvm *l, STORAGED_ERR);
 /* Forgets which group the name stood for, so that the next call reads the record or searches again. */
 void lvm_unpin(Lvm *l);
+/* For `status`, after a write has failed: sets `reason` while a LUN is write-protected. */
+void lvm_tell_protected(Lvm *l, char *reason, size_t size);
+/* For `health`, which always asks. */
+int lvm_find_protected(Lvm *l, storaged_finding_fn fn, void *userdata);
 /* The VG's UUID. */
 int lvm_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret, STORAGED_ERR);
 

@@ -158,6 +158,8 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
                                 (unsigned long long) l->state.n_missing, l->state.n_pvs, l->vg);
         else
                 lost_tell(l, ret->reason, sizeof(ret->reason));
+        if (!ret->reason[0])
+                lvm_tell_protected(l, ret->reason, sizeof(ret->reason));
         return 0;
 }
 
@@ -223,6 +225,8 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                 r = find_unshared(l, fn, userdata);
         if (r == 0)
                 r = lost_find(l, fn, userdata);
+        if (r == 0)
+                r = lvm_find_protected(l, fn, userdata);
         if (r == 0 && l->is_shared && l->state.is_autoactivated) {
                 (void) snprintf(summary, sizeof(summary),
                                 "every node that sees volume group %s activates it and its volumes at boot, and then "

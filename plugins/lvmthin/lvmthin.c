@@ -140,6 +140,8 @@ static int thin_status(void *self, struct storaged_status *ret, struct storaged_
                                 l->vg, l->pool);
         else if (p.is_out_of_space)
                 (void) snprintf(ret->reason, sizeof(ret->reason), "thin pool %s/%s is full", l->vg, l->pool);
+        else
+                lvm_tell_protected(l, ret->reason, sizeof(ret->reason));
         return 0;
 }
 
@@ -201,6 +203,8 @@ static int thin_health(void *self, storaged_finding_fn fn, void *userdata, struc
                 r = find_pool(l, err);
         if (r == 0)
                 r = pool_look(l->vg, l->pool, &p, err);
+        if (r == 0)
+                r = lvm_find_protected(l, fn, userdata);
         if (r != 0 || !p.is_active)
                 return r;
         if (p.is_failed || p.is_out_of_space) {

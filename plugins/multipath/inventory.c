@@ -309,7 +309,8 @@ int inventory_collect(Inventory *inv, const InventoryRound *round, json_object *
         r = refresh(inv, round->sys);
         if (r < 0)
                 return r;
-        if (list_has(round->changed, "all"))
+        /* No event tells that write protection has ended. */
+        if (list_has(round->changed, "all") || path_list_has_write_protected(&inv->paths))
                 path_list_ask(&inv->paths);
         r = table_add_maps(&t, inv, round);
         if (r >= 0)

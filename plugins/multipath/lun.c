@@ -73,6 +73,14 @@ static bool find_other_size(const Lun *l, char *reason, size_t size)
         return false;
 }
 
+static bool is_write_protected(const Lun *l)
+{
+        for (size_t i = 0; i < l->n_paths; i++)
+                if (l->paths[i]->is_write_protected && is_usable(l, l->paths[i]))
+                        return true;
+        return false;
+}
+
 static bool needs_map(const Lun *l)
 {
         const char *t = l->n_paths > 0 ? l->paths[0]->transport : "";
@@ -98,6 +106,10 @@ static const char *judge(const Lun *l, size_t n_usable, char *reason, size_t siz
         if (!l->dm[0] && needs_map(l)) {
                 (void) snprintf(reason, size, "multipathd has not created a map for it");
                 return "nomap";
+        }
+        if (is_write_protected(l)) {
+                (void) snprintf(reason, size, "the array has write-protected it");
+                return "degraded";
         }
         if (n_usable < l->n_paths) {
                 (void) snprintf(reason, size, "%zu of %zu paths are usable", n_usable, l->n_paths);
@@ -257,6 +269,8 @@ json_object *lun_to_json(const Lun *l, int sys)
         json_add_text(o, "reason", reason);
         json_add_int(o, "n_paths", (int64_t) l->n_paths);
         json_add_int(o, "n_active", (int64_t) n_usable);
+        if (is_write_protected(l))
+                json_add_int(o, "read_only", 1);
         if (l->map)
                 json_add_text(o, "queueing", l->map->queueing);
         add_content(o, l->content);

@@ -329,8 +329,17 @@ void path_list_ask(DiskPathList *l)
                 if (disks[i].wwid[0])
                         memcpy(p->wwid, disks[i].wwid, sizeof(p->wwid));
                 memcpy(p->live_names, disks[i].names, sizeof(p->live_names));
+                p->is_write_protected = disks[i].is_write_protected;
                 p->live_bytes = disks[i].bytes != p->bytes ? disks[i].bytes : 0;
         }
+}
+
+bool path_list_has_write_protected(const DiskPathList *l)
+{
+        for (size_t i = 0; i < l->n; i++)
+                if (l->items[i].is_write_protected)
+                        return true;
+        return false;
 }
 
 void path_list_distrust(DiskPathList *l, const char *dev)

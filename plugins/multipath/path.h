@@ -27,6 +27,7 @@ typedef struct DiskPath {
         char live_names[VPD_NAMES_MAX]; /* the disk's own answer, or "" */
         uint64_t live_bytes;            /* the disk's own answer if the kernel doesn't know it yet; else 0 */
         bool is_gone;                   /* the disk answered that the array no longer has the LUN */
+        bool is_write_protected;        /* its own answer */
         char map[32];                   /* the multipath map with this path, such as dm-0; or "" */
         char state[24], access_state[24], port_state[24];
 } DiskPath;
@@ -44,6 +45,7 @@ void path_list_deinit(DiskPathList *l);
 int path_list_refresh(DiskPathList *l, int sys);
 /* Asks each disk of the SAN for its current identity and size, which may differ from what the kernel has cached. */
 void path_list_ask(DiskPathList *l);
+bool path_list_has_write_protected(const DiskPathList *l);
 const DiskPath *path_list_find(const DiskPathList *l, const char *dev);
 /* Makes the next refresh read the disk's identity again, because it may have changed. NULL: of all disks. */
 void path_list_distrust(DiskPathList *l, const char *dev);

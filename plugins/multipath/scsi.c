@@ -1,65 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Asks a disk for its identity and size. The kernel caches both, so this is the only way to notice that an array has
- * reassigned a LUN number or resized a LUN. Uses two commands that change nothing: INQUIRY page 0x83 and READ
- * CAPACITY(16). A unit attention is reported only once, so the command is repeated after it. The disk is opened
- * read-only, as udev would scan it again after a writer closes it.
+ * reassigned a LUN number or resized a LUN. Uses commands that change nothing: INQUIRY page 0x83, READ
+ * CAPACITY(16) and MODE SENSE. A unit attention is reported only once, so the command is repeated after it. The disk is
+ * opened read-only, as udev would scan it again after a writer closes it.
  */
 #include "multipath/scsi.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <scsi/sg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <storaged/cleanup.h>
 
+#include "common/scsi-command.h"
 #include "multipath/identify.h"
 #include "multipath/sysfs.h"
 #include "multipath/work.h"
 
 #define AT_ONCE 32
 #define DEADLINE_MS 8000
-#define COMMAND_MS 5000
-#define TRIES 4
-
-enum { SENSE_ILLEGAL_REQUEST = 5, SENSE_UNIT_ATTENTION = 6, ASC_NO_SUCH_LUN = 0x25 };
-
-static int command(int fd, uint8_t *cdb, uint8_t cdb_len, uint8_t *data, uint32_t len)
-{
-        for (int i = 0; i < TRIES; i++) {
-                uint8_t sense[64] = { 0 };
-                sg_io_hdr_t io = { .interface_id = 'S',
-                                   .dxfer_direction = SG_DXFER_FROM_DEV,
-                                   .cmd_len = cdb_len,
-                                   .cmdp = cdb,
-                                   .dxferp = data,
-                                   .dxfer_len = len,
-                                   .sbp = sense,
-                                   .mx_sb_len = sizeof(sense),
-                                   .timeout = COMMAND_MS };
-                int key, asc;
-
-                if (ioctl(fd, SG_IO, &io) < 0)
-                        return -errno;
-                if (io.host_status != 0)
-                        return io.host_status == 3 ? -ETIMEDOUT : -ENOLINK;
-                if (io.status == 0)
-                        return (int) (len - (uint32_t) (io.resid > 0 ? io.resid : 0));
-                /* fixed and descriptor format */
-                key = (sense[0] & 0x7f) >= 0x72 ? sense[1] & 15 : sense[2] & 15;
-                asc = (sense[0] & 0x7f) >= 0x72 ? sense[2] : sense[12];
-                if (key == SENSE_ILLEGAL_REQUEST && asc == ASC_NO_SUCH_LUN)
-                        return -ENODEV;
-                if (key != SENSE_UNIT_ATTENTION)
-                        return -EIO;
-        }
-        return -EAGAIN;
-}
 
 static uint64_t be(const uint8_t *p, int n)
 {
@@ -97,17 +60,18 @@ static int ask(int fd, LiveDisk *d)
         uint8_t inquiry[] = { 0x12, 1, 0x83, 0x03, 0xfc, 0 };
         uint8_t capacity[16] = { 0x9e, 0x10, [13] = 32 };
         uint8_t page[1020] = { 0 }, answer[32] = { 0 };
-        int n = command(fd, inquiry, sizeof(inquiry), page, sizeof(page));
+        int n = scsi_command(fd, inquiry, sizeof(inquiry), page, sizeof(page));
 
         if (n < 0)
                 return n;
         if ((page[0] & 0xe0) == 0x60 || (page[0] & 0xe0) == 0x20) /* there is no LUN with this number any more */
                 return -ENODEV;
         take_names(d, page, (size_t) n);
-        n = command(fd, capacity, sizeof(capacity), answer, sizeof(answer));
+        n = scsi_command(fd, capacity, sizeof(capacity), answer, sizeof(answer));
         if (n < 12)
                 return n < 0 ? n : -EIO;
         d->bytes = (be(answer, 8) + 1) * be(answer + 8, 4);
+        d->is_write_protected = scsi_is_write_protected(fd);
         return 0;
 }
 

@@ -17,6 +17,7 @@ typedef struct LiveDisk {
         char names[VPD_NAMES_MAX];  /* SCSI: all its names (vpd.h) */
         char before[VPD_NAMES_MAX]; /* its names when the kernel last asked it */
         uint64_t bytes;
+        bool is_write_protected;
 } LiveDisk;
 
 /* Asks all disks, several in parallel. */

@@ -142,6 +142,17 @@ class Identity(LvmWords, LabCase):
         self.must(1, "pvesm list old && pvesm remove old", timeout=120)
         self.refused(2, f"pvesm lun remove {wwid}", "volume group old")
 
+    def test_5_write_protection(self):
+        san.protect_lun(self.lab, OURS, True)
+        self.refused(1, "pvesm alloc ibm 102 '' 4M", f"LUN {san.wwid(OURS)} is write-protected")
+        wait_until(lambda: "write-protected" in (self.state(1)[1] or ""), "the status tells", 60, 0.5)
+        self.assertEqual({row["severity"] for row in self.findings(2, "LUN_WRITE_PROTECTED")}, {"error"})
+        self.assertEqual([view.get("read_only") for view in self.lun(OURS)["nodes"].values()], [1, 1])
+        san.protect_lun(self.lab, OURS, False)
+        self.assertEqual([view.get("read_only") for view in self.lun(OURS)["nodes"].values()], [None, None])
+        self.free(1, self.alloc(1, 102))
+        wait_until(lambda: not self.state(1)[1], "the storage is well again", 60, 0.5)
+
     def all_paths_of(self, number):
         for n in NODES:
             san.wait_paths(self.lab, n, 4, serials=[number])

@@ -191,6 +191,17 @@ class OneNode(Disks, DaemonTest):
         self.d.pvesm("vg", "accept", "ibm")
         self.assertEqual(self.guests(self.d), [200])
 
+    def test_write_protection_is_reported(self):
+        def codes():
+            return [row["code"] for row in self.d.get("/nodes/localhost/doctor") if row["severity"] == "error"]
+        self.add()
+        self.d.settled("ibm", "active")
+        subprocess.run(["blockdev", "--setro", self.lun], check=True)
+        self.addCleanup(subprocess.run, ["blockdev", "--setrw", self.lun], check=True)
+        self.assertIn("LUN_WRITE_PROTECTED", codes())
+        subprocess.run(["blockdev", "--setrw", self.lun], check=True)
+        wait_until(lambda: "LUN_WRITE_PROTECTED" not in codes(), "it can be written again")
+
     def test_many_tags(self):
         tags = [word for i in range(27) for word in ("--addtag", f"t{i:02}" + "x" * 900)]
         self.volume("vm-101-disk-0", self.lun)

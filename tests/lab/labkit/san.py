@@ -105,6 +105,11 @@ def renumber_lun(lab, number, serial, megabytes=1024):
     add_lun(lab, number, serial, megabytes)
 
 
+def protect_lun(lab, number, is_protected):
+    """The array refuses writes, and tells no node."""
+    _lun(lab, "update", number, "--params", f"readonly={int(is_protected)}")
+
+
 def resize_lun(lab, number, megabytes):
     """Grows the LUN on the array. tgtd reads a backing file's size when the LUN is made, so it is mapped anew."""
     path = backing(lab, serial_of(lab, number))
