@@ -35,7 +35,7 @@ static unsigned long long start_of(long pid)
 
 bool unfinished_is(const VgLv *lv)
 {
-        return strstr(lv->tags, TAG) != NULL;
+        return strstr(lv->tags, TAG) && !str_skip(lv->name, "del-"); /* saferemove keeps the tags when it renames */
 }
 
 void unfinished_tag(const Lvm *l, char ret[static UNFINISHED_TAG_MAX])
@@ -111,7 +111,8 @@ int unfinished_clean(Lvm *l, size_t *ret_n, struct storaged_error *err)
                 char name[LVM_NAME_MAX];
                 int r;
 
-                if (!unfinished_is_left(l, &l->state.lvs[i]) || !lvm_is_ours(l, &l->state.lvs[i]))
+                if (!unfinished_is_left(l, &l->state.lvs[i]) || !lvm_is_ours(l, &l->state.lvs[i]) ||
+                    vg_has_tag(l->state.lvs[i].tags, UNFINISHED_FREE_TAG))
                         continue;
                 (void) snprintf(name, sizeof(name), "%s", l->state.lvs[i].name);
                 r = lvm_remove(l, name, err);

@@ -4,6 +4,7 @@
 #include "common-lvm/store.h"
 
 #define UNFINISHED_TAG_MAX 192
+#define UNFINISHED_FREE_TAG "storaged-freeing" /* its snapshots go first, so unfinished_clean() leaves it */
 
 bool unfinished_is(const VgLv *lv);
 /* Whether a dead process of this node has left it. */

@@ -99,8 +99,10 @@ static void lvm_stop(void *self)
 int lvm_clean_up(Lvm *l, struct storaged_error *err)
 {
         size_t n = 0;
-        int r = unfinished_clean(l, &n, err);
+        int r = lvm_finish_frees(l, err);
 
+        if (r == 0)
+                r = unfinished_clean(l, &n, err);
         if (r == 0 && n > 0)
                 r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         return r == 0 ? chain_repair(l, err) : r;

@@ -27,6 +27,8 @@ void lvm_note_size(Lvm *l, const char *name, uint64_t bytes);
 
 /* --- remove.c */
 int lvm_free(void *self, STORAGED_VOL, STORAGED_ERR);
+/* Finishes those that dead processes of this node have begun; l->state must be current, and is afterwards. */
+int lvm_finish_frees(Lvm *l, STORAGED_ERR);
 /* Removes an LV with a guest's data; with saferemove it only takes its name, and leaves the rest to lvm_wipe(). */
 int lvm_discard(Lvm *l, const char *name, STORAGED_ERR);
 

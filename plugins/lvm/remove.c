@@ -235,16 +235,96 @@ static int add_link(void *userdata, const VgLv *lv, const char *snap)
         return 0;
 }
 
+typedef struct Removal {
+        Lvm *l;
+        struct storaged_error *err;
+} Removal;
+
+static int refuse_open_link(void *userdata, const VgLv *lv, const char *snap)
+{
+        const Removal *removal = userdata;
+
+        (void) snap;
+        return lvm_refuse_open(removal->l, lv->name, removal->err);
+}
+
+static bool is_being_freed(const VgLv *lv)
+{
+        return lv && vg_has_tag(lv->tags, UNFINISHED_FREE_TAG) && !str_skip(lv->name, REMOVED_PREFIX);
+}
+
+/* The volume's own LV goes last: until then it keeps the name taken, and tells that there is more to remove. */
+static int finish_free(Lvm *l, STORAGED_VOL, struct storaged_error *err)
+{
+        AUTO(freep) Snapshots *links = calloc(1, sizeof(*links));
+        int r = links ? vg_refresh(&l->state, &l->cmd, l->vg, err) : error_set(err, -ENOMEM, "out of memory");
+
+        if (r == 0)
+                (void) lvm_each_snapshot(l, vol, add_link, links);
+        for (size_t i = 0; r == 0 && i < links->n; i++) { /* only this volume uses its snapshots */
+                r = lvm_discard(l, links->names[i], err);
+                if (r == 0)
+                        r = lvm_fault(l, "free.removed", err);
+        }
+        if (r == 0)
+                r = lvm_discard(l, vol->name, err);
+        return r == 0 && links->n == 0 ? lvm_fault(l, "free.removed", err) : r;
+}
+
+int lvm_finish_frees(Lvm *l, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++)
+                if (is_being_freed(lv) && unfinished_is_left(l, lv) && strlist_adds(&names, lv->name) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < names.n; i++) {
+                struct storaged_volname vol = { .size = sizeof(vol) };
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (l->host->parse_volname(l->host->handle, names.items[i], &vol, &why) < 0 ||
+                    finish_free(l, &vol, &why) < 0)
+                        l->host->log(l->host->handle, STORAGED_LOG_ERROR, "%s",
+                                     why.text); /* the storage has other volumes */
+        }
+        return names.n > 0 ? vg_refresh(&l->state, &l->cmd, l->vg, err) : 0;
+}
+
+static int count_link(void *userdata, const VgLv *lv, const char *snap)
+{
+        (void) lv, (void) snap;
+        ++*(size_t *) userdata;
+        return 0;
+}
+
+/* With snapshots it takes several commits. After the first one the volume is gone. */
+static int begin_free(Lvm *l, STORAGED_VOL, struct storaged_error *err)
+{
+        char tag[UNFINISHED_TAG_MAX];
+        size_t n = 0;
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+
+        if (r == 0)
+                r = lvm_each_snapshot(l, vol, count_link, &n);
+        if (r != 0 || n == 0)
+                return r;
+        unfinished_tag(l, tag);
+        r = lvm_cmd(&l->cmd, "begin to remove a volume", err,
+                    "lvchange -y --addtag %s --addtag " UNFINISHED_FREE_TAG " %s/%s", tag, l->vg, vol->name);
+        vg_forget(&l->state);
+        return r;
+}
+
 int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
 {
         Lvm *l = self;
-        AUTO(freep) Snapshots *links = calloc(1, sizeof(*links));
         const VgLv *lv = NULL;
-        int r = links ? vg_refresh(&l->state, &l->cmd, l->vg, err) : error_set(err, -ENOMEM, "out of memory");
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        bool is_begun = r == 0 && is_being_freed(vg_find(&l->state, vol->name));
 
         if (r == 0 && !vg_find(&l->state, vol->name))
                 (void) lvm_forget(l, vol->name, NULL); /* already removed: also remove a stale device */
-        if (r == 0)
+        if (r == 0 && !is_begun)
                 r = lvm_find(l, vol->name, &lv, err);
         if (r == 0)
                 r = lvm_forget(l, vol->name, err);
@@ -253,15 +333,14 @@ int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
         if (r == 0)
                 r = lvm_refuse_open(l, vol->name, err);
         if (r == 0)
+                r = lvm_each_snapshot(l, vol, refuse_open_link, &(Removal) { l, err });
+        if (r == 0)
                 r = lvm_before(l, "free.before", err);
         if (r < 0)
                 return r;
-        chain_drop_unused(l, vol->name);
-        (void) lvm_each_snapshot(l, vol, add_link, links);
-        r = lvm_discard(l, vol->name, err);
-        if (r == 0)
-                r = lvm_fault(l, "free.removed", err);
-        for (size_t i = 0; r == 0 && i < links->n; i++) /* only this volume uses its snapshots */
-                r = lvm_discard(l, links->names[i], err);
-        return r;
+        if (!is_begun) {
+                chain_drop_unused(l, vol->name);
+                r = begin_free(l, vol, err);
+        }
+        return r < 0 ? r : finish_free(l, vol, err);
 }

@@ -153,6 +153,20 @@ class Identity(LvmWords, LabCase):
         self.free(1, self.alloc(1, 102))
         wait_until(lambda: not self.state(1)[1], "the storage is well again", 60, 0.5)
 
+    def test_6_an_interrupted_free_leaves_no_snapshots(self):
+        def left():
+            return [name for name in self.must(1, "lvs --noheadings -o lv_name ibm").split() if "vm-103" in name]
+        self.must(1, "pvesm set ibm --snapshot-as-volume-chain 1 --saferemove 1", timeout=120)
+        volume = self.alloc(1, 103, "1M")
+        self.must(1, f"pvesm snapshot {volume} one && pvesm snapshot {volume} two", timeout=240)
+        cluster.restart_storaged(self.lab, 1, faults="lvm.free.removed=kill")
+        self.assertNotEqual(self.on(1, f"pvesm free {volume}", timeout=120)[0], 0)
+        self.assertEqual(len([name for name in left() if not name.startswith("del-")]), 2)
+        cluster.restart_storaged(self.lab, 1)
+        self.assertNotIn(volume, self.must(1, "pvesm list ibm", timeout=120))
+        self.free(1, self.alloc(1, 104, "1M"))
+        self.assertEqual(left(), [])
+
     def all_paths_of(self, number):
         for n in NODES:
             san.wait_paths(self.lab, n, 4, serials=[number])
