@@ -10,9 +10,6 @@
 #include "core/san/lun.h"
 #include "wire/json.h"
 
-#define LOCK_NAME "storaged-luns"
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
-
 static void lun_job_free(void *data)
 {
         LunJob *l = data;
@@ -78,8 +75,8 @@ void lun_job_begin(Core *c, const char *type, const LunRequest *rq, bool is_lock
                                .id = l->wwid ? l->wwid : "",
                                .has_task = true,
                                .user = l->user,
-                               .lock = is_locked ? LOCK_NAME : NULL,
-                               .lock_wait_usec = LOCK_WAIT_USEC,
+                               .lock = is_locked ? LUN_LOCK_NAME : NULL,
+                               .lock_wait_usec = LUN_LOCK_WAIT_USEC,
                                .run = lun_job_run,
                                .data = l,
                                .free_data = lun_job_free },

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Jobs on the LUNs of the whole cluster: scan, resize, remove. Each is a task. */
+#include "base/clock.h"
 #include "core/job/job.h"
 #include "core/storage/action.h"
 
@@ -22,6 +23,9 @@ int lun_jobs_resume(Core *c);
 
 /* --- what these jobs share */
 
+#define LUN_LOCK_NAME "storaged-luns"
+#define LUN_LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+
 typedef struct LunJob LunJob;
 typedef int (*lun_job_fn)(Job *j, LunJob *l, json_object **ret, struct storaged_error *err);
 
@@ -42,3 +46,5 @@ int lun_job_read(Job *j, LunJob *l, json_object **ret, json_object **ret_lun, st
  * others. Without answers (ret->n == 0) the failure is the job's own, -ECANCELED for one.
  */
 int lun_job_act(Job *j, const LunJob *l, JobAction *a, Answers *ret, struct storaged_error *err);
+/* A scan has found the LUN: if it only waits to be unmapped, takes it from all nodes again. Logs a failure. */
+void lun_remove_again(Job *j, const LunJob *scan, const char *wwid);

@@ -487,6 +487,53 @@ void lun_remove(Core *c, const LunRequest *rq, reply_fn fn, void *userdata)
         lun_job_begin(c, "lunremove", rq, true, remove_run, fn, userdata);
 }
 
+/* --- while the LUN waits to be unmapped, a scan or a reboot finds it again, and multipathd may give it a map */
+
+static bool waits_for_array(json_object *journal)
+{
+        return str_eq(json_get_string(journal, "step"), steps[UNMAP].name);
+}
+
+/* The journal stays at `unmap`. A node that uses the LUN by now refuses the flush. */
+static int take_again(Job *j, LunJob *l, json_object **ret, struct storaged_error *err)
+{
+        int r = lun_journal_read(job_get_core(j), l->wwid, &l->journal, err);
+
+        (void) ret;
+        if (r < 0 || !waits_for_array(l->journal))
+                return r == -ENOENT ? 0 : r;
+        job_log(j, "LUN %s is being removed and waits to be unmapped: removing it from the nodes again", l->wwid);
+        for (int step = BLOCK; r >= 0 && step < UNMAP; step++) {
+                AUTO(answers_deinit) Answers answers = { 0 };
+
+                r = do_step(j, l, (enum step) step, &answers, err);
+        }
+        return r;
+}
+
+void lun_remove_again(Job *j, const LunJob *scan, const char *wwid)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        LunJob l = { .wwid = (char *) wwid, .user = scan->user };
+        AUTO_JSON *journal = NULL;
+        ClusterLock *lock = NULL;
+
+        if (lun_journal_read(job_get_core(j), wwid, &journal, &err) < 0 || !waits_for_array(journal))
+                return;
+        if (job_lock(j, LUN_LOCK_NAME, false, LUN_LOCK_WAIT_USEC, &lock, &err) < 0 || take_again(j, &l, NULL, &err) < 0)
+                job_log(j, "WARN: %s", err.text);
+        (void) cluster_lock_release(lock);
+        json_object_put(l.journal);
+}
+
+/* The block is a file below /run. */
+static bool has_lost_block(const Core *c, const char *wwid)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s/held/%s", c->paths.run, wwid) >= 0 && fs_exists(path) == 0;
+}
+
 /* --- after a crash */
 
 static void on_resumed(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -509,11 +556,12 @@ static void resume_one(void *userdata, const char *wwid)
                 log_warning("%s", err.text);
                 return;
         }
-        /* Another node's removal is resumed there, or by the command; `unmap` waits for the administrator. */
-        if (!str_eq(json_get_string(journal, "node"), c->node) ||
-            str_eq(json_get_string(journal, "step"), steps[UNMAP].name))
-                return;
         rq.user = json_get_string(journal, "user");
+        if (waits_for_array(journal) && has_lost_block(c, wwid))
+                lun_job_begin(c, "lunremove", &rq, true, take_again, on_resumed, NULL);
+        /* Another node's removal is resumed there, or by the command; `unmap` waits for the administrator. */
+        if (!str_eq(json_get_string(journal, "node"), c->node) || waits_for_array(journal))
+                return;
         lun_remove(c, &rq, on_resumed, NULL);
 }
 

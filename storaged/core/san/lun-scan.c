@@ -3,7 +3,8 @@
 #include <inttypes.h>
 
 #include "core/san/lun-job.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
+#include "wire/wwid.h"
 
 static void log_each(const Job *j, const char *node, json_object *names, const char *what)
 {
@@ -25,6 +26,19 @@ static void log_answer(const Job *j, const char *node, json_object *o)
                 job_log(j, "%s: %s", node, json_get_string(o, "unsettled"));
 }
 
+static void remove_held(Job *j, const LunJob *l, const Answers *answers)
+{
+        AUTO_JSON *found = json_object_new_array();
+        json_object *wwid;
+
+        for (size_t i = 0; found && i < answers->n; i++)
+                for (size_t k = 0; (wwid = json_get_row(json_get(answers->items[i].data, "new"), k)); k++)
+                        (void) json_push_unique(found, json_object_get_string(wwid) ?: "");
+        for (size_t i = 0; (wwid = json_get_row(found, i)); i++)
+                if (wwid_is_valid(json_object_get_string(wwid)))
+                        lun_remove_again(j, l, json_object_get_string(wwid));
+}
+
 static int scan_run(Job *j, LunJob *l, json_object **ret, struct storaged_error *err)
 {
         JobAction a = { .action = "lun-scan", .node = l->node, .args = { { "target", l->target }, { "lun", l->lun } } };
@@ -40,6 +54,7 @@ static int scan_run(Job *j, LunJob *l, json_object **ret, struct storaged_error 
                 log_answer(j, answer->node, answer->data);
                 (void) json_add(*ret, answer->node, json_object_get(answer->data));
         }
+        remove_held(j, l, &answers);
         return r;
 }
 
