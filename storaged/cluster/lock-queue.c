@@ -37,6 +37,10 @@ ClusterLock *lock_free(ClusterLock *lock)
 {
         if (!lock)
                 return NULL;
+        if (lock->first)
+                lock->first->second = NULL;
+        if (lock->second)
+                lock->second->first = NULL;
         (void) sd_event_source_disable_unref(lock->deadline);
         free(lock->reason);
         free(lock);

@@ -20,6 +20,7 @@ struct ClusterLock {
         struct storaged_error error;
         cluster_lock_fn fn;
         void *userdata;
+        ClusterLock *first, *second; /* cluster_lock_couple() */
 };
 
 /* The running operation on the directory; `dir` belongs to it until it ends. */

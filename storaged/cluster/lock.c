@@ -208,12 +208,19 @@ int cluster_lock_acquire(ClusterLocks *l, const char *name, bool is_local, const
         return 0;
 }
 
+void cluster_lock_couple(ClusterLock *first, ClusterLock *second)
+{
+        first->second = second;
+        second->first = first;
+}
+
 ClusterLock *cluster_lock_release(ClusterLock *lock)
 {
         LockQueue *q;
 
         if (!lock)
                 return NULL;
+        (void) cluster_lock_release(lock->second);
         locks_changed(lock->locks);
         q = lock->queue;
         if (!q) {
@@ -233,7 +240,7 @@ int cluster_lock_check(const ClusterLock *lock, struct storaged_error *err)
 
         if (!q || q->holder != lock)
                 return error_set(err, -ESTALE, "the lock is not held any more");
-        return lock_queue_check(q, err);
+        return lock_queue_check(q, err) ?: lock->second ? cluster_lock_check(lock->second, err) : 0;
 }
 
 bool cluster_lock_is_held(const ClusterLock *lock)

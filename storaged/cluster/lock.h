@@ -58,6 +58,8 @@ typedef void (*cluster_lock_fn)(void *userdata, ClusterLock *lock, const struct 
  */
 int cluster_lock_acquire(ClusterLocks *l, const char *name, bool is_local, const char *reason, uint64_t deadline_usec,
                          cluster_lock_fn fn, void *userdata, ClusterLock **ret_waiting);
+/* From now on `second`, held or waited for, is checked and released with `first`. */
+void cluster_lock_couple(ClusterLock *first, ClusterLock *second);
 /* Releases the lock, or leaves the queue. NULL is fine. */
 ClusterLock *cluster_lock_release(ClusterLock *lock);
 /*

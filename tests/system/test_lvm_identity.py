@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A volume group is known by its UUID and its disks. Real LVM on loop devices, whose files stand for WWIDs."""
+import concurrent.futures
 import contextlib
 import glob
 import json
@@ -201,6 +202,26 @@ class OneNode(Disks, DaemonTest):
         self.assertIn("LUN_WRITE_PROTECTED", codes())
         subprocess.run(["blockdev", "--setrw", self.lun], check=True)
         wait_until(lambda: "LUN_WRITE_PROTECTED" not in codes(), "it can be written again")
+
+    def test_two_storages_on_one_group_exclude_each_other(self):
+        self.add("--shared", 1)
+        self.d.pvesm("add", "lvm", "too", "--vgname", "ibm", "--shared", 1)
+        priv = self.d.root + "/etc/pve/priv"
+        os.makedirs(priv + "/storaged/leases/too")
+        with open(priv + "/storaged/leases/too/vm-100-disk-0", "w", encoding="ascii") as f:
+            json.dump({"volume": "too:vm-100-disk-0", "node": "other", "mode": "exclusive", "since": 1, "generation": 1}, f)
+        for command in (("activate",), ("free",), ("resize", "8M")):
+            self.assertIn("active on node 'other'", self.d.pvesm(command[0], "ibm:vm-100-disk-0", *command[1:], check=False).err)
+
+        os.mkdir(priv + "/lock/storaged-vg-ibm")  # as another node that works through the other storage
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            done = pool.submit(self.d.pvesm, "repair", "ibm")
+            wait_until(lambda: any(row["name"] == "storaged-vg-ibm" and row["waiting"] for row in self.d.get("/nodes/localhost/locks")),
+                       "it waits for the group's lock")
+            self.assertFalse(done.done())
+            os.rmdir(priv + "/lock/storaged-vg-ibm")
+            done.result()
+        wait_until(lambda: os.listdir(priv + "/lock") == [], "both locks are released")
 
     def test_many_tags(self):
         tags = [word for i in range(27) for word in ("--addtag", f"t{i:02}" + "x" * 900)]

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "cluster/lock.h"
 #include "core/config/config.h"
+#include "core/storage/group.h"
 
 #define WAIT_USEC (600 * USEC_PER_SEC) /* only the stream waits, and nobody else */
 
@@ -18,6 +19,28 @@ static void on_lock(void *userdata, ClusterLock *lock, const struct storaged_err
         l->is_held = lock != NULL;
         if (err)
                 l->failure = *err;
+}
+
+static void on_group_lock(void *userdata, ClusterLock *lock, const struct storaged_error *err)
+{
+        CallLock *l = userdata;
+
+        l->is_held = lock != NULL;
+        if (err) {
+                call_lock_deinit(l);
+                l->failure = *err;
+        }
+}
+
+static int ask_for_group(CallLock *l, Core *c, const char *storage, struct storaged_error *err)
+{
+        int r = group_lock_acquire(c, storage, l->lock, WAIT_USEC, on_group_lock, l);
+
+        if (r < 0)
+                return error_set(err, r, "storage '%s': can't wait for its lock: %s", storage, strerror(-r));
+        l->is_group_asked = true;
+        l->is_held = r == 0;
+        return 0;
 }
 
 static int ask_for_it(CallLock *l, Core *c, const char *storage, struct storaged_error *err)
@@ -48,6 +71,8 @@ int call_lock_answer(CallLock *l, Core *c, const char *storage, enum worker_ques
         }
         if (question == WORKER_WANTS_LOCK && !l->lock)
                 r = ask_for_it(l, c, storage, err);
+        if (r >= 0 && l->is_held && !l->is_group_asked)
+                r = ask_for_group(l, c, storage, err);
         if (r < 0 || !l->lock)
                 return r;
         if (!l->is_held)
@@ -59,7 +84,7 @@ int call_lock_answer(CallLock *l, Core *c, const char *storage, enum worker_ques
 void call_lock_deinit(CallLock *l)
 {
         l->lock = cluster_lock_release(l->lock);
-        l->is_held = false;
+        l->is_held = l->is_group_asked = false;
         l->failure = (struct storaged_error) STORAGED_ERROR_INIT;
 }
 

@@ -16,6 +16,7 @@
 typedef struct CallLock {
         ClusterLock *lock; /* held, or to be waited for */
         bool is_held;
+        bool is_group_asked; /* group_lock_acquire() */
         struct storaged_error failure;
 } CallLock;
 

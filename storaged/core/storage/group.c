@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
@@ -103,6 +104,50 @@ void group_on_config(Core *c)
                                   &(JobSpec) { "forget", id, .run = forget_run, .data = strdup(id), .free_data = free },
                                   on_forgotten, NULL);
         }
+}
+
+/* --- several storages on one group */
+
+static bool are_siblings(const Core *c, const StorageConfig *a, const StorageConfig *b)
+{
+        AUTO(vg_record_deinit) VgRecord x = { 0 };
+        AUTO(vg_record_deinit) VgRecord y = { 0 };
+
+        if (a == b || (!a->is_shared && !b->is_shared) || !str_eq(group_get_name(a), group_get_name(b)))
+                return false;
+        group_read_record(c, a, &x);
+        group_read_record(c, b, &y);
+        return !x.has_locks && (!vg_record_exists(&x) || !vg_record_exists(&y) || str_eq(x.uuid, y.uuid));
+}
+
+int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret)
+{
+        for (size_t i = 0, n = group_get_name(s) ? c->config->n_storages : 0; i < n; i++)
+                if (are_siblings(c, s, c->config->storages[i]) && strlist_adds(ret, c->config->storages[i]->id) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t wait_usec, cluster_lock_fn fn,
+                       void *userdata)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+        AUTO(strlist_deinit) StrList siblings = STRLIST_INIT;
+        AUTO(freep) char *name = NULL;
+        ClusterLock *lock = NULL;
+        int r = group_list_siblings(c, s, &siblings);
+
+        if (r < 0 || siblings.n == 0)
+                return r;
+        if (str_printf(&name, "storaged-vg-%.100s", group_get_name(s)) < 0)
+                return -ENOMEM;
+        for (char *plus = strchr(name, '+'); plus; plus = strchr(plus, '+')) /* not allowed in the name of a lock */
+                *plus = '_';
+        r = cluster_lock_acquire(c->locks, name, false, storage, now_usec() + wait_usec, fn, userdata, &lock);
+        if (r < 0)
+                return r;
+        cluster_lock_couple(held, lock);
+        return 1;
 }
 
 /* --- active volumes */

@@ -15,6 +15,15 @@ void job_group_forget(Job *j, const char *storage);
 /* Removes those of storages that have left storage.cfg, whoever changed it. */
 void group_on_config(Core *c);
 
+/* Appends the ids of the other storages on its group, if that has no locks and one of them is shared. 0 or -ENOMEM. */
+int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret);
+/*
+ * Storages with siblings need one more lock, as each one's own lock excludes only Proxmox VE and itself. 0: this one
+ * doesn't. 1: it was requested and coupled to `held`, the storage's lock, and `fn` is called unless that is released.
+ */
+int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t wait_usec, cluster_lock_fn fn,
+                       void *userdata);
+
 /*
  * Asks these nodes (NULL ends) what is active of a group. Each answer is an error, or {"active": [{"lv", "open",
  * "luns"?}]}. It needs no access to the storage, except on nodes of 0.2.0. Fails only if the job has to end.

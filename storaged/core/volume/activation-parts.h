@@ -12,6 +12,8 @@ struct Activation {
         char *volid, *lease_path, *ticket_path; /* ticket_path NULL: the storage is not shared */
         Lease lease, before;                    /* `before`: as the record was read */
         Ticket ticket;
+        StrList siblings; /* other storages on its volume group, under whose ids it may have a lease, too */
+        struct storaged_error sibling_refusal; /* with a code: another node has such a lease */
         char *mark_path;
         json_object *mark;          /* mark.h; or NULL */
         json_object *given;         /* the caller's arguments; those of the job are the plugin's */

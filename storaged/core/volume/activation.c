@@ -18,6 +18,7 @@
 #include "cluster/lock.h"
 #include "core/volume/mark.h"
 #include "core/nodes/fenced.h"
+#include "core/storage/group.h"
 #include "core/volume/shared-disk.h"
 #include "core/volume/unleased.h"
 #include "host/guest-process.h"
@@ -35,6 +36,7 @@ Activation *activation_free(Activation *a)
         json_object_put(a->given);
         json_object_put(a->fenced);
         fence_deinit(&a->fence);
+        strlist_deinit(&a->siblings);
         free(a);
         return NULL;
 }
@@ -108,6 +110,8 @@ static int activation_new(VolumeJob *j, Activation **ret, struct storaged_error 
         a->job = j;
         a->given = json_object_get(j->args);
         r = records_name(j->core, j->storage, j->volname, s && s->is_shared, a, err);
+        if (r >= 0 && group_list_siblings(j->core, s, &a->siblings) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
         if (r < 0) {
                 (void) activation_free(a);
                 return r;
@@ -118,11 +122,27 @@ static int activation_new(VolumeJob *j, Activation **ret, struct storaged_error 
 
 /* --- in a thread */
 
+static int check_sibling(const Paths *p, const Activation *a, const char *storage, struct storaged_error *err)
+{
+        AUTO(freep) Lease *lease = calloc(1, sizeof(*lease));
+        AUTO(freep) char *volid = NULL;
+        AUTO(freep) char *path = NULL;
+        int r;
+
+        if (!lease || str_printf(&volid, "%s:%s", storage, a->job->volname) < 0 ||
+            lease_path(p, storage, a->job->volname, false, &path) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = lease_load(path, volid, lease, err);
+        return r < 0 || !lease_is_held(lease) || lease_holds(lease, activation_here(a)) ? r : lease_refuse(lease, err);
+}
+
 static void load_run(Aside *work)
 {
         Activation *a = work->userdata;
 
         a->result = records_load(a, &a->failure);
+        for (size_t i = 0; i < a->siblings.n && a->sibling_refusal.code == 0; i++)
+                (void) check_sibling(&work->core->paths, a, a->siblings.items[i], &a->sibling_refusal);
         if (a->result >= 0 && a->ticket_path)
                 a->result = shared_disk_get(&work->core->paths, a->volid, &a->failure);
         a->is_shared_disk = a->ticket_path && a->result > 0;
@@ -474,6 +494,9 @@ static void activate(Activation *a)
                 activation_fail(a, &err);
         } else if (is_snapshot) {
                 activation_call_plugin(a, "read-only", activation_finish);
+        } else if (a->sibling_refusal.code < 0 && !lease_is_held(&a->lease)) {
+                err = a->sibling_refusal;
+                activation_fail(a, &err);
         } else if (a->lease.is_split && !is_forced) {
                 (void) lease_refuse(&a->lease, &err);
                 activation_fail(a, &err);
@@ -634,6 +657,8 @@ static void check_writer(Activation *a)
 
         if (a->lease.is_split || (lease_is_held(&a->lease) && !lease_holds(&a->lease, activation_here(a))))
                 r = lease_refuse(&a->lease, &err);
+        else if (a->sibling_refusal.code < 0)
+                r = error_set(&err, a->sibling_refusal.code, "%s", a->sibling_refusal.text);
         else if (!lease_is_held(&a->lease) && volume_op_has(a->job->op, OP_LIVE))
                 r = error_set_param(&err, -EBUSY, "volume", "volume '%s' is not active on node '%s': activate it first",
                                     a->volid, activation_here(a));

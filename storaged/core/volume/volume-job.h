@@ -63,6 +63,7 @@ struct VolumeJob {
         Task *task;
         ClusterLock *lock;
         CallLock moment; /* without OP_LOCKED: the storage's lock, while the worker needs it */
+        void (*group_locked)(VolumeJob *j);
         Merge merge;
         OneShot *oneshot;
         Limit *limit;
@@ -80,6 +81,8 @@ struct VolumeJob {
 
 /* Releases the lock, ends the task, answers unless that has happened, and frees the job. */
 void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_error *err);
+/* The job has the storage's lock: takes that of its volume group if it needs one, and calls `then` or ends the job. */
+void volume_job_lock_group(VolumeJob *j, void (*then)(VolumeJob *j));
 /* The guard (CoreEvents) has no objection. */
 void volume_job_proceed(VolumeJob *j);
 /* Only frees it. */

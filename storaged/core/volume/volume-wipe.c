@@ -65,16 +65,23 @@ static void on_reaped(void *userdata, const char *body, size_t len, const struct
         volume_job_end(j, NULL, err);
 }
 
+static void reap(VolumeJob *j)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (run(j, "reap", json_get_string(j->args, "wiped"), REAP_TIMEOUT_USEC, on_reaped, &err) < 0)
+                volume_job_end(j, NULL, &err);
+}
+
 static void on_locked(void *userdata, ClusterLock *lock, const struct storaged_error *err)
 {
-        struct storaged_error failure = STORAGED_ERROR_INIT;
         VolumeJob *j = userdata;
 
         j->lock = lock;
-        if (!lock)
+        if (lock)
+                volume_job_lock_group(j, reap);
+        else
                 volume_job_end(j, NULL, err);
-        else if (run(j, "reap", json_get_string(j->args, "wiped"), REAP_TIMEOUT_USEC, on_reaped, &failure) < 0)
-                volume_job_end(j, NULL, &failure);
 }
 
 /* body: the names as a JSON string, separated by commas. */

@@ -18,6 +18,7 @@
 #include "core/job/task.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/closed.h"
+#include "core/storage/group.h"
 #include "core/nodes/stream.h"
 #include "core/volume/activation.h"
 #include "core/config/guest-files.h"
@@ -309,13 +310,37 @@ static void job_go(VolumeJob *j)
                 activation_check_writer(j, job_ask_guard);
 }
 
+static void on_group_locked(void *userdata, ClusterLock *lock, const struct storaged_error *err)
+{
+        VolumeJob *j = userdata;
+
+        if (lock)
+                j->group_locked(j);
+        else
+                volume_job_end(j, NULL, err);
+}
+
+void volume_job_lock_group(VolumeJob *j, void (*then)(VolumeJob *j))
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int r = j->lock ? group_lock_acquire(j->core, j->storage, j->lock, LOCK_WAIT_USEC, on_group_locked, j) : 0;
+
+        j->group_locked = then;
+        if (r == 0) {
+                then(j);
+        } else if (r < 0) {
+                (void) error_set(&err, r, "storage '%s': can't request its lock: %s", j->storage, strerror(-r));
+                volume_job_end(j, NULL, &err);
+        }
+}
+
 static void on_locked(void *userdata, ClusterLock *lock, const struct storaged_error *err)
 {
         VolumeJob *j = userdata;
 
         j->lock = lock;
         if (lock)
-                job_go(j);
+                volume_job_lock_group(j, job_go);
         else
                 volume_job_end(j, NULL, err);
 }
@@ -328,7 +353,7 @@ static void job_take_lock(VolumeJob *j)
         int r;
 
         if (!volume_op_has(j->op, OP_LOCKED) || j->lock) {
-                job_go(j);
+                volume_job_lock_group(j, job_go);
                 return;
         }
         r = str_printf(&name, "storage-%s", j->storage);
