@@ -62,6 +62,16 @@ class Codes(unittest.TestCase):
                          "each has a meaning, a first command and a risk")
 
 
+class Restore(unittest.TestCase):
+    def test_records_of_unfinished_work_are_left_out(self):
+        """Those are the files that architecture.md calls unfinished, or says are written before each step."""
+        excluded = re.findall(r"--exclude=priv/storaged/([\w-]+)", read(PAGE))
+        rows = re.findall(r"^\|.*(?:unfinished|before each step).*$", read("docs/architecture.md"), re.M)
+        names = [name for row in rows for name in re.findall(r"<cluster>/priv/storaged/\{?([\w-]+)", row)]
+        self.assertGreater(len(names), 4)
+        self.assertEqual([name for name in names if name not in excluded], [])
+
+
 class Example(unittest.TestCase):
     def test_example_of_a_test_passes(self):
         text = re.search(r"^```python\n(.*?)^```", read("docs/develop.md"), re.M | re.S).group(1)
@@ -75,7 +85,7 @@ class Backup(ClusterfsTest):
 
     def as_printed(self, beginning, node):
         """Runs the command of the page that begins so, on this node."""
-        line = re.search(rf"^{re.escape(beginning)}.*$", read(PAGE), re.M).group(0)
+        line = re.search(rf"^{re.escape(beginning)}(.*\\\n)*.*$", read(PAGE), re.M).group(0)
         for printed, here in (("/etc/pve", node.pve), ("/root/", self.tmp + "/"), ("$(date +%F)", "2026-12-20")):
             line = line.replace(printed, here)
         run("bash", "-c", line)
@@ -85,6 +95,11 @@ class Backup(ClusterfsTest):
         n1.d.add_dir("pool", os.path.join(self.tmp, "pool"), shared=1)
         wait_until(lambda: "pool" in [s["storage"] for s in n2.d.get("/storage")], "n2 has the storage")
         n1.d.pvesm("activate", n1.d.alloc("pool", 100))
+        n1.d.add_dir("other", os.path.join(self.tmp, "other"), shared=1)
+        with open(n1.d.path(n1.d.alloc("pool", 101, size="4M")), "wb") as f:
+            f.write(b"x" * (4 << 20))
+        n1.d.post(n1.d.at("pool", "/drain"), to="other", bwlimit=1)
+        wait_until(lambda: glob.glob(n2.pve + "/priv/storaged/drains/*"), "the drain has begun", 60)
         self.as_printed("umask 077; cd /etc/pve", n2)
         for n in self.nodes:
             n.d.stop()
@@ -95,6 +110,7 @@ class Backup(ClusterfsTest):
         wait_until(n1.is_writable, "clusterfs is quorate", 60)
         self.assertFalse(os.path.exists(os.path.join(n2.pve, "storage.cfg")))
         self.as_printed("tar -C /etc/pve", n1)
+        self.assertEqual(glob.glob(n1.pve + "/priv/storaged/drains/*"), [])
         for n in self.nodes:
             n.start()
             n.d.settled("pool", "active")
