@@ -32,6 +32,7 @@
 #include "core/doctor/problem-checks.h"
 #include "core/guest/agent.h"
 #include "core/fencing/roster.h"
+#include "core/guest/arrival.h"
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
 #include "core/guest/guard.h"
@@ -538,6 +539,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         if (r < 0)
                 return error_set(err, r, "can't resume migrations: %s", strerror(-r));
         recovery_set_locator(c->recovery, job_claim_locate);
+        recovery_set_watcher(c->recovery, arrival_watch);
         return 0;
 }
 

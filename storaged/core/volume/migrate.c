@@ -249,6 +249,8 @@ void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata)
 struct Recovery {
         Core *core;
         recovery_locate_fn locate;
+        recovery_watch_fn watch_arrival;
+        StrList watched;
         sd_event_source *timer; /* the next check of the tickets */
         sd_event_source *watch; /* of their directory */
         bool is_blind;          /* changes by other nodes are not reported here (pmxcfs): check every second */
@@ -267,6 +269,11 @@ static void look_after(Recovery *r, uint64_t usec)
 void recovery_set_locator(Recovery *r, recovery_locate_fn fn)
 {
         r->locate = fn;
+}
+
+void recovery_set_watcher(Recovery *r, recovery_watch_fn fn)
+{
+        r->watch_arrival = fn;
 }
 
 void recovery_look(Recovery *r)
@@ -327,6 +334,13 @@ static int recover(Job *j, void *data, json_object **ret, struct storaged_error 
 
         (void) ret;
         r->has_tickets = job_aside(j, read_tickets, &tickets, &why) < 0 || tickets.n_all > 0;
+        for (size_t i = 0; r->watch_arrival && i < tickets.n; i++) {
+                const Ticket *t = &tickets.items[i].ticket;
+
+                if (ticket_is_for(t, &tickets.items[i].lease) && t->state != TICKET_COMMITTING &&
+                    str_eq(t->target, r->core->node))
+                        r->watch_arrival(r->core, t, &r->watched);
+        }
         for (size_t i = 0; i < tickets.n; i++) {
                 if (recover_one(j, r, &tickets.items[i], &why) >= 0)
                         continue;
@@ -420,6 +434,7 @@ Recovery *recovery_free(Recovery *r)
                 return NULL;
         (void) sd_event_source_disable_unref(r->timer);
         (void) sd_event_source_disable_unref(r->watch);
+        strlist_deinit(&r->watched);
         free(r);
         return NULL;
 }

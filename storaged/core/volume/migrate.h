@@ -45,6 +45,9 @@ int recovery_new(Recovery **ret, Core *c);
 /* Until it has this function, which is in a room above, no ticket expires. */
 typedef int (*recovery_locate_fn)(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
 void recovery_set_locator(Recovery *r, recovery_locate_fn fn);
+/* Called at each check for every ticket to this node that is not committed. `watched` is the callee's to keep. */
+typedef void (*recovery_watch_fn)(Core *c, const Ticket *t, StrList *watched);
+void recovery_set_watcher(Recovery *r, recovery_watch_fn fn);
 /* A ticket may have changed: checks them in the next iteration of the event loop. */
 void recovery_look(Recovery *r);
 /* NULL is fine; returns NULL. */

@@ -113,6 +113,26 @@ static int op_suspend(const Call *c, struct storaged_error *err)
         return virDomainSuspend(c->domain) < 0 ? domain_fail("pause it", err) : 0;
 }
 
+static int op_destroy(const Call *c, struct storaged_error *err)
+{
+        return virDomainDestroy(c->domain) < 0 ? domain_fail("end it", err) : 0;
+}
+
+/* "arrived": it is active, and not still being started or migrated. */
+static int op_state(const Call *c, struct storaged_error *err)
+{
+        int state, reason;
+        bool is_waiting;
+
+        if (virDomainGetState(c->domain, &state, &reason, 0) < 0)
+                return domain_fail("read the state", err);
+        is_waiting = state == VIR_DOMAIN_PAUSED &&
+                     (reason == VIR_DOMAIN_PAUSED_MIGRATION || reason == VIR_DOMAIN_PAUSED_STARTING_UP);
+        *c->ret = json_object_new_object();
+        return json_add_bool01(*c->ret, "arrived", state != VIR_DOMAIN_SHUTOFF && !is_waiting)
+                       ?: json_add_bool01(*c->ret, "running", state == VIR_DOMAIN_RUNNING);
+}
+
 static int resume_from(const Call *c, bool is_error, struct storaged_error *err)
 {
         int state, reason;
@@ -138,9 +158,9 @@ static const struct {
         const char *name;
         int (*run)(const Call *c, struct storaged_error *err);
 } ops[] = {
-        { "describe", op_describe }, { "switch", op_switch }, { "copy", op_copy },
-        { "speed", op_speed },       { "pivot", op_pivot },   { "abort", op_abort },
-        { "suspend", op_suspend },   { "resume", op_resume }, { "retry-io", op_retry_io },
+        { "describe", op_describe }, { "switch", op_switch }, { "copy", op_copy },       { "speed", op_speed },
+        { "pivot", op_pivot },       { "abort", op_abort },   { "suspend", op_suspend }, { "resume", op_resume },
+        { "retry-io", op_retry_io }, { "state", op_state },   { "destroy", op_destroy },
 };
 
 static int list_domains(virConnect *connection, json_object *places, json_object **ret, struct storaged_error *err)
