@@ -3,11 +3,13 @@
 """Two real libvirtd with QEMU (TCG), the hook where an administrator puts it: it is libvirt that calls it, as guests are started,
 refused, live-migrated, fail to migrate, and end."""
 import os
+import socket
 import sys
+import threading
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from harness import IS_ASAN, main, wait_until
+from harness import IS_ASAN, main, run, wait_until
 from libvirtd import Libvirtd, has_libvirt
 
 DOMAIN = """<domain type='qemu'>
@@ -23,6 +25,8 @@ DOMAIN = """<domain type='qemu'>
     <memballoon model='none'/>
   </devices>
 </domain>"""
+# The nodes share one list of processes: this tells a storaged which QEMU is its own.
+OF_NODE = "<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><env name='STORAGED_ROOT' value='{root}'/></commandline>"
 
 
 @unittest.skipUnless(cluster_is_possible() and has_libvirt(), "needs root, corosync, libvirtd, virsh and qemu-system-x86_64")
@@ -99,6 +103,92 @@ class Libvirt(ClusterTest):
         self.wait_held(("n1", 1))
         self.virsh(n1, "destroy", "web")
         self.wait_held()
+
+    def state(self, node):
+        return self.virsh(node, "domstate", "--reason", "web", check=False).out.strip()
+
+    def migrate_and_lose_the_answer(self, *options):
+        """From n1 to n2. The connection to the target's libvirtd breaks just before its answer to the last call."""
+        last_answer = bytes.fromhex("20008086 00000001 00000132 00000001")  # program, version, MIGRATE_FINISH3_PARAMS, reply
+        path, cut = f"{self.tmp}/relay{len(options)}", threading.Event()
+
+        def pump(source, target):
+            while data := source.recv(65536):
+                if last_answer in data:
+                    cut.set()
+                    break
+                target.sendall(data)
+            target.shutdown(socket.SHUT_RDWR)
+
+        def relay(listener):
+            with listener, listener.accept()[0] as near, socket.socket(socket.AF_UNIX) as far:
+                far.connect(self.libvirtds[self.n2].uri.split("=")[1])
+                requests = threading.Thread(target=pump, args=(near, far), daemon=True)
+                requests.start()
+                pump(far, near)
+                requests.join()
+
+        threading.Thread(target=relay, args=(socket.create_server(path, family=socket.AF_UNIX),), daemon=True).start()
+        r = self.virsh(self.n1, "migrate", "--live", "--unsafe", *options, "web", f"qemu+unix:///system?socket={path}",
+                       f"unix://{path}-memory", check=False)
+        self.assertTrue(cut.is_set(), r.err)
+
+    def hide_file_locks(self):
+        """As with a logical volume, n2 does not see the locks that QEMU takes on n1."""
+        disk = self.n1.d.path(self.volid)
+        run("cp", disk, f"{self.tmp}/twin")
+        run("nsenter", "-t", str(self.libvirtds[self.n2].process.pid), "-m", "mount", "--bind", f"{self.tmp}/twin", disk)
+
+    def test_one_copy_is_left_when_the_last_answer_is_lost(self):
+        self.virsh(self.n1, "create", self.domain)
+        self.hide_file_locks()
+        for options in ((), ("--suspend",)):
+            self.migrate_and_lose_the_answer(*options)
+            wait_until(lambda: not self.state(self.n2), "the target's copy is ended", 60, 0.1)
+            self.wait_held(("n1", 1))
+            self.assertIn("running", self.state(self.n1))
+
+    def test_the_target_is_paused_while_the_source_is_silent(self):
+        self.virsh(self.n1, "create", self.domain)
+        self.hide_file_locks()
+        self.n1.d.pvesm("migrate", "prepare", self.volid, "--target", "n2")
+        self.n1.d.stop()
+        os.unlink(self.n1.root + "/etc/libvirt/hooks/qemu.d/storaged")  # it would only wait for its storaged
+        self.libvirtds[self.n1].stop()
+        self.libvirtds[self.n1].start()
+        self.migrate(self.n1, self.n2, os.path.join(self.tmp, "memory"))
+        wait_until(lambda: "paused" in self.state(self.n2), "the target is paused", 60, 0.1)
+        self.n1.start()
+        wait_until(lambda: "running" in self.state(self.n2), "the target is resumed", 60, 0.1)
+        self.wait_held(("n2", 1))
+
+    def test_saved_memory_keeps_its_disk(self):
+        n1, n2 = self.n1, self.n2
+        self.virsh(n1, "define", self.domain)
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "managedsave", "web")
+        self.assertIn("n1", n2.d.pvesm("activate", self.volid, check=False).err)
+        self.virsh(n1, "start", "web")
+        self.assertEqual(self.state(n1), "running (restored)")
+
+        self.virsh(n1, "managedsave", "web")
+        n1.d.pvesm("deactivate", self.volid)
+        n2.d.pvesm("activate", self.volid)
+        n2.d.pvesm("deactivate", self.volid)
+        self.assertIn("another node may have changed it", self.virsh(n1, "start", "web", check=False).err)
+        self.virsh(n1, "start", "web", "--force-boot")
+
+        # A file can be restored on another node, but then no longer on the first.
+        self.virsh(n1, "save", "web", f"{self.tmp}/memory")
+        self.assertEqual(self.held(), [("n1", 1)])
+        with open(self.domain, encoding="utf-8") as f, open(f"{self.tmp}/on-n2.xml", "w", encoding="utf-8") as out:
+            out.write(f.read().replace("</domain>", OF_NODE.format(root=n2.root) + "</domain>"))
+        self.virsh(n2, "restore", f"{self.tmp}/memory", "--xml", f"{self.tmp}/on-n2.xml")
+        self.assertIn("guest web", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
+        self.assertEqual(self.held(), [("n2", 1)])
+        self.virsh(n2, "destroy", "web")
+        self.assertIn("another node may have changed it", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
+        self.assertEqual(self.held(), [])
 
 
 if __name__ == "__main__":
