@@ -28,12 +28,6 @@ typedef struct Area {
         uint64_t start;
 } Area;
 
-void content_deinit(Content *c)
-{
-        free(c->partitions);
-        *c = (Content) { 0 };
-}
-
 static int read_at(void *userdata, uint64_t offset, uint8_t *ret, size_t len)
 {
         const Area *a = userdata;

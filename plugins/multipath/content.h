@@ -3,6 +3,7 @@
 /* Detects the content of a device with libblkid, and reads its LVM label; in a child process, as reading may hang. */
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include "multipath/lvmlabel.h"
 
@@ -29,6 +30,11 @@ typedef struct ContentProbe {
         Content content; /* result; `unknown`, with a reason, if the device can't be read */
 } ContentProbe;
 
-void content_deinit(Content *c);
+static inline void content_deinit(Content *c)
+{
+        free(c->partitions);
+        *c = (Content) { 0 };
+}
+
 /* Detects the content of all devices, each with its own timeout. */
 void content_probe(ContentProbe *probes, size_t n);
