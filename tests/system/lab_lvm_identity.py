@@ -34,7 +34,7 @@ class Identity(LvmWords, LabCase):
     def hold_open(self, n, volume):
         """As a guest that was started without storaged; gives its process id."""
         path = "/dev/" + volume.replace(":", "/")
-        self.must(n, f"lvchange -ay {path}")
+        self.must(n, f"test -e {path} || lvchange -ay {path}")
         pid = self.must(n, f"exec 3<> {path}; setsid sleep 1000 > /dev/null 2>&1 < /dev/null & echo $!")
         self.addCleanup(self.on, n, f"kill {pid}")
         return pid
@@ -95,6 +95,11 @@ class Identity(LvmWords, LabCase):
         self.outage(san.wwid(SNAPSHOT), "a copy")
         self.assertEqual([self.day(n) for n in NODES], ["friday", "friday"])
         self.assertEqual((self.lun(OURS)["storages"], self.lun(SNAPSHOT)["storages"]), (["ibm"], []))
+        self.must(2, f"lvchange -ay --devices {san.device(SNAPSHOT)} ibm/vm-101-disk-1")  # as the host may do at boot
+        self.hold_open(2, IDLE)
+        self.refused(2, f"pvesm activate {IDLE}", "not its group's")
+        self.doCleanups()
+        self.assertEqual(self.must(2, f"pvesm export {IDLE} raw+size /run/export > /dev/null && tail -c +9 /run/export | head -c 6", timeout=120), "friday")
         row, = self.findings(2, "VG_COPY")
         self.assertIn(san.wwid(SNAPSHOT), row["summary"])
 
