@@ -20,7 +20,7 @@
 #include "cli/show.h"
 #include "cli/stream.h"
 #include "cli/volumes.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 #include "wire/volname.h"
 
 #define FILE_MAX (1u << 20)
@@ -255,6 +255,47 @@ int run_add(Cli *c)
         if (r != 0)
                 return r;
         return args_get_bool(&c->args, "dry-run") ? run_trial(c) : run_warned(c);
+}
+
+/* `nodes` (or NULL): those that keep the storage. The change is made, so a failure here is not reported. */
+static void warn_of_guests(Cli *c, const char *nodes)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList keepers = STRLIST_INIT;
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        json_object *guest;
+
+        strbuf_adds(&path, "/storage/");
+        client_add_encoded(&path, args_get(&c->args, "storage"), "");
+        strbuf_adds(&path, "/guests");
+        if (strbuf_error(&path) < 0 || strlist_split(&keepers, nodes ?: "", ",; ") < 0 ||
+            cli_try_call(c, &(Request) { .method = "GET", .path = path.data }, &a, &ignored) < 0)
+                return;
+        for (size_t i = 0; (guest = json_get_row(a.data, i)); i++) {
+                const char *node = json_get_string(guest, "node") ?: "?";
+
+                if (strlist_has(&keepers, node))
+                        continue;
+                (void) fprintf(stderr, "warning: guest %llu on node ",
+                               (unsigned long long) json_get_uint(guest, "vmid", 0));
+                output_text(stderr, node);
+                (void) fputs(" can no longer use ", stderr);
+                output_text(stderr,
+                            json_object_get_string(json_get_row(json_get(guest, "volumes"), 0)) ?: "the storage");
+                (void) fputs(json_get_row(json_get(guest, "volumes"), 1) ? " and other volumes\n" : "\n", stderr);
+        }
+}
+
+int run_withdraw(Cli *c)
+{
+        bool is_for_all = str_eq(c->verb->method, "DELETE") || args_get_bool(&c->args, "disable");
+        const char *nodes = args_get(&c->args, "nodes");
+        int r = run_add(c);
+
+        if (r == CLI_OK && (is_for_all || (nodes && nodes[0])))
+                warn_of_guests(c, is_for_all ? NULL : nodes);
+        return r;
 }
 
 /* --- config check */

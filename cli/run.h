@@ -7,6 +7,7 @@
 int run_take_secrets(Cli *c);
 
 int run_add(Cli *c);
+int run_withdraw(Cli *c); /* set and remove: also warns of the guests that lose the storage */
 int run_cluster_status(Cli *c);
 int run_config_check(Cli *c);
 int run_doctor(Cli *c);

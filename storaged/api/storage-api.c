@@ -113,6 +113,11 @@ static void remove_storage(Request *r)
                 definition_remove(r->core, request_get(r, "storage"), request_on_storage_removed, r);
 }
 
+static void list_guests(Request *r)
+{
+        remains_query_guests(r->core, request_get(r, "storage"), request_on_guests, r);
+}
+
 static void get_revision(Request *r)
 {
         revision_query(r->core, request_get(r, "storage"), request_on_reply, r);
@@ -230,6 +235,9 @@ const Route storage_routes[] = {
           .description = "One definition.", .handler = get_storage },
         { "GET", "/storage/{storage}/revision", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition with its revision, and who made that.", .handler = get_revision },
+        { "GET", "/storage/{storage}/guests", .permission = ALLOCATE,
+          .description = "The guests whose VMID.conf names a volume of this storage, also after its removal.",
+          .handler = list_guests },
         { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
           .description = "Changes a storage. All properties of its type that can be changed are accepted, too.",
           .handler = define_storage },

@@ -212,6 +212,15 @@ class OneNode(Refusals, DaemonTest):
         self.assertEqual(r.out, f"Removed volume '{self.volid}'\n")
         self.assertIn(f"guest 100 on node n1 still has volume '{self.volid}' as scsi3", r.err)
 
+    def test_withdrawing_a_storage_warns_of_its_guests(self):
+        self.conf(f"scsi0: {self.volid}\n")
+        self.conf("ide2: st:iso/a.iso,media=cdrom\n", 101, node="n2")
+        here = f"warning: guest 100 on node n1 can no longer use {self.volid}\n"
+        there = "warning: guest 101 on node n2 can no longer use st:iso/a.iso\n"
+        for words, warnings in ((("set", "st", "--disable", "0"), []), (("set", "st", "--nodes", "n1"), [there]),
+                                (("set", "st", "--disable"), [here, there]), (("remove", "st"), [here, there])):
+            self.assertEqual(self.d.pvesm(*words).err, "".join(warnings), words)
+
     def test_what_cannot_follow_refuses(self):
         self.d.add_dir("other")
         renames = [("rename", self.volid, "--vmid", "300"), ("template", self.volid), ("move", self.volid, "other")]

@@ -110,6 +110,29 @@ static int remains_run(Job *j, void *storage, json_object **ret, struct storaged
         return 0;
 }
 
+static int guests_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *o = json_object_new_object();
+        int r = job_inventory_of_configs(j, &guests, err);
+
+        if (r < 0)
+                return r;
+        if (!storage || add_guests(&guests, storage, o) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = json_object_get(json_get(o, "guests"));
+        return 0;
+}
+
+void remains_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        JobSpec spec = {
+                .name = "guests", .id = storage, .run = guests_run, .data = strdup(storage), .free_data = free
+        };
+
+        job_begin(c, &spec, fn, userdata);
+}
+
 void remains_query(Core *c, const char *storage, reply_fn fn, void *userdata)
 {
         JobSpec spec = {

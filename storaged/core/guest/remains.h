@@ -8,3 +8,5 @@
  * "reason"}]}. Fails as the removal would.
  */
 void remains_query(Core *c, const char *storage, reply_fn fn, void *userdata);
+/* Only the array "guests". It touches neither the storage, which need not exist, nor another node. */
+void remains_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata);

@@ -588,7 +588,8 @@ static void add_sends_files_and_flags(void **state)
                   "type=rbd&storage=c&keyring=%5Bx%5D%0Akey%3D1%0A&encryption-key=autogen&krbd=1&pool=p&nodes=a,b\n"
                   "PUT /api2/json/storage/c\n"
                   "PUT /api2/json/storage/c delete=nodes,pool&disable=0\n"
-                  "DELETE /api2/json/storage/c\n");
+                  "DELETE /api2/json/storage/c\n"
+                  "GET /api2/json/storage/c/guests\n");
         (void) unlink(file);
         PVESM("add", "rbd", "c", "--keyring", file);
         assert_int_equal(result.rc, 2);
