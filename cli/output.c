@@ -117,6 +117,22 @@ static bool yaml_is_bare(const char *s)
         return true;
 }
 
+/* YAML forbids these characters, or takes them for line breaks; JSON does not. Returns the bytes of one at `s`, or 0.
+ */
+static size_t yaml_find_special(const char *s, unsigned *ret)
+{
+        const unsigned char *p = (const unsigned char *) s;
+
+        if (p[0] == 0x7f || (p[0] == 0xc2 && p[1] >= 0x80 && p[1] <= 0x9f)) {
+                *ret = p[p[0] == 0xc2];
+                return p[0] == 0xc2 ? 2 : 1;
+        }
+        if ((p[0] & 0xf0) != 0xe0 || !p[1] || !p[2])
+                return 0;
+        *ret = (p[0] & 0x0fu) << 12 | (p[1] & 0x3fu) << 6 | (p[2] & 0x3fu);
+        return *ret == 0x2028 || *ret == 0x2029 || *ret == 0xfeff || *ret >= 0xfffe ? 3 : 0;
+}
+
 static void yaml_string(StrBuf *b, const char *s)
 {
         AUTO(strbuf_deinit) StrBuf quoted = STRBUF_INIT;
@@ -126,7 +142,16 @@ static void yaml_string(StrBuf *b, const char *s)
                 return;
         }
         jsonw_string(&quoted, s);
-        strbuf_add(b, quoted.data ? quoted.data : "", quoted.len);
+        for (size_t i = 0; i < quoted.len;) {
+                unsigned code = 0;
+                size_t n = yaml_find_special(quoted.data + i, &code);
+
+                if (n > 0)
+                        strbuf_addf(b, "\\u%04x", code);
+                else
+                        strbuf_add(b, quoted.data + i, 1);
+                i += n > 0 ? n : 1;
+        }
 }
 
 static void yaml_indent(StrBuf *b, int depth)

@@ -66,12 +66,22 @@ static void one_value_in_all_formats(void **state)
 static void yaml_quotes_ambiguous_strings(void **state)
 {
         static const char *const rows[][2] = {
-                { "plain", "plain" },    { "st:100/vm.raw", "st:100/vm.raw" },
-                { "yes", "\"yes\"" },    { "12", "\"12\"" },
-                { "", "\"\"" },          { "a: b", "\"a: b\"" },
-                { "a #b", "\"a #b\"" },  { "- a", "\"- a\"" },
-                { "x\ny", "\"x\\ny\"" }, { "Null", "\"Null\"" },
-                { "a:", "\"a:\"" },      { "/x", "/x" },
+                { "plain", "plain" },
+                { "st:100/vm.raw", "st:100/vm.raw" },
+                { "yes", "\"yes\"" },
+                { "12", "\"12\"" },
+                { "", "\"\"" },
+                { "a: b", "\"a: b\"" },
+                { "a #b", "\"a #b\"" },
+                { "- a", "\"- a\"" },
+                { "x\ny", "\"x\\ny\"" },
+                { "Null", "\"Null\"" },
+                { "a:", "\"a:\"" },
+                { "/x", "/x" },
+                { "Ann\xc2\x92s", "\"Ann\\u0092s\"" },
+                { "\xc2\x85\x7f", "\"\\u0085\\u007f\"" },
+                { "\xe2\x80\xa8\xef\xbf\xbf", "\"\\u2028\\uffff\"" },
+                { "é€", "\"é€\"" },
         };
 
         (void) state;
