@@ -61,26 +61,47 @@ static void alloc(Request *r)
 const char *const upload_contents[] = { "iso", "vztmpl", "import", NULL };
 
 /* A file may have any extension with which a listing of that content shows it. */
+static const struct {
+        const char *content, *ending;
+} extensions[] = {
+        { "iso", ".iso" },       { "iso", ".img" },        { "vztmpl", ".tar" },     { "vztmpl", ".tar.gz" },
+        { "vztmpl", ".tar.xz" }, { "vztmpl", ".tar.zst" }, { "vztmpl", ".tar.bz2" }, { "import", ".ova" },
+        { "import", ".qcow2" },  { "import", ".raw" },     { "import", ".vmdk" },    { NULL },
+};
+
 static bool has_extension_of(const char *content, const char *name)
 {
-        static const struct {
-                const char *content, *ending;
-        } rows[] = {
-                { "iso", ".iso" },       { "iso", ".img" },        { "vztmpl", ".tar" },     { "vztmpl", ".tar.gz" },
-                { "vztmpl", ".tar.xz" }, { "vztmpl", ".tar.zst" }, { "vztmpl", ".tar.bz2" }, { "import", ".ova" },
-                { "import", ".qcow2" },  { "import", ".raw" },     { "import", ".vmdk" },
-        };
         bool is_iso = str_eq(content, "iso"); /* upper or lower case */
         size_t len = strlen(name);
 
-        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-                size_t n = strlen(rows[i].ending);
+        for (size_t i = 0; extensions[i].content; i++) {
+                size_t n = strlen(extensions[i].ending);
 
-                if (str_eq(rows[i].content, content) && len > n &&
-                    (is_iso ? strcasecmp : strcmp)(name + len - n, rows[i].ending) == 0)
+                if (str_eq(extensions[i].content, content) && len > n &&
+                    (is_iso ? strcasecmp : strcmp)(name + len - n, extensions[i].ending) == 0)
                         return true;
         }
         return false;
+}
+
+/* `content` NULL: it is not known yet. */
+static int refuse_extension(const char *content, const char *name, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf right = STRBUF_INIT;
+
+        for (size_t i = 0; extensions[i].content; i++)
+                if (!content || str_eq(extensions[i].content, content))
+                        strbuf_addf(&right, "%s%s", right.len > 0 ? ", " : "", extensions[i].ending);
+        if (strbuf_error(&right) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (content)
+                return error_set_param(err, -EINVAL, "filename",
+                                       "'%s' does not have a file name extension of content '%s': use %s", name,
+                                       content, right.data);
+        return error_set_param(err, -EINVAL, "filename",
+                               "'%s' does not have the file name extension of an ISO image, a template or a disk "
+                               "image: use %s",
+                               name, right.data);
 }
 
 int content_check_target(const Request *r, const char *content, const char *name, struct storaged_error *err)
@@ -95,10 +116,7 @@ int content_check_target(const Request *r, const char *content, const char *name
         if (!(s->contents & content_from_string(content)))
                 return error_set_param(err, -EINVAL, "content", "storage '%s' does not allow content '%s'", id,
                                        content);
-        if (!has_extension_of(content, name))
-                return error_set_param(err, -EINVAL, "filename",
-                                       "'%s' does not have a file name extension of content '%s'", name, content);
-        return 0;
+        return has_extension_of(content, name) ? 0 : refuse_extension(content, name, err);
 }
 
 static void on_room(void *userdata)
@@ -116,10 +134,7 @@ static int open_pipe(void *userdata, UploadPipeSpec *spec, UploadPipe **ret, str
                 if (has_extension_of(upload_contents[i], spec->filename))
                         spec->content = upload_contents[i];
         if (!spec->content)
-                return error_set_param(
-                        err, -EINVAL, "filename",
-                        "'%s' does not have the file name extension of an ISO image, a template or a disk image",
-                        spec->filename);
+                return refuse_extension(NULL, spec->filename, err);
         n = param_check(param_spec_find(r->route->params, "content"), spec->content, err);
         if (n >= 0)
                 n = config_check_known(r->core, err);

@@ -150,6 +150,18 @@ static bool has_one_length(struct MHD_Connection *connection)
         return n <= 1;
 }
 
+/*
+ * The library reads the header itself, and takes all that follows "boundary=" for the boundary. So the header is
+ * rewritten where it lies, in the connection's buffer. It never grows.
+ */
+static void keep_only_boundary(char *type)
+{
+        AUTO(freep) char *boundary = NULL;
+
+        if (http_get_parameter(type, "boundary", &boundary) >= 0)
+                (void) snprintf(type, strlen(type) + 1, "multipart/form-data;boundary=%s", boundary);
+}
+
 static void exchange_begin_upload(Exchange *x)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -169,6 +181,7 @@ static void exchange_begin_upload(Exchange *x)
         }
         if (x->node) /* the other node sends at its client's pace; the deadline for each piece still applies */
                 (void) MHD_set_connection_option(x->connection, MHD_CONNECTION_OPTION_TIMEOUT, UPLOAD_TIMEOUT_SEC);
+        keep_only_boundary((char *) type);
         x->post = MHD_create_post_processor(x->connection, POST_BUFFER, on_part, x->request->upload);
         if (!x->post)
                 request_fail_status(x->request, 400, NULL, "the body's Content-Type has no usable boundary");

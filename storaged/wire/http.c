@@ -103,6 +103,45 @@ bool http_is_media_type(const char *header, const char *type)
         return strncasecmp(header, type, n) == 0 && (header[n] == '\0' || strchr("; \t", header[n]));
 }
 
+/* Copies a token or a quoted string; returns what follows it. */
+static const char *copy_value(const char *p, char *to)
+{
+        if (*p != '"') {
+                size_t n = strcspn(p, "; \t");
+
+                *(char *) mempcpy(to, p, n) = '\0';
+                return p + n;
+        }
+        for (p++; *p && *p != '"'; p++) {
+                p += p[0] == '\\' && p[1];
+                *to++ = *p;
+        }
+        *to = '\0';
+        return p;
+}
+
+int http_get_parameter(const char *header, const char *name, char **ret)
+{
+        AUTO(freep) char *value = malloc(strlen(header) + 1);
+
+        if (!value)
+                return -ENOMEM;
+        for (const char *p = strchr(header, ';'); p; p = strchr(p, ';')) {
+                const char *key = p + 1 + strspn(p + 1, " \t");
+                size_t n = strcspn(key, "=;");
+
+                p = key + n;
+                if (*p != '=')
+                        continue;
+                p = copy_value(p + 1, value);
+                if (n == strlen(name) && strncasecmp(key, name, n) == 0) {
+                        *ret = TAKE(value);
+                        return 0;
+                }
+        }
+        return -ENOENT;
+}
+
 /* text[i] is the quote that begins a string. Returns what is between the quotes, and moves `i` past the string. */
 static Slice skip_string(const char *text, size_t len, size_t *i)
 {

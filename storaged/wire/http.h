@@ -35,6 +35,12 @@ int http_form_next(Slice *rest, char **ret_name, char **ret_value);
 bool http_is_media_type(const char *header, const char *type);
 
 /*
+ * The value of `; NAME=VALUE` in a header such as Content-Type, without its quotes; *ret is the caller's to free.
+ * -ENOENT, -ENOMEM.
+ */
+int http_get_parameter(const char *header, const char *name, char **ret);
+
+/*
  * True if the outermost object of this well-formed JSON text has two members with the same name, of which json-c would
  * silently keep the last. ret_name is that name as written.
  */

@@ -148,6 +148,9 @@ static void try_file_name(const char *data, size_t len)
         char *name = strndup(data, len), *out = NULL;
 
         must(name != NULL);
+        if (http_get_parameter(name, "filename", &out) >= 0)
+                must(strlen(out) < strlen(name));
+        free(TAKE(out));
         if (http_normalize_filename(name, &out) >= 0)
                 must(*out && !strpbrk(out, "/\\ \n%:") && strcmp(out, ".") != 0 && strcmp(out, "..") != 0);
         free(out);

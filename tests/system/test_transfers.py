@@ -161,6 +161,20 @@ class ResumableUpload(Transfer):
         self.assertEqual((self.offset(ann), self.offset()), (MiB, 0))
 
 
+class FormUpload(Transfer):
+    def upload(self, filename, headers, **fields):
+        before, after = form_around(filename, fields)
+        return self.d.request("POST", self.d.at("st", "/upload"), body=before + DATA + after, headers=headers)
+
+    def test_boundary_among_other_parameters(self):
+        for parameters in ("boundary=the-boundary; charset=UTF-8", 'charset=UTF-8;BOUNDARY="the-boundary" ;a=b', 'a="; boundary=x"; boundary=the-boundary'):
+            self.assert_stored(self.upload("a.iso", {"Content-Type": f"multipart/form-data; {parameters}"}, content="iso").data)
+
+    def test_wrong_extension_names_the_right_ones(self):
+        self.assert_nothing_stored(self.upload("a.qcow2", FORM_TYPE, content="iso"), "content 'iso': use .iso, .img")
+        self.assert_nothing_stored(self.upload("a.vdi", FORM_TYPE), ".tar.bz2, .ova, .qcow2")
+
+
 class VolumeDownload(Transfer):
     def begin(self):
         self.volid = self.d.alloc("st", size="1G")
