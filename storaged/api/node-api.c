@@ -119,7 +119,7 @@ static void on_one_status(void *userdata, const Reply *reply, const struct stora
         if (err || !reply)
                 request_fail(r, -EIO, err);
         else if (!json_object_is_type(rows, json_type_array) || json_object_array_length(rows) < 1)
-                request_fail_status(r, 404, "storage", "storage '%s' does not exist", request_get(r, "storage"));
+                request_fail_status(r, 404, "storage", STATUS_NO_STORAGE, request_get(r, "storage"));
         else
                 request_reply(r, json_object_array_get_idx(rows, 0));
 }

@@ -124,5 +124,52 @@ class Clients(DaemonTest):
         self.curl("PUT", "/storage/local", "-H", f"Authorization: PVEAPIToken=bob@pve!all={SECRET}", disable=1, status=403)
 
 
+class CsiPlugin(DaemonTest):
+    """The requests of proxmox-csi-plugin's controller, in its order. Like it, this knows errors only by their text."""
+    daemon_args = HTTPS_ARGS
+
+    def before_start(self):
+        pam = pathlib.Path(self.root, "etc/pam.d")
+        pam.mkdir(parents=True)
+        (pam / "storaged").write_text("auth required pam_permit.so\naccount required pam_permit.so\n")
+
+    def send(self, method, path, **params):
+        return self.c.request(method, path, body=json.dumps(params) if params else None, headers={"Content-Type": "application/json"})
+
+    def size_of(self, disk):
+        self.assertIn("n1", [node["node"] for node in self.c.get("/cluster/resources", type="node")])
+        status = self.send("GET", "/nodes/n1/storage/st/status")
+        if status.status != 200:
+            self.assertIn("No such storage", status.reason if status.status == 500 else str(status.errors))
+            return None
+        return next((v["size"] for v in self.c.content("st") if v["volid"] == f"st:{disk}"), None)
+
+    def change(self, method, disk, **params):
+        self.assertEqual(self.c.wait_task(self.send(method, f"/nodes/n1/storage/st/content/{disk}", **params).data)["exitstatus"], "OK")
+
+    def test_create_snapshot_clone_and_delete(self):
+        self.d.add_dir("st", content="images")
+        self.d.settled("st", "active")
+        self.c = Https(self.d)
+        self.c.login("root@pam", PASSWORD)
+        self.assertIn(("st", "dir", "available"), [(s["storage"], s["plugintype"], s["status"]) for s in self.c.get("/cluster/resources", type="storage")])
+        volume, snapshot, restored, clone = disks = [f"9999/vm-9999-{name}.raw" for name in ("pvc-1", "snapshot-1", "pvc-2", "pvc-3")]
+        self.assertIsNone(self.size_of(volume))
+        made = self.send("POST", "/nodes/n1/storage/st/content", vmid=9999, node="n1", storage="st", filename="vm-9999-pvc-1.raw", size="1024")
+        self.assertEqual(made.data, f"st:{volume}")
+        data = os.urandom(MiB)
+        pathlib.Path(self.d.path(made.data)).write_bytes(data)
+        for source, target, more in ((volume, snapshot, {}), (snapshot, restored, {"target_node": "n1"}), (volume, clone, {})):
+            self.assertIsNone(self.size_of(target))
+            self.change("POST", source, target=target, **more)
+            self.assertEqual(self.size_of(target), MiB)
+            self.assertTrue(pathlib.Path(self.d.path(f"st:{target}")).read_bytes() == data)
+        for disk in disks[1:]:
+            self.change("DELETE", disk)
+            self.assertIsNone(self.size_of(disk))
+        self.d.delete("/storage/st")
+        self.assertIsNone(self.size_of(volume))
+
+
 if __name__ == "__main__":
     main(namespace=True)

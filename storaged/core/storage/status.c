@@ -358,7 +358,7 @@ void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userda
         q->storage = filter->storage ? strdup(filter->storage) : NULL;
         q->target = filter->target ? strdup(filter->target) : NULL;
         if (q->storage && !config_find(c->config, q->storage)) {
-                (void) error_set_param(&err, -ENOENT, "storage", "storage '%s' does not exist", q->storage);
+                (void) error_set_param(&err, -ENOENT, "storage", STATUS_NO_STORAGE, q->storage);
                 q->is_answered = true;
                 fn(userdata, NULL, &err);
                 query_unref(q);

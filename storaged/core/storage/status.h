@@ -3,6 +3,9 @@
 /* Status of this node's storages; never waits for one that hangs. */
 #include "core/core.h"
 
+/* The CSI plugin looks for the last words, which are those of Proxmox VE. */
+#define STATUS_NO_STORAGE "storage '%s' does not exist (No such storage)"
+
 typedef struct StatusFilter {
         uint32_t contents;   /* 0: any */
         const char *storage; /* NULL: all */

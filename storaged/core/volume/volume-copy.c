@@ -161,6 +161,17 @@ static const StorageConfig *find_target(const Copy *copy, Core *c, struct storag
         return NULL;
 }
 
+/* As in Proxmox VE, a target may be a name on the source's storage. A storage of that name comes first. */
+static bool is_volume_name(const Copy *copy, const Core *c, const char *target)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const StorageConfig *from = config_find(c->config, copy->request->storage);
+        struct storaged_volname v;
+
+        return from && from->type && !config_find(c->config, target) &&
+               (strchr(target, '/') || volname_parse(from->type->naming, target, &v, &ignored) >= 0);
+}
+
 static int parse_target(Copy *copy, Core *c, struct storaged_error *err)
 {
         const char *target = json_get_string(copy->request->args, "target"), *volname = NULL;
@@ -180,8 +191,11 @@ static int parse_target(Copy *copy, Core *c, struct storaged_error *err)
                         (void) snprintf(err->param, sizeof(err->param), "%s", "target");
                         return r;
                 }
-                copy->target_volname = strdup(volname);
+        } else if (is_volume_name(copy, c, target)) {
+                (void) snprintf(id, sizeof(id), "%s", copy->request->storage);
+                volname = target;
         }
+        copy->target_volname = volname ? strdup(volname) : NULL;
         copy->target_storage = strdup(volname ? id : target);
         if (!copy->target_storage || (volname && !copy->target_volname))
                 return error_set(err, -ENOMEM, "out of memory");
