@@ -288,6 +288,12 @@ class Dir(DaemonTest):
         self.assertNotIn("backing-filename", self.info(copy))
         self.assertTrue(qemu_reads(self.d.path(copy), 0x13, 0, MiB, copy.rsplit(".", 1)[1]))
 
+    def test_rename_without_a_new_name_or_guest_changes_nothing(self):
+        vol = self.d.alloc("st")
+        for more in ({}, {"vmid": 100}):
+            self.refused(self.d.request("POST", self.at + "/rename", {"volume": vol, "sync": 1, **more}), 400, "name")
+        self.assertEqual(self.d.volids("st"), [vol])
+
     def test_rename(self):
         vol = self.qcow2()
         moved = self.do("POST", "rename", volume=vol, vmid=101)
