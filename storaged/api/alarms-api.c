@@ -161,7 +161,7 @@ static const char *const types[] = { "webhook", "smtp", "script", NULL };
         { .name = "severity", .description = "Lowest severity to send: warning (default) or error." }, \
         { .name = "url", .description = "webhook: where to post the message." }, \
         { .name = "authorization", .description = "webhook: value of the Authorization header. Never shown." }, \
-        { .name = "ca-file", .flags = PARAM_ROOT, .description = "webhook, smtp: file with the authorities to trust." }, \
+        { .name = "ca-file", .flags = PARAM_ROOT, .description = "webhook, smtp: file with the only authorities to trust." }, \
         { .name = "server", .description = "smtp: host name or address." }, \
         { .name = "port", .type = PARAM_INTEGER, .description = "smtp: default 465, 587 or 25, by mode." }, \
         { .name = "mode", .description = "smtp: tls (default), starttls or insecure." }, \

@@ -8,10 +8,10 @@
 
 #include <errno.h>
 #include <ifaddrs.h>
-#include <limits.h>
 #include <netdb.h>
 
 #include "base/fs.h"
+#include "base/hostname.h"
 
 #define OWN_CA "authority.pem"
 #define RENEW_SEC (60 * 24 * 60 * 60)
@@ -183,11 +183,12 @@ static int add_name(StrList *names, const char *name)
 /* These come and go, so a change does not cause a new certificate: clients may have pinned its fingerprint. */
 static int add_machine_names(StrList *names)
 {
-        char text[HOST_NAME_MAX + 1] = "";
+        char text[HOSTNAME_SIZE];
         struct ifaddrs *all;
         int r = add_name(names, "localhost");
 
-        if (r >= 0 && gethostname(text, sizeof(text) - 1) == 0 && strchr(text, '.'))
+        hostname_get_full(text);
+        if (r >= 0 && strchr(text, '.'))
                 r = add_name(names, text);
         if (getifaddrs(&all) < 0)
                 return r;

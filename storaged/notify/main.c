@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged-notify: sends one notification by HTTP or SMTP. It reads {"target", "message"} from standard input, and on
- * failure prints the reason and exits with 1. Certificates are always verified, and redirects are not followed.
+ * storaged-notify: sends one notification by HTTP or SMTP. It reads {"target", "message", "proxy"?} from standard
+ * input, and on failure prints the reason and exits with 1. Certificates are always verified, and redirects are not
+ * followed.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 
 #include <curl/curl.h>
 
+#include "base/hostname.h"
 #include "notify/mail.h"
 
 #define TIMEOUT_S 15L
@@ -50,13 +52,14 @@ static void add_to_list(Transfer *t, const char *prefix, const char *text)
         t->has_failed |= !longer;
 }
 
-static void prepare_webhook(Transfer *t, json_object *target, json_object *message)
+static void prepare_webhook(Transfer *t, json_object *target, json_object *message, const char *proxy)
 {
         add_to_list(t, "Content-Type: ", "application/json");
         if (json_get_string(target, "authorization"))
                 add_to_list(t, "Authorization: ", json_get_string(target, "authorization"));
         SET(t, CURLOPT_PROTOCOLS_STR, "http,https");
         SET(t, CURLOPT_URL, json_get_string(target, "url"));
+        SET(t, CURLOPT_PROXY, proxy);
         SET(t, CURLOPT_USERAGENT, "storaged/" STORAGED_VERSION);
         SET(t, CURLOPT_HTTPHEADER, t->list);
         SET(t, CURLOPT_POSTFIELDS, json_text(message));
@@ -70,12 +73,14 @@ static void prepare_mail(Transfer *t, json_object *target, json_object *message)
         bool is_starttls = str_eq(mode, "starttls"), is_insecure = str_eq(mode, "insecure");
         AUTO(strlist_deinit) StrList recipients = STRLIST_INIT;
         AUTO(freep) char *url = NULL;
+        char self[HOSTNAME_SIZE];
 
+        hostname_get_full(self); /* the URL's path is the name in EHLO; without one, libcurl drops the domain */
         if (!port)
                 port = is_insecure ? "25" : is_starttls ? "587" : "465";
         if (!server || !from || !to || strlist_split(&recipients, to, ", ") < 0 ||
-            str_printf(&url, strchr(server, ':') ? "%s://[%s]:%s" : "%s://%s:%s",
-                       is_starttls || is_insecure ? "smtp" : "smtps", server, port) < 0) {
+            str_printf(&url, strchr(server, ':') ? "%s://[%s]:%s/%s" : "%s://%s:%s/%s",
+                       is_starttls || is_insecure ? "smtp" : "smtps", server, port, self) < 0) {
                 t->has_failed = true;
                 return;
         }
@@ -97,7 +102,7 @@ static void prepare_mail(Transfer *t, json_object *target, json_object *message)
         SET(t, CURLOPT_UPLOAD, 1L);
 }
 
-static bool send_message(json_object *target, json_object *message)
+static bool send_message(json_object *target, json_object *message, const char *proxy)
 {
         AUTO(transfer_deinit) Transfer t = { .curl = curl_easy_init() };
         CURLcode code;
@@ -105,12 +110,14 @@ static bool send_message(json_object *target, json_object *message)
 
         SET(&t, CURLOPT_ERRORBUFFER, t.error);
         SET(&t, CURLOPT_TIMEOUT, TIMEOUT_S);
-        if (json_get_string(target, "ca-file"))
+        if (json_get_string(target, "ca-file")) {
                 SET(&t, CURLOPT_CAINFO, json_get_string(target, "ca-file"));
+                SET(&t, CURLOPT_CAPATH, NULL); /* else the system's authorities count, too */
+        }
         if (str_eq(json_get_string(target, "type"), "smtp"))
                 prepare_mail(&t, target, message);
         else
-                prepare_webhook(&t, target, message);
+                prepare_webhook(&t, target, message, proxy);
         code = t.has_failed ? CURLE_FAILED_INIT : curl_easy_perform(t.curl);
         (void) curl_easy_getinfo(t.curl, CURLINFO_RESPONSE_CODE, &status);
         if (code != CURLE_OK)
@@ -131,7 +138,7 @@ int main(int argc, char **argv)
         }
         (void) signal(SIGPIPE, SIG_IGN);
         (void) curl_global_init(CURL_GLOBAL_DEFAULT); /* a failure shows in curl_easy_init() */
-        is_sent = send_message(json_get(input, "target"), json_get(input, "message"));
+        is_sent = send_message(json_get(input, "target"), json_get(input, "message"), json_get_string(input, "proxy"));
         curl_global_cleanup();
         return is_sent ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -7,6 +7,7 @@ import http.server
 import json
 import logging
 import os
+import pathlib
 import socket
 import ssl
 import sys
@@ -18,7 +19,7 @@ from aiosmtpd.smtp import AuthResult
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import openapi
-from harness import BUILD, DEADLINE, DaemonTest, main, run, wait_until
+from harness import BUILD, DEADLINE, DaemonTest, main, needs_root, run, wait_until
 from https import HTTPS_ARGS, Https
 from monitoring import Inbox, grant, replace, run_round
 
@@ -46,6 +47,7 @@ class Mailbox(list):
         return "250 OK"
 
     async def handle_DATA(self, server, session, envelope):
+        self.greeting = session.host_name
         self.append((envelope.rcpt_tos, email.message_from_bytes(envelope.content, policy=email.policy.strict)))
         return "250 OK"
 
@@ -114,6 +116,45 @@ class Notify(DaemonTest):
         self.assertNotIn("s3cret", self.d.log + str(self.d.get(TARGETS)))
         with open(f"/proc/{self.d.pid}/maps", encoding="utf-8") as f:
             self.assertNotIn("libcurl", f.read())
+
+    def test_webhook_uses_the_proxy_of_the_cluster(self):
+        self.d.stop()
+        self.start_daemon(env={"no_proxy": "", "NO_PROXY": ""})
+        server = self.webhook()
+        pathlib.Path(self.root, "etc/pve/datacenter.cfg").write_text(f"http_proxy: http://127.0.0.1:{server.server_port}\n")
+        self.d.pvesm("notify", "test", "hook")
+        self.assertEqual(server.requests[0][1], f"http://127.0.0.1:{server.server_port}/in?a=b", "a proxy gets the whole URL")
+
+    def restart_in_namespace(self, script):
+        self.d.stop()
+        self.start_daemon(wrapper=["unshare", "-mu", "sh", "-c", f'{script} && exec "$@"', "sh"])
+
+    @needs_root()
+    def test_ca_file_replaces_the_authorities_of_the_system(self):
+        server, system = self.webhook(tls=self.tls()), pathlib.Path(self.tmp, "certs")
+        system.mkdir()
+        os.rename(f"{self.tmp}/ca", system / "ca-certificates.crt")
+        run("openssl", "rehash", system)
+        self.restart_in_namespace(f"mount --bind {system} /etc/ssl/certs")
+        self.d.pvesm("notify", "test", "hook")
+        self.tls()
+        self.d.pvesm("notify", "set", "hook", "--ca-file", f"{self.tmp}/ca")
+        self.assert_fails("hook", "certificate")
+        self.assertEqual(len(server.requests), 1)
+
+    @needs_root()
+    def test_mail_and_certificate_have_the_full_name(self):
+        mailbox = self.smtp("mail", "--mode", "insecure")
+        for host, hosts, full in (("n1.a.test", "", "n1.a.test"), ("n1", "192.0.2.1 n10.c.test\n192.0.2.2 n1.b.test n1\n", "n1.b.test"), ("n1", "", "n1.d.test")):
+            pathlib.Path(self.tmp, "hosts").write_text(hosts)
+            pathlib.Path(self.tmp, "resolv").write_text("nameserver 127.0.0.1\nsearch d.test e.test\n")
+            self.d.stop()
+            os.unlink(f"{self.root}/var/lib/storaged/https/node.pem")
+            self.restart_in_namespace(f"hostname {host} && mount --bind {self.tmp}/hosts /etc/hosts && mount --bind {self.tmp}/resolv /etc/resolv.conf")
+            self.d.pvesm("notify", "test", "mail")
+            self.assertEqual(mailbox.greeting, full)
+            with Https(self.d).tls() as s:
+                self.assertIn(("DNS", full), s.getpeercert()["subjectAltName"])
 
     def test_a_failed_target_is_retried_and_others_are_not(self):
         server, inbox, off = self.webhook(), Inbox(self.d, self.tmp), Inbox(self.d, self.tmp, "off", disable=1)

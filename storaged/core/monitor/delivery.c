@@ -11,6 +11,7 @@
 #include "base/proc.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
+#include "core/config/options.h"
 #include "core/monitor/monitor.h"
 #include "wire/command-name.h"
 #include "wire/json.h"
@@ -49,6 +50,7 @@ void delivery_deinit(Delivery *d)
         atomic_store(&d->is_stopping, true);
         background_end(&d->processes);
         free(TAKE(d->helper_path));
+        (void) json_object_put(TAKE(d->options));
 }
 
 static int is_cancelled(void *userdata)
@@ -136,6 +138,24 @@ static Sending *sending_new(Core *c, json_object *target, const char *event, jso
         return s->program && s->input ? TAKE(s) : NULL;
 }
 
+/* An alarm may say that the cluster directory hangs, so it is sent with the last known proxy then. */
+static int add_proxy(Job *j, Sending *s)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        json_object *options = NULL;
+        AUTO_JSON *input = NULL;
+
+        if (job_read_options(j, &options, &ignored) >= 0) {
+                (void) json_object_put(s->delivery->options);
+                s->delivery->options = options;
+        }
+        if (json_parse(s->input, strlen(s->input), &input) < 0 ||
+            json_add_text(input, "proxy", json_get_string(s->delivery->options, "http_proxy")) < 0)
+                return -ENOMEM;
+        free(TAKE(s->input));
+        return str_printf(&s->input, "%s", json_text(input));
+}
+
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -145,7 +165,7 @@ int job_deliver(Job *j, json_object *target, const char *event, json_object *ala
         JobCall *call;
         int r;
 
-        if (!s || !name)
+        if (!s || !name || (str_eq(json_get_string(target, "type"), "webhook") && add_proxy(j, s) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
         call = s->call = job_call_new(j, err, "notifying '%s'", name);
         if (!call)

@@ -9,6 +9,7 @@
 typedef struct Delivery {
         Background processes;
         char *helper_path;
+        json_object *options; /* datacenter.cfg, when it could last be read */
         atomic_bool is_stopping;
         uint64_t n_sent, n_failed;
 } Delivery;
