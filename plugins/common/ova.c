@@ -9,7 +9,7 @@
 
 #include <storaged/cleanup.h>
 
-#include "common/untrusted.h"
+#include "base/untrusted.h"
 
 #define MEMBERS_MAX 256
 

@@ -3,7 +3,7 @@
  * setpriv(1) changes the user. qemu-img can't work on an inherited descriptor, and opening /dev/stdin checks the file's
  * permissions again, though not those of its directories. So that user's group may read the file while it runs.
  */
-#include "common/untrusted.h"
+#include "base/untrusted.h"
 
 #include <errno.h>
 #include <string.h>
