@@ -6,8 +6,10 @@
 #include "common/qemu-img.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 
+#include "base/untrusted.h"
 #include "common/store.h"
 
 #define QEMU_IMG_LEAKS 3 /* exit status: leaked clusters, which are harmless */
@@ -83,16 +85,16 @@ int qemu_img_run(FileStore *fs, const char *const *argv, const char *action, con
 
 int qemu_img_check(FileStore *fs, const char *rel, const char *format, struct storaged_error *err)
 {
-        char path[TREE_PATH_MAX], last[512];
-        int status = 0, r = store_absolute(fs, rel, path, err);
+        const char *const argv[] = { "qemu-img", "check", "-q", "-f", format, UNTRUSTED_PATH, NULL };
+        AUTO(closep) int fd = tree_local_openat(fs->data, rel, O_RDONLY, 0);
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = fd < 0 ? store_fail(fs, err, fd, "read", rel) : untrusted_run(fs->host, argv, fd, -1, &result, err);
 
-        if (r == 0)
-                r = run(fs, (const char *const[]) { "qemu-img", "check", "-q", "-f", format, path, NULL }, &status,
-                        last, err);
+        free(result.out);
         if (r < 0)
                 return r;
-        if (status == 0 || status == QEMU_IMG_LEAKS)
+        if (result.status == 0 || result.status == QEMU_IMG_LEAKS)
                 return 0;
         return error_set(err, -EIO, "%s storage \"%s\": the %s image is damaged or truncated: %s", fs->kind->type,
-                         fs->storage, format, last);
+                         fs->storage, format, result.last_error);
 }

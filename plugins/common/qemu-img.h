@@ -9,5 +9,5 @@
  */
 int qemu_img_run(FileStore *fs, const char *const *argv, const char *action, const char *rel,
                  struct storaged_error *err);
-/* Checks that the image's tables are consistent and within the file; else -EIO. */
+/* Checks, without privileges, that the tables of a temporary image are consistent and within the file; else -EIO. */
 int qemu_img_check(FileStore *fs, const char *rel, const char *format, struct storaged_error *err);

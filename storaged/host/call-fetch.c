@@ -4,6 +4,7 @@
  * and renamed. What has arrived outlives a failed transfer only if a checksum will prove the whole.
  */
 #include "base/fs.h"
+#include "base/untrusted.h"
 #include "host/partial.h"
 
 static void on_progress(void *userdata, const char *line)
@@ -21,17 +22,14 @@ static void on_progress(void *userdata, const char *line)
         (void) host->progress(host->handle, done, total); /* proc_run() sees a cancellation itself */
 }
 
-static int run_program(Partial *p, const struct storaged_proc *proc, const char *action)
+/* `r`: what running it has returned. */
+static int check_program(Partial *p, int r, struct storaged_proc_result *result, const char *action)
 {
-        const struct storaged_host *host = p->call->target->host;
-        struct storaged_proc_result result = { .size = sizeof(result) };
-        int r = host->proc_run(host->handle, proc, &result, p->call->err);
-
-        free(result.out);
-        if (r < 0 || result.status == 0)
+        free(result->out);
+        if (r < 0 || result->status == 0)
                 return r;
-        return error_set(p->call->err, result.status == ENOSPC ? -ENOSPC : -EIO, "can't %s '%s': %s", action,
-                         p->spec.filename, result.last_error[0] ? result.last_error : "the program was killed");
+        return error_set(p->call->err, result->status == ENOSPC ? -ENOSPC : -EIO, "can't %s '%s': %s", action,
+                         p->spec.filename, result->last_error[0] ? result->last_error : "the program was killed");
 }
 
 static int download(Partial *p)
@@ -51,9 +49,12 @@ static int download(Partial *p)
                                       .keep_fds = keep,
                                       .progress = on_progress,
                                       .userdata = p };
+        struct storaged_proc_result result = { .size = sizeof(result) };
         int r = input < 0 ? input : args_string(c->args, "program", &argv[0], c->err);
 
-        return r < 0 ? r : run_program(p, &proc, "download");
+        if (r >= 0)
+                r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
+        return check_program(p, r, &result, "download");
 }
 
 static int decompress(Partial *from, Partial *to, const char *compression)
@@ -62,14 +63,14 @@ static int decompress(Partial *from, Partial *to, const char *compression)
                 { "gz", "gzip" }, { "zst", "zstd" }, { "bz2", "bzip2" }, { "lzo", "lzop" }
         };
         const char *argv[] = { NULL, "-d", "-c", NULL };
-        struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = from->fd, .stdout_fd = to->fd };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r;
 
         for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++)
                 if (str_eq(programs[i].key, compression))
                         argv[0] = programs[i].value;
-        if (lseek(from->fd, 0, SEEK_SET) < 0)
-                return -errno;
-        return argv[0] ? run_program(to, &proc, "decompress") : -EINVAL;
+        r = argv[0] ? untrusted_run(to->call->target->host, argv, from->fd, to->fd, &result, to->call->err) : -EINVAL;
+        return check_program(to, r, &result, "decompress");
 }
 
 static int publish(Partial *p)

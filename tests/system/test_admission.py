@@ -7,13 +7,15 @@ import http.server
 import io
 import os
 import pathlib
+import shutil
 import struct
 import sys
 import tarfile
+import tempfile
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from harness import DaemonTest, MiB, main, run
+from harness import DaemonTest, MiB, main, needs_root, run
 from https import FORM_TYPE, form_around
 
 REFERS = "refers to another file"
@@ -124,6 +126,22 @@ class Admission(DaemonTest):
         self.assert_refused(self.upload, "iso/a.iso", self.overlay()[:80], "invalid header")
         for data in (*(self.image(fmt) for fmt in ("qcow", "qed", "vmdk", "vdi")), b"", b"# text\n"):
             self.assertEqual(self.upload("iso/a.iso", data), "OK")
+
+    @needs_root()
+    def test_programs_parse_without_privileges(self):
+        spies = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        spies.chmod(0o777)
+        for name in ("qemu-img", "tar", "gzip"):
+            (spies / name).write_text(f'#!/bin/sh\necho $(id -u; id -G; grep CapEff /proc/self/status) >>{spies}/{name}.log\nexec {shutil.which(name)} "$@"\n')
+            (spies / name).chmod(0o755)
+        self.d.stop()
+        self.start_daemon(env={**self.daemon_env, "PATH": f"{spies}:{os.environ['PATH']}"})
+        self.file.write_bytes(struct.pack("<Q", MiB) + self.image("qcow2"))
+        self.d.pvesm("import", "st:100/vm-100-disk-0.qcow2", "qcow2+size", str(self.file))
+        self.assertEqual(os.stat(self.d.path("st:100/vm-100-disk-0.qcow2")).st_gid, 0)
+        self.assertEqual(self.decompress("import/a.ova", archive(OVF)), "OK")
+        for name in ("qemu-img", "tar", "gzip"):
+            self.assertEqual(set((spies / f"{name}.log").read_text().splitlines()), {"65533 65533 CapEff: 0000000000000000"}, name)
 
     def test_appliances(self):
         disk, overlay = ("disk one.vmdk", self.image("vmdk") + bytes(9 * MiB)), self.overlay()
