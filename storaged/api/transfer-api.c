@@ -9,6 +9,7 @@
 #include "core/config/options.h"
 #include "core/config/config.h"
 #include "core/nodes/nodes.h"
+#include "core/storage/storage.h"
 #include "wire/json.h"
 
 /* A mistyped checksum must not be noticed only after hours of transfer. */
@@ -91,9 +92,9 @@ static void remove_upload(Request *r)
 
 /* --- download-url */
 
-static int run_prepare(Job *j, void *data, json_object **ret, struct storaged_error *err)
+/* Checks the URL, and adds what storaged-fetch needs to reach it. */
+static int prepare_fetch(Job *j, const Request *r, json_object *args, struct storaged_error *err)
 {
-        const Request *r = data;
         const char *url = request_get(r, "url");
         AUTO(freep) char *program = core_locate_file(r->core, "storaged-fetch");
         AUTO_JSON *options = NULL;
@@ -103,12 +104,17 @@ static int run_prepare(Job *j, void *data, json_object **ret, struct storaged_er
             strncasecmp(url, "https://", strlen("https://")) != 0)
                 return error_set_param(err, -EINVAL, "url", "invalid URL: it must begin with http:// or https://");
         n = job_read_options(j, &options, err);
-        if (n >= 0)
-                n = make_args(r, ret, err);
-        if (n >= 0 && (!program || json_add_string(*ret, "program", program) < 0 ||
-                       json_add_text(*ret, "proxy", json_get_string(options, "http_proxy")) < 0))
+        if (n >= 0 && (!program || json_add_string(args, "program", program) < 0 ||
+                       json_add_text(args, "proxy", json_get_string(options, "http_proxy")) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
         return n;
+}
+
+static int run_prepare(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        int n = make_args(data, ret, err);
+
+        return n < 0 ? n : prepare_fetch(j, data, *ret, err);
 }
 
 static void on_prepared(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -126,6 +132,27 @@ static void download_url(Request *r)
         JobSpec spec = { .name = "download", .id = request_get(r, "storage"), .run = run_prepare, .data = r };
 
         job_begin(r->core, &spec, on_prepared, r);
+}
+
+/* It needs no storage; any type that can download lends its worker. */
+static int run_query(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        AUTO_JSON *args = params_to_args(&r->params, r->route->params);
+        const Type *type = schema_find(r->core->schema, "dir");
+        int n = args ? prepare_fetch(j, r, args, err) : error_set(err, -ENOMEM, "out of memory");
+
+        if (n < 0)
+                return n;
+        if (!type || !type->has_plugin)
+                return error_set(err, -EOPNOTSUPP, "can't query a URL: the plugin for type 'dir' is not installed");
+        return job_worker(j, type, NULL, &(StorageCall) { .op = "query_url", .args = args, .fd = -1 }, ret, err);
+}
+
+static void query_url(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "query-url", .id = r->core->node, .run = run_query, .data = r },
+                  request_on_reply, r);
 }
 
 /* Whoever may download can make the node send requests into its networks. */
@@ -174,7 +201,14 @@ static const char *const compressions[] = { "gz", "zst", "bz2", "lzo", NULL };
           .max = INT64_MAX,        \
           .arg = key,              \
           .description = text }
+#define P_URL { .name = "url", .flags = PARAM_REQUIRED, .arg = "url", .description = "An http or https URL." }
+#define P_VERIFY                         \
+        { .name = "verify-certificates", \
+          .type = PARAM_BOOLEAN,         \
+          .arg = "verify",               \
+          .description = "Verify the server's certificate; default: 1." }
 
+static const ParamSpec query_params[] = { P_URL, P_VERIFY, { 0 } };
 static const ParamSpec partial_params[] = { P_CONTENT, P_FILENAME, P_KEY, { 0 } };
 static const ParamSpec append_params[] = {
         P_CONTENT,
@@ -191,7 +225,7 @@ static const ParamSpec append_params[] = {
 static const ParamSpec finish_params[] = { P_CONTENT,  P_FILENAME,  P_KEY, P_BYTES("size", "Bytes of the whole file."),
                                            P_CHECKSUM, P_ALGORITHM, { 0 } };
 static const ParamSpec url_params[] = {
-        { .name = "url", .flags = PARAM_REQUIRED, .arg = "url", .description = "An http or https URL." },
+        P_URL,
         P_CONTENT,
         P_FILENAME,
         P_CHECKSUM,
@@ -201,15 +235,13 @@ static const ParamSpec url_params[] = {
           .values = compressions,
           .arg = "compression",
           .description = "Decompress the file after its checksum is verified." },
-        { .name = "verify-certificates",
-          .type = PARAM_BOOLEAN,
-          .arg = "verify",
-          .description = "Verify the server's certificate; default: 1." },
+        P_VERIFY,
         { 0 },
 };
 
 #define BASE "/nodes/{node}/storage/{storage}"
 #define TEMPLATE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE)
+#define NETWORK_TEXT "Sys.AccessNetwork on /nodes/{node}, or Sys.Audit and Sys.Modify on /"
 
 const Route transfer_routes[] = {
         { "GET", BASE "/partial", partial_params, .op = VOLUME_PARTIAL_APPEND, .permission = TEMPLATE,
@@ -228,8 +260,11 @@ const Route transfer_routes[] = {
         { "DELETE", BASE "/uploads/{id}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "Removes an unfinished upload or download of any user.", .handler = remove_upload },
         { "POST", BASE "/download-url", url_params,
-          .permission = PERMIT_AND("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE, may_use_network,
-                                   "Sys.AccessNetwork on /nodes/{node}, or Sys.Audit and Sys.Modify on /"),
+          .permission =
+                  PERMIT_AND("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE, may_use_network, NETWORK_TEXT),
           .description = "Downloads a file from a URL to the storage.", .handler = download_url },
+        { "GET", "/nodes/{node}/query-url-metadata", query_params,
+          .permission = PERMIT_IF(may_use_network, NETWORK_TEXT),
+          .description = "Name, size and media type of the file at a URL.", .handler = query_url },
         { 0 },
 };

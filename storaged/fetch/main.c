@@ -8,6 +8,8 @@
  * stdout gets lines of "DONE TOTAL" in bytes. The last line of stderr says why it failed; the exit status is ENOSPC
  * if the storage is full.
  *
+ * With "query" in place of "fd" it downloads nothing, and prints {"filename"?, "size"?, "mimetype"?}.
+ *
  * A broken transfer is resumed only if parts of two different files can't be joined unnoticed: the server must have
  * named the file's version (If-Range), or the caller verifies a checksum. Otherwise it starts again.
  */
@@ -22,11 +24,13 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "wire/http.h"
 #include "wire/json.h"
 
 #define PROTOCOLS "http,https"
 #define IF_RANGE "If-Range: "
 #define FRUITLESS_ATTEMPTS_MAX 3
+#define QUERY_TIMEOUT_S 25L
 #define REPORT_USEC (500 * USEC_PER_MSEC)
 
 typedef struct Fetch {
@@ -183,6 +187,13 @@ static bool is_transient(const Fetch *f, CURLcode code)
         }
 }
 
+static int fail(Fetch *f, CURLcode code)
+{
+        if (code == CURLE_UNSUPPORTED_PROTOCOL)
+                return error_set(&f->err, -EPROTO, "only http and https are allowed, also after a redirect");
+        return error_set(&f->err, -EIO, "%s", f->curl_error[0] ? f->curl_error : curl_easy_strerror(code));
+}
+
 static int download(Fetch *f)
 {
         unsigned n_fruitless = 0;
@@ -195,13 +206,75 @@ static int download(Fetch *f)
                         return f->err.code;
                 n_fruitless = f->offset > farthest ? 0 : n_fruitless + 1;
                 farthest = f->offset > farthest ? f->offset : farthest;
-                if (code == CURLE_UNSUPPORTED_PROTOCOL)
-                        return error_set(&f->err, -EPROTO, "only http and https are allowed, also after a redirect");
                 if (!is_transient(f, code) || n_fruitless > FRUITLESS_ATTEMPTS_MAX)
-                        return error_set(&f->err, -EIO, "%s",
-                                         f->curl_error[0] ? f->curl_error : curl_easy_strerror(code));
+                        return fail(f, code);
                 (void) sleep(n_fruitless * n_fruitless);
         }
+}
+
+/* --- what a URL has */
+
+static size_t refuse_body(char *data, size_t size, size_t n, void *userdata)
+{
+        (void) data, (void) size, (void) n, (void) userdata;
+        return 0;
+}
+
+/* The server's suggestion, or the end of the URL that was asked for: mirrors redirect to names that mean nothing. */
+static char *get_file_name(const Fetch *f, const char *url)
+{
+        const char *slash;
+        char *name = NULL;
+        Slice path, query;
+
+        if (http_get_parameter(get_header(f, "Content-Disposition"), "filename", &name) >= 0)
+                return name;
+        http_split_target(strstr(url, "//") + 2, &path, &query);
+        slash = memrchr(path.data, '/', path.len);
+        if (slash)
+                (void) http_decode(slash + 1, (size_t) (path.data + path.len - slash - 1), false, &name);
+        return name;
+}
+
+static int print_metadata(Fetch *f, const char *url)
+{
+        AUTO(freep) char *name = get_file_name(f, url);
+        const char *header = get_header(f, "Content-Type");
+        AUTO(freep) char *type = strndup(header, strcspn(header, "; \t"));
+        AUTO(strbuf_deinit) StrBuf out = STRBUF_INIT;
+        curl_off_t length = -1;
+
+        (void) curl_easy_getinfo(f->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+        jsonw_object_begin(&out);
+        if (name && *name && json_is_utf8(name, strlen(name)))
+                jsonw_add_string(&out, "filename", name);
+        if (length > 0)
+                jsonw_add_uint(&out, "size", (uint64_t) length);
+        if (type && *type && json_is_utf8(type, strlen(type)))
+                jsonw_add_string(&out, "mimetype", type);
+        jsonw_object_end(&out);
+        if (strbuf_error(&out) < 0 || fs_write_all(STDOUT_FILENO, out.data, out.len) < 0)
+                return error_set(&f->err, -EIO, "can't pass the answer on");
+        return 0;
+}
+
+static int query(Fetch *f, const char *url)
+{
+        CURLcode code;
+
+        (void) curl_easy_setopt(f->curl, CURLOPT_TIMEOUT, QUERY_TIMEOUT_S);
+        (void) curl_easy_setopt(f->curl, CURLOPT_WRITEFUNCTION, refuse_body);
+        (void) curl_easy_setopt(f->curl, CURLOPT_NOBODY, 1L);
+        code = curl_easy_perform(f->curl);
+        if (code == CURLE_HTTP_RETURNED_ERROR) { /* a signed URL may be valid for GET only */
+                (void) curl_easy_setopt(f->curl, CURLOPT_HTTPGET, 1L);
+                code = curl_easy_perform(f->curl);
+        }
+        if (code != CURLE_OK && code != CURLE_WRITE_ERROR)
+                return fail(f, code);
+        if (get_status(f) != 200)
+                return error_set(&f->err, -EPROTO, "the server answered with status %ld", get_status(f));
+        return print_metadata(f, url);
 }
 
 static int configure(Fetch *f, json_object *order)
@@ -235,12 +308,14 @@ static int run(Fetch *f)
         f->fd = (int) json_get_int(order, "fd", -1);
         f->max = json_get_uint(order, "max", INT64_MAX);
         f->offset = lseek(f->fd, 0, SEEK_END);
-        if (f->offset < 0)
+        if (f->offset < 0 && !json_get(order, "query"))
                 return error_set(&f->err, -EINVAL, "storaged-fetch is only run by storaged");
         if (syscall(SYS_capset, &header, none) < 0)
                 return error_set(&f->err, -errno, "can't drop capabilities: %m");
         f->curl = curl_easy_init();
-        return configure(f, order) < 0 ? f->err.code : download(f);
+        if (configure(f, order) < 0)
+                return f->err.code;
+        return json_get(order, "query") ? query(f, json_get_string(order, "url")) : download(f);
 }
 
 int main(void)

@@ -135,3 +135,17 @@ int call_fetch(Call *c)
         partial_discard(&p);
         return r;
 }
+
+int call_query_url(Call *c)
+{
+        const char *argv[2] = { NULL };
+        const char *order = json_add_bool01(c->args, "query", true) < 0 ? NULL : json_text(c->args);
+        AUTO(closep) int input = order ? fs_open_memory(order, strlen(order)) : -ENOMEM;
+        struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = input, .stdout_fd = -1 };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = input < 0 ? input : args_string(c->args, "program", &argv[0], c->err);
+
+        if (r >= 0)
+                r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
+        return call_reply_output(c, r, &result, "query the URL");
+}

@@ -47,6 +47,8 @@ static inline int call_volume(Call *c, struct storaged_volname *ret)
 
 /* Replies with the name of a volume that the plugin made or renamed. */
 int call_reply_volume(Call *c, const char *volname);
+/* Replies with the JSON that a program has printed, and frees it. `r`: what running it has returned. */
+int call_reply_output(Call *c, int r, struct storaged_proc_result *result, const char *action);
 
 /* call-storage.c */
 int call_check_config(Call *c);
@@ -120,3 +122,4 @@ int call_compare_tree(Call *c);
 
 /* call-fetch.c */
 int call_fetch(Call *c);
+int call_query_url(Call *c);

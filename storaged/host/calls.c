@@ -27,6 +27,20 @@ int call_reply_volume(Call *c, const char *volname)
         return 0;
 }
 
+int call_reply_output(Call *c, int r, struct storaged_proc_result *result, const char *action)
+{
+        AUTO(freep) char *out = TAKE(result->out);
+        AUTO_JSON *value = NULL;
+
+        if (r < 0)
+                return r;
+        if (result->status != 0 || json_parse(out, result->out_len, &value) < 0)
+                return error_set(c->err, -EIO, "can't %s: %s", action,
+                                 result->last_error[0] ? result->last_error : "the program gave no answer");
+        jsonw_raw(c->reply, out, result->out_len);
+        return 0;
+}
+
 /* --- the table */
 
 #define CALL(name, operation) #name, #operation, call_##name
@@ -73,6 +87,7 @@ static const struct {
         { CALL(partial_list, list_partials), true },
         { CALL(partial_remove, remove_partial), true },
         { CALL(fetch, partial), true },
+        { CALL(query_url, partial), false },
         { CALL(set_notes, set_notes), true },
         { CALL(set_protected, set_protected), true },
         { CALL(act, act), false },

@@ -224,8 +224,12 @@ class Mirror(http.server.BaseHTTPRequestHandler):
         self.server.requests.append((self.path, self.headers["Range"]))
         self.answer(**self.server.script.pop(0))
 
-    def answer(self, data=DATA, status=200, etag=None, location=None, cut=None, hold=None, shift=0, if_range=True):
-        headers = {"ETag": etag, "Location": location}
+    def do_HEAD(self):
+        self.server.requests.append((self.path, "HEAD"))
+        self.answer(**self.server.script.pop(0), cut=0)
+
+    def answer(self, data=DATA, status=200, etag=None, location=None, cut=None, hold=None, shift=0, if_range=True, more=None):
+        headers = {"ETag": etag, "Location": location, **(more or {})}
         if status == 200 and self.headers["Range"] and (not if_range or self.headers.get("If-Range", etag) == etag):
             first = int(self.headers["Range"][len("bytes="):-1]) + shift
             headers["Content-Range"] = f"bytes {first}-{len(data) - 1}/{len(data)}"
@@ -379,6 +383,30 @@ class UrlDownload(Transfer):
         self.serve({}, context=context)
         self.assert_nothing_stored(self.fetch(), "certificate")
         self.assert_stored(self.fetch(**{"verify-certificates": 0}).data)
+
+    def query(self, url, client=None):
+        return (client or self.d).request("GET", "/nodes/n1/query-url-metadata", {"url": url, "verify-certificates": 1})
+
+    def test_terraform_queries_the_url_and_downloads_it(self):
+        self.serve({"status": 302, "location": "/x7"}, {"more": {"Content-Type": "application/x-iso9660-image; a=b"}}, {})
+        found = self.query(self.url + "d/%61.iso?b=/c").data
+        self.assertEqual(found, {"filename": "a.iso", "size": len(DATA), "mimetype": "application/x-iso9660-image"})
+        self.assert_stored(self.fetch(filename=found["filename"]).data)
+        self.assertEqual(self.d.get(self.d.at("st", "/content/st:iso/a.iso"))["size"], found["size"])
+        self.serve({"status": 403}, {"more": {"Content-Disposition": 'attachment; filename="b; c.img"'}})
+        self.assertEqual(self.query(self.url).data, {"filename": "b; c.img", "size": len(DATA)})
+
+    def test_query_has_the_rules_of_a_download(self):
+        local = pathlib.Path(self.tmp, "local.iso")
+        local.write_bytes(DATA)
+        self.serve({"status": 302, "location": local.as_uri()}, {"status": 404}, {"status": 404}, {})
+        self.assertIn("Sys.AccessNetwork", self.fails(self.query(self.url, account(self.d, "ann", "/ PVEAdmin")), 403))
+        self.refused(self.query(local.as_uri()), 400, "url")
+        self.assertIn("only http and https", self.fails(self.query(self.url)))
+        self.assertIn("404", self.fails(self.query(self.url)))
+        pathlib.Path(self.root, "etc/pve/datacenter.cfg").write_text(f"http_proxy: {self.url}\n")
+        self.query(self.url + "a.iso")
+        self.assertEqual(self.server.requests[-1], (self.url + "a.iso", "HEAD"), "a proxy gets the whole URL")
 
     def test_needs_the_right_to_use_the_network(self):
         self.serve({})
