@@ -132,6 +132,11 @@ all: $(B)/storaged-fetch
 $(B)/storaged-fetch: $(B)/obj/storaged/fetch/main.o $(B)/libstoraged.a
 	$(link) $^ -lcurl-gnutls -lsystemd $(LIBS_COMMON)
 
+all: $(B)/storaged-ovf
+$(B)/obj/storaged/ovf/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
+$(B)/storaged-ovf: $(B)/obj/storaged/ovf/main.o $(B)/libstoraged.a
+	$(link) $^ -lxml2 $(LIBS_COMMON)
+
 $(B)/pvesm: $(CLI_OBJ) $(B)/libstoraged.a
 	$(link) $^ $(LIBS_PVESM)
 

@@ -21,7 +21,7 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	$(if $(HAVE_CLUSTERFS),install -D -m 0755 -t $(DESTDIR)$(prefix)/sbin $(B)/clusterfs)
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $(B)/storaged-worker
 	install -m 0644 $(B)/openapi.json $(DESTDIR)$(libdir)/storaged
-	install -m 0755 $(B)/storaged-fetch $(DESTDIR)$(libdir)/storaged
+	install -m 0755 $(B)/storaged-fetch $(B)/storaged-ovf $(DESTDIR)$(libdir)/storaged
 	install -D -m 0755 hooks/libvirt/qemu $(DESTDIR)$(libdir)/storaged/hooks/libvirt-qemu
 	install -D -m 0644 -t $(DESTDIR)$(libdir)/storaged/plugins $(INSTALLED_PLUGINS:%=$(B)/plugins/%.so)
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/include/storaged storaged/include/storaged/*.h

@@ -123,6 +123,7 @@ int filestore_reserve_partial(void *self, const struct storaged_partial_spec *sp
                               uint64_t *ret_room, STORAGED_ERR);
 int filestore_list_partials(void *self, storaged_partial_fn fn, void *userdata, STORAGED_ERR);
 int filestore_remove_partial(void *self, const char *key, STORAGED_ERR);
+int filestore_open_appliance(void *self, STORAGED_VOL, int *ret_fd, STORAGED_ERR);
 int filestore_set_notes(void *self, STORAGED_VOL, const char *notes, STORAGED_ERR);
 int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGED_ERR);
 
@@ -137,7 +138,8 @@ int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGE
         .upload = filestore_upload, .partial = filestore_partial, .set_notes = filestore_set_notes,             \
         .set_protected = filestore_set_protected, .list_chain = filestore_list_chain,                           \
         .step_chain = filestore_step_chain, .reserve_partial = filestore_reserve_partial,                       \
-        .list_partials = filestore_list_partials, .remove_partial = filestore_remove_partial
+        .list_partials = filestore_list_partials, .remove_partial = filestore_remove_partial,                   \
+        .open_appliance = filestore_open_appliance
 
 /* To see which images QEMU has open; to run programs as another user (untrusted.h), and to end them. */
 #define FILESTORE_CAPABILITIES " CAP_SYS_PTRACE CAP_SETUID CAP_SETGID CAP_KILL"

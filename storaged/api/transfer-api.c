@@ -6,6 +6,7 @@
 
 #include "access/access.h"
 #include "api/volume-api.h"
+#include "api/volume-permission.h"
 #include "core/config/options.h"
 #include "core/config/config.h"
 #include "core/nodes/nodes.h"
@@ -165,6 +166,22 @@ static int may_use_network(const Request *r, struct storaged_error *err)
                               r->to_node ? r->to_node : r->core->node, err);
 }
 
+/* --- import-metadata */
+
+static void describe_appliance(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const char *volname = request_get_volname(r, &err);
+        AUTO(freep) char *program = core_locate_file(r->core, "storaged-ovf");
+        AUTO_JSON *args = json_object_new_object();
+
+        if (!volname)
+                request_fail(r, -EINVAL, &err);
+        else
+                volume_handle_args(r, VOLUME_APPLIANCE, volname,
+                                   !program || json_add_string(args, "program", program) < 0 ? NULL : TAKE(args));
+}
+
 /* --- tables */
 
 static const char *const compressions[] = { "gz", "zst", "bz2", "lzo", NULL };
@@ -208,6 +225,7 @@ static const char *const compressions[] = { "gz", "zst", "bz2", "lzo", NULL };
           .arg = "verify",               \
           .description = "Verify the server's certificate; default: 1." }
 
+static const ParamSpec appliance_params[] = { VOLUME_PARAM, { 0 } };
 static const ParamSpec query_params[] = { P_URL, P_VERIFY, { 0 } };
 static const ParamSpec partial_params[] = { P_CONTENT, P_FILENAME, P_KEY, { 0 } };
 static const ParamSpec append_params[] = {
@@ -263,6 +281,8 @@ const Route transfer_routes[] = {
           .permission =
                   PERMIT_AND("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE, may_use_network, NETWORK_TEXT),
           .description = "Downloads a file from a URL to the storage.", .handler = download_url },
+        { "GET", BASE "/import-metadata", appliance_params, .permission = PERMIT_VOLUME(PRIV_SEE_STORAGE),
+          .description = "The guest that an OVA or OVF file describes.", .handler = describe_appliance },
         { "GET", "/nodes/{node}/query-url-metadata", query_params,
           .permission = PERMIT_IF(may_use_network, NETWORK_TEXT),
           .description = "Name, size and media type of the file at a URL.", .handler = query_url },

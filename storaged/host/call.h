@@ -120,6 +120,9 @@ int call_partial_remove(Call *c);
 int call_copy(Call *c);
 int call_compare_tree(Call *c);
 
+/* call-appliance.c */
+int call_appliance(Call *c);
+
 /* call-fetch.c */
 int call_fetch(Call *c);
 int call_query_url(Call *c);

@@ -88,6 +88,7 @@ static const struct {
         { CALL(partial_remove, remove_partial), true },
         { CALL(fetch, partial), true },
         { CALL(query_url, partial), false },
+        { CALL(appliance, open_appliance), true },
         { CALL(set_notes, set_notes), true },
         { CALL(set_protected, set_protected), true },
         { CALL(act, act), false },

@@ -15,11 +15,29 @@ import tempfile
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import openapi
 from harness import DaemonTest, MiB, main, needs_root, run
 from https import FORM_TYPE, form_around
 
 REFERS = "refers to another file"
 OVF = ("a.ovf", b"<Envelope/>")
+
+DESCRIPTION = """<?xml version="1.0"?>
+<Envelope xmlns="http://schemas.dmtf.org/ovf/envelope/1" xmlns:ovf="http://schemas.dmtf.org/ovf/envelope/1" xmlns:vmw="http://www.vmware.com/schema/ovf"
+  xmlns:r="http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/CIM_ResourceAllocationSettingData">
+<References><File ovf:id="f1" ovf:href="disk one.vmdk"/><File ovf:id="f2" ovf:href="two.raw"/></References>
+<DiskSection><Disk ovf:diskId="d1" ovf:fileRef="f1" ovf:capacity="40" ovf:capacityAllocationUnits="byte * 2^30"/>
+  <Disk ovf:diskId="d2" ovf:fileRef="f2" ovf:capacity="4096"/></DiskSection>
+<VirtualSystem ovf:id="vm"><Name>Web  server (1)</Name><OperatingSystemSection ovf:id="96"/><VirtualHardwareSection>
+  <Item><r:ResourceType>3</r:ResourceType><r:VirtualQuantity>2</r:VirtualQuantity></Item>
+  <Item><r:ResourceType>4</r:ResourceType><r:VirtualQuantity>4</r:VirtualQuantity><r:AllocationUnits>byte * 2^30</r:AllocationUnits></Item>
+  <Item><r:ResourceType>6</r:ResourceType><r:InstanceID>7</r:InstanceID></Item>
+  <Item><r:ResourceType>20</r:ResourceType><r:InstanceID>8</r:InstanceID></Item>
+  <Item><r:ResourceType>17</r:ResourceType><r:Parent>7</r:Parent><r:AddressOnParent>0</r:AddressOnParent><r:HostResource>ovf:/disk/d1</r:HostResource></Item>
+  <Item><r:ResourceType>17</r:ResourceType><r:Parent>8</r:Parent><r:AddressOnParent>1</r:AddressOnParent><r:HostResource>/disk/d2</r:HostResource></Item>
+  <Item><r:ResourceType>10</r:ResourceType><r:ResourceSubType>VmxNet3</r:ResourceSubType></Item>
+  <vmw:Config vmw:key="firmware" vmw:value="efi"/>
+</VirtualHardwareSection></VirtualSystem></Envelope>"""
 
 
 def archive(*members):
@@ -142,6 +160,29 @@ class Admission(DaemonTest):
         self.assertEqual(self.decompress("import/a.ova", archive(OVF)), "OK")
         for name in ("qemu-img", "tar", "gzip"):
             self.assertEqual(set((spies / f"{name}.log").read_text().splitlines()), {"65533 65533 CapEff: 0000000000000000"}, name)
+
+    def metadata(self, name):
+        return self.d.request("GET", self.d.at("st", "/import-metadata"), {"volume": f"import/{name}"})
+
+    def test_import_metadata(self):
+        openapi.watch(self.d)
+        self.assertEqual(self.upload("import/a.ova", archive(("a.ovf", DESCRIPTION.encode()), ("two.raw", b"x"))), "OK")
+        self.assertEqual(self.metadata("a.ova").data, {
+            "type": "vm", "source": "import/a.ova", "net": {"net0": {"model": "vmxnet3"}},
+            "create-args": {"name": "Web-server-1", "ostype": "l26", "cores": 2, "memory": 4096, "bios": "ovmf", "boot": "order=scsi0;sata1"},
+            "disks": {"scsi0": {"volid": "st:import/a.ova/disk one.vmdk", "size": 40 << 30},
+                      "sata1": {"volid": "st:import/a.ova/two.raw", "size": 4096}, "efidisk0": 1},
+            "warnings": [{"type": "ova-needs-extracting"}, {"type": "efi-state-lost", "key": "bios", "value": "ovmf"}]})
+        plain = self.store / "import/b.ovf"
+        plain.write_text(DESCRIPTION)
+        self.assertEqual(self.metadata("b.ovf").data["disks"]["sata1"]["volid"], "st:import/two.raw")
+        entity = DESCRIPTION.replace("?>", f'?><!DOCTYPE Envelope [<!ENTITY e SYSTEM "{self.secret}">]>').replace("Web", "&e;")
+        for text, reason in ((entity, "document type"), (DESCRIPTION.replace("two.raw", "../two.raw"), "plain name"),
+                             (DESCRIPTION[:-3], "well-formed"), ("<Envelope/>", "virtual machine")):
+            plain.write_text(text)
+            self.assertIn(reason, self.fails(self.metadata("b.ovf")))
+        self.refused(self.metadata("none.ova"), 404)
+        self.refused(self.metadata("a.raw"), 400, "volume")
 
     def test_appliances(self):
         disk, overlay = ("disk one.vmdk", self.image("vmdk") + bytes(9 * MiB)), self.overlay()

@@ -82,6 +82,9 @@ class RealAnswers(DaemonTest):
 
     def test_everything_that_one_node_can_read(self):
         """Ceph and LUNs have tests of their own."""
+        self.d.put("/storage/st", content="images,backup,import")
+        pathlib.Path(self.store, "import").mkdir(exist_ok=True)
+        pathlib.Path(self.store, "import/a.ovf").write_text("<Envelope><VirtualSystem><VirtualHardwareSection/></VirtualSystem></Envelope>")
         admin = openapi.watch(account(self.d, "ann", "/ Administrator"))
         self.d.post("/access/groups", groupid="ops")
         self.d.post("/pools", poolid="lab")
@@ -95,6 +98,7 @@ class RealAnswers(DaemonTest):
             required = {p["name"]: p["in"] for p in operation["parameters"] if p["required"]}
             is_json = operation["responses"]["200"].get("content", {}).get("application/json")
             if method == "GET" and is_json and "/ceph/" not in path and path != "/cluster/config/join" and required.keys() <= values.keys():
+                values["volume"] = "st:import/a.ovf" if path.endswith("/import-metadata") else self.volume
                 with self.subTest(path):
                     client = self.d if "root@pam" in operation["x-permission"] or "nodes of" in operation["x-permission"] else admin
                     client.get(path.format(**values), **{name: values[name] for name, place in required.items() if place == "query"})

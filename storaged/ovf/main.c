@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * storaged-ovf reads an appliance's description (OVF) from standard input, and prints the answer of import-metadata.
+ * It is a program of its own so that libxml2 parses it without privileges.
+ *
+ * Elements are found by their local names: OVF 1 and 2 differ mostly in their namespaces.
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include <libxml/parser.h>
+
+#include <storaged/error.h>
+
+#include "base/parse.h"
+#include "wire/json-rows.h"
+#include "wire/json.h"
+
+#define N_ELEMENTS(a) (sizeof(a) / sizeof((a)[0]))
+#define ITEMS_MAX 1024
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-"
+
+/* ResourceType of CIM_ResourceAllocationSettingData */
+enum { CPU = 3, MEMORY = 4, IDE = 5, SCSI = 6, ETHERNET = 10, DISK = 17, SATA = 20 };
+
+typedef struct Appliance {
+        const char *storage, *volname;
+        bool is_archive;
+        const xmlNode *envelope, *hardware;
+        json_object *answer, *args, *disks, *net, *warnings; /* all in `answer` */
+        StrBuf boot;
+        struct storaged_error err;
+} Appliance;
+
+static const xmlNode *find_from(const xmlNode *n, const char *name)
+{
+        while (n && (n->type != XML_ELEMENT_NODE || !str_eq((const char *) n->name, name)))
+                n = n->next;
+        return n;
+}
+
+static const xmlNode *child(const xmlNode *parent, const char *name)
+{
+        return parent ? find_from(parent->children, name) : NULL;
+}
+
+static const char *text_of(const xmlNode *first)
+{
+        return first && first->content ? (const char *) first->content : "";
+}
+
+/* Like attribute(), "" if there is none. */
+static const char *value(const xmlNode *parent, const char *name)
+{
+        const xmlNode *n = child(parent, name);
+
+        return text_of(n ? n->children : NULL);
+}
+
+static const char *attribute(const xmlNode *n, const char *name)
+{
+        for (const xmlAttr *a = n ? n->properties : NULL; a; a = a->next)
+                if (str_eq((const char *) a->name, name))
+                        return text_of(a->children);
+        return "";
+}
+
+static const xmlNode *child_with(const xmlNode *parent, const char *name, const char *key, const char *wanted)
+{
+        const xmlNode *n = child(parent, name);
+
+        while (n && !str_eq(attribute(n, key), wanted))
+                n = find_from(n->next, name);
+        return n;
+}
+
+/* 0 if it is none. */
+static uint64_t number(const char *text)
+{
+        uint64_t n;
+
+        return parse_u64(text, &n) >= 0 ? n : 0;
+}
+
+/* `units` is like "byte * 2^20". 0: unknown. */
+static uint64_t to_bytes(const char *amount, const char *units, uint64_t default_unit)
+{
+        char base[3], exponent[3];
+        uint64_t bytes = number(amount);
+
+        if (sscanf(units, " byte * %2[0-9] ^ %2[0-9]", base, exponent) == 2) {
+                for (uint64_t i = number(exponent); i > 0; i--)
+                        if (__builtin_mul_overflow(bytes, number(base), &bytes))
+                                return 0;
+                return bytes;
+        }
+        if (strcasecmp(units, "GigaBytes") == 0)
+                default_unit = 1u << 30;
+        return !str_eq(units, "byte") && __builtin_mul_overflow(bytes, default_unit, &bytes) ? 0 : bytes;
+}
+
+/* By OSType of CIM_OperatingSystem. */
+static const char *os_type(uint64_t id)
+{
+        static const struct {
+                unsigned first, last;
+                const char *type;
+        } rows[] = {
+                { 29, 29, "solaris" }, { 36, 36, "l26" },    { 58, 58, "w2k" },     { 67, 67, "wxp" },
+                { 69, 70, "w2k3" },    { 71, 72, "wxp" },    { 73, 74, "wvista" },  { 76, 77, "w2k8" },
+                { 81, 81, "solaris" }, { 79, 86, "l26" },    { 88, 96, "l26" },     { 97, 98, "l24" },
+                { 99, 101, "l26" },    { 103, 103, "win7" }, { 105, 105, "win7" },  { 106, 109, "l26" },
+                { 116, 116, "win10" }, { 111, 118, "win8" }, { 119, 121, "win10" }, { 122, 123, "win11" },
+        };
+
+        for (size_t i = 0; i < N_ELEMENTS(rows); i++)
+                if (id >= rows[i].first && id <= rows[i].last)
+                        return rows[i].type;
+        return "other";
+}
+
+/* A guest's name must be a host name. */
+static int add_name(Appliance *a, const xmlNode *system)
+{
+        const char *given = *value(system, "Name") ? value(system, "Name") : attribute(system, "id");
+        char name[256];
+        size_t n = 0;
+
+        for (const char *p = given; *p && n < sizeof(name) - 1; p++)
+                if (strchr(NAME_CHARACTERS, *p))
+                        name[n++] = *p;
+                else if (isspace((unsigned char) *p) && n > 0 && name[n - 1] != '-')
+                        name[n++] = '-';
+        name[n] = '\0';
+        return json_add_text(a->args, "name", name);
+}
+
+static const char *bus_of(const Appliance *a, const xmlNode *item, unsigned *ret_slots)
+{
+        const xmlNode *n = child(a->hardware, "Item");
+        uint64_t type;
+
+        while (n && !str_eq(value(n, "InstanceID"), value(item, "Parent")))
+                n = find_from(n->next, "Item");
+        type = number(value(n, "ResourceType"));
+        *ret_slots = type == IDE ? 4 : type == SATA ? 6 : 31;
+        return type == IDE ? "ide" : type == SATA ? "sata" : "scsi";
+}
+
+/* Two controllers of one kind share a bus here, so an address may be taken. */
+static int pick_slot(Appliance *a, const xmlNode *item, char ret[static 16])
+{
+        unsigned slots, first;
+        const char *bus = bus_of(a, item, &slots);
+
+        first = (unsigned) (number(value(item, "AddressOnParent")) % slots);
+        for (unsigned i = 0; i < slots; i++) {
+                (void) snprintf(ret, 16, "%s%u", bus, (first + i) % slots);
+                if (!json_get(a->disks, ret))
+                        return 0;
+        }
+        return error_set(&a->err, -EINVAL, "it has more than %u disks on the bus %s", slots, bus);
+}
+
+static int add_disk(Appliance *a, const xmlNode *item)
+{
+        const char *id = strrchr(value(item, "HostResource"), '/');
+        const xmlNode *disk = id ? child_with(child(a->envelope, "DiskSection"), "Disk", "diskId", id + 1) : NULL;
+        const xmlNode *file = child_with(child(a->envelope, "References"), "File", "id", attribute(disk, "fileRef"));
+        const char *name = attribute(file, "href");
+        uint64_t bytes = to_bytes(attribute(disk, "capacity"), attribute(disk, "capacityAllocationUnits"), 1);
+        AUTO(freep) char *volid = NULL;
+        AUTO_JSON *row = json_object_new_object();
+        char slot[16];
+
+        if (!file)
+                return 0; /* an empty disk: there is nothing to import */
+        if (name[0] == '.' || !name[0] || name[strspn(name, NAME_CHARACTERS "_+= ")])
+                return error_set(&a->err, -EINVAL, "its disk '%.128s' is not the plain name of a file beside it", name);
+        if (pick_slot(a, item, slot) < 0)
+                return a->err.code;
+        strbuf_addf(&a->boot, "%s%s", a->boot.len > 0 ? ";" : "order=", slot);
+        if (str_printf(&volid, "%s:%s/%s", a->storage, a->is_archive ? a->volname : "import", name) < 0 ||
+            json_add_string(row, "volid", volid) < 0 || (bytes > 0 && json_add_uint(row, "size", bytes) < 0))
+                return -ENOMEM;
+        return json_add(a->disks, slot, TAKE(row));
+}
+
+static int add_interface(Appliance *a, const xmlNode *item)
+{
+        const char *given = value(item, "ResourceSubType");
+        const char *model = strcasecmp(given, "vmxnet3") == 0  ? "vmxnet3"
+                            : strcasecmp(given, "e1000e") == 0 ? "e1000e"
+                                                               : "e1000";
+        AUTO_JSON *row = json_object_new_object();
+        char slot[16];
+
+        (void) snprintf(slot, sizeof(slot), "net%d", json_object_object_length(a->net));
+        return json_add_string(row, "model", model) < 0 ? -ENOMEM : json_add(a->net, slot, TAKE(row));
+}
+
+static int add_item(Appliance *a, const xmlNode *item)
+{
+        const char *quantity = value(item, "VirtualQuantity");
+
+        switch (number(value(item, "ResourceType"))) {
+        case CPU:
+                return json_add_uint(a->args, "cores", number(quantity));
+        case MEMORY:
+                return json_add_uint(a->args, "memory",
+                                     to_bytes(quantity, value(item, "AllocationUnits"), 1u << 20) >> 20);
+        case DISK:
+                return add_disk(a, item);
+        case ETHERNET:
+                return add_interface(a, item);
+        default:
+                return 0;
+        }
+}
+
+static int add_firmware(Appliance *a)
+{
+        json_object *warning;
+
+        if (!str_eq(attribute(child_with(a->hardware, "Config", "key", "firmware"), "value"), "efi"))
+                return 0;
+        warning = json_push_object(a->warnings);
+        if (json_add_string(warning, "type", "efi-state-lost") < 0 || json_add_string(warning, "key", "bios") < 0 ||
+            json_add_string(warning, "value", "ovmf") < 0 || json_add_string(a->args, "bios", "ovmf") < 0)
+                return -ENOMEM;
+        return json_add_int(a->disks, "efidisk0", 1);
+}
+
+static int begin_answer(Appliance *a)
+{
+        a->answer = json_tokener_parse("{\"type\":\"vm\",\"create-args\":{},\"disks\":{},\"net\":{},\"warnings\":[]}");
+        a->args = json_get(a->answer, "create-args");
+        a->disks = json_get(a->answer, "disks");
+        a->net = json_get(a->answer, "net");
+        a->warnings = json_get(a->answer, "warnings");
+        if (json_add_string(a->answer, "source", a->volname) < 0)
+                return -ENOMEM;
+        return a->is_archive ? json_add_string(json_push_object(a->warnings), "type", "ova-needs-extracting") : 0;
+}
+
+static int describe(Appliance *a, const xmlDoc *doc)
+{
+        const xmlNode *system;
+        unsigned n = 0;
+        int r;
+
+        if (!doc || doc->intSubset) /* entities could name files of the node */
+                return error_set(&a->err, -EINVAL, "it is not well-formed XML, or has a document type declaration");
+        a->envelope = find_from(doc->children, "Envelope");
+        system = child(a->envelope, "VirtualSystem");
+        a->hardware = child(system, "VirtualHardwareSection");
+        if (!a->hardware)
+                return error_set(&a->err, -EINVAL, "it does not describe exactly one virtual machine");
+        r = begin_answer(a);
+        if (r >= 0)
+                r = add_name(a, system);
+        if (r >= 0)
+                r = json_add_string(a->args, "ostype",
+                                    os_type(number(attribute(child(system, "OperatingSystemSection"), "id"))));
+        for (const xmlNode *item = a->hardware->children; r >= 0 && item; item = item->next)
+                if (item->type == XML_ELEMENT_NODE)
+                        r = ++n > ITEMS_MAX ? error_set(&a->err, -EINVAL, "it has more than %d devices", ITEMS_MAX)
+                                            : add_item(a, item);
+        if (r >= 0)
+                r = add_firmware(a);
+        if (r >= 0)
+                r = strbuf_error(&a->boot);
+        return r < 0 ? r : json_add_text(a->args, "boot", a->boot.data);
+}
+
+int main(int argc, char **argv)
+{
+        Appliance a = { .err = STORAGED_ERROR_INIT };
+        xmlDoc *doc;
+        int r;
+
+        if (argc != 4) {
+                fprintf(stderr, "storaged-ovf is only run by storaged\n");
+                return 2;
+        }
+        a.storage = argv[1];
+        a.volname = argv[2];
+        a.is_archive = str_eq(argv[3], "ova");
+        doc = xmlReadFd(STDIN_FILENO, NULL, NULL, XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
+        r = describe(&a, doc);
+        if (r < 0)
+                fprintf(stderr, "%s\n", a.err.text[0] ? a.err.text : "out of memory");
+        else
+                (void) puts(json_text(a.answer));
+        xmlFreeDoc(doc);
+        strbuf_deinit(&a.boot);
+        (void) json_object_put(a.answer);
+        return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+}
