@@ -75,6 +75,7 @@ static void usage(FILE *f)
               "  --port N             for requests from other nodes; must be the same on all nodes (default 8016)\n"
               "  --https-listen [ADDRESS:]PORT  for users, or 'off' (default 8006; 8026 on Proxmox VE; off with "
               "--root)\n"
+              "  --trusted-proxies NETWORK,...  reverse proxies whose X-Forwarded-For names the caller\n"
               "  --web-dir DIR        directory of the web interface\n"
               "  --node-grace SECONDS wait this much longer than 3 s for a silent node (default: no longer)\n"
               "  --stop-timeout SECONDS  how long a stop waits for tasks and requests (default: not at all)\n"
@@ -181,6 +182,7 @@ enum {
         OPT_LISTEN,
         OPT_PORT,
         OPT_HTTPS_LISTEN,
+        OPT_TRUSTED_PROXIES,
         OPT_WEB_DIR,
         OPT_STOP_TIMEOUT,
         OPT_LOG_LEVEL,
@@ -221,6 +223,9 @@ static int arguments_take(Arguments *a, int option, char **argv)
                 return parse_limit("port", optarg, 65535, &a->core.port);
         case OPT_HTTPS_LISTEN:
                 return parse_door(optarg, &a->door);
+        case OPT_TRUSTED_PROXIES:
+                a->door.trusted_proxies = optarg;
+                return 0;
         case OPT_WEB_DIR:
                 a->door.web_dir = optarg;
                 return 0;
@@ -264,6 +269,7 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
                 { "listen", required_argument, NULL, OPT_LISTEN },
                 { "port", required_argument, NULL, OPT_PORT },
                 { "https-listen", required_argument, NULL, OPT_HTTPS_LISTEN },
+                { "trusted-proxies", required_argument, NULL, OPT_TRUSTED_PROXIES },
                 { "web-dir", required_argument, NULL, OPT_WEB_DIR },
                 { "node-grace", required_argument, NULL, OPT_NODE_GRACE },
                 { "stop-timeout", required_argument, NULL, OPT_STOP_TIMEOUT },

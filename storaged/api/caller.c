@@ -8,8 +8,12 @@
 #include <errno.h>
 
 #include "access/login.h"
+#include "access/login/credentials.h"
+#include "api/throttle.h"
+#include "base/clock.h"
 #include "base/strmap.h"
 #include "core/nodes/links.h"
+#include "wire/network.h"
 
 #define ROOT "root@pam"
 #define USER_MAX 255u
@@ -79,10 +83,41 @@ bool caller_is_still_valid(Request *r)
         return !r->is_https || authenticate(r, &err) >= 0;
 }
 
+/* A client that repeats one outdated token stays below the limit of its address, so it locks out nobody else. */
+static int authenticate_slowly(Request *r, struct storaged_error *err)
+{
+        static ThrottleSlot slots[2][THROTTLE_SLOTS];
+        static const Throttle by_origin = { .burst = 100, .per_second = 5, .slots = slots[0] },
+                              by_token = { .burst = 20, .per_second = 1, .slots = slots[1] };
+        uint64_t now = now_usec(), origin_key, token_key;
+        const char *secret;
+        uint8_t origin[16];
+        Slice token;
+        int n;
+
+        if (credentials_find(request_header(r, "Cookie"), request_header(r, "Authorization"), &token) !=
+            CREDENTIALS_TOKEN)
+                return authenticate(r, err);
+        secret = memrchr(token.data, '=', token.len);
+        network_get_origin(r->address, origin);
+        origin_key = throttle_key(origin, sizeof(origin));
+        token_key = origin_key ^ throttle_key(token.data, secret ? (size_t) (secret - token.data) : 0);
+        if (throttle_is_spent(&by_origin, origin_key, now) || throttle_is_spent(&by_token, token_key, now))
+                return error_set(err, -EKEYREJECTED,
+                                 "authentication failure - too many invalid API tokens from this address: try again in "
+                                 "a second");
+        n = authenticate(r, err);
+        if (n < 0) {
+                throttle_count(&by_origin, origin_key, now);
+                throttle_count(&by_token, token_key, now);
+        }
+        return n;
+}
+
 static void admit_https(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        int n = authenticate(r, &err);
+        int n = authenticate_slowly(r, &err);
 
         if (!r->user && !(r->route && r->route->permission.kind == PERMISSION_PUBLIC)) {
                 r->format = REQUEST_JSON; /* ExtJS clients, too, ask for a login only after a real 401 */

@@ -13,6 +13,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/parse.h"
+#include "wire/network.h"
 
 #define DEFAULT_PORT 8006u
 #define PORT_BESIDE_PVEPROXY 8026u
@@ -35,6 +36,19 @@ int door_parse(DoorOptions *o, const char *text)
         o->port = (unsigned) port;
         (void) snprintf(o->address, sizeof(o->address), "%.*s", (int) (is_v6 ? len - 2 : len), text + is_v6);
         return !colon || inet_pton(is_v6 ? AF_INET6 : AF_INET, o->address, &parsed) == 1 ? 0 : -EINVAL;
+}
+
+int door_get_proxies(const DoorOptions *o, StrList *ret, struct storaged_error *err)
+{
+        if (o->trusted_proxies && strlist_split(ret, o->trusted_proxies, ", ") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < ret->n; i++)
+                if (!network_is_valid(ret->items[i]))
+                        return error_set(
+                                err, -EINVAL,
+                                "--trusted-proxies takes IP addresses or networks such as 192.0.2.0/24, not '%s'",
+                                ret->items[i]);
+        return 0;
 }
 
 static int open_port(Listener *l, const char *address, unsigned port, struct storaged_error *err)

@@ -25,6 +25,7 @@
 #include "base/parse.h"
 #include "base/str.h"
 #include "cluster/remote.h"
+#include "wire/network.h"
 
 #define POST_BUFFER 16384u
 #define STREAM_TIMEOUT_SEC 900u
@@ -389,6 +390,25 @@ static bool target_is_whole(const Exchange *x, const char *version)
         return !version[0] || (uintptr_t) version == x->target_end + 1;
 }
 
+static enum MHD_Result add_hop(void *userdata, enum MHD_ValueKind kind, const char *name, const char *value)
+{
+        (void) kind;
+        if (strcasecmp(name, "X-Forwarded-For") == 0)
+                strbuf_addf(userdata, ",%s", value ? value : "");
+        return MHD_YES;
+}
+
+/* HAProxy adds a line of its own after those that the caller has sent. */
+static int find_caller(Exchange *x)
+{
+        AUTO(strbuf_deinit) StrBuf chain = STRBUF_INIT;
+
+        (void) MHD_get_connection_values(x->connection, MHD_HEADER_KIND, add_hop, &chain);
+        if (strbuf_error(&chain) >= 0 && chain.data)
+                network_follow_proxies(x->proxies, chain.data, x->request->address);
+        return strbuf_error(&chain);
+}
+
 static enum MHD_Result exchange_start(Exchange *x, const char *method, const char *version)
 {
         Request *r;
@@ -405,6 +425,8 @@ static enum MHD_Result exchange_start(Exchange *x, const char *method, const cha
                 return MHD_NO;
         r->is_https = x->web_dir != NULL;
         (void) snprintf(r->address, sizeof(r->address), "%s", x->address);
+        if (x->proxies && find_caller(x) < 0)
+                return MHD_NO;
         r->get_header = get_header;
         r->on_wake = exchange_unblock;
         r->on_done = exchange_on_done;

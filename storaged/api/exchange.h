@@ -20,10 +20,11 @@ typedef enum ExchangeState {
 typedef struct Exchange {
         Core *core;
         struct MHD_Connection *connection;
-        const char *user;    /* NULL: a user without any rights */
-        const char *node;    /* that forwards the request; "": not a node of the cluster; NULL: it came directly */
-        const char *web_dir; /* set on the HTTPS port only */
-        const char *address; /* of the client */
+        const char *user;       /* NULL: a user without any rights */
+        const char *node;       /* that forwards the request; "": not a node of the cluster; NULL: it came directly */
+        const char *web_dir;    /* set on the HTTPS port only */
+        const char *address;    /* of the client */
+        const StrList *proxies; /* the trusted ones, if the client is one of them; else NULL */
         ExchangeState state;
         Request *request;               /* NULL until the headers have arrived */
         struct MHD_PostProcessor *post; /* of an upload */

@@ -13,6 +13,7 @@
 #include <gnutls/gnutls.h>
 
 #include "base/clock.h"
+#include "wire/network.h"
 
 #define PIECE_USEC (30 * USEC_PER_SEC)  /* for the headers, and for each piece of a body */
 #define IDLE_USEC (60 * USEC_PER_SEC)   /* until the next request line is complete */
@@ -76,6 +77,24 @@ static bool link_redirect(Link *l)
         return true;
 }
 
+static const Throttle *link_get_throttle(const Link *l)
+{
+        return l->set->limits && !l->is_proxy ? l->set->limits->handshakes : NULL;
+}
+
+/* A handshake costs the event loop a millisecond. It counts until somebody logs in on the connection. */
+static bool link_may_shake_hands(const Link *l)
+{
+        const Throttle *t = link_get_throttle(l);
+        uint64_t key = throttle_key(&l->origin, sizeof(l->origin));
+
+        if (t && throttle_is_spent(t, key, now_usec()))
+                return false;
+        if (t)
+                throttle_count(t, key, now_usec());
+        return true;
+}
+
 static ssize_t on_pull(gnutls_transport_ptr_t userdata, void *buf, size_t size)
 {
         Link *l = userdata;
@@ -84,6 +103,8 @@ static ssize_t on_pull(gnutls_transport_ptr_t userdata, void *buf, size_t size)
         if (!l->has_sent && link_redirect(l))
                 return 0;
         n = recv(l->fd, buf, size, 0);
+        if (n > 0 && !l->has_sent && !link_may_shake_hands(l))
+                return 0;
         l->has_sent |= n > 0;
         l->is_starved = n < 0 && errno == EAGAIN && !l->has_asked;
         l->set->has_starved |= l->is_starved;
@@ -165,8 +186,11 @@ void link_note_caller(Link *l)
 {
         Exchange *x = l->exchange;
 
-        if (x->request && x->request->user)
+        if (x->request && x->request->user && !l->is_known) {
                 l->is_known = true;
+                if (link_get_throttle(l))
+                        throttle_forgive(link_get_throttle(l), throttle_key(&l->origin, sizeof(l->origin)));
+        }
         /* Tell the client in time, so that it does not send a request while the connection is being closed. */
         if (!l->is_known && l->set->limits && l->begun_usec - l->opened_usec > l->set->limits->stranger_usec / 2)
                 x->is_last = true;
@@ -191,7 +215,9 @@ Link *link_new(LinkSet *set, struct MHD_Connection *connection)
                                  MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
                 link_take_transport(
                         l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
-                limit_strangers(set, &l->origin, set->limits->strangers_per_address);
+                l->is_proxy = networks_have(set->proxies, l->address);
+                if (!l->is_proxy)
+                        limit_strangers(set, &l->origin, set->limits->strangers_per_address);
                 limit_strangers(set, NULL, set->limits->strangers);
         }
         return TAKE(l);

@@ -6,17 +6,20 @@
 
 #include "api/exchange.h"
 #include "api/peer.h"
+#include "api/throttle.h"
 #include "core/nodes/links.h"
 
 /* A stranger is a connection on which no user or node has been authenticated yet. */
 typedef struct LinkLimits {
         unsigned strangers, strangers_per_address;
-        uint64_t stranger_usec; /* how long a connection may be one */
+        uint64_t stranger_usec;     /* how long a connection may be one */
+        const Throttle *handshakes; /* of strangers, by origin; or NULL */
 } LinkLimits;
 
 typedef struct LinkSet {
         Core *core;
         const LinkLimits *limits;     /* NULL: the Unix socket, which has no TLS and no strangers */
+        const StrList *proxies;       /* they speak for many callers, so no limit for one origin applies */
         void (*wake)(void *userdata); /* the library has to run */
         void *userdata;
         LIST_HEAD(, Link) links; /* the newest first */
@@ -36,7 +39,7 @@ typedef struct Link {
         uint64_t opened_usec;
         uint64_t begun_usec; /* of the last request; before the first, of the connection */
         uint64_t idle_usec;  /* when the last request ended */
-        bool has_sent, has_asked, is_known;
+        bool has_sent, has_asked, is_known, is_proxy;
         bool is_starved, is_parked;
         bool is_late, is_dismissed;
         char node[LINKS_NODE_MAX]; /* at the gate: the name of the node, "" if unknown */

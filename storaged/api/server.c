@@ -47,13 +47,19 @@ static const ServerKind gate_kind = {
         .on_handshake = gate_on_handshake,
 };
 
+static ThrottleSlot handshake_slots[THROTTLE_SLOTS];
+static const Throttle handshakes = { .burst = 1500, .per_second = 20, .slots = handshake_slots };
+
 /* One address may be a proxy with many users behind it. */
 static const ServerKind door_kind = {
         .memory = 12u << 10,
         .connections = 2048,
         .connections_per_address = 1024,
         .timeout_s = 60,
-        .limits = { .strangers = 512, .strangers_per_address = 128, .stranger_usec = 10 * USEC_PER_SEC },
+        .limits = { .strangers = 512,
+                    .strangers_per_address = 128,
+                    .stranger_usec = 10 * USEC_PER_SEC,
+                    .handshakes = &handshakes },
         .on_handshake = gate_on_door_handshake,
 };
 
@@ -67,6 +73,7 @@ struct ApiServer {
         LinkLimits limits;
         ApiServer *gate, *door; /* of the server on the socket; NULL: none */
         const char *web_dir;    /* of the door */
+        StrList proxies;        /* that the door trusts */
         char *address;          /* of the gate */
         unsigned port;
         uint64_t told_usec; /* when a foreign address was last logged */
@@ -150,6 +157,7 @@ static void *on_target(void *userdata, const char *target, struct MHD_Connection
         }
         x->web_dir = s->web_dir;
         x->address = l->address;
+        x->proxies = l->is_proxy ? &s->proxies : NULL;
         l->begun_usec = now_usec();
         l->has_asked = true;
         x->is_last = s->is_quiesced;
@@ -281,9 +289,11 @@ static int server_start(ApiServer *s, const LinkCerts *certs)
         s->limits = s->kind->limits;
         if (s->kind == &gate_kind)
                 s->limits.stranger_usec += s->core->node_grace_s * USEC_PER_SEC;
-        s->set = (LinkSet) {
-                .core = s->core, .limits = is_tls ? &s->limits : NULL, .wake = server_arm_now, .userdata = s
-        };
+        s->set = (LinkSet) { .core = s->core,
+                             .limits = is_tls ? &s->limits : NULL,
+                             .proxies = &s->proxies,
+                             .wake = server_arm_now,
+                             .userdata = s };
         s->daemon = MHD_start_daemon(is_tls ? flags | MHD_USE_TLS : flags, 0, certs ? on_address : NULL, s, on_request,
                                      s, MHD_OPTION_EXTERNAL_LOGGER, on_log, s, MHD_OPTION_ARRAY, options,
                                      MHD_OPTION_ARRAY, is_tls ? tls : none, MHD_OPTION_END);
@@ -374,7 +384,9 @@ int api_server_open_door(ApiServer *server, const DoorOptions *options, struct s
         if (!s)
                 return error_set(err, -ENOMEM, "out of memory");
         *s = (ApiServer) { .core = core, .kind = &door_kind, .listener = LISTENER_INIT, .web_dir = options->web_dir };
-        r = door_listen(&s->listener, &core->paths, options, err);
+        r = door_get_proxies(options, &s->proxies, err);
+        if (r >= 0)
+                r = door_listen(&s->listener, &core->paths, options, err);
         if (r < 0 || s->listener.fd < 0)
                 return r;
         r = https_cert_new(&core->https_cert, core, options->address, gate_show_at_door);
@@ -462,6 +474,7 @@ ApiServer *api_server_free(ApiServer *s)
                 MHD_stop_daemon(s->daemon);
         }
         listener_close(&s->listener);
+        strlist_deinit(&s->proxies);
         free(s->address);
         free(s);
         return NULL;

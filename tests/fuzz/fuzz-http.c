@@ -12,6 +12,7 @@
 #include "api/route.h"
 #include "wire/http.h"
 #include "wire/json.h"
+#include "wire/network.h"
 
 static const char *const words[] = { "iso", "backup", NULL };
 
@@ -157,6 +158,17 @@ static void try_file_name(const char *data, size_t len)
         free(name);
 }
 
+static void try_forwarded(const char *text, size_t len)
+{
+        AUTO(strlist_deinit) StrList proxies = STRLIST_INIT;
+        AUTO(freep) char *chain = strndup(text, len);
+        char address[INET6_ADDRSTRLEN] = "10.0.0.1";
+
+        must(chain && strlist_adds(&proxies, "10.0.0.0/9") >= 0 && strlist_adds(&proxies, chain) >= 0);
+        network_follow_proxies(&proxies, chain, address);
+        must(network_is_valid(address));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -174,6 +186,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 try_json(rest, size - 1);
                 try_lenient(rest, size - 1);
                 (void) http_json_find_duplicate(rest, size - 1, &name);
+                break;
+        case 'x':
+                try_forwarded(rest, size - 1);
                 break;
         case 'h':
                 try_head(rest, size - 1);

@@ -2,13 +2,13 @@
 /* The grammar is that of storage.cfg. Properties that Proxmox VE's targets have, too, keep their names and defaults. */
 #include "core/monitor/notify-config.h"
 
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 
 #include "base/parse.h"
 #include "wire/json.h"
+#include "wire/network.h"
 #include "wire/section.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -17,47 +17,9 @@
 
 /* --- values */
 
-/* IPv4 is mapped into IPv6. Returns the number of bits that this puts in front, or -EINVAL. */
-static int parse_address(const char *text, uint8_t ret[static 16])
-{
-        if (inet_pton(AF_INET6, text, ret) == 1)
-                return 0;
-        memset(ret, 0, 10);
-        memset(ret + 10, 0xff, 2);
-        return inet_pton(AF_INET, text, ret + 12) == 1 ? 96 : -EINVAL;
-}
-
-/* ADDRESS[/BITS]. Returns the length of the prefix, or -EINVAL. */
-static int parse_network(const char *text, uint8_t ret[static 16])
-{
-        size_t len = strcspn(text, "/");
-        char address[INET6_ADDRSTRLEN] = "";
-        uint64_t bits;
-        int offset;
-
-        if (len >= sizeof(address))
-                return -EINVAL;
-        memcpy(address, text, len);
-        offset = parse_address(address, ret);
-        if (offset < 0 || !text[len])
-                return offset < 0 ? offset : 128;
-        return parse_u64(text + len + 1, &bits) < 0 || bits > 128u - (unsigned) offset ? -EINVAL : offset + (int) bits;
-}
-
 bool notify_config_allows(const NotifyConfig *c, const char *address)
 {
-        uint8_t have[16], want[16];
-
-        if (parse_address(address, have) < 0)
-                return false;
-        for (size_t i = 0; i < c->metrics_from.n; i++) {
-                int bits = parse_network(c->metrics_from.items[i], want);
-
-                if (bits >= 0 && memcmp(have, want, (size_t) bits / 8) == 0 &&
-                    (bits % 8 == 0 || (have[bits / 8] ^ want[bits / 8]) >> (8 - bits % 8) == 0))
-                        return true;
-        }
-        return false;
+        return networks_have(&c->metrics_from, address);
 }
 
 static bool has_only(const char *text, const char *characters)
@@ -70,18 +32,9 @@ bool notify_name_is_valid(const char *name)
         return has_only(name, LETTERS "-_.") && isalnum((unsigned char) *name) && strlen(name) <= 32;
 }
 
-static bool is_network(const char *text)
-{
-        uint8_t address[16];
-
-        return parse_network(text, address) >= 0;
-}
-
 static bool is_host(const char *text)
 {
-        uint8_t address[16];
-
-        return has_only(text, LETTERS "-_.") || parse_address(text, address) >= 0;
+        return has_only(text, LETTERS "-_.") || (network_is_valid(text) && !strchr(text, '/'));
 }
 
 static bool is_mailbox(const char *text)
@@ -153,7 +106,8 @@ static const NotifyProperty properties[] = {
         { "delay", SETTINGS, .max = 86400 },
         { "repeat", SETTINGS, .max = 2592000 },
         { "full", SETTINGS, .min = 10, .max = 100 },
-        { "metrics-from", SETTINGS, is_network, "IP addresses or networks such as 192.0.2.0/24", .is_list = true },
+        { "metrics-from", SETTINGS, network_is_valid, "IP addresses or networks such as 192.0.2.0/24",
+          .is_list = true },
         { 0 },
 };
 

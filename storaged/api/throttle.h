@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Limits how often something happens for each of many keys, in constant memory. Zeroed slots are ready. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define THROTTLE_SLOTS 512
+
+typedef struct ThrottleSlot {
+        uint64_t key;
+        uint64_t paid_usec; /* when all that was counted is forgotten */
+} ThrottleSlot;
+
+typedef struct Throttle {
+        unsigned burst, per_second;
+        ThrottleSlot *slots; /* THROTTLE_SLOTS of them */
+} Throttle;
+
+uint64_t throttle_key(const void *data, size_t len);
+bool throttle_is_spent(const Throttle *t, uint64_t key, uint64_t now);
+void throttle_count(const Throttle *t, uint64_t key, uint64_t now);
+/* Takes back one that was counted. */
+void throttle_forgive(const Throttle *t, uint64_t key);

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "wire/network.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <string.h>
+
+#include "base/parse.h"
+
+/* IPv4 is mapped into IPv6. Returns the number of bits that this puts in front, or -EINVAL. */
+static int parse_address(const char *text, uint8_t ret[static 16])
+{
+        if (inet_pton(AF_INET6, text, ret) == 1)
+                return 0;
+        memset(ret, 0, 10);
+        memset(ret + 10, 0xff, 2);
+        return inet_pton(AF_INET, text, ret + 12) == 1 ? 96 : -EINVAL;
+}
+
+/* ADDRESS[/BITS]. Returns the length of the prefix, or -EINVAL. */
+static int parse_network(const char *text, uint8_t ret[static 16])
+{
+        size_t len = strcspn(text, "/");
+        char address[INET6_ADDRSTRLEN] = "";
+        uint64_t bits;
+        int offset;
+
+        if (len >= sizeof(address))
+                return -EINVAL;
+        memcpy(address, text, len);
+        offset = parse_address(address, ret);
+        if (offset < 0 || !text[len])
+                return offset < 0 ? offset : 128;
+        return parse_u64(text + len + 1, &bits) < 0 || bits > 128u - (unsigned) offset ? -EINVAL : offset + (int) bits;
+}
+
+bool network_is_valid(const char *text)
+{
+        uint8_t address[16];
+
+        return parse_network(text, address) >= 0;
+}
+
+bool networks_have(const StrList *networks, const char *address)
+{
+        uint8_t have[16], want[16];
+
+        if (parse_address(address, have) < 0)
+                return false;
+        for (size_t i = 0; i < networks->n; i++) {
+                int bits = parse_network(networks->items[i], want);
+
+                if (bits >= 0 && memcmp(have, want, (size_t) bits / 8) == 0 &&
+                    (bits % 8 == 0 || (have[bits / 8] ^ want[bits / 8]) >> (8 - bits % 8) == 0))
+                        return true;
+        }
+        return false;
+}
+
+void network_get_origin(const char *address, uint8_t ret[static 16])
+{
+        int offset = parse_address(address, ret);
+
+        if (offset <= 0)
+                memset(ret + (offset < 0 ? 0 : 8), 0, offset < 0 ? 16 : 8);
+}
+
+/* Some proxies add the port: 192.0.2.1:80, [2001:db8::1]:80. `ret` is untouched if it is no address. */
+static bool take_entry(const char *text, size_t len, char ret[static INET6_ADDRSTRLEN])
+{
+        char entry[2 * INET6_ADDRSTRLEN] = "", *p = entry;
+        struct in6_addr a;
+
+        if (len >= sizeof(entry))
+                return false;
+        memcpy(entry, text, len);
+        p += strspn(p, " \t[");
+        p[strcspn(p, strchr(p, ':') == strrchr(p, ':') ? " \t:" : " \t]")] = '\0';
+        if (parse_address(p, a.s6_addr) < 0)
+                return false;
+        return IN6_IS_ADDR_V4MAPPED(&a) ? inet_ntop(AF_INET, a.s6_addr + 12, ret, INET6_ADDRSTRLEN)
+                                        : inet_ntop(AF_INET6, &a, ret, INET6_ADDRSTRLEN);
+}
+
+void network_follow_proxies(const StrList *proxies, const char *chain, char address[static INET6_ADDRSTRLEN])
+{
+        for (size_t end = strlen(chain); networks_have(proxies, address);) {
+                const char *comma = memrchr(chain, ',', end), *entry = comma ? comma + 1 : chain;
+
+                if (!take_entry(entry, (size_t) (chain + end - entry), address) || !comma)
+                        return;
+                end = (size_t) (comma - chain);
+        }
+}
