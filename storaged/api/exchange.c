@@ -24,7 +24,7 @@
 #include "base/clock.h"
 #include "base/parse.h"
 #include "base/str.h"
-#include "cluster/remote.h"
+#include "core/nodes/links.h"
 #include "wire/network.h"
 
 #define POST_BUFFER 16384u
