@@ -9,7 +9,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from harness import MiB, main, run, wait_until
+from harness import MiB, main, run, tmpfs, wait_until
 from https import FORM_TYPE, Https, add_token, form_around
 from release import first_release
 
@@ -80,6 +80,12 @@ class TwoNodes(ClusterTest):
         r = c.request("POST", c.at("mine", "/upload"), body=body(), headers=FORM_TYPE)
         self.assertEqual(r.data, "mine:iso/a.iso", r.reason)
         self.assertTrue(pathlib.Path(self.tmp, "mine/template/iso/a.iso").read_bytes() == data * 2)
+
+    def test_the_other_node_refuses_an_upload_that_cannot_fit(self):
+        os.mkdir(f"{self.tmp}/mine")
+        with tmpfs(f"{self.tmp}/mine", "1m"):
+            c, (head, tail) = self.begin(), form_around("a.iso", {"content": "iso"})
+            self.assertIn("2 MiB short", self.fails(c.request("POST", c.at("mine", "/upload"), body=head + b"x" * (5 * MiB // 2) + tail, headers=FORM_TYPE)))
 
     def test_the_port_between_nodes_has_limits_too(self):
         c = self.begin()
