@@ -42,7 +42,7 @@ const CatalogEntry catalog_entries[] = {
         { "CONTENT_UNSUPPORTED", "content type '{content}' is not supported by storage type '{type}'" },
         { "CONTENT_NOT_ALLOWED", "storage '{storage}' does not allow content '{content}'" },
         { "FORMAT_UNSUPPORTED", "format '{format}' is not supported by storage type '{type}'" },
-        { "EXTENSION_WRONG", "'{value}' does not have a file name extension of content '{content}'" },
+        { "EXTENSION_WRONG", "'{value}' does not have a file name extension of content '{content}': use {text}" },
 
         /* storages */
         { "STORAGE_EXISTS",

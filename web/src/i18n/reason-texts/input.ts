@@ -108,8 +108,8 @@ export const input: ReasonTexts = {
     "тип сховища '{type}' не підтримує формат '{format}'",
   ],
   EXTENSION_WRONG: [
-    "die Dateiendung von '{value}' passt nicht zum Inhalt '{content}'",
-    "'{value}' 的扩展名与内容 '{content}' 不符",
-    "розширення файлу '{value}' не відповідає вмісту '{content}'",
+    "die Dateiendung von '{value}' passt nicht zum Inhalt '{content}': erlaubt sind {text}",
+    "'{value}' 的扩展名与内容 '{content}' 不符：请使用 {text}",
+    "розширення файлу '{value}' не відповідає вмісту '{content}': використайте {text}",
   ],
 };
