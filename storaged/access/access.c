@@ -107,6 +107,27 @@ int access_require(Core *c, const char *caller, Privileges any, const char *path
                          names.data ? names.data : "");
 }
 
+bool access_is_denied(Core *c, const char *caller, const char *path, const char *name)
+{
+        const UserConfig *u = caller && !str_eq(caller, ROOT_USER) ? access_get_users(c) : NULL;
+        char joined[ACL_PATH_MAX];
+
+        (void) snprintf(joined, sizeof(joined), "%s%s%s", path, name ? "/" : "", name ?: "");
+        return u && rights_get(u, caller, joined).is_denied;
+}
+
+bool access_has_denials(Core *c, const char *caller)
+{
+        const UserConfig *u = caller && !str_eq(caller, ROOT_USER) ? access_get_users(c) : NULL;
+
+        return u && rights_have_denial(u, caller);
+}
+
+const char *access_name_guest(const char *id)
+{
+        return id && id[0] && !id[strspn(id, "0123456789")] ? id : NULL;
+}
+
 static bool is_for_all_guests(const char *content)
 {
         return str_eq(content, "iso") || str_eq(content, "vztmpl") || str_eq(content, "import");

@@ -27,6 +27,12 @@ bool access_may(Core *c, const char *caller, Privileges any, const char *path, c
 int access_require(Core *c, const char *caller, Privileges any, const char *path, const char *name,
                    struct storaged_error *err);
 
+/* Whether NoAccess takes all privileges there, or on any path. */
+bool access_is_denied(Core *c, const char *caller, const char *path, const char *name);
+bool access_has_denials(Core *c, const char *caller);
+/* The name below /vms for the id of a guest. NULL unless it is a VMID: then the ACLs on /vms itself decide. */
+const char *access_name_guest(const char *id);
+
 /* Whether the caller may put such content on the storage, in whatever way; else -EACCES. `vmid`: its owner, or 0. */
 int access_require_content(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid,
                            struct storaged_error *err);

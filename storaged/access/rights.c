@@ -154,7 +154,8 @@ static Rights evaluate(const Grants *own, const User *member, const Place *place
 
         for (size_t i = 0; is_object && i < place->pools.n; i++)
                 sum.all |= walk_up(own, member, place->pools.items[i], true).all;
-        return sum.all & NO_ACCESS ? (Rights) { 0 } : (Rights) { sum.all & PRIV_ALL, sum.propagated & PRIV_ALL };
+        return sum.all & NO_ACCESS ? (Rights) { .is_denied = true }
+                                   : (Rights) { sum.all & PRIV_ALL, sum.propagated & PRIV_ALL };
 }
 
 static const Place *find_place_above(const UserConfig *u, const char *path)
@@ -193,8 +194,28 @@ Rights rights_get(const UserConfig *u, const char *caller, const char *path)
 
                 rights.all &= own.all;
                 rights.propagated &= own.propagated;
+                rights.is_denied |= own.is_denied;
         }
         return rights;
+}
+
+static bool has_denial(const Grants *grants)
+{
+        for (size_t i = 0; i < grants->n; i++)
+                if (grants->items[i].rights.all & NO_ACCESS)
+                        return true;
+        return false;
+}
+
+bool rights_have_denial(const UserConfig *u, const char *caller)
+{
+        const Token *token;
+        const User *user = find_caller(u, caller, &token);
+
+        for (size_t i = 0; user && i < user->groups.n; i++)
+                if (has_denial(&user->groups.items[i]->grants))
+                        return true;
+        return (user && has_denial(&user->grants)) || (token && has_denial(&token->grants));
 }
 
 const char *rights_get_obstacle(const UserConfig *u, const char *caller, int64_t now)

@@ -14,6 +14,7 @@ typedef struct Place {
 typedef struct Rights {
         Privileges all;
         Privileges propagated; /* those of them that paths below inherit */
+        bool is_denied;        /* there are none because of NoAccess */
 } Rights;
 
 /* What the ACLs on one path give to one subject. */
@@ -26,6 +27,8 @@ typedef struct Grant {
 int rights_index(UserConfig *u);
 /* Of a user or token on a normalized path, whether it is enabled or not. */
 Rights rights_get(const UserConfig *u, const char *caller, const char *path);
+/* Whether a NoAccess on any path applies to the caller. */
+bool rights_have_denial(const UserConfig *u, const char *caller);
 /* Why a user or token can't be used at that time: "is disabled"; NULL if it can. */
 const char *rights_get_obstacle(const UserConfig *u, const char *caller, int64_t now);
 /* The top-level paths and all that user.cfg names, sorted. */

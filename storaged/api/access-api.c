@@ -54,15 +54,6 @@ const UserConfig *request_get_users(Request *r)
         return NULL;
 }
 
-void request_reply_written(Request *r, StrBuf *b)
-{
-        if (strbuf_error(b) < 0)
-                request_fail(r, -ENOMEM, NULL);
-        else
-                request_on_reply(r, &(Reply) { .raw = b->data, .raw_len = b->len }, NULL);
-        strbuf_deinit(b);
-}
-
 void *record_lookup(const Records *records, const char *kind, const char *param, const char *id,
                     struct storaged_error *err)
 {

@@ -18,8 +18,6 @@ typedef int (*users_change_fn)(UsersChange *c, struct storaged_error *err);
 void request_change_users(Request *r, users_change_fn fn);
 /* user.cfg; NULL if it is not known, and then the request has failed. */
 const UserConfig *request_get_users(Request *r);
-/* Answers with the JSON text in `b`, and frees it. */
-void request_reply_written(Request *r, StrBuf *b);
 
 /* The object that a parameter names; `kind` is "user", "group", …. NULL: -ENOENT in `err`. */
 void *record_lookup(const Records *records, const char *kind, const char *param, const char *id,

@@ -2,6 +2,7 @@
 /* What nodes ask each other to get a volume (core/pve/claim.h), and shared disks. */
 #include <errno.h>
 
+#include "api/visible.h"
 #include "api/volume-api.h"
 #include "core/pve/claim.h"
 #include "wire/json.h"
@@ -26,7 +27,7 @@ static void claim(Request *r)
 
 static void list_shared(Request *r)
 {
-        claim_list_shared(r->core, request_get(r, "storage"), request_on_reply, r);
+        claim_list_shared(r->core, request_get(r, "storage"), request_on_volumes, r);
 }
 
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };

@@ -13,14 +13,20 @@
 
 #define SNAPSHOT_ROWS_MAX 500
 
+static bool shows_guest(const Request *r, json_object *guest)
+{
+        return guest_is_visible(r, json_object_get_string(json_get(guest, "vmid")));
+}
+
+/* Who may see a volume also learns which guest has it, but not that guest's name. */
 static void hide_names(const Request *r, json_object *o)
 {
+        rows_keep(r, json_get(o, "affects"), shows_guest);
         for (size_t i = 0; i < json_count_rows(o); i++)
                 hide_names(r, json_get_row(o, i));
         if (!json_object_is_type(o, json_type_object))
                 return;
-        if (json_get(o, "name") && json_get(o, "vmid") &&
-            !access_may(r->core, r->user, PRIV_VM_AUDIT, "/vms", json_object_get_string(json_get(o, "vmid"))))
+        if (json_get(o, "name") && json_get(o, "vmid") && !shows_guest(r, o))
                 json_object_object_del(o, "name");
         json_object_object_foreach (o, key, value) {
                 (void) key;

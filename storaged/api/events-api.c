@@ -6,7 +6,7 @@
 #include "access/access.h"
 #include "access/file.h"
 #include "api/caller.h"
-#include "api/request.h"
+#include "api/hidden.h"
 #include "base/pages.h"
 #include "core/job/upid.h"
 #include "core/monitor/monitor.h"
@@ -71,6 +71,16 @@ static void add_own(EventStream *s, const char *type, const char *members)
         strbuf_addf(&s->unsent, "%s}\n\n", members);
 }
 
+static void add_event(EventStream *s, const Event *e)
+{
+        AUTO(strbuf_deinit) StrBuf shown = STRBUF_INIT;
+
+        if (hidden_applies(s->request) && hidden_filter(s->request, (Slice) { e->data, strlen(e->data) }, &shown) != 0)
+                return;
+        add_head(s, event_type_names[e->type]);
+        strbuf_addf(&s->unsent, "%s\n\n", shown.data ?: e->data);
+}
+
 static void fill(EventStream *s, size_t size)
 {
         const EventLog *log = s->monitor->events.log;
@@ -91,10 +101,8 @@ static void fill(EventStream *s, size_t size)
         while (s->position < log->next && s->unsent.len < size) {
                 const Event *e = event_log_get(log, s->position++);
 
-                if ((s->types & 1u << e->type) && may_see(s, e)) {
-                        add_head(s, event_type_names[e->type]);
-                        strbuf_addf(&s->unsent, "%s\n\n", e->data);
-                }
+                if ((s->types & 1u << e->type) && may_see(s, e))
+                        add_event(s, e);
         }
         if (l->is_ping_due)
                 add_own(s, "ping", "");

@@ -1,13 +1,43 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Guests, as far as their disks are concerned. */
-#include "api/request.h"
+#include "access/access.h"
 #include "api/route.h"
+#include "api/visible.h"
 #include "core/guest/guest.h"
 #include "core/guest/migrate-check.h"
 #include "core/guest/places.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
 #include "wire/json.h"
+
+static bool shows_volid(const Request *r, json_object *volid)
+{
+        return storage_is_visible(r, json_object_get_string(volid));
+}
+
+static bool shows_need(const Request *r, json_object *need)
+{
+        rows_keep(r, json_get(need, "aliases"), shows_volid);
+        return !json_get(need, "volume") || shows_volid(r, json_get(need, "volume"));
+}
+
+/* VM.Audit shows a guest's configuration, and so the names of its disks, as far as their storages are visible. */
+static bool shows_guest(const Request *r, json_object *guest)
+{
+        rows_keep(r, json_get(guest, "needs"), shows_need);
+        rows_keep(r, json_get(guest, "disks"), shows_need);
+        rows_keep(r, json_get(guest, "volumes"), shows_volid);
+        rows_keep(r, json_get(guest, "open"), shows_volid);
+        return guest_is_visible(r, json_get_string(guest, "id"));
+}
+
+static void on_guests(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        if (err)
+                request_on_reply(request, NULL, err);
+        else
+                request_reply_filtered(request, reply, shows_guest);
+}
 
 static void list_guests(Request *r)
 {
@@ -20,12 +50,20 @@ static void list_guests(Request *r)
         for (size_t i = 0; inventory_parts[i]; i++)
                 if (str_eq(inventory_parts[i], request_get(r, "part")))
                         q.part = i;
-        guests_list_here(r->core, &q, request_on_reply, r);
+        if (q.volid && !storage_is_visible(r, q.volid))
+                request_reply_take(r, json_object_new_array());
+        else
+                guests_list_here(r->core, &q, on_guests, r);
 }
 
 static void locate(Request *r)
 {
         guest_locate(r->core, request_get(r, "file"), request_on_reply, r);
+}
+
+static int permit_check(const Request *r, struct storaged_error *err)
+{
+        return access_require(r->core, r->user, PRIV_VM_AUDIT, "/vms", access_name_guest(request_get(r, "guest")), err);
 }
 
 static void check_migration(Request *r)
@@ -39,6 +77,31 @@ static void resume(Request *r)
                       request_on_reply, r);
 }
 
+static int keep_visible_guests(const Request *r, json_object *policy, const char *key)
+{
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT, shown = STRLIST_INIT;
+        AUTO(freep) char *text = NULL;
+        int n = strlist_split(&all, json_get_string(policy, key) ?: "", ",");
+
+        for (size_t i = 0; n >= 0 && i < all.n; i++)
+                if (guest_is_visible(r, all.items[i]))
+                        n = strlist_adds(&shown, all.items[i]);
+        text = n < 0 ? NULL : strlist_join(&shown, ",");
+        return text ? json_add_string(policy, key, text) : -ENOMEM;
+}
+
+/* Whoever may replace the lists must see them whole, or would drop guests unawares. */
+static void on_policy(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = request;
+
+        if (!err && !access_may(r->core, r->user, PRIV_SYS_MODIFY, "/", NULL) &&
+            (keep_visible_guests(r, reply->data, "order") < 0 || keep_visible_guests(r, reply->data, "skip") < 0))
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_on_reply(r, reply, err);
+}
+
 static void update_policy(Request *r)
 {
         AUTO_JSON *changes = json_object_new_object();
@@ -50,7 +113,7 @@ static void update_policy(Request *r)
             (request_get(r, "delay") && json_add_int(changes, "delay", params_get_int(&r->params, "delay", 0)) < 0))
                 request_fail_status(r, 500, NULL, "out of memory");
         else
-                policy_update(r->core, changes, request_on_reply, r);
+                policy_update(r->core, changes, on_policy, r);
 }
 
 static const ParamSpec list_params[] = {
@@ -109,7 +172,7 @@ static const ParamSpec policy_params[] = {
 };
 
 const Route guest_routes[] = {
-        { "GET", "/nodes/{node}/guests", list_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
+        { "GET", "/nodes/{node}/guests", list_params, .permission = PERMIT_FILTERED,
           .description = "The guests of a node: their owners and states, and what they need from the storages.",
           .handler = list_guests },
         { "GET", "/nodes/{node}/guests/locate", locate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
@@ -121,7 +184,8 @@ const Route guest_routes[] = {
           .description = "How guests are resumed after an I/O error.", .handler = update_policy },
         { "PUT", "/cluster/guests/policy", policy_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Changes how guests are resumed after an I/O error.", .handler = update_policy },
-        { "GET", "/cluster/migrate/check", check_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
+        { "GET", "/cluster/migrate/check", check_params,
+          .permission = PERMIT_AND("/", PRIV_SYS_AUDIT, permit_check, "VM.Audit on the guest"),
           .description = "Whether each disk of a guest allows a live migration to a node.",
           .handler = check_migration },
         { 0 },

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "access/access.h"
+#include "api/visible.h"
 #include "api/volume-api.h"
 #include "core/move/move.h"
 #include "wire/json-rows.h"
@@ -101,9 +102,25 @@ static void move(Request *r)
                 move_begin(r->core, &spec, request_on_reply, r);
 }
 
+static bool shows_mark(const Request *r, json_object *mark)
+{
+        if (!volid_is_visible(r, json_get_string(mark, "to")))
+                json_object_object_del(mark, "to");
+        return volid_is_visible(r, json_get_string(mark, "volume")) &&
+               volid_is_visible(r, json_get_string(mark, "from"));
+}
+
+static void on_marks(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        if (err)
+                request_on_reply(request, NULL, err);
+        else
+                request_reply_filtered(request, reply, shows_mark);
+}
+
 static void list(Request *r)
 {
-        move_list(r->core, request_on_reply, r);
+        move_list(r->core, on_marks, r);
 }
 
 static void unmark(Request *r)
@@ -173,7 +190,7 @@ const Route move_routes[] = {
           .description = "Whether and how the volume could move to each storage.", .handler = move },
         { "POST", MOVE_PATH, move_params, .permission = MOVE,
           .description = "Moves a volume to another storage, also while its guest runs.", .handler = move },
-        { "GET", "/nodes/{node}/moves", .permission = PERMIT("/storage", PRIV_DATASTORE_AUDIT),
+        { "GET", "/nodes/{node}/moves", .permission = PERMIT_FILTERED,
           .description = "Volumes of unfinished moves, and old volumes that moves have kept.", .handler = list },
         { "DELETE", "/nodes/{node}/moves", unmark_params,
           .permission = PERMIT_IF(permit_unmark, "/storage/{storage}: Datastore.Allocate for the volume"),

@@ -108,7 +108,11 @@ static void list_status(Request *r)
                 request_fail(r, -EINVAL, &err);
                 return;
         }
-        status_query(r->core, &filter, request_on_reply, r);
+        /* Whether it exists is not the caller's business either. */
+        if (filter.storage && !is_visible(r, filter.storage))
+                request_reply_take(r, json_object_new_array());
+        else
+                status_query(r->core, &filter, request_on_reply, r);
 }
 
 static void on_one_status(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -165,6 +169,17 @@ static void get_identity(Request *r)
                       r);
 }
 
+static int permit_info(const Request *r, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        int n = volid_split(request_get(r, "volume"), storage, &volname, err);
+
+        return n < 0 ? n
+                     : access_require(r->core, r->user, PRIV_SEE_STORAGE | PRIV_DATASTORE_ALLOCATE, "/storage", storage,
+                                      err);
+}
+
 static void get_info(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -218,7 +233,8 @@ const Route node_routes[] = {
         { "GET", "/nodes", .permission = PERMIT_USER,
           .description = "The nodes of the cluster, and whether they are online.", .handler = list_nodes },
         { "GET", "/nodes/{node}", .permission = PERMIT_USER, .description = "What is below.", .handler = get_node },
-        { "GET", "/nodes/{node}/info", info_params, .permission = PERMIT_USER,
+        { "GET", "/nodes/{node}/info", info_params,
+          .permission = PERMIT_IF(permit_info, "the right to see the volume's storage"),
           .description = "Parses a volume id without using the storage.", .handler = get_info },
         { "GET", "/nodes/{node}/locks", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Cluster locks that this node holds or waits for.", .handler = get_locks },

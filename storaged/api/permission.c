@@ -7,8 +7,9 @@
 
 #include "access/access.h"
 #include "access/names.h"
-#include "api/request.h"
+#include "api/hidden.h"
 #include "base/log.h"
+#include "core/config/config.h"
 #include "wire/json.h"
 
 #define FAILED "Permission check failed"
@@ -53,6 +54,23 @@ static int check_path(const Request *r, struct storaged_error *err)
         }
 }
 
+/* A route that a privilege elsewhere opens may still name a storage, or its volume group. */
+static int check_named_storage(const Request *r, struct storaged_error *err)
+{
+        const char *id = request_get(r, "storage"), *vg = request_get(r, "vgname");
+        const Config *config = r->core->config;
+
+        if (r->route->permission.kind != PERMISSION_PRIVILEGE || !access_has_denials(r->core, r->user))
+                return 0;
+        if (id && access_is_denied(r->core, r->user, "/storage", id))
+                return access_require(r->core, r->user, PRIV_SEE_STORAGE, "/storage", id, err);
+        for (size_t i = 0; vg && i < config->n_storages; i++)
+                if (str_eq(storage_config_get(config->storages[i], "vgname"), vg) &&
+                    access_is_denied(r->core, r->user, "/storage", config->storages[i]->id))
+                        return error_set(err, -EACCES, FAILED ": " HIDDEN_TEXT);
+        return 0;
+}
+
 static int check_all(const Request *r, struct storaged_error *err)
 {
         const Permission *p = &r->route->permission;
@@ -64,7 +82,8 @@ static int check_all(const Request *r, struct storaged_error *err)
                 if ((s->flags & PARAM_ROOT) && request_get(r, s->name))
                         return error_set_param(err, -EACCES, s->name, FAILED ": only " ROOT_USER " may set '%s'",
                                                s->name);
-        return p->check ? p->check(r, err) : 0;
+        n = check_named_storage(r, err);
+        return n >= 0 && p->check ? p->check(r, err) : n;
 }
 
 /* Without the query, which may contain secrets. */

@@ -15,12 +15,22 @@ enum { POOL_ADD, POOL_MODIFY, POOL_DELETE, POOL_LIST, POOL_GET };
 
 /* --- reading */
 
-static void write_properties(StrBuf *b, const Pool *pool)
+static void write_ids(StrBuf *b, const Request *r, const char *key, const char *path, const StrList *ids)
+{
+        AUTO(strlist_deinit) StrList shown = STRLIST_INIT;
+
+        for (size_t i = 0; i < ids->n; i++)
+                if (!access_is_denied(r->core, r->user, path, ids->items[i]) && strlist_adds(&shown, ids->items[i]) < 0)
+                        b->error = -ENOMEM;
+        jsonw_add_joined(b, key, &shown);
+}
+
+static void write_properties(StrBuf *b, const Request *r, const Pool *pool)
 {
         jsonw_add_string(b, "poolid", pool->record.id);
         jsonw_add_string(b, "comment", pool->record.comment);
-        jsonw_add_joined(b, "storage", &pool->storages);
-        jsonw_add_joined(b, "vms", &pool->guests);
+        write_ids(b, r, "storage", "/storage", &pool->storages);
+        write_ids(b, r, "vms", "/vms", &pool->guests);
 }
 
 static void write_storage(StrBuf *b, const Core *c, const StorageConfig *s)
@@ -84,7 +94,7 @@ static int write_pool(Job *j, const Request *r, const Pool *pool, StrBuf *b, str
         int n;
 
         jsonw_object_begin(b);
-        write_properties(b, pool);
+        write_properties(b, r, pool);
         jsonw_key(b, "members");
         jsonw_array_begin(b);
         for (size_t i = 0; i < pool->storages.n; i++) {
@@ -137,7 +147,7 @@ static void list_pools(Request *r)
                 if (!access_may(r->core, r->user, PRIV_POOL_AUDIT, "/pool", pool->record.id))
                         continue;
                 jsonw_object_begin(&b);
-                write_properties(&b, pool);
+                write_properties(&b, r, pool);
                 jsonw_object_end(&b);
         }
         jsonw_array_end(&b);

@@ -13,6 +13,7 @@
 
 #include "access/file.h"
 #include "api/caller.h"
+#include "api/hidden.h"
 #include "api/upload.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -167,9 +168,14 @@ static int path_length(const Request *r)
 static void fail(Request *r, int status, const struct storaged_error *err)
 {
         LogContext context = { .storage = request_get(r, "storage"), .volume = request_get(r, "volume") };
+        struct storaged_error shown = *err;
         size_t len = 0;
-        char *body = request_error_body(r->format, status, err, &len);
+        char *body;
 
+        /* These three only repeat what the caller has sent. */
+        if (status != 400 && status != 403 && status != 404 && hidden_applies(r) && hidden_is_in_text(r, err->text))
+                (void) snprintf(shown.text, sizeof(shown.text), HIDDEN_TEXT);
+        body = request_error_body(r->format, status, &shown, &len);
         log_full(status >= 500 ? LOG_ERR : LOG_DEBUG, 0, &context, "%s %.*s: %d %s%s%s", r->method, path_length(r),
                  r->target, status, err->param, err->param[0] ? ": " : "", err->text);
         request_finish(r, r->format == REQUEST_EXTJS ? 200 : status, body, len);
@@ -198,26 +204,65 @@ void request_fail_status(Request *r, int status, const char *param, const char *
         fail(r, status, &err);
 }
 
-static void reply_text(Request *r, const char *text, size_t len, const uint64_t *total)
+/* Takes the text, and wraps it where it is: it may be long. */
+static void reply_buffer(Request *r, StrBuf *b, const uint64_t *total)
 {
-        StrBuf b = STRBUF_INIT;
-        size_t n;
+        const char *head = r->format == REQUEST_EXTJS ? "{\"success\":1,\"data\":" : "{\"data\":";
+        size_t n = b->len;
         char *body;
 
-        strbuf_adds(&b, r->format == REQUEST_EXTJS ? "{\"success\":1,\"data\":" : "{\"data\":");
-        strbuf_add(&b, text, len);
+        strbuf_adds(b, head);
+        if (strbuf_error(b) >= 0) {
+                (void) memmove(b->data + strlen(head), b->data, n);
+                (void) memcpy(b->data, head, strlen(head));
+        }
         if (total)
-                strbuf_addf(&b, ",\"total\":%llu", (unsigned long long) *total);
-        strbuf_addc(&b, '}');
-        n = b.len;
-        body = strbuf_take(&b);
+                strbuf_addf(b, ",\"total\":%llu", (unsigned long long) *total);
+        strbuf_addc(b, '}');
+        n = b->len;
+        body = strbuf_take(b);
         if (!body) {
-                strbuf_deinit(&b);
+                strbuf_deinit(b);
                 request_fail(r, -ENOMEM, NULL);
                 return;
         }
         log_debug("%s %.*s: 200, %zu bytes", r->method, path_length(r), r->target, n);
         request_finish(r, 200, body, n);
+}
+
+static void reply_text(Request *r, const char *text, size_t len, const uint64_t *total)
+{
+        bool is_read = str_eq(r->route ? r->route->method : "", "GET");
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        int n = 0;
+
+        /* A change may answer with the id of its task or volume. */
+        if (hidden_applies(r) && (is_read || text[0] != '"'))
+                n = hidden_filter(r, (Slice) { text, len }, &b);
+        else
+                strbuf_add(&b, text, len);
+        if (n == HIDDEN_E_ALL)
+                strbuf_adds(&b, "null");
+        if (n < 0)
+                request_fail(r, n == -EINVAL ? -EPROTO : n, NULL);
+        else if (n == HIDDEN_E_ALL && is_read)
+                request_fail_status(r, 403, NULL, "Permission check failed: " HIDDEN_TEXT);
+        else
+                reply_buffer(r, &b, total);
+}
+
+void request_reply_rows(Request *r, StrBuf *b, const uint64_t *total)
+{
+        if (strbuf_error(b) >= 0 && hidden_applies(r))
+                reply_text(r, b->data, b->len, total);
+        else
+                reply_buffer(r, b, total);
+        strbuf_deinit(b);
+}
+
+void request_reply_written(Request *r, StrBuf *b)
+{
+        request_reply_rows(r, b, NULL);
 }
 
 static void reply_json(Request *r, json_object *data, const uint64_t *total)

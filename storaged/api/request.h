@@ -115,6 +115,9 @@ const char *request_get_volname(const Request *r, struct storaged_error *err);
 void request_reply(Request *r, json_object *data);      /* borrowed; NULL: null */
 void request_reply_take(Request *r, json_object *data); /* takes the reference; NULL means out of memory */
 void request_reply_list(Request *r, json_object *data, uint64_t total); /* the same with "total" */
+/* For long answers: JSON text, which is freed; with "total" unless that is NULL. */
+void request_reply_written(Request *r, StrBuf *b);
+void request_reply_rows(Request *r, StrBuf *b, const uint64_t *total);
 /* [{KEY: name}, …] for each name up to NULL: the index of a path. */
 void request_reply_index(Request *r, const char *key, const char *const *names);
 void request_fail(Request *r, int code, const struct storaged_error *err); /* `code` counts if err has none */

@@ -4,7 +4,7 @@
 
 #include "access/access.h"
 #include "access/names.h"
-#include "api/request.h"
+#include "api/hidden.h"
 #include "api/route.h"
 #include "api/volume-api.h"
 #include "base/clock.h"
@@ -25,6 +25,21 @@ static bool is_visible(void *request, const char *owner)
         return access_may_see_task(r->core, r->user, r->core->node, owner);
 }
 
+static bool shows_row(void *request, json_object *row)
+{
+        return !hidden_prune(request, row);
+}
+
+static bool is_hidden(const Request *r)
+{
+        AUTO_JSON *status = NULL;
+
+        if (!hidden_applies(r) || task_store_status(r->core->tasks, request_get(r, "upid"), &status, NULL) < 0)
+                return false;
+        json_object_object_del(status, "result"); /* it is shared with the task */
+        return hidden_prune(r, status);
+}
+
 static int permit_task(const Request *r, struct storaged_error *err)
 {
         Privileges needed = str_eq(r->route->method, "GET") ? PRIV_SYS_AUDIT : PRIV_SYS_MODIFY;
@@ -32,7 +47,9 @@ static int permit_task(const Request *r, struct storaged_error *err)
 
         if (upid_parse(request_get(r, "upid"), &upid) >= 0 && id_belongs_to(upid.user, r->user))
                 return 0;
-        return access_require(r->core, r->user, needed, "/nodes", r->core->node, err);
+        if (access_require(r->core, r->user, needed, "/nodes", r->core->node, err) < 0)
+                return -EACCES;
+        return is_hidden(r) ? error_set(err, -EACCES, "Permission check failed: " HIDDEN_TEXT) : 0;
 }
 
 static void list_tasks(Request *r)
@@ -50,6 +67,7 @@ static void list_tasks(Request *r)
                 .start = get_uint(r, "start", 0),
                 .limit = get_uint(r, "limit", 50),
                 .is_visible = is_visible,
+                .shows_row = hidden_applies(r) ? shows_row : NULL,
                 .userdata = r,
         };
         json_object *rows = NULL;
@@ -110,9 +128,13 @@ static void get_status(Request *r)
 static void reply_as_file(Request *r, json_object *lines)
 {
         AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        bool has_secrets = hidden_applies(r);
 
-        for (size_t i = 0; i < json_object_array_length(lines); i++)
-                strbuf_addf(&text, "%s\n", json_get_string(json_object_array_get_idx(lines, i), "t"));
+        for (size_t i = 0; i < json_object_array_length(lines); i++) {
+                const char *line = json_get_string(json_object_array_get_idx(lines, i), "t");
+
+                strbuf_addf(&text, "%s\n", has_secrets && hidden_is_in_text(r, line) ? HIDDEN_TEXT : line);
+        }
         json_object_put(lines);
         if (strbuf_error(&text) < 0)
                 request_fail(r, -ENOMEM, NULL);

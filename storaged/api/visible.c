@@ -4,12 +4,13 @@
 
 #include "access/access.h"
 #include "core/config/config.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
+#include "wire/json-scan.h"
 #include "wire/volname.h"
 
-void volume_classify(const Request *r, const char *volname, uint32_t *ret_content, uint32_t *ret_vmid)
+void volume_classify(const Core *c, const char *storage, const char *volname, uint32_t *ret_content, uint32_t *ret_vmid)
 {
-        const StorageConfig *s = config_find(r->core->config, request_get(r, "storage"));
+        const StorageConfig *s = config_find(c->config, storage);
         struct storaged_error err = STORAGED_ERROR_INIT;
         struct storaged_volname name = { 0 };
         bool is_known = s && s->type && volname && volname_parse(s->type->naming, volname, &name, &err) >= 0;
@@ -18,12 +19,45 @@ void volume_classify(const Request *r, const char *volname, uint32_t *ret_conten
         *ret_vmid = is_known ? name.vmid : 0;
 }
 
-bool volume_is_visible(const Request *r, const char *volname)
+static bool is_visible_on(const Request *r, const char *storage, const char *volname)
 {
         uint32_t content, vmid;
 
-        volume_classify(r, volname, &content, &vmid);
-        return access_may_see_volume(r->core, r->user, request_get(r, "storage"), content_to_string(content), vmid);
+        volume_classify(r->core, storage, volname, &content, &vmid);
+        return access_may_see_volume(r->core, r->user, storage, content_to_string(content), vmid);
+}
+
+bool volume_is_visible(const Request *r, const char *volname)
+{
+        return is_visible_on(r, request_get(r, "storage"), volname);
+}
+
+bool volid_is_visible(const Request *r, const char *volid)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        return volid && volid_split(volid, storage, &volname, NULL) >= 0 && is_visible_on(r, storage, volname);
+}
+
+bool storage_is_visible(const Request *r, const char *name)
+{
+        char storage[STORAGE_ID_MAX];
+
+        (void) snprintf(storage, sizeof(storage), "%.*s", (int) strcspn(name, ":"), name);
+        return access_may(r->core, r->user, PRIV_SEE_STORAGE | PRIV_DATASTORE_ALLOCATE, "/storage", storage);
+}
+
+bool guest_is_visible(const Request *r, const char *id)
+{
+        return access_may(r->core, r->user, PRIV_VM_AUDIT, "/vms", access_name_guest(id));
+}
+
+void rows_keep(const Request *r, json_object *rows, shows_fn shows)
+{
+        for (size_t i = json_count_rows(rows); i-- > 0;)
+                if (!shows(r, json_get_row(rows, i)))
+                        (void) json_object_array_del_idx(rows, i, 1);
 }
 
 static bool shows_storage(const Request *r, json_object *row)
@@ -33,9 +67,7 @@ static bool shows_storage(const Request *r, json_object *row)
 
 static bool shows_volume(const Request *r, json_object *row)
 {
-        const char *volid = json_get_string(row, "volid"), *colon = volid ? strchr(volid, ':') : NULL;
-
-        return colon && volume_is_visible(r, colon + 1);
+        return volid_is_visible(r, json_get_string(row, "volid") ?: json_get_string(row, "volume"));
 }
 
 static bool sees_all_volumes(const Request *r)
@@ -43,7 +75,7 @@ static bool sees_all_volumes(const Request *r)
         return access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", request_get(r, "storage"));
 }
 
-static json_object *filter(const Request *r, json_object *rows, bool (*shows)(const Request *r, json_object *row))
+static json_object *filter(const Request *r, json_object *rows, shows_fn shows)
 {
         size_t n = json_object_is_type(rows, json_type_array) ? json_object_array_length(rows) : 0;
         AUTO_JSON *shown = json_object_new_array();
@@ -77,14 +109,27 @@ json_object *visible_volumes(const Request *r, json_object *rows)
         return sees_all_volumes(r) ? json_object_get(rows) : filter(r, rows, shows_volume);
 }
 
-static void reply_filtered(Request *r, const Reply *reply, bool (*shows)(const Request *r, json_object *row))
+void request_reply_filtered(Request *r, const Reply *reply, shows_fn shows)
 {
-        AUTO_JSON *parsed = NULL;
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        AUTO_JSON *row = NULL;
+        JsonScan s;
+        int n = -EINVAL;
 
-        if (reply->raw && json_parse(reply->raw, reply->raw_len, &parsed) < 0)
+        if (!reply->raw) {
+                request_reply_take(r, filter(r, reply->data, shows));
+                return;
+        }
+        jsonw_array_begin(&b);
+        if (json_scan_begin(&s, (Slice) { reply->raw, reply->raw_len }, '['))
+                while ((n = json_scan_parse_next(&s, &row)) > 0)
+                        if (shows(r, row))
+                                jsonw_tree(&b, row);
+        jsonw_array_end(&b);
+        if (n < 0)
                 request_fail(r, -EPROTO, NULL);
         else
-                request_reply_take(r, filter(r, reply->raw ? parsed : reply->data, shows));
+                request_reply_written(r, &b);
 }
 
 void request_on_storages(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -92,7 +137,7 @@ void request_on_storages(void *userdata, const Reply *reply, const struct storag
         if (err || !reply)
                 request_on_reply(userdata, reply, err);
         else
-                reply_filtered(userdata, reply, shows_storage);
+                request_reply_filtered(userdata, reply, shows_storage);
 }
 
 void request_on_volumes(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -100,5 +145,5 @@ void request_on_volumes(void *userdata, const Reply *reply, const struct storage
         if (err || !reply || sees_all_volumes(userdata))
                 request_on_reply(userdata, reply, err);
         else
-                reply_filtered(userdata, reply, shows_volume);
+                request_reply_filtered(userdata, reply, shows_volume);
 }

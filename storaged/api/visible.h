@@ -11,8 +11,22 @@ json_object *visible_problems(const Request *r, json_object *rows);
 json_object *visible_volumes(const Request *r, json_object *rows);
 /* Whether the caller may see that volume of the request's storage. */
 bool volume_is_visible(const Request *r, const char *volname);
-/* Kind and owner of a volume of the request's storage; both 0 if its name does not tell. */
-void volume_classify(const Request *r, const char *volname, uint32_t *ret_content, uint32_t *ret_vmid);
+/* The same for STORAGE:NAME; false for NULL. */
+bool volid_is_visible(const Request *r, const char *volid);
+/* Takes the id of a storage, or of one of its volumes. */
+bool storage_is_visible(const Request *r, const char *name);
+/* `id`: its VMID, or its name. */
+bool guest_is_visible(const Request *r, const char *id);
+/* Kind and owner of a volume; both 0 if its name does not tell. */
+void volume_classify(const Core *c, const char *storage, const char *volname, uint32_t *ret_content,
+                     uint32_t *ret_vmid);
+
+/* It may also change the row. */
+typedef bool (*shows_fn)(const Request *r, json_object *row);
+/* Removes the other rows. */
+void rows_keep(const Request *r, json_object *rows, shows_fn shows);
+/* Answers with the rows of the reply that pass. */
+void request_reply_filtered(Request *r, const Reply *reply, shows_fn shows);
 
 /* Like request_on_reply(). */
 void request_on_storages(void *userdata, const Reply *reply, const struct storaged_error *err);

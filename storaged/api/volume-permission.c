@@ -36,7 +36,7 @@ int volume_permit_read(const Request *r, struct storaged_error *err)
                 return -EINVAL;
         if (volume_is_visible(r, volname))
                 return 0;
-        volume_classify(r, volname, &content, &vmid);
+        volume_classify(r->core, request_get(r, "storage"), volname, &content, &vmid);
         if (content == STORAGED_CONTENT_BACKUP)
                 return require_backups(r, vmid, err);
         return require_owner(r, PRIV_DATASTORE_AUDIT, vmid, PRIV_VM_CONFIG_DISK, err);
@@ -49,7 +49,7 @@ int volume_permit_free(const Request *r, struct storaged_error *err)
 
         if (!volname)
                 return -EINVAL;
-        volume_classify(r, volname, &content, &vmid);
+        volume_classify(r->core, request_get(r, "storage"), volname, &content, &vmid);
         return require_backups(r, content == STORAGED_CONTENT_BACKUP ? vmid : 0, err);
 }
 

@@ -1,16 +1,20 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Every route of GET /schema with every role, over HTTPS. New routes are included automatically."""
+import itertools
 import json
 import os
 import re
 import sys
 import urllib.parse
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from accounts import AccessTest, append
+from accounts import SECRET, AccessTest, append
 from harness import main
 from https import Https
+from monitoring import run_round
+from sse import Listener
 
 VALUES = {"node": "n1", "storage": "st", "volume": "st:100/vm-100-disk-0.raw", "userid": "other@pve", "realm": "pve", "path": "/",
           "upid": "UPID:n1:00000001:00000001:00000001:imgdel:st:other@pve:", "password": "long enough"}
@@ -174,6 +178,139 @@ class Routes(AccessTest):
             expected = {kind for kind, needed in shown_by.items() if needed & privileges}
             optional = {"storage"} & expected if "Datastore.Audit" not in privileges else set()  # a task may name its storage
             self.assertEqual(set(seen) | optional, expected, f"{role}: {seen}")
+
+
+def is_about_the_cluster(route):
+    """Not the ACLs, which name what they hide, nor what asks other hosts. The events are read apart."""
+    return (route["method"] == "GET" and not re.search("^/access|^/events$|/scan/", route["path"])
+            and not {"hostname", "url"} & set(route["params"]))
+
+
+class Hidden(AccessTest):
+    """Calls the handler of each GET route, with each value that the scene has for its parameters."""
+    STORAGE, GUEST = r"vault|55555", r"payroll|\b47110\b"  # 55555 has its only disk on the storage
+
+    def setUp(self):
+        super().setUp()
+        self.routes = [r for r in self.d.get("/schema")["routes"] if is_about_the_cluster(r)]
+        self.clients = {"auditor": self.account("auditor", "/ PVEAuditor,PVEVMAdmin,PVESysAdmin", "/storage/vault NoAccess", "/vms/47110 NoAccess"),
+                        "admin": self.account("admin", "/ Administrator", "/storage/vault NoAccess", "/vms/47110 NoAccess"),
+                        "nobody": self.account("nobody")}
+        self.connections = {}
+        self.events = {name: Listener(client) for name, client in self.clients.items()}
+        self.addCleanup(lambda: [events.close() for events in self.events.values()])
+        self.build_scene()
+
+    def move(self, volid, target):
+        upid = self.d.post(self.d.at(volid.split(":")[0], f"/content/{volid}/move"), **{"target-storage": target})
+        self.d.done(upid)
+        return upid
+
+    def build_scene(self):
+        for storage in "st", "vault":
+            self.d.add_dir(storage, content="images,iso,backup", shared=1)
+        own, foreign, stray = self.d.alloc("st", 100), self.d.alloc("st", 47110), self.d.alloc("vault", 55555)
+        guests = Path(self.root, "etc/pve/nodes/n1/qemu-server")
+        guests.mkdir(parents=True)
+        (guests / "100.conf").write_text(f"name: web\nscsi0: {own}\nscsi1: {self.d.alloc('vault', 100)}\nscsi2: vault:100/vm-100-gone.raw\n")
+        (guests / "47110.conf").write_text(f"name: payroll\nscsi0: {foreign}\nscsi1: st:47110/vm-47110-gone.raw\nscsi2: {own}x\n")
+        for storage, vmid in ("st", 47110), ("vault", 55555):
+            Path(self.d.path(f"{storage}:backup/vzdump-qemu-{vmid}-2026_01_01-10_00_00.vma")).touch()
+            Path(self.d.path(f"{storage}:{vmid}/vm-{vmid}-damaged.qcow2")).write_text("damaged")
+        tasks = [self.move(self.d.alloc(source, vmid), target) for source, vmid, target in (("st", 101, "vault"), ("vault", 102, "st"))]
+        tasks += [self.d.delete(self.d.at(s, "/content/" + self.d.alloc(s, vmid))) for s, vmid in (("st", 100), ("st", 47110), ("vault", 55555))]
+        for upid in tasks:
+            self.d.done(upid)
+        self.d.post(self.d.at("st", "/share"), volume=foreign)
+        self.d.post(self.d.at("vault", "/activate"), volume=stray)
+        self.d.post("/pools", poolid="lab")
+        self.d.put("/pools/lab", storage="st,vault", vms="100,47110")
+        self.d.put("/cluster/guests/policy", order="100,47110")
+        os.makedirs(self.root + "/etc/pve/priv/lock/storage-vault")
+        self.d.put("/cluster/monitor", always=1, delay=0)
+        run_round(self.d)
+        volumes = [own, foreign, stray]
+        self.values = {"storage": ["st", "vault"], "volume": volumes, "file": list(map(self.d.path, volumes)), "upid": tasks, "poolid": ["lab"],
+                       "guest": ["100", "47110"], "vmid": ["47110"], "target": ["n1"], "to": ["local"], "source": ["all"], "limit": ["500"],
+                       "details": ["guest,holders,snapshots"], "prune-backups": ["keep-last=1"]}
+
+    def calls(self, route):
+        """Each combination of the required parameters, alone and with each optional one."""
+        def choices(name):
+            return self.values.get(name) or (["1"] if route["params"][name]["type"] == "boolean" else [value(route, name)])
+        needed = [name for name, spec in route["params"].items() if not spec["optional"]]
+        optional = [name for name, spec in route["params"].items() if spec["optional"] and (name in self.values or spec["type"] == "boolean")]
+        for names in needed, *([*needed, name] for name in optional):
+            for values in itertools.product(*map(choices, names)):
+                yield dict(zip(names, values))
+
+    def ask(self, client, route, params):
+        """The body; that of an error without what the caller has sent itself."""
+        path = re.sub(r"{(.*?)}", lambda m: urllib.parse.quote(params[m[1]], safe=""), route["path"])
+        query = {name: text for name, text in params.items() if f"{{{name}}}" not in route["path"]}
+        if client not in self.connections:
+            self.connections[client] = client.connection()
+            self.addCleanup(self.connections[client].close)
+        # With /api2/json each error would end the connection.
+        self.connections[client].request("GET", f"/api2/extjs{path}?{urllib.parse.urlencode(query)}", headers=getattr(client, "headers", {}))
+        text = self.connections[client].getresponse().read().decode(errors="replace")
+        for word in re.findall(f"{self.STORAGE}|{self.GUEST}", " ".join(params.values())) if text.startswith('{"success":0') else ():
+            text = text.replace(word, "")
+        return text
+
+    def shown(self, client, pattern):
+        found = {}
+        for route in self.routes:
+            for params in self.calls(route):
+                if match := re.search(f".{{0,60}}({pattern}).{{0,60}}", self.ask(client, route, params)):
+                    found[title(route)] = match[0]
+        return found
+
+    def test_no_answer_names_a_hidden_storage_or_guest(self):
+        self.maxDiff, both = None, f"{self.STORAGE}|{self.GUEST}"
+        self.assertGreater(len(self.shown(self.d, both)), 25, "the scene has them in many answers")
+        self.assertEqual(self.shown(self.clients["auditor"], both), {})
+        self.assertEqual(self.shown(self.clients["nobody"], both), {})
+        self.assertEqual(self.shown(self.clients["admin"], self.STORAGE + "|payroll"), {})  # Datastore.Allocate covers all volumes
+
+        self.d.add_dir("last")
+        for name in "auditor", "admin":
+            self.events[name].expect("storage", storage="last")
+            self.assertIn("task", dict(self.events[name].seen))
+            self.assertNotRegex(json.dumps(self.events[name].seen), both if name == "auditor" else self.STORAGE)
+
+        self.d.stop()
+        self.start_daemon()
+        self.assertNotRegex(str(Https(self.d, token="auditor@pve!all=" + SECRET).get("/nodes/n1/tasks")), both)
+
+    def test_the_rest_is_still_shown(self):
+        auditor, admin = self.clients["auditor"], self.clients["admin"]
+        self.assertEqual([(g["id"], g["volumes"]) for g in auditor.get("/nodes/n1/guests")], [("100", self.values["volume"][:1])])
+        self.assertEqual([(m["volume"], "to" in m) for m in auditor.get("/nodes/n1/moves")], [("st:101/vm-101-disk-0.raw", False)])
+        tasks = auditor.request("GET", "/nodes/n1/tasks").json
+        self.assertEqual(([t["upid"] for t in tasks["data"]], tasks["total"]), (self.values["upid"][2::-2], 2))
+        self.assertEqual([(p["storage"], p["vms"]) for p in auditor.get("/pools")], [("st", "100")])
+        self.assertEqual(admin.content("st"), self.d.content("st"))
+        bob = self.account("bob", "/storage/st PVEDatastoreAdmin", "/storage/vault PVEDatastoreAdmin", "/vms/100 PVEVMUser")
+        self.assertEqual(bob.get("/nodes/n1/moves"), self.d.get("/nodes/n1/moves"))
+        self.assertEqual([g["name"] for g in bob.get("/nodes/n1/guests")], ["web"])
+
+    def test_affects_needs_the_right_to_see_the_guest(self):
+        append(self.d, "user.cfg", "role:Look:Sys.Audit,Datastore.Audit:\n")
+        client = self.account("look", "/ Look", "/vms/100 PVEAuditor")
+        for path in "/nodes/n1/doctor", "/cluster/problems":
+            self.assertEqual([{g["vmid"] for row in c.get(path, affects=1) for g in row.get("affects", ())} for c in (self.d, client)],
+                             [{100, 47110}, {100}], path)
+
+    def test_a_hidden_storage_looks_like_none(self):
+        append(self.d, "user.cfg", "acl:1:/storage/absent:auditor@pve:NoAccess:\n")
+        differing = []
+        for route, name in itertools.product(self.routes, ("nobody", "auditor")):
+            for params in (p for p in self.calls(route) if "vault" in p.get("storage", "") + p.get("volume", "")):
+                text = self.ask(self.clients[name], route, {key: text.replace("vault", "absent") for key, text in params.items()})
+                if text.replace("absent", "") != self.ask(self.clients[name], route, params):
+                    differing.append((name, title(route), text))
+        self.assertEqual(differing, [])
 
 
 if __name__ == "__main__":

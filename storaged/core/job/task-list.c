@@ -122,6 +122,13 @@ static int row_add(json_object *rows, const Task *t)
         return r < 0 ? r : json_push(rows, TAKE(row));
 }
 
+static bool row_is_shown(const TaskFilter *f, const Task *t)
+{
+        AUTO_JSON *row = json_object_new_object();
+
+        return row && fields_add(row, t) >= 0 && f->shows_row(f->userdata, row);
+}
+
 int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64_t *ret_total,
                     struct storaged_error *err)
 {
@@ -134,7 +141,7 @@ int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64
                 const Task *t = s->tasks.items[i - 1];
                 uint64_t at = total;
 
-                if (!filter_matches(f, t))
+                if (!filter_matches(f, t) || (f->shows_row && !row_is_shown(f, t)))
                         continue;
                 total++;
                 if (at < f->start || (f->limit > 0 && at - f->start >= f->limit))

@@ -69,6 +69,7 @@ typedef struct TaskFilter {
         uint64_t since, until; /* seconds, 0: any */
         uint64_t start, limit;
         bool (*is_visible)(void *userdata, const char *owner); /* NULL: all */
+        bool (*shows_row)(void *userdata, json_object *row);   /* the same; it costs a row for each task */
         void *userdata;
 } TaskFilter;
 int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64_t *ret_total,

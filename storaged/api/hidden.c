@@ -1,0 +1,367 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * An object is left out if it is about something hidden: by its "storage", "volid", "volume", "vmid", "guest", "object"
+ * or "id", or by any other name or path in it. A sentence that only mentions such a thing is replaced. A volume is
+ * hidden with its storage, and with its guest unless the caller has Datastore.Allocate, which covers all volumes.
+ */
+#include "api/hidden.h"
+
+#include "access/access.h"
+#include "access/names.h"
+#include "api/visible.h"
+#include "core/config/config.h"
+#include "core/job/upid.h"
+#include "wire/json-rows.h"
+#include "wire/json-scan.h"
+#include "wire/volname.h"
+
+#define DIGITS "0123456789"
+#define WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_.-" DIGITS
+#define TREE_MAX (64u << 10) /* larger values are parsed in parts */
+
+typedef struct View {
+        const Request *request;
+        bool sees_disks; /* within a volume that the caller may see, names of disks hide nothing */
+} View;
+
+static bool is_one_of(const char *word, const char *const *words)
+{
+        while (*words && !str_eq(word, *words))
+                words++;
+        return *words;
+}
+#define IS_ONE_OF(word, ...) is_one_of(word, (const char *const[]) { __VA_ARGS__, NULL })
+
+static bool is_hidden_storage(const Request *r, const char *id)
+{
+        return id && config_find(r->core->config, id) && access_is_denied(r->core, r->user, "/storage", id);
+}
+
+static bool is_hidden_guest(const Request *r, const char *id)
+{
+        return access_is_denied(r->core, r->user, "/vms", access_name_guest(id));
+}
+
+static bool sees_all_volumes(const Request *r, const char *storage)
+{
+        return storage && access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage);
+}
+
+static bool is_hidden_volume(const Request *r, const char *storage, const char *volname)
+{
+        uint32_t content, vmid;
+        char guest[16];
+
+        if (is_hidden_storage(r, storage))
+                return true;
+        volume_classify(r->core, storage, volname, &content, &vmid);
+        (void) snprintf(guest, sizeof(guest), "%u", vmid);
+        return vmid > 0 && !sees_all_volumes(r, storage) && is_hidden_guest(r, guest);
+}
+
+/* --- texts */
+
+/* As vm-100-disk-0, vzdump-qemu-100-…, or pve-vm--100--disk--0 in the device mapper. */
+static bool names_hidden_disk(const Request *r, const char *word)
+{
+        static const char *const prefixes[] = { "vm-", "base-", "vol-", "qemu-", "lxc-", NULL };
+
+        for (const char *const *prefix = prefixes; *prefix; prefix++)
+                for (const char *p = word; (p = strstr(p, *prefix));) {
+                        char guest[16];
+                        size_t n;
+
+                        p += strlen(*prefix);
+                        p += *p == '-';
+                        n = strspn(p, DIGITS);
+                        (void) snprintf(guest, sizeof(guest), "%.*s", (int) n, p);
+                        if (n > 0 && p[n] == '-' && is_hidden_guest(r, guest))
+                                return true;
+                }
+        return false;
+}
+
+/* A word, and the two before it. */
+typedef struct Words {
+        char now[STORAGE_ID_MAX], last[16], earlier[16];
+        bool is_quoted;
+} Words;
+
+/* The id of a storage may be a common word, such as "local" or "backup": it only counts where an id is expected. */
+static bool names_hidden_storage(const Request *r, const Words *w)
+{
+        const char *of_lock = str_skip(w->now, "storage-") ?: str_skip(w->now, "guests-");
+
+        if (is_hidden_storage(r, of_lock))
+                return true;
+        return (w->is_quoted || IS_ONE_OF(w->last, "storage", "storages", "pve") || str_eq(w->earlier, "pvesm")) &&
+               is_hidden_storage(r, w->now);
+}
+
+/* "guest 100" and "guest web", but not "the guest runs". */
+static bool names_hidden_guest(const Request *r, const Words *w)
+{
+        char guest[16];
+
+        if (sscanf(w->now, "%15[0-9]", guest) == 1 &&
+            (IS_ONE_OF(w->last, "guest", "guests", "VM", "container") || str_eq(w->now + strlen(guest), ".conf")))
+                return is_hidden_guest(r, guest);
+        return str_eq(w->last, "guest") && is_hidden_guest(r, w->now) &&
+               !IS_ONE_OF(w->earlier, "pvesm", "a", "A", "the", "The", "its", "each", "every", "no", "running",
+                          "stopped");
+}
+
+static bool names_hidden(View v, const char *text)
+{
+        Words w = { 0 };
+
+        for (const char *p = text; *(p += strcspn(p, WORD));) {
+                size_t n = strspn(p, WORD), len = n;
+                const char *volname = p[n] == ':' ? p + n + 1 : "";
+                size_t n_volname = strcspn(volname, " \t\n'\",");
+
+                while (len > 1 && p[len - 1] == '.')
+                        len--;
+                (void) strcpy(w.earlier, w.last);
+                (void) snprintf(w.last, sizeof(w.last), "%.15s", w.now);
+                (void) snprintf(w.now, sizeof(w.now), "%.*s", (int) len, p);
+                w.is_quoted = p > text && p[-1] == '\'' && p[n] == '\'';
+                p += n;
+                if (n_volname > 0 && is_hidden_storage(v.request, w.now))
+                        return true;
+                if (n_volname > 0 && config_find(v.request->core->config, w.now) && sees_all_volumes(v.request, w.now))
+                        p = volname + n_volname;
+                else if (names_hidden_storage(v.request, &w) || names_hidden_guest(v.request, &w) ||
+                         (!v.sees_disks && names_hidden_disk(v.request, w.now)))
+                        return true;
+        }
+        return false;
+}
+
+/* --- trees */
+
+static bool prune(View v, const char *key, json_object *o);
+
+static bool prune_array(View v, const char *key, json_object *array)
+{
+        size_t n = json_count_rows(array);
+
+        for (size_t i = n; i-- > 0;)
+                if (prune(v, key, json_get_row(array, i)))
+                        (void) json_object_array_del_idx(array, i, 1);
+        return json_count_rows(array) < n;
+}
+
+static bool has_hidden_storage(const Request *r)
+{
+        for (size_t i = 0; i < r->core->config->n_storages; i++)
+                if (is_hidden_storage(r, r->core->config->storages[i]->id))
+                        return true;
+        return false;
+}
+
+static void drop_message(json_object *o, const char *key)
+{
+        char name[PARAM_NAME_MAX + 8];
+
+        (void) snprintf(name, sizeof(name), "%s_msg", key);
+        if (json_get(o, name))
+                (void) json_object_object_add(o, name, NULL); /* the caller is iterating */
+}
+
+/* `is_kept`: the object stays in any case, and only loses the members that name something hidden. */
+static bool prune_members(View v, json_object *o, bool is_kept)
+{
+        json_object_object_foreach (o, key, value) {
+                bool is_text = json_object_is_type(value, json_type_string);
+
+                if (IS_ONE_OF(key, "notes", "comment", "upid") || str_ends_with(key, "_msg") ||
+                    (is_kept && IS_ONE_OF(key, "volid", "volume", "vmid", "id", "object")) || !prune(v, key, value))
+                        continue;
+                if (is_text && strchr(json_object_get_string(value), ' ') && !IS_ONE_OF(key, "object", "id", "path")) {
+                        drop_message(o, key);
+                        if (json_add_string(o, key, HIDDEN_TEXT) < 0)
+                                return true;
+                } else if (is_kept || (json_object_is_type(value, json_type_object) && !str_eq(key, "object"))) {
+                        json_object_object_del(o, key);
+                } else {
+                        return true;
+                }
+        }
+        return false;
+}
+
+static void drop_null_messages(json_object *o)
+{
+        json_object_object_foreach (o, key, value)
+                if (!value && str_ends_with(key, "_msg"))
+                        json_object_object_del(o, key);
+}
+
+static bool prune_object(View v, json_object *o)
+{
+        const char *volid = json_get_string(o, "volid") ?: json_get_string(o, "volume"), *volname = NULL;
+        char storage[STORAGE_ID_MAX];
+        bool is_kept = false;
+        Upid upid;
+
+        if (volid && volid_split(volid, storage, &volname, NULL) >= 0) {
+                if (is_hidden_volume(v.request, storage, volname))
+                        return true;
+                is_kept = v.sees_disks = true;
+        }
+        if (json_get(o, "pstart") && upid_parse(json_get_string(o, "upid") ?: "", &upid) >= 0) {
+                is_kept = id_belongs_to(upid.user, v.request->user);
+                /* After a restart, a task no longer knows its storage. */
+                if (!is_kept && !json_get(o, "object") && has_hidden_storage(v.request))
+                        return true;
+                v.sees_disks |= json_get(o, "object") && !prune(v, "object", json_get(o, "object"));
+        }
+        if (str_skip(json_get_string(o, "code") ?: "", "GUEST_") && json_get_string(o, "object") &&
+            is_hidden_guest(v.request, json_get_string(o, "object")))
+                return true;
+        /* What uses a LUN has the names of its volumes. */
+        if (prune_array(v, "storages", json_get(o, "storages"))) {
+                json_object_object_del(o, "holders");
+                json_object_object_del(o, "mounts");
+        }
+        if (prune_members(v, o, is_kept))
+                return true;
+        drop_null_messages(o);
+        return false;
+}
+
+/* `key`: of the value, or of its array. */
+static bool prune(View v, const char *key, json_object *o)
+{
+        const char *text;
+
+        if (json_object_is_type(o, json_type_object))
+                return prune_object(v, o);
+        if (json_object_is_type(o, json_type_array)) {
+                (void) prune_array(v, key, o);
+                return false;
+        }
+        if (o && IS_ONE_OF(key, "vmid", "guest", "guests", "shared_with"))
+                return is_hidden_guest(v.request, json_object_get_string(o));
+        if (!json_object_is_type(o, json_type_string))
+                return false;
+        text = json_object_get_string(o);
+        return (IS_ONE_OF(key, "storage", "storages", "object", "id") && is_hidden_storage(v.request, text)) ||
+               names_hidden(v, text);
+}
+
+/* --- JSON text */
+
+static int filter(View v, Slice name, Slice json, StrBuf *to);
+
+static void truncate_text(StrBuf *b, size_t len)
+{
+        if (b->len > len)
+                strbuf_remove(b, len, b->len - len);
+}
+
+static int filter_array(View v, Slice name, JsonScan *s, StrBuf *to)
+{
+        int r;
+
+        jsonw_array_begin(to);
+        while ((r = json_scan_next(s)) > 0 && (r = filter(v, name, s->value, to)) >= 0)
+                ;
+        jsonw_array_end(to);
+        return r;
+}
+
+/* The small members are judged together, and each large one alone. */
+static int filter_object(View v, JsonScan *s, StrBuf *to)
+{
+        AUTO(strbuf_deinit) StrBuf small = STRBUF_INIT;
+        AUTO_JSON *o = NULL;
+        int r;
+
+        jsonw_object_begin(to);
+        jsonw_object_begin(&small);
+        while ((r = json_scan_next(s)) > 0) {
+                bool is_large = s->value.len > TREE_MAX && strchr("[{", s->value.data[0]);
+                StrBuf *b = is_large ? to : &small;
+                size_t start = b->len;
+
+                jsonw_raw(b, s->name.data, s->name.len);
+                strbuf_addc(b, ':');
+                if (!is_large)
+                        jsonw_raw(b, s->value.data, s->value.len);
+                else if ((r = filter(v, s->name, s->value, to)) < 0)
+                        return r;
+                else if (r == HIDDEN_E_ALL)
+                        truncate_text(to, start);
+        }
+        jsonw_object_end(&small);
+        r = r ?: strbuf_error(&small) ?: json_parse(small.data, small.len, &o);
+        if (r < 0 || prune_object(v, o))
+                return r ?: HIDDEN_E_ALL;
+        jsonw_members(to, o);
+        jsonw_object_end(to);
+        return 0;
+}
+
+/* `name`: of the member, with its quotes. */
+static int filter(View v, Slice name, Slice json, StrBuf *to)
+{
+        char key[PARAM_NAME_MAX + 1];
+        AUTO_JSON *o = NULL;
+        size_t start = to->len;
+        JsonScan s;
+        int r;
+
+        if (json.len > TREE_MAX && json_scan_begin(&s, json, '['))
+                return filter_array(v, name, &s, to);
+        if (json.len > TREE_MAX && json_scan_begin(&s, json, '{')) {
+                r = filter_object(v, &s, to);
+                if (r == HIDDEN_E_ALL)
+                        truncate_text(to, start);
+                return r;
+        }
+        (void) snprintf(key, sizeof(key), "%.*s", (int) name.len - 2, name.data + 1);
+        r = json_parse(json.data, json.len, &o);
+        if (r < 0 || prune(v, key, o))
+                return r ?: HIDDEN_E_ALL;
+        jsonw_tree(to, o);
+        return 0;
+}
+
+/* --- for requests */
+
+static View view_of(const Request *r)
+{
+        bool is_below_storage = r->route && strstr(r->route->path, "/{storage}");
+
+        /* The route's permission has admitted the caller to that volume. */
+        return (View) { r, is_below_storage &&
+                                   (request_get(r, "volume") || sees_all_volumes(r, request_get(r, "storage"))) };
+}
+
+bool hidden_applies(const Request *r)
+{
+        const char *path = r->route ? r->route->path : "";
+
+        /* ACLs name what they hide, and the API's description has only examples. */
+        return r->route && r->user && !str_skip(path, "/access") &&
+               !IS_ONE_OF(path, "/schema", "/openapi.json", "/messages") && access_has_denials(r->core, r->user);
+}
+
+int hidden_filter(const Request *r, Slice json, StrBuf *to)
+{
+        int n = filter(view_of(r), (Slice) { "\"\"", 2 }, json, to);
+
+        return strbuf_error(to) ?: n;
+}
+
+bool hidden_prune(const Request *r, json_object *o)
+{
+        return prune(view_of(r), "", o);
+}
+
+bool hidden_is_in_text(const Request *r, const char *text)
+{
+        return names_hidden(view_of(r), text);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * NoAccess on a storage or guest hides it in every answer, also in those that a privilege on a node or on / opens. All
+ * answers pass through here, so a new route needs no code for that.
+ */
+#include "api/request.h"
+#include "wire/http.h"
+
+#define HIDDEN_TEXT "this concerns a storage or guest that you may not see"
+
+enum { HIDDEN_E_ALL = 1 };
+
+/* False if nothing can be hidden from the caller on this route. Then the rest need not be called. */
+bool hidden_applies(const Request *r);
+/* Appends the JSON text without what is hidden. HIDDEN_E_ALL, and nothing appended: all of it is about that. */
+int hidden_filter(const Request *r, Slice json, StrBuf *to);
+/* The same in a tree that nobody else uses. True: all of it is about something hidden. */
+bool hidden_prune(const Request *r, json_object *o);
+/* Whether a sentence or a name mentions something hidden. */
+bool hidden_is_in_text(const Request *r, const char *text);

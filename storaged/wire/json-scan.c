@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "wire/json-scan.h"
+
+#include <errno.h>
+
+static bool is_blank(char c)
+{
+        return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
+static Slice cut(Slice *text, size_t n)
+{
+        Slice head = { text->data, n };
+
+        *text = (Slice) { text->data + n, text->len - n };
+        return head;
+}
+
+static void skip_blanks(Slice *text)
+{
+        while (text->len > 0 && is_blank(text->data[0]))
+                (void) cut(text, 1);
+}
+
+static bool skip_sign(Slice *text, char sign)
+{
+        skip_blanks(text);
+        return text->len > 0 && text->data[0] == sign && cut(text, 1).len > 0;
+}
+
+/* From an opening quote to the closing one, or to the last byte. */
+static size_t skip_string(Slice text, size_t i)
+{
+        for (i++; i < text.len && text.data[i] != '"'; i++)
+                i += text.data[i] == '\\';
+        return i < text.len ? i : text.len - 1;
+}
+
+static Slice cut_value(Slice *text)
+{
+        size_t depth = 0, i;
+
+        skip_blanks(text);
+        for (i = 0; i < text->len; i++) {
+                char c = text->data[i];
+
+                if (c == '"')
+                        i = skip_string(*text, i);
+                else if (c == '[' || c == '{')
+                        depth++;
+                else if (depth == 0 && (c == ']' || c == '}' || c == ',' || c == ':' || is_blank(c)))
+                        break;
+                else if (c == ']' || c == '}')
+                        depth--;
+        }
+        return cut(text, i);
+}
+
+bool json_scan_begin(JsonScan *s, Slice text, char kind)
+{
+        *s = (JsonScan) { .rest = text, .end = kind == '[' ? ']' : '}' };
+        return skip_sign(&s->rest, kind);
+}
+
+int json_scan_next(JsonScan *s)
+{
+        if (skip_sign(&s->rest, s->end))
+                return 0;
+        if (s->is_begun && !skip_sign(&s->rest, ','))
+                return -EINVAL;
+        s->is_begun = true;
+        if (s->end == '}') {
+                s->name = cut_value(&s->rest);
+                if (s->name.len < 2 || s->name.data[0] != '"' || !skip_sign(&s->rest, ':'))
+                        return -EINVAL;
+        }
+        s->value = cut_value(&s->rest);
+        return s->value.len > 0 ? 1 : -EINVAL;
+}
+
+int json_scan_parse_next(JsonScan *s, json_object **row)
+{
+        int r = json_scan_next(s);
+
+        json_object_put(TAKE(*row));
+        return r <= 0 ? r : json_parse(s->value.data, s->value.len, row) ?: 1;
+}
+
+bool json_scan_is_named(const JsonScan *s, const char *name)
+{
+        return s->name.len == strlen(name) + 2 && memcmp(s->name.data + 1, name, s->name.len - 2) == 0;
+}
+
+Slice json_scan_find(Slice object, const char *name)
+{
+        JsonScan s;
+
+        if (json_scan_begin(&s, object, '{'))
+                while (json_scan_next(&s) > 0)
+                        if (json_scan_is_named(&s, name))
+                                return s.value;
+        return (Slice) { "", 0 };
+}
+
+size_t json_scan_count(Slice text)
+{
+        size_t n = 1;
+
+        for (size_t i = 0; i < text.len; i++)
+                if (text.data[i] == '"')
+                        i = skip_string(text, i);
+                else
+                        n += text.data[i] == ',' || text.data[i] == '[' || text.data[i] == '{';
+        return n;
+}
+
+void jsonw_tree(StrBuf *b, json_object *o)
+{
+        const char *text = json_text(o);
+
+        if (text)
+                jsonw_raw(b, text, strlen(text));
+        else
+                b->error = -ENOMEM;
+}
+
+void jsonw_members(StrBuf *b, json_object *o)
+{
+        const char *text = json_text(o);
+
+        if (!text)
+                b->error = -ENOMEM;
+        else if (json_object_is_type(o, json_type_object) && json_object_object_length(o) > 0)
+                jsonw_raw(b, text + 1, strlen(text) - 2);
+}
