@@ -236,6 +236,7 @@ class Groups(Pve):
         self.assertIn(("error", "HOST_NOT_SET_UP", "ibm"), examine(self.d))
         self.fails_with("--shared 1", "manage", "ibm")
         self.d.pvesm("set", "ibm", "--shared", 1)
+        self.d.pvesm("list", "ibm")  # its first activation records the group
         put(self.root, "/etc/lvm/lvm.conf", "global {\n}\n")
         put(self.root, "/etc/lvm/lvmlocal.conf", "global {\n\tuse_lvmlockd = 0\n}\n")
         self.fails_with("sets use_lvmlockd = 0", "manage", "ibm")
