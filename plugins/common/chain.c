@@ -88,6 +88,8 @@ int chain_read_from(FileStore *fs, Tree *tree, STORAGED_VOL, Chain *ret, struct 
                 return store_fail_volume(fs, err, r, "read", vol, rel);
         c.bytes = info.bytes;
         c.n_internal = info.n_snapshots;
+        c.is_encrypted = info.is_encrypted;
+        c.has_data_file = info.has_data_file;
         c.links = calloc(CHAIN_MAX, sizeof(*c.links));
         if (!c.links)
                 return -ENOMEM;
@@ -110,6 +112,10 @@ int chain_read_from(FileStore *fs, Tree *tree, STORAGED_VOL, Chain *ret, struct 
                         return store_fail(fs, err, r, "read", rel);
                 link->bytes = info.bytes;
                 link->ctime_ns = attr.ctime_ns;
+                c.used_bytes += attr.used_bytes;
+                c.has_inner |= info.n_snapshots > 0;
+                c.is_encrypted |= info.is_encrypted;
+                c.has_data_file |= info.has_data_file;
                 c.n++;
         }
         *ret = c;

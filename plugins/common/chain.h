@@ -18,6 +18,10 @@ typedef struct Chain {
         ChainLink *links; /* newest first */
         size_t n;
         uint32_t n_internal; /* snapshots inside the image */
+        uint64_t used_bytes; /* by the files of the snapshots */
+        bool has_inner;      /* one of those files has snapshots inside it */
+        bool is_encrypted;   /* the image, or one of those files */
+        bool has_data_file;  /* likewise */
         bool is_broken;      /* a file of the chain is missing or unreadable */
 } Chain;
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/chain.h"
 #include "common/layout.h"
 #include "common/listing.h"
 #include "common/notes.h"
@@ -22,8 +23,9 @@ typedef struct Rows {
         const struct storaged_list_filter *filter; /* NULL: all */
         storaged_volume_fn fn;
         void *userdata;
-        uint32_t content; /* of the directory listed */
-        bool is_whole;    /* complete notes */
+        uint32_t content;                      /* of the directory listed */
+        const struct storaged_volume *details; /* of the one image that is described, or NULL */
+        bool is_whole;                         /* complete notes */
         unsigned n;
 } Rows;
 
@@ -76,8 +78,39 @@ static int give_image(void *userdata, const ListedImage *image)
                 return 0;
         if (layout_volname(image->basevmid, image->base, image->vmid, image->file, volname, NULL) < 0)
                 return 0;
+        if (rows->details) {
+                row.file_bytes = image->format == STORAGED_FORMAT_QCOW2 ? image->attr->bytes : 0;
+                row.chain_bytes = rows->details->chain_bytes;
+                row.is_encrypted = rows->details->is_encrypted;
+                row.has_data_file = rows->details->has_data_file;
+                row.has_inner_snapshots = rows->details->has_inner_snapshots;
+        }
         rows->n++;
         return rows->fn(rows->userdata, &row);
+}
+
+/* An image that can't be read has no details; its row says why. */
+static int read_details(FileStore *fs, STORAGED_VOL, struct storaged_volume *ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(chain_deinit) Chain c = { 0 };
+        char rel[TREE_PATH_MAX];
+        ImageInfo info;
+        int r = layout_path(fs, vol, rel, err);
+
+        if (r == 0 && strcmp(vol->format, "vmdk") == 0 &&
+            image_read(fs->control, rel, STORAGED_FORMAT_VMDK, &info) == 0)
+                ret->has_data_file = info.has_extents;
+        if (r < 0 || strcmp(vol->format, "qcow2") != 0)
+                return r;
+        r = chain_read(fs, vol, &c, &why);
+        if (r == -ETIMEDOUT) /* asking again would double the wait */
+                return error_set(err, r, "%s", why.text);
+        ret->chain_bytes = c.used_bytes;
+        ret->is_encrypted = c.is_encrypted;
+        ret->has_data_file = c.has_data_file;
+        ret->has_inner_snapshots = c.n > 0 && (c.n_internal > 0 || c.has_inner);
+        return 0;
 }
 
 /* The local time in vzdump-qemu-100-2026_11_21-10_30_00.vma.zst; 0: another kind of name. */
@@ -267,7 +300,12 @@ int filestore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userda
         if (r < 0)
                 return r;
         if (layout_is_image(vol)) {
-                r = listing_image(fs, vol, give_image, &rows, err);
+                struct storaged_volume details = { 0 };
+
+                rows.details = &details;
+                r = read_details(fs, vol, &details, err);
+                if (r == 0)
+                        r = listing_image(fs, vol, give_image, &rows, err);
                 if (r == 0 && rows.n == 0)
                         return error_set(err, -ENOENT, "%s storage \"%s\": %s is not a volume of that format",
                                          fs->kind->type, fs->storage, vol->volname);

@@ -61,6 +61,16 @@ void row_write(StrBuf *b, const char *storage, const struct storaged_volume *v, 
                 add_uint(b, ",\"protected\":", 1);
         if (v->is_approximate)
                 add_uint(b, ",\"approximate-size\":", 1);
+        if (v->file_bytes > 0)
+                add_uint(b, ",\"file-size\":", v->file_bytes);
+        if (v->chain_bytes > 0)
+                add_uint(b, ",\"chain-used\":", v->chain_bytes);
+        if (v->is_encrypted)
+                add_uint(b, ",\"image-encrypted\":", 1);
+        if (v->has_data_file)
+                add_uint(b, ",\"data-file\":", 1);
+        if (v->has_inner_snapshots)
+                add_uint(b, ",\"inner-snapshots\":", 1);
         add_text(b, ",\"path\":", path);
         jsonw_object_end(b);
 }

@@ -81,6 +81,12 @@ struct storaged_volume {
         uint32_t vmid;       /* 0: no owner */
         bool is_protected;
         bool is_approximate; /* `bytes` is an estimate */
+        /* What a move has to know about an image file. Only `stat` needs to fill these in. */
+        uint64_t file_bytes;      /* the length of a qcow2 file, including its holes */
+        uint64_t chain_bytes;     /* allocated by the files of its snapshots */
+        bool is_encrypted;        /* in any layer */
+        bool has_data_file;       /* its data is not in the image */
+        bool has_inner_snapshots; /* inside the files of its chain, where `list_snapshots` does not look */
 };
 
 struct storaged_snapshot {
