@@ -8,6 +8,7 @@
 #include "guest/place.h"
 #include "guest/qmp.h"
 #include "host/guest-process.h"
+#include "wire/guest.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -88,6 +89,37 @@ static int add_layers(const Probe *p, json_object *places, json_object *image, j
         return r;
 }
 
+/* Filters are among the layers of an image, but a raw node hides those below it. Then its name describes them. */
+static bool is_encrypted(json_object *image)
+{
+        for (; image; image = json_get(image, "backing-image")) {
+                const char *graph = str_skip(json_get_string(image, "filename") ?: "", "json:") ?: "";
+
+                if (json_get_bool(image, "encrypted", false) || strstr(graph, "\"luks\"") ||
+                    strstr(graph, "encrypt.key-secret"))
+                        return true;
+        }
+        return false;
+}
+
+/* Devices that share one node switch together. */
+static int pin_second_paths(json_object *disks, json_object *disk)
+{
+        const char *volid = json_get_string(disk, "volume");
+
+        for (size_t i = 0; volid && i < json_count_rows(disks); i++) {
+                json_object *other = json_get_row(disks, i);
+                const char *node = json_get_string(other, "node-name");
+
+                if (node && !str_eq(node, json_get_string(disk, "node-name")) &&
+                    volid_is_same(json_get_string(other, "volume"), volid) &&
+                    (json_add_string(other, "pinned", GUEST_ATTACHED_TWICE) < 0 ||
+                     json_add_string(disk, "pinned", GUEST_ATTACHED_TWICE) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 static int add_disk(const Probe *p, json_object *places, json_object *block, json_object *disks)
 {
         json_object *medium = json_get(block, "inserted"), *disk;
@@ -108,9 +140,12 @@ static int add_disk(const Probe *p, json_object *places, json_object *block, jso
             json_add_bool01(disk, "readonly", is_readonly) < 0 ||
             json_add_bool01(disk, "cdrom", is_readonly && json_get(block, "tray_open")) < 0 ||
             json_add_string(disk, "io-status", str_eq(status, "ok") ? NULL : status) < 0 ||
+            (is_encrypted(json_get(medium, "image")) &&
+             json_add_string(disk, "pinned",
+                             "QEMU decrypts it, so a mirror would write clear text: stop the guest first") < 0) ||
             make_absolute(p, json_get_string(medium, "file") ?: "", &name) < 0)
                 return -ENOMEM;
-        return place_describe(places, name, disk) ?: add_layers(p, places, json_get(medium, "image"), disk, disks);
+        return place_describe(places, name, disk) ?: pin_second_paths(disks, disk) ?: add_layers(p, places, json_get(medium, "image"), disk, disks);
 }
 
 /* librbd has no descriptor for an image: without a monitor, only the command line tells. */

@@ -7,6 +7,7 @@
 #include "wire/json.h"
 
 #define GUEST_WORD_ENDS " \t:/,;=@'\"" /* what may stand beside the name of a volume in a configuration */
+#define GUEST_ATTACHED_TWICE "it is attached twice, and a mirror would switch only one path: stop the guest first"
 
 enum guest_owner {
         GUEST_QEMU,
@@ -55,7 +56,8 @@ typedef struct Need {
         bool is_written;     /* its process has it open for writing */
         bool is_in_snapshot;
         bool is_readonly, is_cdrom, is_shareable;
-        bool is_everywhere; /* the configuration says that the path exists on all nodes */
+        bool can_unmap, has_zero_detection; /* libvirt's copy of the disk keeps holes; it also makes them of zeroes */
+        bool is_everywhere;                 /* the configuration says that the path exists on all nodes */
 } Need;
 
 typedef struct Guest {

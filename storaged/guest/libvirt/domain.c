@@ -6,6 +6,7 @@
 
 #include "guest/libvirt/needs.h"
 #include "guest/place.h"
+#include "wire/guest.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
 
@@ -25,14 +26,25 @@ static int read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct stor
         return *ret ? 0 : error_set(err, -EBADMSG, "libvirt's definition is not valid XML");
 }
 
-/* A copy would drop what these elements say. */
-static const char *why_disk_is_pinned(const xmlNode *disk)
+static const xmlNode *get_slice(const xmlNode *disk)
 {
-        const xmlNode *source = xml_child(disk, "source"), *slice = xml_child(xml_child(source, "slices"), "slice");
+        return xml_child(xml_child(xml_child(disk, "source"), "slices"), "slice");
+}
 
-        if (xml_child(disk, "encryption") || xml_child(source, "encryption"))
-                return "libvirt encrypts the disk: move it with virsh blockcopy";
-        if (str_eq(xml_get(disk, "device"), "lun") || (slice && !str_eq(xml_get(slice, "offset"), "0")))
+/*
+ * A copy would drop what these elements say. A running guest may have the slice that an earlier move gave it, to hide
+ * what its target was rounded up by; that one is not in its definition, and the plan judges it by its size.
+ */
+static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
+{
+        const xmlNode *slice = get_slice(disk);
+
+        for (const xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore"))
+                if (xml_child(layer, "encryption") || xml_child(xml_child(layer, "source"), "encryption"))
+                        return "libvirt encrypts the disk: move it with virsh blockcopy";
+        if (str_eq(xml_get(disk, "device"), "lun") ||
+            (slice && (!is_live || !str_eq(xml_get(slice, "offset"), "0") ||
+                       !str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw"))))
                 return "the disk is passed through or sliced: detach it first";
         return NULL;
 }
@@ -46,17 +58,30 @@ static const char *why_domain_is_pinned(virDomain *domain)
                                                    : NULL;
 }
 
-static int describe_disk(virDomain *domain, const xmlNode *node, json_object *places, json_object *disk)
+/* Before 9.1, a mirror unmaps zeroes even on a disk that ignores discards. */
+static bool can_unmap(virDomain *domain, const xmlNode *driver)
 {
-        const xmlNode *mirror = xml_child(node, "mirror");
+        unsigned long version = 0;
+
+        return str_eq(xml_get(driver, "discard"), "unmap") ||
+               (virConnectGetVersion(virDomainGetConnect(domain), &version) >= 0 && version < 9001000);
+}
+
+static int describe_disk(virDomain *domain, const xmlNode *node, bool is_live, json_object *places, json_object *disk)
+{
+        const xmlNode *mirror = xml_child(node, "mirror"), *driver = xml_child(node, "driver");
+        const char *seen = xml_get(get_slice(node), "size");
         json_object *copy = mirror ? json_ensure(disk, "mirror", json_object_new_object) : NULL;
 
         if (json_add_string(disk, "key", xml_get(xml_child(node, "target"), "dev") ?: "") < 0 ||
-            json_add_string(disk, "format", xml_get(xml_child(node, "driver"), "type")) < 0 ||
+            json_add_string(disk, "format", xml_get(driver, "type")) < 0 ||
+            json_add_bool01(disk, "unmaps", is_live && can_unmap(domain, driver)) < 0 ||
+            json_add_bool01(disk, "detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")) < 0 ||
+            (seen && json_add_uint(disk, "size", strtoull(seen, NULL, 10)) < 0) ||
             json_add_bool01(disk, "readonly", xml_child(node, "readonly")) < 0 ||
             json_add_bool01(disk, "shareable", xml_child(node, "shareable")) < 0 ||
             json_add_bool01(disk, "cdrom", str_eq(xml_get(node, "device"), "cdrom")) < 0 ||
-            json_add_string(disk, "pinned", why_disk_is_pinned(node)) < 0)
+            json_add_string(disk, "pinned", why_disk_is_pinned(node, is_live)) < 0)
                 return -ENOMEM;
         if (mirror && (json_add_string(copy, "ready", xml_get(mirror, "ready")) < 0 ||
                        disk_xml_locate(virDomainGetConnect(domain), mirror, places, copy) < 0))
@@ -66,12 +91,17 @@ static int describe_disk(virDomain *domain, const xmlNode *node, json_object *pl
 
 static int add_disks(virDomain *domain, xmlDoc *doc, const char *flag, json_object *places, json_object *disks)
 {
+        bool is_live = str_eq(flag, "attached");
+
         DISK_EACH (node, doc) {
                 AUTO_JSON *disk = json_object_new_object();
-                int r = describe_disk(domain, node, places, disk);
+                int r = describe_disk(domain, node, is_live, places, disk);
                 const char *by = json_get(disk, "volume") ? "volume" : "path", *name = json_get_string(disk, by);
                 json_object *known = json_find_row(disks, by, name);
 
+                if (r >= 0 && known && !json_get(known, "pinned"))
+                        r = json_add_string(known, "pinned",
+                                            is_live ? GUEST_ATTACHED_TWICE : json_get_string(disk, "pinned"));
                 if (r >= 0 && name)
                         r = json_add_bool01(known ?: disk, flag, true);
                 if (r >= 0 && name && !known)
