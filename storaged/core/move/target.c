@@ -9,7 +9,8 @@
 
 #include "base/fault.h"
 #include "core/config/config.h"
-#include "wire/volname.h"
+#include "core/move/name.h"
+#include "wire/guest.h"
 
 #define NAME_ATTEMPTS 8
 
@@ -24,86 +25,112 @@ static json_object *with_vmid(json_object *args, json_object *disk)
         return move_with(args, "vmid", json_object_new_int64(get_vmid(disk)));
 }
 
-static const char *last_part(const char *volid)
-{
-        const char *slash = strrchr(volid, '/');
-
-        return (slash ? slash : strchr(volid, ':')) + 1;
-}
-
-/* "disk-0" of s:100/vm-100-disk-0.raw; "" if the name has another form. */
-static void get_label(const char *volid, char ret[static 64])
-{
-        if (sscanf(last_part(volid), "%*[a-z]-%*[0-9]-%63[A-Za-z0-9_-]", ret) != 1)
-                ret[0] = '\0';
-}
-
-/* Journals the volume id with this label as disk[key]. */
-static int note_name(Job *j, Move *m, json_object *disk, const char *key, const char *prefix, const char *label,
-                     struct storaged_error *err)
+static int describe_name(const Job *j, json_object *disk, NameSpec *ret, struct storaged_error *err)
 {
         const StorageConfig *s = move_find_storage(j, json_get_string(disk, "storage"), err);
-        const char *format = json_get_string(disk, "format");
-        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         if (!s)
                 return err->code;
-        strbuf_addf(&b, "%s:", s->id);
-        if (s->type->naming == STORAGED_NAMING_FILE)
-                strbuf_addf(&b, "%u/", get_vmid(disk));
-        strbuf_addf(&b, "%s-%u-%s",
-                    prefix                     ? prefix
-                    : str_eq(format, "subvol") ? "subvol"
-                                               : "vm",
-                    get_vmid(disk), label);
-        if (s->type->naming == STORAGED_NAMING_FILE || !str_eq(format, "raw"))
-                strbuf_addf(&b, ".%s", format);
-        if (strbuf_error(&b) < 0 || json_add_string(disk, key, b.data) < 0)
+        *ret = (NameSpec) { .from = json_get_string(disk, "from"),
+                            .format = json_get_string(disk, "format"),
+                            .naming = s->type->naming,
+                            .vmid = get_vmid(disk),
+                            .is_template = source_is_template(json_get(disk, "source")) };
+        return 0;
+}
+
+/* Journals the id of the volume `name` as disk[key]. It begins like `sibling`: with the directory, or the template. */
+static int note_name(Job *j, Move *m, json_object *disk, const char *key, const char *sibling, const char *name,
+                     struct storaged_error *err)
+{
+        AUTO(freep) char *volid = NULL;
+
+        if (str_printf(&volid, "%.*s%s", (int) (volid_get_file_name(sibling) - sibling), sibling, name) < 0 ||
+            json_add_string(disk, key, volid) < 0)
                 return move_check_memory(-ENOMEM, err);
         return move_save(j, m, NULL, err);
 }
 
-int target_announce(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+/* `clone` is the id of the linked clone that is to get the name, or NULL. */
+static int announce(Job *j, Move *m, json_object *disk, const char *clone, struct storaged_error *err)
 {
-        char label[32];
+        char label[32], name[DISK_NAME_SIZE], folder[STORAGE_ID_MAX + 16];
+        const char *storage = json_get_string(disk, "storage");
+        NameSpec spec = { 0 };
+        int r = describe_name(j, disk, &spec, err);
 
+        if (r < 0)
+                return r;
         (void) snprintf(label, sizeof(label), "move-%s", json_get_string(disk, "id"));
-        return note_name(j, m, disk, "temporary", NULL, label, err);
+        name_make(&spec, label, name);
+        if (spec.naming == STORAGED_NAMING_FILE)
+                (void) snprintf(folder, sizeof(folder), "%s:%u/", storage, spec.vmid);
+        else
+                (void) snprintf(folder, sizeof(folder), "%s:", storage);
+        return note_name(j, m, disk, "temporary", clone ?: folder, name, err);
 }
 
-static bool is_taken(json_object *rows, const char *label)
+int target_announce(Job *j, Move *m, json_object *disk, struct storaged_error *err)
 {
-        char other[64];
+        return announce(j, m, disk, NULL, err);
+}
 
-        for (size_t i = 0; i < json_count_rows(rows); i++) {
-                get_label(json_get_string(json_get_row(rows, i), "volid"), other);
-                if (str_eq(label, other))
-                        return true;
+/* Adds the other volumes that the disk's guest has on that storage. */
+static int list_siblings(Job *j, json_object *disk, const char *storage, StrList *volids, struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+        int r = move_call(j, VOLUME_LIST, storage, with_vmid(json_object_new_object(), disk), &rows, err);
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+                const char *volid = json_get_string(json_get_row(rows, i), "volid");
+
+                if (!volid_is_same(volid, json_get_string(disk, "from")))
+                        r = move_check_memory(strlist_adds(volids, volid), err);
         }
-        return false;
+        return r;
+}
+
+/* The rest of the source storage may follow, as in a drain; the other volumes of this request will. */
+static int list_awaited(Job *j, const Move *m, json_object *disk, StrList *volids, struct storaged_error *err)
+{
+        int r = list_siblings(j, disk, json_get_string(json_get(json_get(disk, "source"), "name"), "storage"), volids,
+                              err);
+
+        for (const char *const *volid = m->spec->volumes; r >= 0 && *volid; volid++)
+                if (!volid_is_same(*volid, json_get_string(disk, "from")))
+                        r = move_check_memory(strlist_adds(volids, *volid), err);
+        return r;
+}
+
+static int rename_to(Job *j, json_object *disk, const char *volid, const char *key, struct storaged_error *err)
+{
+        return move_call(j, VOLUME_RENAME, volid,
+                         with_vmid(TEXTS("name", volid_get_file_name(json_get_string(disk, key))), disk), NULL, err);
 }
 
 static int try_rename(Job *j, Move *m, json_object *disk, struct storaged_error *err)
 {
-        AUTO_JSON *rows = NULL;
-        char label[64];
-        int r = move_call(j, VOLUME_LIST, json_get_string(disk, "storage"), with_vmid(json_object_new_object(), disk),
-                          &rows, err);
+        AUTO(strlist_deinit) StrList taken = STRLIST_INIT, awaited = STRLIST_INIT;
+        const char *storage = json_get_string(disk, "storage"), *temporary = json_get_string(disk, "temporary");
+        char name[DISK_NAME_SIZE];
+        NameSpec spec = { 0 };
+        int r = list_awaited(j, m, disk, &awaited, err);
 
+        if (r >= 0)
+                r = list_siblings(j, disk, storage, &taken, err);
+        if (r >= 0)
+                r = describe_name(j, disk, &spec, err);
         if (r < 0)
                 return r;
-        get_label(json_get_string(disk, "from"), label);
-        if (str_eq(label, "cloudinit") && is_taken(rows, label)) /* Proxmox VE recognizes it by its name */
+        spec.taken = &taken;
+        spec.awaited = &awaited;
+        if (name_choose(&spec, name) < 0)
                 return error_set(err, -EBUSY, "storage '%s' has a cloud-init drive of guest %u already: free it first",
-                                 json_get_string(disk, "storage"), get_vmid(disk));
-        for (unsigned n = 0; !label[0] || is_taken(rows, label); n++)
-                (void) snprintf(label, sizeof(label), "disk-%u", n);
-        r = note_name(j, m, disk, "to", NULL, label, err);
+                                 storage, spec.vmid);
+        r = note_name(j, m, disk, "to", temporary, name, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.naming"), err);
-        return r < 0 ? r
-                     : move_call(j, VOLUME_RENAME, json_get_string(disk, "temporary"),
-                                 with_vmid(TEXTS("name", last_part(json_get_string(disk, "to"))), disk), NULL, err);
+        return r < 0 ? r : rename_to(j, disk, temporary, "to", err);
 }
 
 static int mark_target(Job *j, Move *m, json_object *disk, struct storaged_error *err)
@@ -155,11 +182,27 @@ static int allocate(Job *j, Move *m, json_object *disk, struct storaged_error *e
 
         if (r < 0)
                 return r;
-        args = TEXTS("filename", last_part(json_get_string(disk, "temporary")), "format",
+        args = TEXTS("filename", volid_get_file_name(json_get_string(disk, "temporary")), "format",
                      json_get_string(disk, "format"));
         r = move_call(j, VOLUME_ALLOC, json_get_string(disk, "storage"), with_size(with_vmid(args, disk), disk), NULL,
                       err);
         return r < 0 ? r : target_name(j, m, disk, err);
+}
+
+/* A clone comes with the first free disk number, which may be that of another disk. */
+static int name_clone(Job *j, Move *m, json_object *disk, const char *volid, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = announce(j, m, disk, volid, err);
+
+        if (r >= 0)
+                r = rename_to(j, disk, volid, "temporary", err);
+        if (r >= 0)
+                return target_name(j, m, disk, err);
+        job_undo(j);
+        if (move_do(j, VOLUME_STAT, json_get_string(disk, "temporary") ?: "", &why) < 0) /* so that it is removed */
+                (void) target_adopt(j, m, disk, volid, &why);
+        return r;
 }
 
 static int clone_base(Job *j, Move *m, json_object *disk, struct storaged_error *err)
@@ -169,7 +212,7 @@ static int clone_base(Job *j, Move *m, json_object *disk, struct storaged_error 
                           with_vmid(json_object_new_object(), disk), &volid, err);
 
         if (r >= 0)
-                r = target_adopt(j, m, disk, json_object_get_string(volid), err);
+                r = name_clone(j, m, disk, json_object_get_string(volid), err);
         if (r >= 0)
                 r = move_call(j, VOLUME_STAT, json_get_string(disk, "to"), json_object_new_object(), &row, err);
         if (r < 0 || json_get_uint(row, "size", 0) >= json_get_uint(disk, "size", 0))
@@ -195,19 +238,20 @@ int target_create(Job *j, Move *m, json_object *disk, struct storaged_error *err
 int target_make_template(Job *j, Move *m, json_object *disk, struct storaged_error *err)
 {
         const StorageConfig *s = move_find_storage(j, json_get_string(disk, "to"), err);
-        char label[64];
+        const char *own = volid_get_file_name(json_get_string(disk, "to"));
+        char name[DISK_NAME_SIZE];
         int r;
 
         if (!s || !type_has_op(s->type, SCHEMA_OP_TEMPLATE))
                 return s ? 0 : err->code;
-        get_label(json_get_string(disk, "to"), label);
+        (void) snprintf(name, sizeof(name), "base%s", own + strcspn(own, "-"));
         r = move_do(j, VOLUME_DEACTIVATE, json_get_string(disk, "to"), err);
         if (r >= 0)
                 r = move_check_memory(json_add_string(disk, "temporary", json_get_string(disk, "to")), err);
         if (r < 0)
                 return r;
         json_object_object_del(disk, "is_marked");
-        r = note_name(j, m, disk, "to", "base", label, err);
+        r = note_name(j, m, disk, "to", json_get_string(disk, "temporary"), name, err);
         if (r >= 0)
                 r = move_do(j, VOLUME_TEMPLATE, json_get_string(disk, "temporary"), err);
         return r < 0 ? r : mark_target(j, m, disk, err);
