@@ -10,6 +10,7 @@
 
 #include "common/layout.h"
 #include "common/store.h"
+#include "wire/backup-name.h"
 
 static int sidecar(const char *rel, const char *suffix, char ret[static TREE_PATH_MAX])
 {
@@ -34,29 +35,13 @@ int notes_read(FileStore *fs, const char *rel, size_t max, char **ret)
         return r < 0 ? r : tree_read_file(fs->control, path, max, ret, NULL);
 }
 
-/* Only for vzdump-…: the archive's name without its extensions, plus .log. */
-static int log_path(const char *rel, char ret[static TREE_PATH_MAX])
-{
-        static const char *const kinds[] = { ".vma", ".tar", ".tgz" };
-        const char *cut = NULL;
-
-        for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-                for (const char *p = rel; (p = strstr(p, kinds[i])); p++)
-                        if (p > cut && (p[4] == '\0' || p[4] == '.'))
-                                cut = p;
-        if (!cut || (size_t) (cut - rel) + 5 > TREE_PATH_MAX)
-                return -EINVAL;
-        (void) snprintf(ret, TREE_PATH_MAX, "%.*s.log", (int) (cut - rel), rel);
-        return 0;
-}
-
 void notes_remove_sidecars(FileStore *fs, const char *rel)
 {
         char path[TREE_PATH_MAX];
 
         if (sidecar(rel, NOTES_SUFFIX, path) == 0)
                 (void) fs->control->ops->unlink(fs->control, path);
-        if (log_path(rel, path) == 0)
+        if (backup_name_log(rel, path, sizeof(path)) == 0)
                 (void) fs->control->ops->unlink(fs->control, path);
 }
 

@@ -213,11 +213,15 @@ int call_copy(Call *c)
                       .is_zero = str_eq(contains, "zeroes"),
                       .is_old = str_eq(contains, "earlier"),
                       .mutex = PTHREAD_MUTEX_INITIALIZER };
-        uint64_t size = 0;
-        int r = source ? open_side(c, source, false, &copy.source) : receive(c->fd, &size, sizeof(size), c->err);
+        uint64_t size = 0, live_size = json_get_uint(c->args, "live-size", 0);
+        int r;
 
+        copy.source.is_shared = copy.target.is_shared = live_size > 0;
+        r = source ? open_side(c, source, false, &copy.source) : receive(c->fd, &size, sizeof(size), c->err);
         if (!source)
                 copy.source.size = le64toh(size);
+        if (live_size > 0)
+                copy.source.size = MIN(copy.source.size, live_size);
         if (r >= 0 && target)
                 r = open_side(c, target, true, &copy.target);
         if (r >= 0)
@@ -227,6 +231,22 @@ int call_copy(Call *c)
         if (r >= 0)
                 strbuf_addf(c->reply, "{\"checksum\":\"%016" PRIx64 "\"}", be64toh(copy.checksum));
         return r;
+}
+
+int call_clear(Call *c)
+{
+        AUTO(disk_close) Disk disk = DISK_INIT;
+        AUTO(freep) uint8_t *zeroes = aligned_alloc(DISK_ALIGNMENT, CHUNK);
+        int r = zeroes ? open_side(c, c->args, true, &disk) : error_set(c->err, -ENOMEM, "out of memory");
+
+        if (r < 0)
+                return r;
+        memset(zeroes, 0, CHUNK);
+        for (uint64_t at = json_get_uint(c->args, "offset", UINT64_MAX); r >= 0 && at < disk.size; at += CHUNK)
+                r = disk_zero(&disk, zeroes, part_of(&disk, at), at);
+        if (r >= 0)
+                r = disk_flush(&disk);
+        return r < 0 ? error_set(c->err, r, "can't clear the end of %s: %s", disk.path, strerror(-r)) : 0;
 }
 
 /* Archives of equal directories differ in their order, so tar compares the tar+size stream with the directory. */

@@ -119,6 +119,10 @@ int call_partial_remove(Call *c);
 /* call-copy.c */
 int call_copy(Call *c);
 int call_compare_tree(Call *c);
+int call_clear(Call *c);
+
+/* call-attributes.c */
+int call_copy_attributes(Call *c);
 
 /* call-appliance.c */
 int call_appliance(Call *c);

@@ -80,6 +80,8 @@ static const struct {
         { CALL(import, import_stream), true },
         { CALL(copy, path), true },
         { CALL(compare_tree, path), true },
+        { CALL(clear, path), true },
+        { CALL(copy_attributes, path), true },
         { CALL(upload, upload), true },
         { CALL(partial_append, partial), true },
         { CALL(partial_finish, partial), true },

@@ -34,6 +34,8 @@ static int open_raw(Disk *d, bool is_writable, struct storaged_error *err)
         d->is_device = S_ISBLK(st.st_mode);
         /* Not every file system supports these two. */
         d->direct_fd = open(d->path, flags | O_DIRECT);
+        if (d->is_shared)
+                return 0;
         (void) fcntl(d->fd, F_OFD_SETLK, &lock);
         if (fcntl(d->fd, F_OFD_GETLK, &writer) == 0 && writer.l_type != F_UNLCK)
                 return error_set(err, -EBUSY, "another process, such as qemu-nbd, has %s open for writing: stop it",

@@ -14,6 +14,7 @@ typedef struct Disk {
         uint64_t size;
         int fd, direct_fd; /* of a raw file or device */
         bool is_device;
+        bool is_shared;            /* set before it is opened: QEMU may write to it meanwhile */
         struct nbd_handle *handle; /* of any other image */
         uint64_t run_end;          /* of the hole or the data that was found last */
         bool is_run_hole;

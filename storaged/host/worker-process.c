@@ -116,8 +116,10 @@ static const Powers *find_powers(const WorkerPool *pool, const char *plugin_path
         return NULL;
 }
 
-static int process_spawn(WorkerPool *pool, const char *plugin_path, int socket, pid_t *ret)
+static int process_spawn(WorkerPool *pool, const WorkerSpec *spec, int socket, pid_t *ret)
 {
+        const char *plugin_path = spec->plugin_path;
+        AUTO(freep) char *more = NULL;
         const Powers *powers = find_powers(pool, plugin_path);
         char fd_arg[16], plugin_fd_arg[32], program[PINNED_PATH_MAX];
         const char *argv[11] = { pool->worker_path, "--plugin", plugin_path, "--fd", fd_arg, "--log-level", "6" };
@@ -127,6 +129,9 @@ static int process_spawn(WorkerPool *pool, const char *plugin_path, int socket, 
         sigset_t none, all;
         int r;
 
+        if (spec->sees_all_attributes && powers && powers->capabilities &&
+            str_printf(&more, "%s CAP_SYS_ADMIN", powers->capabilities) < 0)
+                return -ENOMEM;
         (void) snprintf(fd_arg, sizeof(fd_arg), "%d", WORKER_SOCKET_FD);
         (void) sigemptyset(&none);
         (void) sigfillset(&all);
@@ -147,7 +152,7 @@ static int process_spawn(WorkerPool *pool, const char *plugin_path, int socket, 
         }
         if (powers && powers->capabilities) {
                 argv[argc++] = "--capabilities";
-                argv[argc] = powers->capabilities;
+                argv[argc] = more ?: powers->capabilities;
         }
         (void) posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
         (void) posix_spawnattr_setpgroup(&attr, 0);
@@ -169,7 +174,7 @@ int process_start(WorkerPool *pool, const WorkerSpec *spec, int socket, Worker *
                 return r;
         p->label = strdup(spec->label);
         if (p->label)
-                r = process_spawn(pool, spec->plugin_path, socket, &p->pid);
+                r = process_spawn(pool, spec, socket, &p->pid);
         if (r < 0) {
                 free(p->label);
                 free(p);

@@ -65,10 +65,11 @@ typedef void (*worker_ended_fn)(void *userdata, const char *label);
 
 typedef struct WorkerSpec {
         const char *plugin_path;
-        const char *label;  /* for logs and errors: the storage's id, or the type */
-        bool is_lasting;    /* serves a storage permanently: a share of the limits is reserved for tasks and checks */
-        bool is_essential;  /* starts even if too many others hang in the kernel */
-        json_object *start; /* args of "start" (docs/protocol.md); borrowed */
+        const char *label; /* for logs and errors: the storage's id, or the type */
+        bool is_lasting;   /* serves a storage permanently: a share of the limits is reserved for tasks and checks */
+        bool is_essential; /* starts even if too many others hang in the kernel */
+        bool sees_all_attributes; /* it keeps CAP_SYS_ADMIN, too: without it, trusted.* is not even listed */
+        json_object *start;       /* args of "start" (docs/protocol.md); borrowed */
         worker_gone_fn gone;
         worker_log_fn log;
         void *userdata;

@@ -28,7 +28,7 @@ DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qe
   </devices>
   <qemu:commandline><qemu:env name='STORAGED_ROOT' value='{root}'/></qemu:commandline>
 </domain>"""
-DISK = "<disk type='file' device='disk'><driver type='raw' cache='writethrough'/><source file='{}'/><target dev='vd{}'/></disk>"
+DISK = "<disk type='file' device='disk'><driver type='{}' cache='writethrough' {}/><source file='{}'/><target dev='vd{}'/></disk>"
 
 
 class Domain(Writer):
@@ -68,8 +68,8 @@ class WithLibvirt(Moving):
     def virsh(self, *words):
         return self.libvirtd.virsh(*words).out.strip()
 
-    def boot(self, *volids, verb="define"):
-        disks = "".join(DISK.format(self.d.path(v), letter) for v, letter in zip(volids, "ab"))
+    def boot(self, *volids, verb="define", driver=""):
+        disks = "".join(DISK.format(format_of(v), driver, self.d.path(v), letter) for v, letter in zip(volids, "ab"))
         pathlib.Path(self.tmp, "web.xml").write_text(DOMAIN.format(emulator=shutil.which(QEMU), image=writer_image(self.tmp), disks=disks, root=self.root))
         self.virsh(verb, self.tmp + "/web.xml")
         if verb == "define":

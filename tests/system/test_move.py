@@ -13,7 +13,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from accounts import AccessTest
 from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
-from moving import SIZE, Moving, Writer
+from moving import LOG, SIZE, Moving, Writer
 from nodes import Nodes
 from qemuguest import QemuGuest, write_conf
 
@@ -468,11 +468,13 @@ class Running(Case):
 
     def test_guest_that_outruns_the_mirror_is_paused_for_the_rest(self):
         volume = self.d.alloc("aa", size="8M")
+        self.write(volume, LOG, 2 * MiB)  # the first read is not throttled, so it must not be the only one
+        data = self.read(volume)
         guest = Writer(self, [], more=[
             "-object", "throttle-group,id=g,x-iops-read=1", "-device", "virtio-blk,drive=t0", "-blockdev",
             f"throttle,node-name=t0,throttle-group=g,file.driver=raw,file.file.driver=file,file.file.filename={self.d.path(volume)}"])
         self.assertIn("pausing it", self.d.pvesm("move", volume, "bb", timeout=300).out)
-        self.runs_on(guest, "bb" + volume[2:], b"")
+        self.runs_on(guest, "bb" + volume[2:], data)
 
     def test_mirror_that_is_cancelled_in_qemu(self):
         volume = self.disk("aa")

@@ -143,6 +143,26 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.assertIn("is in use by guest web (nvram)", self.refusal("move", nvram, "two" if storage == "one" else "one"))
             self.virsh("destroy", "web")
 
+    def test_slices_are_refused(self):
+        self.boot(self.volid)
+        self.virsh("destroy", "web")
+        xml, path = pathlib.Path(self.tmp, "web.xml"), self.d.path(self.volid)
+        xml.write_text(xml.read_text().replace(f"{path}'/>", f"{path}'><slices><slice type='storage' offset='0' size='{12 * MiB - 4096}'/></slices></source>"))
+        self.virsh("define", xml)
+        self.assertIn("sliced", self.plan(self.volid)["two"].get("reason", ""))
+        self.virsh("start", "web")
+        self.assertIn("sliced", self.plan(self.volid)["two"].get("reason", ""))
+        self.virsh("undefine", "web")
+        self.assertIn("sees only", self.plan(self.volid)["two"].get("reason", ""))
+
+    def test_plan_counts_what_the_copy_allocates(self):
+        for settings, fmt in ("", "qcow2"), ("discard='unmap' detect_zeroes='unmap'", "qcow2"), ("", "raw"):
+            volid = self.boot(self.disk("one", fmt), driver=settings)
+            needed = self.plan(volid)["two"]["needed"]
+            volid = self.move(volid, "two")
+            self.assertAlmostEqual(os.stat(self.d.path(volid)).st_blocks * 512, needed, delta=2 * MiB)
+            self.virsh("destroy", "web")
+
     def test_running_paused_and_stopped_guests(self):
         second = self.d.alloc("one")
         self.boot(self.volid, second)

@@ -74,6 +74,7 @@ static int pass_receive(Job *j, void *data, struct storaged_error *err)
                              .args = p->args,
                              .fd = fd,
                              .needs_activation = true,
+                             .sees_all_attributes = str_eq(p->op, "copy_attributes"),
                              .progress = on_progress,
                              .ask = on_question,
                              .limit = p->move->limit,
@@ -129,6 +130,32 @@ static json_object *get_snapshots(json_object *disk)
         return str_eq(json_get_string(snapshots, "fate"), "moved") ? json_get(snapshots, "names") : NULL;
 }
 
+static bool is_in_files(const Job *j, const char *volid)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const StorageConfig *s = move_find_storage(j, volid, &why);
+
+        /* Without the storage, the next step fails. */
+        return !s || s->type->naming == STORAGED_NAMING_FILE;
+}
+
+static int copy_attributes(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+{
+        const char *from = json_get_string(disk, "from_path"), *to = json_get_string(disk, "to_path");
+        const char *volid = json_get_string(disk, "to");
+        AUTO(pass_deinit) Pass p = { .move = m, .op = "copy_attributes" };
+        int r;
+
+        if (from[0] != '/' || to[0] != '/' || !is_in_files(j, json_get_string(disk, "from")) || !is_in_files(j, volid))
+                return 0;
+        p.args = TEXTS("volume", strchr(volid, ':') + 1, "from", from, "to", to);
+        r = pass_run(j, &p, err);
+        for (size_t i = 0; i < json_count_rows(p.answer); i++)
+                job_log(j, "warning: storage '%s' can't keep this of the file: %s", p.storage,
+                        json_object_get_string(json_get_row(p.answer, i)));
+        return r;
+}
+
 /* --- by blocks */
 
 static json_object *describe_target(const Job *j, json_object *disk, bool is_first)
@@ -168,7 +195,7 @@ static int copy_state(Job *j, Move *m, json_object *disk, const char *snapshot, 
         return r < 0 || m->spec->skip_verify ? r : verify(j, disk, &write, &read, err);
 }
 
-int copy_snapshots(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int copy_snapshots(Job *j, Move *m, json_object *disk, struct storaged_error *err)
 {
         json_object *names = get_snapshots(disk);
         const char *to = json_get_string(disk, "to");
@@ -178,6 +205,8 @@ int copy_snapshots(Job *j, Move *m, json_object *disk, struct storaged_error *er
                 const char *name = json_object_get_string(json_get_row(names, i));
 
                 r = copy_state(j, m, disk, name, i == 0, err);
+                if (r >= 0) /* in a chain, this file becomes the snapshot */
+                        r = copy_attributes(j, m, disk, err);
                 if (r >= 0)
                         r = move_call(j, VOLUME_SNAPSHOT, to, TEXTS("snapshot", name), NULL, err);
                 if (r >= 0) /* a chain has a new top */
@@ -193,6 +222,41 @@ static int copy_blocks(Job *j, Move *m, json_object *disk, struct storaged_error
         if (r >= 0)
                 r = copy_snapshots(j, m, disk, err);
         return r < 0 ? r : copy_state(j, m, disk, NULL, !get_snapshots(disk), err);
+}
+
+/* --- around a mirror */
+
+/* The guest sees the part that its target was rounded up by when it is started again. A mirror does not write there. */
+static int clear_tail(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+{
+        AUTO(pass_deinit) Pass p = { .move = m, .op = "clear" };
+        uint64_t size = json_get_uint(disk, "size", 0);
+
+        if (json_get_uint(disk, "to_size", 0) <= size)
+                return 0;
+        p.args = move_with(describe_target(j, disk, true), "offset", json_object_new_uint64(size));
+        return json_get(p.args, "contains") ? 0 : pass_run(j, &p, err);
+}
+
+int copy_prepare_mirror(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+{
+        int r = target_create(j, m, disk, err);
+
+        if (r >= 0)
+                r = clear_tail(j, m, disk, err);
+        if (r >= 0)
+                r = copy_snapshots(j, m, disk, err);
+        return r < 0 ? r : copy_attributes(j, m, disk, err);
+}
+
+int copy_first_pass(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+{
+        AUTO(pass_deinit) Pass p = { .move = m, .op = "copy" };
+
+        p.args = move_with(json_object_new_object(), "target", describe_target(j, disk, true));
+        p.args = move_with(p.args, "source", TEXTS("path", json_get_string(disk, "from_path"), "format", "raw"));
+        p.args = move_with(p.args, "live-size", json_object_new_uint64(json_get_uint(disk, "size", 0)));
+        return pass_run(j, &p, err);
 }
 
 /* --- as a whole */
@@ -261,6 +325,8 @@ int copy_volume(Job *j, Move *m, json_object *disk, struct storaged_error *err)
 {
         int r = (json_get(disk, "stream") ? copy_whole : copy_blocks)(j, m, disk, err);
 
+        if (r >= 0)
+                r = copy_attributes(j, m, disk, err);
         if (r >= 0 && source_is_template(json_get(disk, "source")))
                 r = target_make_template(j, m, disk, err);
         return r;

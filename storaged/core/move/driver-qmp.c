@@ -8,7 +8,7 @@
  * The guest is paused for the switch: QEMU 7.2 aborts in job-finalize if a device such as IDE has queued a write.
  *
  * The copy mode is "background", because cancelling a write-blocking mirror can crash QEMU 7.2. drive-mirror, unlike
- * blockdev-add, accepts Ceph's options as `pvesm path` prints them, inherits the cache mode, and closes its target.
+ * blockdev-add, accepts Ceph's options as `pvesm path` prints them, inherits the aio mode, and closes its target.
  * But it opens no backing file until the switch, so QEMU would take the empty top of a chain for a disk of zeroes.
  * A target that may have one is therefore opened with blockdev-add.
  *
@@ -18,14 +18,19 @@
  */
 #include "core/move/driver.h"
 
+#include <inttypes.h>
+#include <sys/param.h>
+
 #include "base/fault.h"
 #include "core/guest/agent.h"
 #include "core/guest/guest.h"
 #include "core/guest/switch.h"
+#include "core/move/graph.h"
 #include "core/move/parts.h"
 
 #define NAME_SIZE 32
-#define BUFFER_BYTES (4u << 20)        /* in flight: the guest's requests queue behind them */
+#define BUFFER_BYTES (4u << 20) /* in flight: the guest's requests queue behind them */
+#define PROBE_BYTES (1u << 20)
 #define CLOSE_BYTES (32u << 20)        /* so little is left that the guest may be paused for it */
 #define CLOSE_USEC (10 * USEC_PER_SEC) /* if it stays like this, the guest writes too much for "ready" */
 #define PAUSE_AFTER_USEC (3 * USEC_PER_SEC)
@@ -95,18 +100,18 @@ static int set_note(Session *s, const char *key, bool value)
         return r < 0 ? r : s->mirror->save(s->job, s->mirror, s->err);
 }
 
-/* --- copying */
-
-static int collect_nodes(json_object *stats, json_object *names)
+/* Waits a little, and longer as the time since `begun` grows. */
+static int linger(Session *s, uint64_t begun)
 {
-        int r = 0;
+        uint64_t usec = now_usec() - begun;
 
-        for (; r >= 0 && stats; stats = json_get(stats, "backing"))
-                for (json_object *node = stats; r >= 0 && node; node = json_get(node, "parent"))
-                        if (json_get(node, "node-name"))
-                                r = json_push(names, json_object_get(json_get(node, "node-name")));
-        return r;
+        if (usec > SWITCH_USEC)
+                return error_set(s->err, -ETIMEDOUT, "the mirror of '%s' hangs: check both storages",
+                                 s->mirror->disks[0].from);
+        return job_sleep(s->job, USEC_PER_MSEC + usec / 32, s->err);
 }
+
+/* --- copying */
 
 static json_object *find_image(json_object *devices, const char *node)
 {
@@ -124,50 +129,10 @@ static const char *get_root(const MirrorDisk *d)
         return json_get_string(json_get(d->use, "disk"), "node-name");
 }
 
-static json_object *describe_cache(json_object *image)
+static int read_nodes(Session *s, json_object **ret)
 {
-        AUTO_JSON *cache = json_object_new_object();
-        int r = json_copy_members(cache, json_get(image, "cache"),
-                                  (const char *const[]) { "direct", "no-flush", NULL });
-
-        return r < 0 ? NULL : TAKE(cache);
-}
-
-/* Without discard, the mirror would allocate all of a thin target when it clears it. */
-static json_object *describe_target(const MirrorDisk *d, json_object *image)
-{
-        const char *protocol =
-                str_skip(d->to_path, "/dev/") && !str_skip(d->to_path, "/dev/shm/") ? "host_device" : "file";
-        json_object *node = move_with(TEXTS("driver", d->format, "discard", "unmap"), "file",
-                                      TEXTS("driver", d->to_path[0] == '/' ? protocol : "rbd", "filename", d->to_path));
-
-        if (d->to_size != d->size) {
-                if (!str_eq(d->format, "raw"))
-                        node = move_with(TEXTS("driver", "raw", "discard", "unmap"), "file", node);
-                node = move_with(node, "size", json_object_new_uint64(d->size));
-        }
-        return move_with(node, "detect-zeroes", json_object_get(json_get(image, "detect_zeroes")));
-}
-
-/* The mirror copies what the guest sees, and replaces the top node: it must be no more than the volume's format. */
-static int check_image(const Session *s, const MirrorDisk *d, json_object *image)
-{
-        const char *driver = json_get_string(image, "drv");
-
-        if (!image)
-                return error_set(s->err, -EBUSY, "the guest has changed how it uses volume '%s': repeat the move",
-                                 d->from);
-        if (json_get_bool(image, "encrypted", false) || str_eq(driver, "luks"))
-                return error_set(s->err, -EOPNOTSUPP, "a mirror would decrypt volume '%s': stop the guest to move it",
-                                 d->from);
-        if (str_eq(driver, "throttle") && json_count_rows(json_get(d->notes, "nodes")) > 1)
-                return 0;
-        if (str_eq(driver, d->from_format) || str_eq(driver, "raw") || str_eq(driver, "file") ||
-            str_eq(driver, "host_device") || str_eq(driver, "rbd"))
-                return 0;
-        return error_set(s->err, -EOPNOTSUPP,
-                         "the guest uses volume '%s' through QEMU's driver '%s': stop the guest to move it", d->from,
-                         driver);
+        return execute(s, "query-named-block-nodes",
+                       move_with(json_object_new_object(), "flat", json_object_new_boolean(true)), ret);
 }
 
 /* Takes `node`. QEMU keeps it until it is deleted, so the journal must know of it first. */
@@ -189,48 +154,133 @@ static int delete_node(Session *s, const char *name)
         return r == -EREMOTEIO ? 0 : r;
 }
 
-static int start_disk(Session *s, const MirrorDisk *d, json_object *image, uint64_t speed)
+static int read_allocation(Session *s, const MirrorDisk *d, uint64_t *ret)
 {
-        bool is_layered = d->with_snapshots && str_eq(d->format, "qcow2");
-        AUTO_JSON *target = describe_target(d, image);
-        AUTO(freep) char *name = NULL;
-        json_object *args;
-        int r = check_image(s, d, image);
+        AUTO_JSON *nodes = NULL;
+        int r = read_nodes(s, &nodes);
 
-        if (r >= 0 && is_layered)
-                r = add_node(s, d, move_with(TAKE(target), "cache", describe_cache(image)));
-        else if (r >= 0)
-                r = move_check_memory(target ? str_printf(&name, "json:%s", json_text(target)) : -ENOMEM, s->err);
+        *ret = json_get_uint(json_get(json_find_row(nodes, "node-name", NAME(d)), "image"), "actual-size", 0);
+        return r;
+}
+
+/* Has QEMU zero the beginning of the empty target, as the mirror would, and looks whether that takes space. */
+static int qmp_fills_holes(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_error *err)
+{
+        SESSION(s, true);
+        uint64_t before = 0, after = 0;
+        char line[96];
+        int r = add_node(&s, d, TEXTS("driver", "file", "filename", d->to_path, "discard", "unmap"));
+
+        (void) snprintf(line, sizeof(line), "qemu-io %s \"write -q -z -u 0 %" PRIu64 "\"", NAME(d),
+                        MIN(d->size, PROBE_BYTES));
+        if (r >= 0)
+                r = read_allocation(&s, d, &before);
         if (r < 0)
                 return r;
-        args = is_layered ? TEXTS("job-id", NAME(d), "device", get_root(d), "sync", "full", "target", NAME(d))
-                          : TEXTS("job-id", NAME(d), "device", get_root(d), "sync", "full", "target", name, "node-name",
-                                  NAME(d), "format", json_get_string(target, "driver"), "mode", "existing");
-        if (str_eq(json_get_string(image, "drv"), "throttle"))
-                args = move_with(args, "replaces", json_object_get(json_get_row(json_get(d->notes, "nodes"), 1)));
-        args = move_with(args, "speed", json_object_new_uint64(speed));
+        r = execute(&s, "human-monitor-command", TEXTS("command-line", line), NULL);
+        if (r >= 0 || r == -EREMOTEIO) /* QEMU can be built without that command */
+                r = read_allocation(&s, d, &after);
+        if (r >= 0)
+                r = delete_node(&s, NAME(d));
+        return r < 0 ? r : after > before;
+}
+
+static int wait_for_job(Session *s, const MirrorDisk *d, const char *wanted)
+{
+        for (uint64_t begun = now_usec();;) {
+                int r = read_jobs(s);
+                const char *status = get_status(s, d);
+
+                /* If it has ended, the next command says so. */
+                if (r < 0 || !status || str_eq(status, wanted) || str_eq(status, "concluded"))
+                        return r;
+                r = linger(s, begun);
+                if (r < 0)
+                        return r;
+        }
+}
+
+/* From "ready" on, it notes every write of the guest. On standby, it does not touch the target. */
+static int hold_job(Session *s, const MirrorDisk *d)
+{
+        int r = wait_for_job(s, d, "ready");
+
+        if (r >= 0)
+                r = execute(s, "job-pause", TEXTS("id", NAME(d)), NULL);
+        return r < 0 ? r : wait_for_job(s, d, "standby");
+}
+
+static int set_job_speed(Session *s, const MirrorDisk *d, uint64_t speed)
+{
+        int r = execute(s, "block-job-set-speed",
+                        move_with(TEXTS("device", NAME(d)), "speed", json_object_new_uint64(speed)), NULL);
+
+        return r == -EREMOTEIO ? 0 : r; /* the job has ended: the next query says why */
+}
+
+static int qmp_resume(Job *j, Mirror *m, const MirrorDisk *d, uint64_t speed, struct storaged_error *err)
+{
+        SESSION(s, false);
+
+        /* QEMU refuses it if somebody else has resumed the job, whose writes we may then have overwritten. */
+        return execute(&s, "job-resume", TEXTS("id", NAME(d)), NULL) ?: set_job_speed(&s, d, speed);
+}
+
+/* A target with the snapshots of a chain already has all that is below its top. */
+static const char *choose_sync(const MirrorDisk *d, const DiskGraph *source)
+{
+        return d->skips_first_pass ? "none" : d->with_snapshots && source->is_chain ? "top" : "full";
+}
+
+static int start_disk(Session *s, const MirrorDisk *d, const DiskGraph *source, uint64_t speed)
+{
+        bool is_layered = d->with_snapshots && str_eq(d->format, "qcow2");
+        AUTO_JSON *target = graph_describe_target(d, source);
+        AUTO(freep) char *name = NULL;
+        json_object *args;
+        int r = is_layered
+                        ? add_node(s, d, TAKE(target))
+                        : move_check_memory(target ? str_printf(&name, "json:%s", json_text(target)) : -ENOMEM, s->err);
+
+        if (r < 0)
+                return r;
+        args = TEXTS("job-id", NAME(d), "device", get_root(d), "sync", choose_sync(d, source), "replaces",
+                     str_eq(source->replaced, get_root(d)) ? NULL : source->replaced, "target", name ?: NAME(d),
+                     "node-name", name ? NAME(d) : NULL, "format", json_get_string(target, "driver"), "mode",
+                     name ? "existing" : NULL);
+        args = move_with(args, "speed", json_object_new_uint64(d->skips_first_pass ? 0 : speed));
         args = move_with(args, "buf-size", json_object_new_uint64(BUFFER_BYTES));
         args = move_with(args, "auto-finalize", json_object_new_boolean(false));
         args = move_with(args, "auto-dismiss", json_object_new_boolean(false));
-        return execute(s, is_layered ? "blockdev-mirror" : "drive-mirror", args, NULL);
+        r = execute(s, is_layered ? "blockdev-mirror" : "drive-mirror", args, NULL);
+        if (r >= 0 && source->dropped)
+                job_log(s->job, "warning: the guest loses QEMU's filter '%s' on '%s' until it is restarted",
+                        source->dropped, d->from);
+        return r >= 0 && d->skips_first_pass ? hold_job(s, d) : r;
 }
 
 static int qmp_start(Job *j, Mirror *m, uint64_t speed, struct storaged_error *err)
 {
         SESSION(s, false);
-        AUTO_JSON *devices = NULL, *stats = NULL;
-        int r = query(&s, "query-block", &devices);
+        AUTO_JSON *nodes = NULL, *stats = NULL;
+        DiskGraph graphs[MOVE_DISKS_MAX] = { 0 };
+        int r = read_nodes(&s, &nodes);
 
         if (r >= 0)
                 r = query(&s, "query-blockstats", &stats);
-        for (const MirrorDisk *d = m->disks; r >= 0 && d < m->disks + m->n_disks; d++)
-                if (json_add_new(d->notes, "nodes", json_object_new_array()) < 0 ||
-                    collect_nodes(json_find_row(stats, "node-name", get_root(d)), json_get(d->notes, "nodes")) < 0)
+        for (size_t i = 0; r >= 0 && i < m->n_disks; i++) {
+                const MirrorDisk *d = &m->disks[i];
+                json_object *row = json_find_row(stats, "node-name", get_root(d));
+
+                r = graph_read(d, row, nodes, &graphs[i], err);
+                if (r >= 0 && (json_add_new(d->notes, "nodes", json_object_new_array()) < 0 ||
+                               graph_list_nodes(row, json_get(d->notes, "nodes")) < 0))
                         r = move_check_memory(-ENOMEM, err);
+        }
         if (r >= 0)
                 r = m->save(j, m, err);
-        for (const MirrorDisk *d = m->disks; r >= 0 && d < m->disks + m->n_disks; d++)
-                r = start_disk(&s, d, find_image(devices, get_root(d)), speed);
+        for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
+                r = start_disk(&s, &m->disks[i], &graphs[i], speed);
         return r;
 }
 
@@ -301,9 +351,8 @@ static int qmp_set_speed(Job *j, Mirror *m, uint64_t speed, struct storaged_erro
         int r = 0;
 
         for (const MirrorDisk *d = m->disks; r >= 0 && d < m->disks + m->n_disks; d++)
-                r = execute(&s, "block-job-set-speed",
-                            move_with(TEXTS("device", NAME(d)), "speed", json_object_new_uint64(speed)), NULL);
-        return r == -EREMOTEIO ? 0 : r; /* the job has ended: the next query says why */
+                r = set_job_speed(&s, d, speed);
+        return r;
 }
 
 /* --- switching */
@@ -333,17 +382,6 @@ static int resume_guest(Session *s)
         if (r >= 0 && str_eq(json_get_string(status, "status"), "paused"))
                 r = query(s, "cont", NULL);
         return r < 0 ? r : set_note(s, "paused", false);
-}
-
-/* Waits a little, and longer as the time since `begun` grows. */
-static int linger(Session *s, uint64_t begun)
-{
-        uint64_t usec = now_usec() - begun;
-
-        if (usec > SWITCH_USEC)
-                return error_set(s->err, -ETIMEDOUT, "the mirror of '%s' hangs: check both storages",
-                                 s->mirror->disks[0].from);
-        return job_sleep(s->job, USEC_PER_MSEC + usec / 32, s->err);
 }
 
 static int wait_for_all(Session *s, const char *status)
@@ -402,6 +440,19 @@ static bool has_failed(const Session *s)
         return false;
 }
 
+/* What scripts that talk to QEMU have to know. */
+static void report_changes(Job *j, const MirrorDisk *d)
+{
+        json_object *nodes = json_get(d->notes, "nodes");
+
+        for (size_t i = 0; i < json_count_rows(nodes); i++)
+                if (json_object_get_string(json_get_row(nodes, i))[0] != '#') { /* QEMU has not made that name up */
+                        job_log(j, "until the guest is restarted, QEMU's node '%s' replaces the named nodes of '%s'",
+                                NAME(d), d->from);
+                        break;
+                }
+}
+
 static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
 {
         SESSION(s, true);
@@ -436,6 +487,8 @@ static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
                 r = resume_guest(&s);
         if (r >= 0)
                 job_log(j, "the switch took %u ms", (unsigned) ((now_usec() - begun) / USEC_PER_MSEC));
+        for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
+                report_changes(j, &m->disks[i]);
         return r;
 }
 
@@ -592,6 +645,8 @@ static int qmp_settle(Job *j, Mirror *m, enum mirror_side *ret, struct storaged_
 }
 
 const MirrorDriver mirror_qmp = {
+        .fills_holes = qmp_fills_holes,
+        .resume = qmp_resume,
         .start = qmp_start,
         .poll = qmp_poll,
         .set_speed = qmp_set_speed,

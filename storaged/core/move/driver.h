@@ -17,6 +17,8 @@ typedef struct MirrorDisk {
         const char *from_format;
         uint64_t size, to_size; /* virtual; the target may have been rounded up */
         bool with_snapshots;    /* they are on the target already */
+        bool skips_first_pass;  /* the engine copies the data between `start` and `resume`; the mirror only what changes
+                                 */
         json_object *notes;     /* an object for the driver; Mirror.save writes it to the journal */
 } MirrorDisk;
 
@@ -43,6 +45,10 @@ enum mirror_side {
 typedef struct MirrorDriver {
         /* The owner creates the target and switches by itself. The driver puts its volume id into notes["to"]. */
         bool allocates;
+        /* Or NULL. 1 if the mirror would have to write out each zero of this raw file, 0 if not. */
+        int (*fills_holes)(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_error *err);
+        /* With `fills_holes`: continues the mirror of a disk that skips its first pass. */
+        int (*resume)(Job *j, Mirror *m, const MirrorDisk *d, uint64_t speed, struct storaged_error *err);
         /* Begins to copy. `speed`: bytes a second for each disk, 0: unlimited. */
         int (*start)(Job *j, Mirror *m, uint64_t speed, struct storaged_error *err);
         /* Fails if the copy has failed; -ESRCH: the guest no longer runs. */

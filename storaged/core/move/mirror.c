@@ -2,6 +2,8 @@
 /* Moves the disks of a running guest, through the driver of its owner. */
 #include "core/move/parts.h"
 
+#include <inttypes.h>
+
 #include "base/fault.h"
 #include "core/move/pace.h"
 
@@ -72,14 +74,74 @@ static uint64_t get_speed(const Move *m, const Pace *pace)
         return rate / json_count_rows(m->disks);
 }
 
+static bool is_device(const char *path)
+{
+        return str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/");
+}
+
+/*
+ * QEMU can't be told that a target is empty. It zeroes it, which fills a file that can't have holes punched into it, as
+ * on NFS before 4.2. A raw source can be read while its guest runs, so then we copy its data ourselves.
+ */
+static int avoid_zeroes(Job *j, Move *m, const MirrorDriver *driver, Mirror *mirror, size_t i,
+                        struct storaged_error *err)
+{
+        MirrorDisk *d = &mirror->disks[i];
+        uint64_t avail = json_get_uint(json_get_row(m->disks, i), "avail", 0);
+        int r;
+
+        if (driver->allocates || !str_eq(d->format, "raw") || d->with_snapshots || d->to_path[0] != '/')
+                return 0;
+        if (is_device(d->to_path)) {
+                if (limit_get_rate(m->limit) > 0)
+                        job_log(j, "the bandwidth limit does not hold while QEMU zeroes '%s'", d->to);
+                return 0;
+        }
+        r = driver->fills_holes ? driver->fills_holes(j, mirror, d, err) : 0;
+        if (r <= 0)
+                return r;
+        d->skips_first_pass = str_eq(d->from_format, "raw") && d->from_path[0] == '/';
+        if (d->skips_first_pass)
+                return 0;
+        if (avail > 0 && d->size > avail)
+                return error_set(err, -ENOSPC,
+                                 "storage '%s' can't punch holes, so a mirror of '%s' needs %" PRIu64
+                                 " MiB, and it has %" PRIu64 " MiB free: use --format qcow2, or stop the guest",
+                                 d->storage, d->from, d->size >> 20, avail >> 20);
+        job_log(j,
+                "warning: storage '%s' can't punch holes: QEMU fills '%s' with zeroes, and ignores the bandwidth limit "
+                "for that",
+                d->storage, d->to);
+        return 0;
+}
+
+static int start(Job *j, Move *m, const MirrorDriver *driver, Mirror *mirror, uint64_t speed,
+                 struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < mirror->n_disks; i++)
+                r = avoid_zeroes(j, m, driver, mirror, i, err);
+        if (r >= 0)
+                r = driver->start(j, mirror, speed, err);
+        if (r >= 0)
+                r = move_check_fault(fault_point("move.started"), err);
+        for (size_t i = 0; r >= 0 && i < mirror->n_disks; i++) {
+                if (!mirror->disks[i].skips_first_pass)
+                        continue;
+                r = copy_first_pass(j, m, json_get_row(m->disks, i), err);
+                if (r >= 0)
+                        r = driver->resume(j, mirror, &mirror->disks[i], speed, err);
+        }
+        return r;
+}
+
 static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, Mirror *mirror, struct storaged_error *err)
 {
         Pace pace = { 0 };
         uint64_t speed = get_speed(m, &pace), least = UINT64_MAX, gained_usec = now_usec();
-        int r = driver->start(j, mirror, speed, err);
+        int r = start(j, m, driver, mirror, speed, err);
 
-        if (r >= 0)
-                r = move_check_fault(fault_point("move.started"), err);
         while (r >= 0) {
                 MirrorProgress p = { 0 };
 
@@ -112,10 +174,8 @@ static int prepare_targets(Job *j, Move *m, struct storaged_error *err)
         json_object *d;
 
         MOVE_EACH_DISK (d, m) {
-                int r = target_create(j, m, d, err);
+                int r = copy_prepare_mirror(j, m, d, err);
 
-                if (r >= 0)
-                        r = copy_snapshots(j, m, d, err);
                 if (r < 0)
                         return r;
         }
@@ -159,7 +219,14 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
                 return r;
         job_undo(j);
         mirror = describe(m, disks); /* the journal has changed */
-        return driver->complete(j, &mirror, err);
+        r = driver->complete(j, &mirror, err);
+        for (const MirrorDisk *d = disks; r >= 0 && d < disks + mirror.n_disks; d++)
+                if (d->to_size > d->size)
+                        job_log(j,
+                                "'%s' was rounded up: the guest keeps its size, and can't resize it until it is "
+                                "restarted",
+                                d->to);
+        return r;
 }
 
 int mirror_settle(Job *j, Move *m, struct storaged_error *err)

@@ -77,8 +77,8 @@ int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const 
 /* --- source.c */
 /*
  * {"volid", "row": its stat, "name": see volume_info(); "snapshots": [name], "has_vmstate"?, "holder"?: of its lease,
- * "mark"?, "use" or "problem", "is_in_guest_snapshot"?, "base"?: where its template has moved to; "overlay"?: the path
- * of an image that is built on it}
+ * "mark"?, "use" or "problem", "is_in_guest_snapshot"?, "base_used"?: by its template, "base"?: where that has moved
+ * to; "overlay"?: the path of an image that is built on it}
  */
 int source_read(Job *j, const Inventory *guests, const char *volid, json_object **ret, struct storaged_error *err);
 /* Sets source["holder"] anew. */
@@ -109,7 +109,10 @@ int target_make_template(Job *j, Move *m, json_object *disk, struct storaged_err
 int target_remove(Job *j, Move *m, json_object *disk, struct storaged_error *err);
 
 /* --- copy.c */
-int copy_snapshots(Job *j, Move *m, json_object *disk, struct storaged_error *err);
+/* Creates the target of a mirror, with all that the mirror does not copy: snapshots and attributes. */
+int copy_prepare_mirror(Job *j, Move *m, json_object *disk, struct storaged_error *err);
+/* Copies what is not zero from a raw source to its empty target, while a paused mirror notes the guest's writes. */
+int copy_first_pass(Job *j, Move *m, json_object *disk, struct storaged_error *err);
 /* Creates the target of a volume that nobody writes to, fills it and verifies it. */
 int copy_volume(Job *j, Move *m, json_object *disk, struct storaged_error *err);
 

@@ -3,6 +3,7 @@
 #include "core/move/parts.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "core/config/config.h"
 #include "core/guest/places.h"
@@ -13,6 +14,7 @@
 #include "wire/volname.h"
 
 /* After a mirror, the guest sees the disk's size and not what the target has rounded it up to. */
+#define FILE_ROUNDING_BYTES UINT64_C(1024)
 #define ROUNDING_BYTES (UINT64_C(1) << 20)
 #define LVM_ROUNDING_BYTES (UINT64_C(64) << 20)
 
@@ -144,6 +146,12 @@ static bool choose_format(Plan *p)
 
         if (!p->old_format || str_eq(p->old_format, "invalid"))
                 return refuse(p, "format", "run `qemu-img check` on it", "its header can't be read");
+        if (json_get(p->stat, "image-encrypted"))
+                return refuse(p, "format", "copy its file, and change the guest by hand",
+                              "it is encrypted, and storaged has no key");
+        if (json_get(p->stat, "data-file"))
+                return refuse(p, "format", "make one file of it with `qemu-img convert`",
+                              "it keeps its data in another file");
         if (wish && !str_eq(wish, p->old_format) && !is_disk)
                 return refuse(p, "format", "leave the format out", "format '%s' can't be converted", p->old_format);
         p->format = wish ? wish : p->old_format;
@@ -199,7 +207,9 @@ static void choose_snapshots(Plan *p)
                 p->loss = "a new template can't have snapshots";
         else if (p->is_running && !str_eq(json_get_string(p->use, "owner"), "qemu"))
                 p->loss = "the guest's manager copies only the current state while the guest runs";
-        else if (p->is_running && is_file && !has_chains(p->from))
+        else if (json_get(p->stat, "inner-snapshots"))
+                p->loss = "the files of its chain contain further snapshots, which `qemu-img snapshot -l` shows";
+        else if (p->is_running && is_file && !json_get(p->stat, "chain-used"))
                 p->loss = "snapshots inside a qcow2 file can't be read while the guest runs";
         else if (!p->is_running && !p->is_linked && !json_get(p->stat, "parent") && !has_chains(p->from) &&
                  has_valid_names(p, args_is_snapshot) && !has_chains(p->to) && *to->exports_with_snapshots &&
@@ -258,7 +268,9 @@ static uint64_t get_size(const Plan *p)
 static bool check_visible(Plan *p)
 {
         uint64_t size = get_size(p), seen = json_get_uint(json_get(p->use, "disk"), "size", size);
-        uint64_t rounding = p->from->type->naming == STORAGED_NAMING_LVM ? LVM_ROUNDING_BYTES : ROUNDING_BYTES;
+        uint64_t rounding = p->from->type->naming == STORAGED_NAMING_LVM    ? LVM_ROUNDING_BYTES
+                            : p->from->type->naming == STORAGED_NAMING_FILE ? FILE_ROUNDING_BYTES
+                                                                            : ROUNDING_BYTES;
 
         if (p->is_running && seen + rounding <= size &&
             !str_eq(json_get_string(json_get(p->use, "disk"), "key"), "efidisk0"))
@@ -266,6 +278,60 @@ static bool check_visible(Plan *p)
                               "guest %s sees only %" PRIu64 " of its %" PRIu64 " MiB", json_get_string(p->use, "id"),
                               seen >> 20, size >> 20);
         return true;
+}
+
+/* What the volume takes now, with the snapshots in its chain and the part of its template that the copy has to hold. */
+static uint64_t count_data(const Plan *p)
+{
+        uint64_t used = json_get_uint(p->stat, "used", get_size(p)) + json_get_uint(p->stat, "chain-used", 0);
+
+        if (!p->is_linked)
+                used += json_get_uint(p->source, "base_used", 0);
+        if (p->n_snapshots == 0 || p->loss)
+                return source_is_image(p->source) && get_size(p) > 0 ? MIN(used, get_size(p)) : used;
+        /* A mirror shares data with the last snapshot only if it can copy just the top of a chain. */
+        return p->is_running && !json_get(p->stat, "chain-used") ? used + MIN(used, get_size(p)) : used;
+}
+
+/* Older versions have no hole punching. Without a version, the server decides. */
+static bool is_old_nfs(const StorageConfig *s)
+{
+        const char *version = strstr(storage_config_get(s, "options") ?: "", "vers=") ?: "";
+
+        return str_eq(s->type_name, "nfs") &&
+               (str_skip(version, "vers=3") || str_skip(version, "vers=4.0") || str_skip(version, "vers=4.1"));
+}
+
+/* Whether the mirror allocates its target where it zeroes it. */
+static bool mirror_fills_holes(const Plan *p)
+{
+        const char *owner = json_get_string(p->use, "owner");
+        bool is_raw_file = str_eq(p->format, "raw") && p->to->type->naming == STORAGED_NAMING_FILE;
+        bool is_readable = str_eq(p->old_format, "raw") && (json_get_string(p->stat, "path") ?: "")[0] == '/';
+
+        if (str_eq(p->to->type_name, "lvmthin")) /* a thin LV can't unmap zeroes */
+                return true;
+        if (str_eq(owner, "libvirt") && str_eq(p->format, "raw") && !json_get(json_get(p->use, "disk"), "unmaps"))
+                return true;
+        /* Proxmox VE skips the zeroing, and so do we if we can read the source ourselves. */
+        return is_raw_file && is_old_nfs(p->to) && !str_eq(owner, "pve") && !(str_eq(owner, "qemu") && is_readable);
+}
+
+/* Proxmox VE gives a target the disk's settings since it uses -blockdev, with which drives have no name. */
+static bool mirror_detects_zeroes(const Plan *p)
+{
+        const char *owner = json_get_string(p->use, "owner");
+        json_object *disk = json_get(p->use, "disk");
+
+        return str_eq(owner, "qemu") || json_get(disk, "detect-zeroes") ||
+               (str_eq(owner, "pve") && !json_get(disk, "device"));
+}
+
+static bool is_preallocated(const Plan *p)
+{
+        const char *mode = storage_config_get(p->to, "preallocation");
+
+        return (str_eq(mode, "full") || str_eq(mode, "falloc")) && !p->stream && !p->is_linked;
 }
 
 /* If it is not known how much of a thin volume is used, the move is tried. */
@@ -276,11 +342,13 @@ static bool check_space(Plan *p)
                         !has_feature(p->from, p->old_format, STORAGED_FEATURE_SPARSEINIT);
         uint64_t avail = json_get_uint(p->status, "avail", 0);
 
-        p->needed = is_thin ? json_get_uint(p->stat, "used", get_size(p))
-                            : get_size(p) * (p->loss ? 1 : 1 + p->n_snapshots);
-        /* A thin LV can't unmap the zeroes that a mirror writes, and a full pool stops all its guests. */
-        if (p->is_running && str_eq(p->to->type_name, "lvmthin")) {
-                p->needed = get_size(p);
+        p->needed = is_thin ? count_data(p) : get_size(p) * (p->loss ? 1 : 1 + p->n_snapshots);
+        /* Clusters that were preallocated count as data, although they are holes in the file. */
+        if (is_thin && p->is_running && !mirror_detects_zeroes(p))
+                p->needed = MAX(p->needed, MIN(get_size(p), json_get_uint(p->stat, "file-size", 0) +
+                                                                    json_get_uint(p->source, "base_used", 0)));
+        if (is_preallocated(p) || (p->is_running && mirror_fills_holes(p))) {
+                p->needed = MAX(p->needed, get_size(p));
                 is_known = true;
         }
         if (is_known && p->needed > avail && json_get_bool(p->status, "active", false))

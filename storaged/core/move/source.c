@@ -74,6 +74,7 @@ int source_check_unchanged(Job *j, json_object *source, struct storaged_error *e
                 return r;
         size = json_get_uint(row, "size", 0);
         if (!json_object_equal(before, json_get(source, "snapshots")) ||
+            !json_get(row, "inner-snapshots") != !json_get(json_get(source, "row"), "inner-snapshots") ||
             size != json_get_uint(json_get(source, "row"), "size", size))
                 return error_set(err, -EBUSY, "volume '%s' has changed since its move was planned: repeat the move",
                                  volid);
@@ -101,10 +102,12 @@ static int read_base(Job *j, const char *volid, json_object *source, struct stor
         const char *name = json_get_string(json_get(source, "name"), "basename");
         const char *at = name ? strstr(strchr(volid, ':'), name) : NULL;
         AUTO(freep) char *base = at ? strndup(volid, (size_t) (at - volid) + strlen(name)) : NULL;
-        AUTO_JSON *mark = NULL;
+        AUTO_JSON *mark = NULL, *row = NULL;
         int r = base ? marks_read(j, base, &mark, err) : 0;
         const char *to = json_get_string(mark, "to");
 
+        if (r >= 0 && base && move_call(j, VOLUME_STAT, base, json_object_new_object(), &row, err) >= 0)
+                r = move_check_memory(json_add_uint(source, "base_used", json_get_uint(row, "used", 0)), err);
         if (r < 0 || !to || !str_eq(json_get_string(mark, "state"), "moved") || move_do(j, VOLUME_STAT, to, err) < 0)
                 return r;
         return move_check_memory(json_add_string(source, "base", to), err);

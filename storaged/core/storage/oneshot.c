@@ -218,6 +218,7 @@ static int oneshot_start(OneShot *o, const Type *type, const StorageConfig *s, s
         AUTO_JSON *start = storage_start_args(o->core, s);
         WorkerSpec spec = { .plugin_path = type->plugin_path,
                             .label = o->label,
+                            .sees_all_attributes = o->call.sees_all_attributes,
                             .start = start,
                             .gone = on_gone,
                             .log = on_log,

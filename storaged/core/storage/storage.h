@@ -38,8 +38,9 @@ typedef struct StorageCall {
         int fd;                /* a copy is sent to the worker; borrowed; -1: none */
         uint64_t timeout_usec; /* without progress; 0: none */
         bool needs_activation;
-        bool is_pure;        /* it only computes, so it is answered even if the storage hangs */
-        worker_done_fn done; /* called exactly once if the call was accepted, maybe before that function returns */
+        bool sees_all_attributes; /* as in WorkerSpec; only for a worker for this one call */
+        bool is_pure;             /* it only computes, so it is answered even if the storage hangs */
+        worker_done_fn done;      /* called exactly once if the call was accepted, maybe before that function returns */
         worker_progress_fn progress;
         worker_ask_fn ask; /* or NULL */
         /* Gets log lines, too, but only of a worker for this one call; or NULL. */

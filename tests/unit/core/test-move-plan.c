@@ -179,6 +179,35 @@ static void thick_targets_need_the_whole_size_of_each_snapshot(void **state)
         assert_string_equal(text(plan("files", "'row':{'format':'raw','size':104857600}"), "code"), "");
 }
 
+static void space_depends_on_who_copies(void **state)
+{
+#define PREALLOCATED "'row':{'format':'qcow2','size':104857600,'used':10485760,'file-size':104900000}"
+        static const struct {
+                const char *volume;
+                int mib;
+        } cases[] = {
+                { PREALLOCATED, 10 },
+                { PREALLOCATED "," RUNS("qemu", ""), 10 },
+                { PREALLOCATED "," RUNS("libvirt", "'unmaps':1"), 100 },
+                { PREALLOCATED "," RUNS("libvirt", "'unmaps':1,'detect-zeroes':1"), 10 },
+                { PREALLOCATED "," RUNS("pve", "'device':'drive-scsi0'"), 100 },
+                { PREALLOCATED "," RUNS("pve", ""), 10 },
+                { RAW "," RUNS("libvirt", ""), 100 },
+                { RAW "," RUNS("libvirt", "'unmaps':1"), 10 },
+                { QCOW2 ",'base_used':20971520", 30 },
+                { QCOW2 ",'base_used':20971520,'base':'files:9/base-9-disk-0.raw'", 10 },
+                { QCOW2 ",'base_used':104857600", 100 },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                json_object *row = plan("files", cases[i].volume);
+
+                if (json_get_int(row, "needed", 0) != (int64_t) cases[i].mib * MIB)
+                        fail_msg("%s: %s", cases[i].volume, json_text(row));
+        }
+}
+
 static void stopped_clone_stays_linked_where_its_template_is(void **state)
 {
         (void) state;
@@ -196,6 +225,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(snapshots_are_lost_only_on_request, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(thick_targets_need_the_whole_size_of_each_snapshot, setup,
                                                 play_teardown),
+                cmocka_unit_test_setup_teardown(space_depends_on_who_copies, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(stopped_clone_stays_linked_where_its_template_is, setup, play_teardown),
         };
 

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A disk is a stack of nodes: filters, the format, and the file or device, with a backing chain beside it. A mirror
+ * copies what the guest sees at the top. So every node counts, not just that one: any of them may decrypt, and the
+ * cache mode is that of the lowest.
+ */
+#include "core/move/graph.h"
+
+#include "core/move/parts.h"
+
+static bool is_one_of(const char *driver, const char *const *drivers)
+{
+        while (*drivers && !str_eq(*drivers, driver))
+                drivers++;
+        return *drivers != NULL;
+}
+
+/* These pass all data on unchanged. */
+static bool is_filter(const char *driver)
+{
+        return is_one_of(driver, (const char *const[]) { "throttle", "copy-on-read", "preallocate", "compress",
+                                                         "blkdebug", NULL });
+}
+
+/* The other filters have state that belongs to the old image. */
+static bool can_stay(const char *driver)
+{
+        return str_eq(driver, "throttle") || str_eq(driver, "copy-on-read");
+}
+
+static bool is_plain(const MirrorDisk *d, const char *driver)
+{
+        return str_eq(driver, d->from_format) ||
+               is_one_of(driver, (const char *const[]) { "raw", "file", "host_device", "rbd", NULL });
+}
+
+int graph_list_nodes(json_object *stats, json_object *names)
+{
+        int r = 0;
+
+        for (; r >= 0 && stats; stats = json_get(stats, "backing"))
+                for (json_object *node = stats; r >= 0 && node; node = json_get(node, "parent"))
+                        if (json_get(node, "node-name"))
+                                r = json_push(names, json_object_get(json_get(node, "node-name")));
+        return r;
+}
+
+static json_object *find_node(json_object *nodes, json_object *stats)
+{
+        const char *name = json_get_string(stats, "node-name");
+
+        return name ? json_find_row(nodes, "node-name", name) : NULL;
+}
+
+static bool is_encrypted(json_object *stats, json_object *nodes)
+{
+        for (; stats; stats = json_get(stats, "backing"))
+                for (json_object *below = stats; below; below = json_get(below, "parent"))
+                        if (json_get_bool(find_node(nodes, below), "encrypted", false))
+                                return true;
+        return false;
+}
+
+/* QEMU reports a node by its options instead of its path if it was given another backing file than its header names. */
+static bool is_on_snapshot(json_object *node)
+{
+        const char *backing = json_get_string(node, "backing_file") ?: "", *slash = strrchr(backing, '/');
+
+        return str_eq(json_get_string(node, "drv"), "qcow2") && str_skip(json_get_string(node, "file") ?: "", "/") &&
+               str_skip(slash ? slash + 1 : backing, "snap");
+}
+
+int graph_read(const MirrorDisk *d, json_object *stats, json_object *nodes, DiskGraph *ret, struct storaged_error *err)
+{
+        DiskGraph g = { 0 };
+
+        if (is_encrypted(stats, nodes))
+                return error_set(err, -EOPNOTSUPP, "a mirror would decrypt volume '%s': stop the guest to move it",
+                                 d->from);
+        for (json_object *node; (node = find_node(nodes, stats)); stats = json_get(stats, "parent")) {
+                const char *driver = json_get_string(node, "drv");
+
+                if (!is_filter(driver) && !is_plain(d, driver))
+                        return error_set(
+                                err, -EOPNOTSUPP,
+                                "the guest uses volume '%s' through QEMU's driver '%s': stop the guest to move "
+                                "it",
+                                d->from, driver ?: "?");
+                if (!g.replaced && !can_stay(driver)) {
+                        g.replaced = json_get_string(node, "node-name");
+                        g.is_chain = is_on_snapshot(node);
+                }
+                if (g.replaced && is_filter(driver))
+                        g.dropped = driver;
+                g.cache = json_get(node, "cache");
+        }
+        if (stats || !g.replaced)
+                return error_set(err, -EBUSY, "the guest has changed how it uses volume '%s': repeat the move",
+                                 d->from);
+        *ret = g;
+        return 0;
+}
+
+static json_object *describe_cache(const DiskGraph *source)
+{
+        AUTO_JSON *cache = json_object_new_object();
+        int r = json_copy_members(cache, source->cache, (const char *const[]) { "direct", "no-flush", NULL });
+
+        return r < 0 ? NULL : TAKE(cache);
+}
+
+/*
+ * Without discard, the mirror would allocate all of a thin target when it clears it. Without zero detection, it would
+ * allocate all that the source calls data: the whole of a logical volume, or of a qcow2 file with preallocated
+ * metadata. The lower nodes inherit the cache mode.
+ */
+json_object *graph_describe_target(const MirrorDisk *d, const DiskGraph *source)
+{
+        const char *protocol =
+                str_skip(d->to_path, "/dev/") && !str_skip(d->to_path, "/dev/shm/") ? "host_device" : "file";
+        json_object *node = move_with(TEXTS("driver", d->format, "discard", "unmap"), "file",
+                                      TEXTS("driver", d->to_path[0] == '/' ? protocol : "rbd", "filename", d->to_path));
+
+        if (d->to_size != d->size) {
+                if (!str_eq(d->format, "raw"))
+                        node = move_with(TEXTS("driver", "raw", "discard", "unmap"), "file", node);
+                node = move_with(node, "size", json_object_new_uint64(d->size));
+        }
+        return move_with(move_with(node, "detect-zeroes", json_object_new_string("unmap")), "cache",
+                         describe_cache(source));
+}

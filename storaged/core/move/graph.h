@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What a mirror has to know about QEMU's nodes below a disk, and the nodes of its target. Pure. */
+#include "core/move/driver.h"
+
+/* Borrows from the answers that it was read from. */
+typedef struct DiskGraph {
+        const char *replaced; /* the highest node that is no filter: the filters above it stay */
+        const char *dropped;  /* the driver of a filter below it, or NULL */
+        json_object *cache;   /* of the node that has the file or device open */
+        bool is_chain;        /* it is a qcow2 node, and its backing file is a snapshot of the volume */
+} DiskGraph;
+
+/* Adds the names of all nodes in a row of query-blockstats, top down. 0 or -ENOMEM. */
+int graph_list_nodes(json_object *stats, json_object *names);
+/*
+ * `stats`: the disk's row of query-blockstats, or NULL; `nodes`: the answer to query-named-block-nodes.
+ * Fails if a mirror would not give the guest what it has now.
+ */
+int graph_read(const MirrorDisk *d, json_object *stats, json_object *nodes, DiskGraph *ret, struct storaged_error *err);
+/* The options of the target, as for blockdev-add. NULL: out of memory. */
+json_object *graph_describe_target(const MirrorDisk *d, const DiskGraph *source);

@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The files that belong to a backup. Pure. */
+#include <stddef.h>
+
+/* The path of its log: that of the archive without its extensions, plus .log. -EINVAL: it has none that fits. */
+int backup_name_log(const char *archive, char *ret, size_t size);
