@@ -105,7 +105,7 @@ static void rename_volume(Request *r)
         uint32_t content, owner = 0;
 
         if (volname)
-                volume_classify(r, volname, &content, &owner);
+                volume_classify(r->core, request_get(r, "storage"), volname, &content, &owner);
         if (owner != 0 && (!name || !*name) && params_get_int(&r->params, "vmid", owner) == owner)
                 request_fail_status(r, 400, "name",
                                     "volume '%s' belongs to guest %u already: give a new name or another VMID", volname,
