@@ -126,7 +126,7 @@ class Identity(LvmWords, LabCase):
         self.assertIn(san.wwid(GUESTS), self.findings(2, "VG_NAMESAKE")[0]["summary"])
         self.assertEqual(json.loads(self.must(2, "pvesm vg show ibm --output-format json", timeout=120))["pvs"], [san.device(OURS)])
 
-        self.must(2, "cp /etc/lvm/lvm.conf /run/lvm.conf && sed -i /global_filter/d /etc/lvm/lvm.conf")  # the guard keeps a filter made by hand
+        self.must(2, "cp /etc/lvm/lvm.conf /run/lvm.conf && sed -i -e /global_filter/d -e /use_devicesfile/d /etc/lvm/lvm.conf")
         self.addCleanup(self.must, 2, "pvesm vg guard --off 1; cp /run/lvm.conf /etc/lvm/lvm.conf")
         guard = json.loads(self.must(2, "pvesm vg guard --vgname ibm --output-format json", timeout=120))
         self.assertEqual([[row["device"] for row in guard[key]] for key in ("devices", "left-out")], [[san.device(OURS)], [lun]])

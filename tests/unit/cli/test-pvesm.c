@@ -272,7 +272,8 @@ static void vg_show_lists_active_volumes_of_each_node(void **state)
                  "{\"data\":{\"vg\":\"ibm\",\"uuid\":\"7Ug\",\"locking\":\"dlm\",\"size\":1073741824,\"free\":"
                  "805306368,"
                  "\"lvs\":2,\"missing\":1,\"pvs\":[\"/dev/mapper/3600a\",\"/dev/mapper/3600b\"],\"nodes\":{\"n1\":{"
-                 "\"active\":[\"vm-100-disk-0\",\"vm-101-disk-0\"]},\"n2\":{\"active\":[]},\"n3\":{\"error\":\"no "
+                 "\"active\":[{\"lv\":\"vm-100-disk-0\",\"open\":0},{\"lv\":\"vm-101-disk-0\",\"open\":1}]},\"n2\":{"
+                 "\"active\":[]},\"n3\":{\"error\":\"no "
                  "answer\"}}}}" });
 
         (void) state;
@@ -286,7 +287,7 @@ static void vg_show_lists_active_volumes_of_each_node(void **state)
              "Missing    1 physical volume\n"
              "\n"
              "Node Active volumes\n"
-             "n1   vm-100-disk-0, vm-101-disk-0\n"
+             "n1   vm-100-disk-0, vm-101-disk-0 (open)\n"
              "n2   -\n"
              "n3   no answer\n",
              "");
