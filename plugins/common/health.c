@@ -160,7 +160,7 @@ static int tell_name(void *userdata, const char *name, const TreeAttr *attr)
         return n->checkup->fn(n->checkup->userdata,
                               &(struct storaged_finding) {
                                       .size = sizeof(struct storaged_finding),
-                                      .code = "NAME_NOT_UTF8",
+                                      .code = "NAME_ENCODING",
                                       .severity = "warning",
                                       .summary = summary,
                                       .action = "rename the file with mv, and correct the guests that name it",

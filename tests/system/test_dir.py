@@ -434,7 +434,7 @@ class Dir(DaemonTest):
         for encoding in "latin-1", "utf-8":
             open(self.path.encode() + "/template/iso/büro.iso".encode(encoding), "wb").close()
         self.assertEqual(self.d.volids("st"), ["st:iso/büro.iso"])
-        [finding] = [f for f in self.d.get(self.at + "/health") if f["code"] == "NAME_NOT_UTF8"]
+        [finding] = [f for f in self.d.get(self.at + "/health") if f["code"] == "NAME_ENCODING"]
         self.assertIn("template/iso/b?ro.iso", finding["summary"])
 
     @needs_root()
