@@ -169,4 +169,8 @@ void show_separate_status(Cli *c, json_object *data)
                 print("\nError: %s\n", text_of(data, "error"));
         if (json_get(data, "next") && !str_eq(text_of(data, "state"), "running"))
                 print("\nNext: %s separate %s %s\n", verb_program(), text_of(data, "next"), text_of(data, "node"));
+        if (json_get(data, "reserved"))
+                print("\nThe cluster's LUNs are still reserved. Unmap them from node %s on the array.\nNext: %s "
+                      "separate release %s\n",
+                      text_of(data, "node"), verb_program(), text_of(data, "node"));
 }

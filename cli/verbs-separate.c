@@ -59,20 +59,30 @@ static int run_proof(Cli *c)
         return r;
 }
 
-static int run_isolate(Cli *c)
+static int run_confirmed(Cli *c, const char *reason, const char *warning)
 {
         char name[256];
 
         if (args_get(&c->args, "confirm"))
                 return run_task(c);
         if (!isatty(STDIN_FILENO))
-                return cli_param_error(c, "confirm",
-                                       "isolating a node can't be undone: repeat its name with --confirm");
-        (void) fputs("The node leaves the cluster for good. Type its name to continue: ", stderr);
+                return cli_param_error(c, "confirm", "%s: repeat its name with --confirm", reason);
+        (void) fprintf(stderr, "%s. Type its name to continue: ", warning);
         if (!fgets(name, sizeof(name), stdin))
                 return cli_error("nothing was changed");
         name[strcspn(name, "\n")] = '\0';
         return args_set(&c->args, "confirm", name, NULL) < 0 ? cli_oom() : run_task(c);
+}
+
+static int run_isolate(Cli *c)
+{
+        return run_confirmed(c, "isolating a node can't be undone", "The node leaves the cluster for good");
+}
+
+static int run_release(Cli *c)
+{
+        return run_confirmed(c, "the node can write to the LUNs again unless they are unmapped from it",
+                             "The node can write to the LUNs again unless they are unmapped from it");
 }
 
 #define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "The node that leaves." }
@@ -114,6 +124,9 @@ const Verb separate_verbs[] = {
           .params = member_params, .flags = VERB_EXACT, .show = show_separate_proof, .run = run_proof },
         { COMMAND("isolate"), .text = "Take the node out of the cluster, for good. Run it on a node that stays.",
           .params = isolate_params, .flags = VERB_EXACT, .run = run_isolate },
+        { COMMAND("release"),
+          .text = "End the reservations of the LUNs, once they are unmapped from the node that has left.",
+          .params = isolate_params, .flags = VERB_EXACT, .run = run_release },
         { COMMAND("abort"), .text = "Undo a separation. Works until isolate has told the node to leave.",
           .params = move_params, .flags = VERB_EXACT, .run = run_task },
         { .name = "separate status",

@@ -12,6 +12,7 @@
 #include "wire/json-rows.h"
 
 #define OP_PLAN (-1)
+#define OP_RELEASE (-2)
 
 static int add_properties(const Request *r, json_object *o, struct storaged_error *err)
 {
@@ -44,7 +45,8 @@ static int decode(const Request *r, json_object *o, struct storaged_error *err)
         const char *node = request_get(r, "member");
         char wwid[WWID_SIZE] = "";
 
-        if (r->route->op == SEPARATE_ISOLATE && !str_eq(request_get(r, "confirm"), node))
+        if ((r->route->op == SEPARATE_ISOLATE || r->route->op == OP_RELEASE) &&
+            !str_eq(request_get(r, "confirm"), node))
                 return error_set_param(err, -EINVAL, "confirm", "expected the node's name, '%s'; nothing was changed",
                                        node);
         if (request_get(r, "wwid") && !str_eq(request_get(r, "type"), "lvm"))
@@ -94,6 +96,8 @@ static void run_command(Request *r)
                 request_fail(r, n, &err);
         else if (!is_leaving && r->route->op == OP_PLAN)
                 separate_plan(r->core, request, request_on_reply, r);
+        else if (!is_leaving && r->route->op == OP_RELEASE)
+                separate_release(r->core, request, request_on_reply, r);
         else if (!is_leaving)
                 separate_begin(r->core, (enum separate_phase) r->route->op, request, request_on_reply, r);
         else if (r->route->op == SEPARATE_ISOLATE)
@@ -181,6 +185,8 @@ const Route separate_routes[] = {
         { COMMAND("verify", no_params, SEPARATE_VERIFY, "Tries every storage from both sides; a task.") },
         { COMMAND("isolate", isolate_params, SEPARATE_ISOLATE,
                   "Takes the node out of the cluster, for good; a task.") },
+        { COMMAND("release", isolate_params, OP_RELEASE,
+                  "Ends the reservations of the LUNs. They must be unmapped from the node that has left; a task.") },
         { COMMAND("abort", move_params, SEPARATE_ABORT,
                   "Undoes all steps, unless the node was told to leave; a task.") },
         { "POST", "/nodes/{node}/separate", work_params, .permission = PERMIT_NODES,

@@ -129,6 +129,19 @@ class Story(LvmWords):
         self.isolate()
         self.both_sides_write()
 
+    def release(self):
+        lun = san.device(1)
+
+        def reserved():
+            return ["all registrants" in self.must(1, f"sg_turs -n 16 {lun}; sg_persist -n -r {lun}"),
+                    "LUNS_RESERVED" in self.on(1, "pvesm doctor", timeout=PATIENCE)[1], "separate release n3" in self.separate("status n3")]
+        self.assertEqual(reserved(), [True] * 3)
+        self.refuses("release n3", "--confirm")
+        self.separate("release n3 --confirm n3")
+        self.assertEqual(reserved(), [False] * 3)
+        [left] = [row for row in self.pvesm(1, "fence-status")["nodes"] if row["node"] == "n3"]
+        self.assertEqual({row["storage"]: row["fenced"] for row in left["storages"]}, {"filer": 1, "kube": 1})
+
     def run_until_stopped(self, words):
         stopped = "grep -q '^State:.T' /proc/$(cat /run/storaged.pid)/status"
         self.must(1, f"rm -f /run/ended; setsid sh -c 'pvesm separate {words}; touch /run/ended' > /run/separate.log 2>&1 < /dev/null &")
@@ -175,7 +188,9 @@ class OntoExport(Story, LabCase):
         self.begin()
         self.detach(self.own_export())
         self.finish()
+        wait_until(lambda: "fence 3 " not in self.must(1, "dlm_tool status"), "DLM waits for no fence", 120, 1)
         self.old_files_are_put_back()
+        self.release()
 
 
 class OntoPool(Story, LabCase):

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm separate: each finding of the plan, the order of the commands, abort, and the whole way."""
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -10,7 +11,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import clusterfs_is_possible
-from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, tmpfs, wait_until
+from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, run, tmpfs, wait_until
 from qemuguest import QemuGuest
 from separating import PATIENCE, TARGET, SeparateTest, options
 
@@ -29,6 +30,17 @@ class SingleNode(DaemonTest):
             with self.subTest(words):
                 self.cli_refused(self.d.pvesm("separate", *words, check=False), text=text)
         self.assertEqual(self.d.pvesm("separate", "status").out, "Separations: 0\n")
+
+    def test_reservation_that_outlives_a_separation_is_reported(self):
+        rows = {name: {"fenced": 1, "proof": "done", "params": {}} for name in ("ibm", "filer")}
+        path = pathlib.Path(self.root, "etc/pve/priv/storaged/fencing/state.json")
+        path.parent.mkdir(parents=True)
+        path.write_text(json.dumps({"version": 1, "nodes": {"n3": {"state": "separated", "storages": rows}}}))
+        pathlib.Path(self.d.config).write_text("lvm: ibm\n\tvgname ibm\n\tdisable\n\nnfs: filer\n\tserver 127.0.0.1\n\texport /x\n\tdisable\n")
+        [row] = [r for r in self.d.get("/nodes/localhost/doctor") if r["code"] == "LUNS_RESERVED"]
+        self.assertEqual((row["object"], row["severity"]), ("ibm", "warning"))
+        self.assertIn("separate release n3", row["action"])
+        self.cli_refused(self.d.pvesm("separate", "release", "n3", check=False), text="--confirm")
 
     def test_damaged_journal_is_reported(self):
         path = pathlib.Path(self.root, "etc/pve/priv/storaged/separate/n2.json")
@@ -102,6 +114,17 @@ class Plan(SeparateTest):
             self.blocks("VOLUME_MISSING", "disk-9")
         with self.file(self.conf(200, self.first), f"scsi0: {self.volid},shared=1\n"):
             self.blocks("VOLUME_SHARED", "guest 200 on node 'n1'")
+        d, share = self.node.d, self.node.path("mnt/pve/sh")
+        for line, text in ((f"args: -kernel {share}/boot/kernel.img", "kernel.img"), ("hookscript: sh:snippets/gone.sh", "gone.sh"),
+                           (f"scsi1: {d.path(d.alloc('sh', 555))}", "change that to the volume id")):
+            with self.file(self.conf(101), line + "\n"):
+                self.blocks("GUEST_FILE", text)
+        with self.file(f"nodes/{self.node.name}/lxc/102.conf", f"mp0: {share}/data,mp=/data\n"):
+            self.blocks("GUEST_FILE", "/data' (mp0)")
+        overlay = d.alloc("local", 101, format="qcow2")
+        run("qemu-img", "rebase", "-u", "-F", "raw", "-b", d.path("sh:555/vm-555-disk-0.raw"), d.path(overlay))
+        with self.file(self.conf(101), f"scsi1: {overlay}\n"):
+            self.blocks("GUEST_FILE", "sh:555/vm-555-disk-0.raw")
 
     def running_guests(self):
         d = self.node.d
@@ -234,6 +257,7 @@ class Story(SeparateTest):
         self.refuses("detach", "separate move n3 first")
         self.separate("move")
         self.refuses("detach", self.add_guest(102))
+        self.assertEqual(self.status()["next"], "move")
         self.separate("move")
         self.separate("detach")
         self.assertRegex(self.refuses("verify", "unmount it on that node").out, r"sh +node +n3 +FAILED")
@@ -242,12 +266,49 @@ class Story(SeparateTest):
         self.assertRegex(self.separate("verify").out, r"sh +node +n3 +refused")
         self.assertIn("Next: pvesm separate isolate n3", self.separate("status").out)
         self.refuses("isolate", "node that stays", on=self.node)
+        self.refuses("release", "has not left the cluster", confirm="n3")
+        before = self.first.d.config_text()
+        self.first.d.add_dir("late", shared=1)
+        self.refuses("isolate", "detach again")
+        self.assertIn("Next: pvesm separate detach n3", self.separate("status").out)
+        self.separate("detach")
+        self.first.d.pvesm("remove", "late")
+        self.assertEqual(self.first.d.config_text(), before)
+        self.separate("verify")
         self.grant(self.node)
         self.refuses("isolate", "storage 'sh' failed the check")
         self.assertEqual((self.status()["can_isolate"], self.status()["can_abort"]), (0, 1))
         self.revoke()
         with self.first.lockspace(*self.nodes):
             self.refuses("isolate", "DLM lockspace")
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
+class Snippets(SeparateTest):
+    n_nodes = 2
+
+    def test_hook_script_and_snippets_go_along(self):
+        self.begin()
+        self.first.d.pvesm("set", "sh", "--content", "images,snippets")
+        text = "hookscript: sh:snippets/hook.sh\ncicustom: user=sh:snippets/user.yaml,vendor=sh:snippets/user.yaml\n"
+        self.add_guest(101, more=text)
+        os.makedirs(self.server + "/snippets", exist_ok=True)
+        for name, mode in ("hook.sh", 0o755), ("user.yaml", 0o600):
+            pathlib.Path(self.server, "snippets", name).write_text(f"#!/bin/sh\necho {name}\n")
+            os.chmod(f"{self.server}/snippets/{name}", mode)
+        self.assertEqual([b["code"] for b in self.plan(**TARGET, content="images")["blockers"]], ["GUEST_FILE"] * 2)
+        for phase in "prepare", "move", "abort":
+            self.separate(phase)
+        self.assertIn(text, self.conf(101).read_text())
+        for phase in "prepare", "move", "detach":
+            self.separate(phase)
+        self.revoke()
+        for phase in "verify", "isolate":
+            self.separate(phase)
+        self.check_separated(left=["sh:snippets/hook.sh", "sh:snippets/user.yaml"])
+        self.assertIn(text.replace("sh:", "solo:"), self.conf(101).read_text())
+        self.assertEqual(run(self.node.d.path("solo:snippets/hook.sh")).out, "hook.sh\n")
+        self.assertEqual(os.stat(self.node.d.path("solo:snippets/user.yaml")).st_mode & 0o777, 0o600)
 
 
 if __name__ == "__main__":

@@ -247,6 +247,7 @@ const DoctorCheck doctor_checks[] = {
         { "LUNs", check_luns },
         { "volume groups", check_lookalikes },
         { "open volumes", check_open_volumes },
+        { "reservations", check_reservations },
         { "guests", check_guests },
         { "Proxmox VE", check_pve },
         { 0 },

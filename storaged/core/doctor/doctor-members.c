@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks of this node's membership, and of what former members have left behind. */
 #include "core/doctor/doctor.h"
+#include "core/fencing/cutoff.h"
+#include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
 
 void check_node_name(Doctor *d)
@@ -11,4 +13,35 @@ void check_node_name(Doctor *d)
                 doctor_row(d, "error", "NODE_NAME_DIFFERS", d->core->node,
                            "correct the name; until then, this node can't activate or change shared volumes", "%s",
                            why.text);
+}
+
+static int load_fenced(Core *c, void *ret, struct storaged_error *err)
+{
+        return fenced_load(&c->paths, ret, err);
+}
+
+/* The check of fencing reports a record that can't be read. */
+void check_reservations(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *fenced = NULL;
+
+        if (job_aside(d->job, load_fenced, &fenced, &why) < 0 || !membership_is_settled(d->core->members))
+                return;
+        json_object_object_foreach (fenced, node, entry) {
+                AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+                AUTO(freep) char *action = NULL;
+
+                if (!entry || membership_find(d->core->members, node) ||
+                    cutoff_list_reserved(d->core, fenced, node, &storages) < 0 ||
+                    str_printf(&action, "unmap them from that node on the array, then run pvesm separate release %s",
+                               node) < 0)
+                        continue;
+                for (size_t i = 0; i < storages.n; i++)
+                        doctor_row(
+                                d, "warning", "LUNS_RESERVED", storages.items[i], action,
+                                "the LUNs of storage '%s' are still reserved against the separated node '%s': writes "
+                                "can fail when a path returns",
+                                storages.items[i], node);
+        }
 }

@@ -66,6 +66,7 @@ void check_config(Doctor *d);
 
 /* doctor-members.c */
 void check_node_name(Doctor *d);
+void check_reservations(Doctor *d);
 
 /* doctor-problems.c: the rows of this node */
 void doctor_examine(Doctor *d);

@@ -420,6 +420,19 @@ int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storag
         return job_roster_save(j, &roster, err);
 }
 
+int cutoff_list_reserved(const Core *c, json_object *fenced, const char *node, StrList *ret)
+{
+        if (!json_get(fenced, node) || fenced_has(fenced, node))
+                return 0;
+        json_object_object_foreach (json_get(json_get(fenced, node), "storages"), id, row) {
+                const StorageConfig *s = config_find(c->config, id);
+
+                if (s && storage_config_get(s, "vgname") && json_get(row, "params") && strlist_adds(ret, id) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 int job_cutoff_withdraw(Job *j, const char *node, const char *storage, struct storaged_error *err)
 {
         AUTO(roster_deinit) Roster roster = { 0 };

@@ -4,6 +4,7 @@
  * Cuts a node off shared storages and lets it in again. `storage` is an id of storage.cfg; its `nodes` and `disable`
  * don't matter. All of this can be repeated.
  */
+#include "base/str.h"
 #include "core/job/job.h"
 
 typedef struct CutoffProof {
@@ -19,6 +20,9 @@ enum {
 int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned flags, CutoffProof *ret,
                        struct storaged_error *err);
 int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storaged_error *err);
+
+/* Appends the storages whose LUNs are reserved because `node` was separated. `fenced`: core/nodes/fenced.h. */
+int cutoff_list_reserved(const Core *c, json_object *fenced, const char *node, StrList *ret);
 
 /* Makes `node`, which may be this one, remove its own reservation key. Does nothing for types without keys. */
 int job_cutoff_withdraw(Job *j, const char *node, const char *storage, struct storaged_error *err);

@@ -18,6 +18,7 @@ static const struct {
         { "CEPH_DAEMON", "drain and destroy the node's Ceph daemons" },
         { "GUEST_LOCKED", "wait for its task, or unlock it" },
         { "GUEST_NOT_MOVABLE", "stop the guest" },
+        { "GUEST_FILE", "copy it to a storage of the node alone, and change the guest's configuration" },
         { "MEDIA", "eject the image" },
         { "VOLUME_MISSING", "remove it from the guest's configuration" },
         { "VOLUME_SHARED", "bring both guests to the same side, or detach the disk from one" },

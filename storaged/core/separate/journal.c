@@ -51,6 +51,15 @@ const char *separation_get_state(const Separation *s, const char *step)
         return json_get_string(json_get(json_get(s->journal, "steps"), step), "state");
 }
 
+void separation_repeat(const Separation *s, const char *step)
+{
+        json_object *entry = json_get(json_get(s->journal, "steps"), step);
+
+        /* Without memory, the step that has noticed it fails again. */
+        if (json_add_string(entry, "state", "failed") >= 0)
+                (void) json_add_string(entry, "found", "it has to be repeated");
+}
+
 bool separation_is_committed(const Separation *s)
 {
         return separation_get_state(s, SEPARATE_COMMIT_STEP) != NULL;

@@ -26,6 +26,8 @@ int separation_init(Separation *s, json_object *journal, struct storaged_error *
 void separation_deinit(Separation *s);
 /* "running", "failed", "done"; NULL: the step has not begun. */
 const char *separation_get_state(const Separation *s, const char *step);
+/* The step's result is outdated, so its command is the next one. It can still be undone. */
+void separation_repeat(const Separation *s, const char *step);
 bool separation_is_committed(const Separation *s);
 bool separation_is_done(const Separation *s);
 /* A line for the task and the journal. */

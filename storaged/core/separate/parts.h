@@ -2,6 +2,7 @@
 #pragma once
 /* The steps, and the parts of them that run on other nodes ("work"), by file. */
 #include "core/config/config.h"
+#include "core/guest/inventory.h"
 #include "core/separate/ask.h"
 #include "core/separate/journal.h"
 #include "core/separate/rows.h"
@@ -22,13 +23,19 @@ int plan_add_managers(Core *c, void *plan, struct storaged_error *err);
 /* survey.c: the node's guests and their volumes on shared storages */
 work_fn survey_work;
 
+/* survey-needs.c: all that they need from there */
+/* Whether the volume goes along with the guest: one of its own, or a snippet. */
+bool survey_guest_has(json_object *guest, const char *volid);
+/* Adds blockers. The plan has its "volumes". */
+void survey_check_needs(const Core *c, const Inventory *guests, json_object *plan);
+
 /* target.c: the dedicated storage */
 int target_plan(Job *j, json_object *request, json_object *plan, struct storaged_error *err);
 step_fn target_define, target_undefine;
 
 /* volumes.c */
 step_fn volumes_move, volumes_return, volumes_check_moved, volumes_delete_old;
-work_fn media_work, delete_work;
+work_fn attributes_work, media_work, delete_work;
 
 /* sides.c: which storage belongs to which side */
 bool side_is_node(const StorageConfig *s, const char *node);
@@ -65,7 +72,14 @@ bool probe_is_same(json_object *written, json_object *seen);
 work_fn probe_work;
 
 /* verify.c */
+#define PROOF_UNMAPPED "the LUN is not mapped"
 step_fn verify_own, verify_all;
+
+/* reservations.c */
+/* Releases the reservations of the LUNs that the last proof has found unmapped. A failure is only logged. */
+void reservations_release_unmapped(Job *j, Separation *s);
+/* Appends the storages whose LUNs are still reserved against the node. */
+int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_error *err);
 
 /* leave.c */
 step_fn leave_order;

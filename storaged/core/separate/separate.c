@@ -151,10 +151,10 @@ void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, vo
                 const char *name;
                 work_fn *run;
         } works[] = {
-                { "ready", ready_work },           { "survey", survey_work }, { "keep", keep_work },
-                { "probe", probe_work },           { "media", media_work },   { "delete", delete_work },
-                { "deactivate", deactivate_work }, { "step", step_work },     { "leave", leave_work },
-                { "rejoined", rejoin_work },
+                { "ready", ready_work },   { "survey", survey_work },         { "keep", keep_work },
+                { "probe", probe_work },   { "media", media_work },           { "attributes", attributes_work },
+                { "delete", delete_work }, { "deactivate", deactivate_work }, { "step", step_work },
+                { "leave", leave_work },   { "rejoined", rejoin_work },
         };
         struct storaged_error err = STORAGED_ERROR_INIT;
 

@@ -19,6 +19,8 @@ enum separate_phase {
 void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata);
 /* Replies with a UPID. */
 void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata);
+/* After the node has left, and its LUNs were unmapped: releases their reservations. Replies with a UPID. */
+void separate_release(Core *c, json_object *request, reply_fn fn, void *userdata);
 /* node NULL: an array of all separations. */
 void separate_status(Core *c, const char *node, reply_fn fn, void *userdata);
 /* Another member that is online, to run a command about this node; or NULL. */

@@ -50,6 +50,17 @@ static bool is_green(const Separation *s)
         return true;
 }
 
+static int add_reserved(Job *j, const char *node, json_object *o, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        int r = reservations_list(j, node, &storages, err);
+
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                if (json_push_unique(row_list(o, "reserved"), storages.items[i]) < 0)
+                        return no_memory(err);
+        return r;
+}
+
 static int describe(Job *j, const char *node, json_object *o, struct storaged_error *err)
 {
         static const char *const keys[] = { "node",    "storage",  "phase", "state",  "upid",
@@ -72,7 +83,7 @@ static int describe(Job *j, const char *node, json_object *o, struct storaged_er
             json_add_bool01(o, "can_isolate", str_eq(next, "isolate")) < 0 ||
             json_add_new(o, "steps", steps_to_json(&s)) < 0)
                 return no_memory(err);
-        return 0;
+        return separation_is_done(&s) && !s.is_alone ? add_reserved(j, node, o, err) : 0;
 }
 
 static int one_run(Job *j, void *node, json_object **ret, struct storaged_error *err)

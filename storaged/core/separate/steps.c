@@ -18,6 +18,16 @@ static int note_plan(Job *j, Separation *s, struct storaged_error *err)
                                 (unsigned long long) json_get_uint(s->journal, "bytes", 0) >> 20);
 }
 
+/* No step of its own: journals that are done must stay done. */
+static int clean_cluster(Job *j, Separation *s, struct storaged_error *err)
+{
+        int r = sides_clean(j, s, err);
+
+        if (r >= 0)
+                reservations_release_unmapped(j, s);
+        return r;
+}
+
 #define STEPS(...)                 \
         (const SeparateStep[])     \
         {                          \
@@ -43,7 +53,7 @@ static const StepPlace groups[] = {
         { STEPS({ "node-storages", "Forget the cluster's storages", sides_clean }), SEPARATE_ISOLATE, .is_final = true,
           .is_alone = true },
         { isolate_cluster_steps, SEPARATE_ISOLATE, .is_final = true },
-        { STEPS({ "storages", "Forget the node's storages", sides_clean },
+        { STEPS({ "storages", "Forget the node's storages", clean_cluster },
                 { "old-volumes", "Delete the old volumes", volumes_delete_old }),
           SEPARATE_ISOLATE, .is_final = true },
 };

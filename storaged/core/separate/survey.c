@@ -12,7 +12,7 @@
 typedef struct Survey {
         Core *core;
         json_object *plan, *guests;
-        Inventory everyone;
+        Inventory here, everyone;
         const char *storage;  /* the one that is being looked at */
         json_object *content; /* its volumes */
 } Survey;
@@ -22,6 +22,7 @@ static void survey_deinit(Survey *v)
         json_object_put(v->plan);
         json_object_put(v->guests);
         json_object_put(v->content);
+        inventory_deinit(&v->here);
         inventory_deinit(&v->everyone);
 }
 
@@ -48,7 +49,7 @@ static json_object *find_user(const Survey *v, json_object *volume)
         json_object *guest;
 
         EACH_ROW (guest, v->guests)
-                if (guest_has_volume(json_get(guest, "volumes"), row_text(volume, "volid")))
+                if (survey_guest_has(guest, row_text(volume, "volid")))
                         return guest;
         return NULL;
 }
@@ -311,7 +312,9 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
 
         (void) args;
         if (r >= 0)
-                r = job_guests_here(j, &v.guests, err);
+                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
+        if (r >= 0 && !(v.guests = inventory_to_json(&v.here)))
+                r = no_memory(err);
         if (r >= 0)
                 r = job_inventory_of_configs(j, &v.everyone, err);
         if (r >= 0 &&
@@ -321,6 +324,8 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
                 v.storage = row_text(json_get_row(storages, i), "storage");
                 r = add_storage(j, &v, err);
         }
+        if (r >= 0)
+                survey_check_needs(v.core, &v.here, v.plan);
         if (r >= 0)
                 r = job_aside(j, check_tickets, v.plan, err);
         if (r >= 0)

@@ -9,7 +9,8 @@
 #include "core/storage/trial.h"
 #include "wire/volname.h"
 
-#define DEFAULT_CONTENTS (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR | STORAGED_CONTENT_ISO)
+#define DEFAULT_CONTENTS \
+        (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR | STORAGED_CONTENT_ISO | STORAGED_CONTENT_SNIPPETS)
 
 /* `spec` is a request or the journal. */
 static const char *vg_of(json_object *spec)
@@ -132,7 +133,10 @@ static void check_definition(const Config *config, const StorageConfig *target, 
                 const char *volid = row_text(row, "volid"), *content = row_text(row, "content");
 
                 if (!row_is(row, "action", "stay") && !(target->contents & content_from_string(content)))
-                        finding_add(plan, row_is(row, "action", "copy") ? "MEDIA" : "TARGET_CONTENT",
+                        finding_add(plan,
+                                    row_is(row, "action", "move") ? "TARGET_CONTENT"
+                                    : str_eq(content, "iso")      ? "MEDIA"
+                                                                  : "GUEST_FILE",
                                     "storage '%s' does not take content '%s', such as '%s'", target->id, content,
                                     volid);
                 if (json_get_uint(row, "snapshots", 0) > 0 && !has_snapshots)

@@ -19,7 +19,8 @@ typedef struct Trial {
 static const char *remedy_of(const Trial *t, bool is_owner)
 {
         if (is_owner)
-                return "restore that node's access to the storage";
+                return "restore that node's access to the storage, or disable it with pvesm set --disable 1 if nobody "
+                       "uses it";
         if (json_get(t->storage, "vg"))
                 return "unmap the LUNs from that node on the array";
         if (row_is(t->storage, "type", "nfs"))
@@ -94,8 +95,8 @@ static int try_luns(Job *j, const Trial *t, const char *node, struct storaged_er
 
         if (r <= 0 || t->is_own)
                 return r < 0 ? r
-                             : note(t, node, "scan the SAN", r > 0 ? "the LUN is mapped" : "the LUN is not mapped",
-                                    r == 0, NULL, err);
+                             : note(t, node, "scan the SAN", r > 0 ? "the LUN is mapped" : PROOF_UNMAPPED, r == 0, NULL,
+                                    err);
         r = luns_restore(j, node, t->storage, err);
         if (r >= 0)
                 r = probe_storage(j, node, t->id, "look", NULL, &seen, err);
@@ -187,9 +188,11 @@ static int try_storage(Job *j, Separation *s, json_object *row, bool with_shared
         t.is_own = !side_is_cluster(storage, s->node);
         if (!str_eq(t.id, s->storage) && (!with_shared || (t.is_own && !side_is_node(storage, s->node))))
                 return 0;
-        if (!t.is_own && side_lists(storage, s->node))
+        if (!t.is_own && side_lists(storage, s->node)) {
+                separation_repeat(s, "unused");
                 return note(&t, s->node, "read storage.cfg", "the storage is defined for this node", false,
                             "run pvesm separate detach again", err);
+        }
         if (!side_is_provable(storage)) {
                 separation_log(j, s, "  %s: not tried, because it is disabled or has no plugin", t.id);
                 return 0;

@@ -12,6 +12,7 @@
 #include "core/guest/switch.h"
 #include "core/move/move.h"
 #include "core/separate/parts.h"
+#include "core/storage/storage.h"
 #include "core/volume/volume.h"
 #include "wire/volname.h"
 
@@ -158,7 +159,45 @@ static int settle(Job *j, Separation *s, struct storaged_error *err)
         }
 }
 
-/* --- ISO images are copied, because other guests may need them */
+/* --- ISO images and snippets are copied, because other guests may need them */
+
+static int find_path(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
+{
+        char id[STORAGE_ID_MAX];
+        VolumeCall call = { .op = VOLUME_PATH, .storage = id };
+        int r = volid_split(volid, id, &call.volname, err);
+
+        return r < 0 ? r : job_volume(j, &call, ret, err);
+}
+
+/* A copy is a new file, and a hook script must stay executable. */
+int attributes_work(Job *j, void *given, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *from = NULL, *to = NULL, *args = json_object_new_object();
+        char id[STORAGE_ID_MAX];
+        const StorageConfig *s;
+        const char *volname;
+        int r = volid_split(row_text(given, "to"), id, &volname, err);
+
+        (void) ret;
+        if (r >= 0)
+                r = find_path(j, row_text(given, "from"), &from, err);
+        if (r >= 0)
+                r = find_path(j, row_text(given, "to"), &to, err);
+        s = r < 0 ? NULL : core_find_usable(job_get_core(j), id, err);
+        if (!s)
+                return err->code;
+        if (json_add_string(args, "volume", volname) < 0 || json_add_string(args, "from", row_text(from, "path")) < 0 ||
+            json_add_string(args, "to", row_text(to, "path")) < 0)
+                return no_memory(err);
+        return job_worker(j, s->type, s,
+                          &(StorageCall) { .op = "copy_attributes",
+                                           .args = args,
+                                           .fd = -1,
+                                           .needs_activation = true,
+                                           .timeout_usec = 60 * USEC_PER_SEC },
+                          NULL, err);
+}
 
 int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
@@ -166,14 +205,10 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
                 .from = row_text(args, "from"), .to = row_text(args, "to"), .format = "raw", .with_snapshots = true
         };
         AUTO_JSON *guests = NULL, *path = NULL;
-        char id[STORAGE_ID_MAX];
-        VolumeCall call = { .op = VOLUME_PATH, .storage = id };
         json_object *guest;
-        int r = volid_split(pair.to, id, &call.volname, err);
+        int r = find_path(j, pair.to, &path, err);
 
         (void) ret;
-        if (r >= 0)
-                r = job_volume(j, &call, &path, err);
         if (r >= 0)
                 r = job_guests_here(j, &guests, err);
         pair.to_path = row_text(path, "path");
@@ -181,7 +216,7 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
                 if (json_get_bool(guest, "running", false) && guest_get_disk(guest, pair.from))
                         return error_set(err, -EBUSY, "running guest %s has '%s' in its drive: eject the image",
                                          row_text(guest, "id"), pair.from);
-                if (guest_has_volume(json_get(guest, "volumes"), pair.from))
+                if (survey_guest_has(guest, pair.from))
                         r = job_guest_switch(j, guest, &pair, 1, err);
         }
         return r;
@@ -205,6 +240,8 @@ static int copy_media(Job *j, Separation *s, json_object *row, struct storaged_e
                 if (r >= 0)
                         r = transfer(j, s, row, volid, "", &form, NULL, err);
         }
+        if (r >= 0 && row_is(row, "content", "snippets"))
+                r = ask_pair(j, s->node, "attributes", volid, target, err);
         return r < 0 ? r : ask_pair(j, s->node, "media", volid, target, err);
 }
 
@@ -274,10 +311,12 @@ int volumes_check_moved(Job *j, Separation *s, struct storaged_error *err)
         if (r < 0)
                 return r;
         EACH_ROW (row, json_get(plan, "volumes"))
-                if (!row_is(row, "action", "stay"))
+                if (!row_is(row, "action", "stay")) {
+                        separation_repeat(s, "move");
                         return error_set(err, -EBUSY,
                                          "a guest of node '%s' uses '%s': run pvesm separate move %s again", s->node,
                                          row_text(row, "volid"), s->node);
+                }
         return separation_found(s, "node %s has no disk, lease or migration on a shared storage", s->node);
 }
 
