@@ -54,6 +54,15 @@ int holders_refuse_busy(FileStore *fs, STORAGED_VOL, const char *rel, struct sto
         return 0; /* on other errors let the operation fail by itself */
 }
 
+/* As rows.c lists it. */
+static bool is_library_link(FileStore *fs, STORAGED_VOL, const char *rel)
+{
+        TreeAttr target;
+
+        return layout_may_be_link(vol) && tree_local_stat_target(fs->data, rel, &target) == 0 &&
+               target.type == TREE_FILE;
+}
+
 int filestore_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *userdata, struct storaged_error *err)
 {
         FileStore *fs = self;
@@ -66,6 +75,8 @@ int filestore_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *use
         if (r < 0)
                 return r;
         r = holders_query(fs, rel);
+        if (r == -ELOOP && is_library_link(fs, vol, rel))
+                return 0; /* nothing changes the file behind it */
         if (r < 0)
                 return store_fail_volume(fs, err, r, "find the users of", vol, rel);
         if (r == HOLDER_NONE)
@@ -116,7 +127,7 @@ int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32
         if (r < 0)
                 return r;
         r = fs->data->ops->stat(fs->data, rel, &attr);
-        if (r == 0 && attr.type == TREE_LINK)
+        if (r == 0 && attr.type == TREE_LINK && !is_library_link(fs, vol, rel))
                 r = -ELOOP;
         if (r < 0)
                 return snap ? store_fail(fs, err, r, "activate", rel)

@@ -427,7 +427,8 @@ class Dir(DaemonTest):
         os.chmod(os.path.dirname(link), 0o777)  # anybody could have made it
         self.assertEqual(self.d.volids("st"), [])
         os.chmod(os.path.dirname(link), 0o755)
-        self.d.pvesm("free", "st:iso/debian.iso")
+        for verb in "activate", "holders", "deactivate", "free":
+            self.d.pvesm(verb, "st:iso/debian.iso")
         self.assertEqual((os.path.lexists(link), os.path.getsize(library)), (False, 2048))
 
     def test_name_in_another_encoding_is_reported_instead_of_listed(self):
