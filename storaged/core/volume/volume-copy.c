@@ -90,7 +90,7 @@ static const char *first_taken(const char *words, const Type *t, bool with_snaps
 static int pick_stream(Copy *copy, const Type *from, const Type *to, json_object *row, struct storaged_error *err)
 {
         const char *format = json_get_string(row, "format"), *stream = NULL;
-        const Feature *f = type_find_feature(from, format, false);
+        const Feature *f = type_find_feature(from, str_eq(format, "snippet") ? "iso" : format, false); /* plain files */
 
         if (!f)
                 return error_set(err, -EOPNOTSUPP, "volume of format '%s' can't be copied", format ? format : "?");
