@@ -128,7 +128,7 @@ void cephfs_deinit(CephFs *f)
 
 int cephfs_fail(CephFs *f, int code, STORAGED_ERR, const char *what)
 {
-        if (code == -ENOTCONN || code == -ESHUTDOWN || code == -ETIMEDOUT)
+        if (code == -ENOTCONN || code == -ESHUTDOWN || code == -ETIMEDOUT || code == -ESTALE)
                 f->cluster.is_stale = true;
         return ceph_fail(&f->cluster, code, err, "%s", what);
 }
@@ -279,8 +279,14 @@ static int connect_session(CephFs *f, STORAGED_ERR)
 static int ask_server(CephFs *f, STORAGED_ERR)
 {
         char text[32];
+        struct ceph_statx root;
         int r = ceph_getxattr(f->session, "/", ASKS_THE_SERVER, text, sizeof(text));
 
+        /* A session keeps its directory when that is removed. A new one finds what has that name now. */
+        if (r >= 0)
+                r = ceph_statx(f->session, "/", &root, CEPH_STATX_NLINK, AT_SYMLINK_NOFOLLOW);
+        if (r >= 0 && root.stx_nlink == 0)
+                r = -ESTALE;
         return r < 0 ? cephfs_fail(f, r, err, "get an answer from the metadata servers") : 0;
 }
 

@@ -54,9 +54,14 @@ int cephfs_mount_check(CephFs *f, const char *path, unsigned limit_ms, STORAGED_
         if (r < 0)
                 return cephfs_fail(f, r, err, "read the root of the file system");
         if (lstat(path, &st) < 0)
-                return error_set(err, errno == EIO || errno == EACCES || errno == ESHUTDOWN ? -ENOTCONN : -errno,
+                return error_set(err,
+                                 errno == EIO || errno == EACCES || errno == ESHUTDOWN || errno == ESTALE ? -ENOTCONN
+                                                                                                          : -errno,
                                  "storage '%s': the mount on '%s' does not answer: %s", f->cluster.storage, path,
                                  strerror(errno));
+        if (st.st_nlink == 0)
+                return error_set(err, -ENOTCONN, "storage '%s': the mount on '%s' is stale: its directory was removed",
+                                 f->cluster.storage, path);
         (void) rados_cluster_fsid(f->cluster.rados, ours, sizeof(ours));
         if (getxattr(path, "ceph.cluster_fsid", theirs, sizeof(theirs) - 1) < 0)
                 theirs[0] = '\0'; /* not supported by older clients */

@@ -19,6 +19,7 @@
 #include "common-ceph/ceph-fence.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
+#include "common-ceph/ceph-quota.h"
 #include "common/filestore.h"
 
 typedef struct CephStore {
@@ -114,10 +115,20 @@ static int cephstore_reach(FileStore *files, unsigned planes, STORAGED_ERR)
         return reach_within((CephStore *) files, planes, CEPH_SHORT_MS, err);
 }
 
+static int cephstore_health(FileStore *files, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        CephCluster *c = &((CephStore *) files)->fs.cluster;
+
+        (void) err;
+        CEPH_WATCH(&c->watch, CEPH_SHORT_MS, "list the monitors");
+        return ceph_cluster_check_monhost(c, fn, userdata);
+}
+
 static const FileStoreKind cephfs_kind = {
         .type = "cephfs",
         .has_no_subvol = true,
         .reach = cephstore_reach,
+        .health = cephstore_health,
 };
 
 /* --- lifecycle */
@@ -255,6 +266,7 @@ static int find_pools(CephStore *s, json_object **ret_all, const char *ret[stati
              i++)
                 ret[n++] = json_object_get_string(json_object_array_get_idx(data, i));
         ret[ret[0] ? n : 0] = NULL;
+        ceph_cluster_set_pools(&s->fs.cluster, ret);
         return 0;
 }
 
@@ -286,6 +298,16 @@ static int ask_osd(CephStore *s, const char *pool, STORAGED_ERR)
         return r;
 }
 
+/* The figures of the file system have the quota of its directory, but not that of its pool. */
+static void limit_to_pool(CephStore *s, const char *pool, struct storaged_status *status)
+{
+        AUTO_JSON *df = NULL;
+
+        CEPH_WATCH(&s->fs.cluster.watch, CEPH_STATUS_MS, "read the quota of pool '%.100s'", pool);
+        if (ceph_mon(&s->fs.cluster, &df, NULL, "df", "detail", "detail", NULL) >= 0)
+                ceph_quota_limit(json_get(ceph_json_find(json_get(df, "pools"), "name", pool), "stats"), status);
+}
+
 static int cephstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -309,6 +331,8 @@ static int cephstore_status(void *self, struct storaged_status *ret, STORAGED_ER
         status.total_bytes = space.total_bytes;
         status.avail_bytes = space.avail_bytes;
         status.used_bytes = space.used_bytes;
+        if (pools[0] && pools[1])
+                limit_to_pool(s, pools[1], &status);
         r = find_mount(s, &id, &why);
         if (r == 1)
                 r = cephfs_mount_check(&s->fs, s->files.path, CEPH_STATUS_MS, &why) < 0 ? -ENOTCONN : 1;

@@ -128,6 +128,7 @@ void ceph_cluster_deinit(CephCluster *c)
         free(c->monhost);
         free(c->user);
         free(c->secret);
+        strlist_deinit(&c->pools);
         *c = (CephCluster) { 0 };
 }
 
@@ -143,6 +144,7 @@ static int set_options(CephCluster *c, rados_t rados)
                 { "client_mount_timeout", connect_s },
                 { "rados_mon_op_timeout", mon_s },
                 { "rados_osd_op_timeout", osd_s },
+                { "mon_client_hunt_parallel", "0" }, /* all at once: there is no time for a second round */
                 { "mon_client_ping_interval", "1" }, /* leave a hanging monitor before the watch expires */
                 { "mon_client_ping_timeout", "2" },
                 { "client_fs", c->file_system },
@@ -223,6 +225,54 @@ static int make_handle(CephCluster *c, rados_t *ret, STORAGED_ERR)
         return 0;
 }
 
+/* monhost may have fewer monitors than the cluster, or former ones. */
+static void read_monitor_map(CephCluster *c)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO_JSON *map = NULL;
+        json_object *mon, *address;
+
+        if (ceph_mon(c, &map, NULL, "mon dump", NULL) < 0)
+                return;
+        for (size_t i = 0; (mon = json_get_row(json_get(map, "mons"), i)); i++) {
+                for (size_t k = 0; (address = json_get_row(json_get(json_get(mon, "public_addrs"), "addrvec"), k)); k++)
+                        strbuf_addf(&text, "%s%s:%s", k ? "," : "[", json_get_string(address, "type") ?: "v2",
+                                    json_get_string(address, "addr") ?: "");
+                strbuf_adds(&text, "] ");
+        }
+        if (text.data && strbuf_error(&text) == 0)
+                ceph_monitors_parse(text.data, &c->map);
+}
+
+int ceph_cluster_check_monhost(CephCluster *c, storaged_finding_fn fn, void *userdata)
+{
+        char unknown[384], summary[512];
+        CephMonitors wanted = { 0 };
+
+        if (!c->monhost)
+                return 0;
+        read_monitor_map(c);
+        ceph_monitors_parse(c->monhost, &wanted);
+        if (c->map.n == 0 || ceph_monitors_format_missing(&wanted, &c->map, unknown, sizeof(unknown)) == 0)
+                return 0;
+        (void) snprintf(summary, sizeof(summary), "monhost has addresses that are not monitors of the cluster: %s",
+                        unknown);
+        return fn(userdata, &(struct storaged_finding) {
+                                    .size = sizeof(struct storaged_finding),
+                                    .code = "MONHOST_UNKNOWN",
+                                    .severity = "warning",
+                                    .summary = summary,
+                                    .action = "set monhost to the addresses that `ceph mon dump` shows",
+                            });
+}
+
+void ceph_cluster_set_pools(CephCluster *c, const char *const *pools)
+{
+        strlist_deinit(&c->pools);
+        for (; *pools; pools++)
+                (void) strlist_adds(&c->pools, *pools);
+}
+
 int ceph_cluster_connect(CephCluster *c, STORAGED_ERR)
 {
         AUTO(shutdownp) rados_t rados = NULL;
@@ -241,6 +291,7 @@ int ceph_cluster_connect(CephCluster *c, STORAGED_ERR)
         if (r < 0)
                 return ceph_fail(c, r, err, "connect to the Ceph cluster as client.%s", c->user);
         c->rados = TAKE(rados);
+        read_monitor_map(c);
         return 0;
 }
 
@@ -303,24 +354,43 @@ static bool has_word(json_object *words, const char *word)
         return false;
 }
 
-/* A full OSD stops all writes to its pools; the monitors mark it and these pools. */
-static bool is_full(json_object *map)
+/* The first pool of the storage that has this flag in the OSD map, or NULL. */
+static json_object *find_flagged_pool(const CephCluster *c, json_object *map, const char *flag)
 {
-        json_object *osds = json_get(map, "osds"), *pools = json_get(map, "pools");
-        size_t n_osds = json_count_rows(osds);
-        size_t n_pools = json_count_rows(pools);
+        for (size_t i = 0; i < c->pools.n; i++) {
+                json_object *pool = ceph_json_find(json_get(map, "pools"), "pool_name", c->pools.items[i]);
+                AUTO(strlist_deinit) StrList flags = STRLIST_INIT;
 
-        for (size_t i = 0; i < n_osds; i++)
-                if (has_word(json_get(json_object_array_get_idx(osds, i), "state"), "full"))
-                        return true;
-        for (size_t i = 0; i < n_pools; i++) {
-                const char *flags = json_get_string(json_object_array_get_idx(pools, i), "flags_names");
-
-                if (flags &&
-                    (strncmp(flags, "full,", 5) == 0 || strstr(flags, ",full,") || strstr(flags, "full_quota")))
-                        return true;
+                if (strlist_split(&flags, json_get_string(pool, "flags_names") ?: "", ",") >= 0 &&
+                    strlist_has(&flags, flag))
+                        return pool;
         }
-        return has_word(json_get(map, "flags_set"), "full");
+        return NULL;
+}
+
+/* Removing data is a write, too, so it hangs like any other. */
+static bool tell_quota(const CephCluster *c, json_object *map, char *ret, size_t size)
+{
+        json_object *pool = find_flagged_pool(c, map, "full_quota");
+        const char *name = json_get_string(pool, "pool_name");
+
+        if (pool)
+                (void) snprintf(ret, size,
+                                "osd full: pool '%s' has reached its quota, which stops removals, too; raise it with "
+                                "`pvesm ceph pool set %s --quota-%s N`",
+                                name, name, json_get_uint(pool, "quota_max_bytes", 0) ? "bytes" : "objects");
+        return pool != NULL;
+}
+
+/* A full OSD stops all writes to its pools; the monitors mark it and these pools. */
+static bool is_full(const CephCluster *c, json_object *map)
+{
+        json_object *osd;
+
+        for (size_t i = 0; c->pools.n == 0 && (osd = json_get_row(json_get(map, "osds"), i)); i++)
+                if (has_word(json_get(osd, "state"), "full"))
+                        return true;
+        return find_flagged_pool(c, map, "full") || has_word(json_get(map, "flags_set"), "full");
 }
 
 /* The monitors answer, so the OSDs are the problem: read their map. */
@@ -338,8 +408,11 @@ static void reason_of_osds(CephCluster *c, char *ret, size_t size)
         n = json_count_rows(osds);
         for (size_t i = 0; i < n; i++)
                 n_up += json_get_uint(json_object_array_get_idx(osds, i), "up", 0);
-        if (is_full(map))
-                (void) snprintf(ret, size, "osd full: the cluster accepts no more data; delete some or add OSDs");
+        if (tell_quota(c, map, ret, size))
+                return;
+        if (is_full(c, map))
+                (void) snprintf(ret, size,
+                                "osd full: the cluster accepts no more data, and may refuse removals; add OSDs");
         else if (has_word(json_get(map, "flags_set"), "pausewr") || has_word(json_get(map, "flags_set"), "pauserd"))
                 (void) snprintf(ret, size, "an administrator has paused the cluster; `ceph osd unpause` resumes it");
         else if (n_up < n)
@@ -365,6 +438,8 @@ static void reason_of_timeout(CephCluster *c, char *ret, size_t size)
         else if (c->rados)
                 (void) rados_conf_get(c->rados, "mon_host", hosts, sizeof(hosts));
         ceph_monitors_parse(hosts, &monitors);
+        if (c->rados && c->map.n > 0)
+                monitors = c->map;
         n = ceph_monitors_count_answering(&monitors, GREETING_MS);
         if (n == 0)
                 (void) snprintf(ret, size, "mon unreachable: no monitor answers%s%.400s", *hosts ? " of " : "", hosts);
@@ -373,6 +448,19 @@ static void reason_of_timeout(CephCluster *c, char *ret, size_t size)
                                 monitors.n);
         else
                 reason_of_osds(c, ret, size);
+}
+
+/* CephFS has quotas of directories, too. */
+static void reason_of_quota(CephCluster *c, char *ret, size_t size)
+{
+        AUTO_JSON *map = NULL;
+
+        if (c->rados && ceph_mon(c, &map, NULL, "osd dump", NULL) >= 0 && tell_quota(c, map, ret, size))
+                return;
+        (void) snprintf(ret, size, "osd full: %s",
+                        c->caps ? "the directory's quota is used up; raise its attribute ceph.quota.max_bytes or "
+                                  "ceph.quota.max_files, or remove files"
+                                : "the pool's quota is used up; raise it with `pvesm ceph pool set`");
 }
 
 void ceph_reason(CephCluster *c, int code, char *ret, size_t size)
@@ -388,9 +476,10 @@ void ceph_reason(CephCluster *c, int code, char *ret, size_t size)
                                 c->caps ? c->caps : "mon 'profile rbd', osd 'profile rbd pool=…'");
         else if (code == -ESHUTDOWN)
                 (void) snprintf(ret, size, "blocklisted: the cluster has fenced this client");
-        else if (code == -ENOSPC || code == -EDQUOT)
-                (void) snprintf(ret, size, "osd full: %s",
-                                code == -EDQUOT ? "the pool's quota is used up" : strerror(-code));
+        else if (code == -EDQUOT)
+                reason_of_quota(c, ret, size);
+        else if (code == -ENOSPC)
+                (void) snprintf(ret, size, "osd full: %s", strerror(-code));
 }
 
 int ceph_fail(CephCluster *c, int code, STORAGED_ERR, const char *fmt, ...)

@@ -3,6 +3,8 @@
 /* One connection to a Ceph cluster with the storage's own user, key and monitors, and its error messages. */
 #include <rados/librados.h>
 
+#include "base/str.h"
+#include "common-ceph/ceph-monitors.h"
 #include "common-ceph/ceph-watch.h"
 
 /* Timeouts, in seconds (_S) or milliseconds (_MS), so that a user gets an error within 5 s, whatever has failed. */
@@ -28,6 +30,8 @@ struct CephCluster {
         bool is_stale;       /* fenced: the next call reconnects as a new client */
         bool is_streaming;
         CephWatch watch;
+        CephMonitors map; /* the cluster's monitors when it last connected; or none */
+        StrList pools;    /* of the storage, as far as they are known; for error messages */
         /* For error messages of cephfs; NULL: rbd. */
         const char *caps;        /* caps that the user's key needs */
         const char *file_system; /* borrowed */
@@ -51,6 +55,11 @@ int ceph_cluster_connect(CephCluster *c, STORAGED_ERR);
 void ceph_cluster_disconnect(CephCluster *c);
 /* From now on the timeout for objects is CEPH_OSD_STREAM_S instead of CEPH_OSD_OP_S. */
 void ceph_cluster_set_streaming(CephCluster *c);
+
+/* `pools` ends with NULL. */
+void ceph_cluster_set_pools(CephCluster *c, const char *const *pools);
+/* A finding if monhost has addresses that are not monitors of the cluster. Must be connected, with a watch. */
+int ceph_cluster_check_monhost(CephCluster *c, storaged_finding_fn fn, void *userdata);
 
 /* Opens a pool; `space`: namespace or NULL. Free *ret with rados_ioctx_destroy(). -ENOENT: no such pool. */
 int ceph_cluster_open_pool(CephCluster *c, const char *pool, const char *namespace, rados_ioctx_t *ret, STORAGED_ERR);

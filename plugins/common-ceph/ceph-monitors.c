@@ -8,8 +8,10 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -132,6 +134,34 @@ void ceph_monitors_parse(const char *text, CephMonitors *ret)
                         entry_parse(text, n, ret);
                 text += n + (text[n] != '\0');
         }
+}
+
+static bool has_monitor(const CephMonitors *map, const CephMonitor *m)
+{
+        for (size_t i = 0; i < map->n; i++)
+                for (size_t k = 0; k < map->items[i].n_addresses * m->n_addresses; k++)
+                        if (memcmp(&map->items[i].address[k / m->n_addresses], &m->address[k % m->n_addresses],
+                                   sizeof(struct sockaddr_in6)) == 0)
+                                return true;
+        return false;
+}
+
+size_t ceph_monitors_format_missing(const CephMonitors *wanted, const CephMonitors *map, char *ret, size_t size)
+{
+        size_t n = 0;
+
+        ret[0] = '\0';
+        for (size_t i = 0; i < wanted->n; i++) {
+                char host[INET6_ADDRSTRLEN] = "";
+                size_t used = strlen(ret);
+
+                if (has_monitor(map, &wanted->items[i]))
+                        continue;
+                (void) getnameinfo((const struct sockaddr *) &wanted->items[i].address[0],
+                                   sizeof(struct sockaddr_storage), host, sizeof(host), NULL, 0, NI_NUMERICHOST);
+                (void) snprintf(ret + used, size - used, "%s%s", n++ ? ", " : "", host);
+        }
+        return n;
 }
 
 /* --- which monitors answer */

@@ -24,5 +24,8 @@ typedef struct CephMonitors {
  */
 void ceph_monitors_parse(const char *text, CephMonitors *ret);
 
+/* Writes the IP addresses of those of `wanted` that `map` lacks, separated by commas. Returns their number. */
+size_t ceph_monitors_format_missing(const CephMonitors *wanted, const CephMonitors *map, char *ret, size_t size);
+
 /* How many monitors send their greeting within `limit_ms`. Connects to all of them in parallel. */
 size_t ceph_monitors_count_answering(const CephMonitors *m, unsigned limit_ms);

@@ -14,6 +14,7 @@
 #include "common-ceph/ceph-fence.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
+#include "common-ceph/ceph-quota.h"
 #include "rbd/admin.h"
 #include "rbd/krbd.h"
 #include "rbd/store.h"
@@ -81,6 +82,7 @@ static int rbdstore_start(const struct storaged_host *host, const struct storage
                 rbdstore_stop(TAKE(s));
                 return error_set(err, -ENOMEM, "out of memory");
         }
+        ceph_cluster_set_pools(&s->cluster, (const char *const[]) { s->pool, s->data_pool, NULL });
         *ret_self = TAKE(s);
         return 0;
 }
@@ -103,7 +105,7 @@ static int find_space(RbdStore *s, struct storaged_status *ret, STORAGED_ERR)
         AUTO_JSON *df = NULL;
         AUTO_JSON *pools = NULL;
         json_object *found;
-        int r = ceph_mon(&s->cluster, &df, err, "df", NULL);
+        int r = ceph_mon(&s->cluster, &df, err, "df", "detail", "detail", NULL);
 
         if (r < 0)
                 return r;
@@ -118,6 +120,7 @@ static int find_space(RbdStore *s, struct storaged_status *ret, STORAGED_ERR)
         ret->used_bytes = json_get_uint(json_get(found, "stats"), "stored", 0);
         ret->avail_bytes = json_get_uint(json_get(found, "stats"), "max_avail", 0);
         ret->total_bytes = ret->used_bytes + ret->avail_bytes;
+        ceph_quota_limit(json_get(found, "stats"), ret);
         return 0;
 }
 

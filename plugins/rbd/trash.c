@@ -314,7 +314,9 @@ int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED
 
         STORE_WATCH(s, "list the trash of pool '%s'", s->pool);
         r = store_open(s, err);
-        return r < 0 ? r : each_removal(s, true, report_one, &(Report) { fn, userdata, err });
+        if (r >= 0)
+                r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);
+        return r != 0 ? r : each_removal(s, true, report_one, &(Report) { fn, userdata, err });
 }
 
 static int repair_one(RbdStore *s, const rbd_trash_image_info_t *info, const char *node, const Report *to)

@@ -113,7 +113,7 @@ const CatalogEntry catalog_entries[] = {
         { "CEPH_NO_MONITOR", "mon unreachable: no monitor answers{text}" },
         { "CEPH_NO_QUORUM", "no quorum: {count} of {total} monitors answer, but they don't serve clients" },
         { "CEPH_OSD_DOWN", "osd down: {count} of {total} OSDs are up" },
-        { "CEPH_FULL", "osd full: the cluster accepts no more data; delete some or add OSDs" },
+        { "CEPH_FULL", "osd full: the cluster accepts no more data, and may refuse removals; add OSDs" },
         { "CEPH_MDS_DOWN", "mds down: no metadata server of file system '{name}' is active" },
         { "CEPH_DENIED", "permission denied: needs {text}: client.{user} must have a key that the cluster knows and "
                          "the caps {value}" },

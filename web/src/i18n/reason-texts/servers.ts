@@ -98,9 +98,9 @@ export const servers: ReasonTexts = {
     'збій OSD: працюють {count} з {total}',
   ],
   CEPH_FULL: [
-    'OSD voll: der Cluster nimmt keine Daten mehr an; Daten löschen oder OSDs hinzufügen',
-    'OSD 已满：集群不再接受数据；请删除数据或添加 OSD',
-    'OSD заповнено: кластер не приймає даних; видаліть дані або додайте OSD',
+    'der Cluster ist voll und lehnt womöglich auch das Löschen ab; OSDs hinzufügen',
+    '集群已满，可能连删除也会被拒绝；请添加 OSD',
+    'кластер заповнено, він може відхиляти й вилучення; додайте OSD',
   ],
   CEPH_MDS_DOWN: [
     "kein Metadatenserver des Dateisystems '{name}' ist aktiv",
