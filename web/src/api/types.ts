@@ -26,6 +26,7 @@ export type Holder = Schema<'Holder'>;
 export type NodeCheck = Schema<'NodeVerdict'>;
 export type NodeRow = Schema<'Node'>;
 export type PartialUpload = Schema<'PartialUpload'>;
+export type Problem = Schema<'DoctorFinding'>;
 export type RemovalPreview = Schema<'StorageRemains'>;
 export type Revision = Schema<'StorageRevision'>;
 export type Sample = Schema<'HistoryPoint'>;

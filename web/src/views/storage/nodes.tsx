@@ -32,6 +32,16 @@ const columns = (): Column<StorageStatus>[] => [
   },
 ];
 
+const lunColumn: Column<StorageStatus> = {
+  title: 'LUN',
+  cell: ({ luns }) =>
+    luns?.map(({ wwid, n_active = 0, n_paths }) => (
+      <div key={wwid}>
+        <Named to={path`/san/${wwid}`} name={wwid} /> {!!n_paths && `${n_active}/${n_paths}`}
+      </div>
+    )),
+};
+
 export function Nodes({ site }: { site: Site }) {
   const { rows, working } = site.storage;
   const hasHealth = site.isWorking && site.type?.operations?.includes('health');
@@ -53,7 +63,7 @@ export function Nodes({ site }: { site: Site }) {
           label={word('nodes')}
           rows={rows}
           rowKey={({ node }) => node}
-          columns={columns()}
+          columns={rows.some(({ luns }) => luns) ? [...columns(), lunColumn] : columns()}
           rowClass={(row) => (working.includes(row) ? undefined : 'is-away')}
         />
         {rows.some(({ state }) => state === 'unresponsive') && <p className="dim">{t('keepsTrying')}</p>}

@@ -1,4 +1,5 @@
 import { list, percent, sizeOf } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import type { Issue } from '../../parts/issues';
 import { Since } from '../../parts/time';
 import type { Storage } from './model';
@@ -16,9 +17,19 @@ function effectOnGuests({ troubled }: Storage): string {
 
 /** What is wrong with a storage, why, since when, and who suffers. */
 export function issueOf(storage: Storage): Issue | undefined {
-  const { id, attention, condition, troubled, working, usage } = storage;
+  const { id, attention, condition, troubled, working, usage, problems } = storage;
   if (!attention) return undefined;
-  if (troubled.length === 0 && usage) {
+  const [worst] = problems;
+  if (troubled.length === 0 && worst && worst.code !== 'STORAGE_FULL') {
+    return {
+      key: id,
+      state: attention,
+      title: `${id}: ${reasonText(worst.summary, worst.summary_msg)}`,
+      detail: reasonText(worst.action, worst.action_msg),
+    };
+  }
+  const isOnlyFull = condition.state === 'warning' && worst && problems.every(({ code }) => code === 'STORAGE_FULL');
+  if ((troubled.length === 0 || isOnlyFull) && usage) {
     const title = t('isFull', { id, percent: percent(usage.used / usage.total) });
     return {
       key: id,

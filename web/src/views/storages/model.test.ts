@@ -28,6 +28,14 @@ test('problems come first, even if only one node has them', () => {
   ]);
 });
 
+test('a problem needs attention, though the storage is active', () => {
+  const problems: StorageStatus['problems'] = [
+    { check: 'storages', code: 'DEAD_HOLDER', severity: 'warning', summary: 'n3 holds a volume' },
+  ];
+  const rows = [row('a', 'n1', { problems }), row('b', 'n1'), row('b', 'n3', { problems, node_reason: 'offline' })];
+  expect(groupStorages(rows).map(({ attention }) => attention)).toEqual(['warning', undefined]);
+});
+
 test('the last answer of an offline node does not count as current', () => {
   const [storage] = groupStorages([
     row('a', 'n1'),

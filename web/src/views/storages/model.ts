@@ -1,5 +1,5 @@
 // The API has a row for each storage on each node; the views show each storage once.
-import type { Definition, StorageStatus } from '../../api/types';
+import type { Definition, Problem, StorageStatus } from '../../api/types';
 import { compareNames } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { SPACE_LIMITS } from '../../parts/space';
@@ -35,6 +35,8 @@ export interface Storage {
   condition: Condition;
   /** Of the fullest node. */
   usage?: Usage;
+  /** Of the nodes that answer; errors first. */
+  problems: Problem[];
   attention?: 'failed' | 'warning';
 }
 
@@ -109,10 +111,16 @@ function fullest(rows: StorageStatus[]): Usage | undefined {
   return rows.flatMap((row) => usageOf(row) ?? []).sort((a, b) => rank(b) - rank(a))[0];
 }
 
-function attentionOf({ state }: Condition, usage?: Usage): Storage['attention'] {
+function problemsOf(rows: StorageStatus[]): Problem[] {
+  const rank = ({ severity }: Problem) => (severity === 'error' ? 0 : 1);
+  return rows.flatMap((row) => (row.node_reason ? [] : (row.problems ?? []))).sort((a, b) => rank(a) - rank(b));
+}
+
+/** Nodes of the previous release list no problems, so the usage counts, too. */
+function attentionOf({ state }: Condition, [worst]: Problem[], usage?: Usage): Storage['attention'] {
   const part = usage && !usage.staleSince ? usage.used / usage.total : 0;
-  if (state === 'failed' || part >= SPACE_LIMITS[1]) return 'failed';
-  return state === 'warning' || part >= SPACE_LIMITS[0] ? 'warning' : undefined;
+  if (state === 'failed' || worst?.severity === 'error' || part >= SPACE_LIMITS[1]) return 'failed';
+  return state === 'warning' || worst || part >= SPACE_LIMITS[0] ? 'warning' : undefined;
 }
 
 function summarize(first: StorageStatus, rows: StorageStatus[], definition?: Definition): Storage {
@@ -123,6 +131,7 @@ function summarize(first: StorageStatus, rows: StorageStatus[], definition?: Def
   const having = (...wanted: State[]) => rows.filter((row) => wanted.includes(stateOf(row).state));
   const condition = stateOf(worst);
   const usage = fullest(rows);
+  const problems = problemsOf(rows);
   return {
     id: first.storage,
     type: first.type,
@@ -135,7 +144,8 @@ function summarize(first: StorageStatus, rows: StorageStatus[], definition?: Def
     troubled: ['failed', 'warning'].includes(condition.state) ? having(condition.state) : [],
     condition,
     usage,
-    attention: attentionOf(condition, usage),
+    problems,
+    attention: attentionOf(condition, problems, usage),
   };
 }
 
