@@ -240,6 +240,15 @@ int filestore_activate(FileStore *fs, struct storaged_error *err)
         return store_remove_leftovers(fs, err);
 }
 
+const char *filestore_get_disk_dir(const FileStore *fs)
+{
+        for (int i = 0; i < LAYOUT_N_CONTENTS; i++)
+                if (layout_contents[i].content == STORAGED_CONTENT_IMAGES &&
+                    (fs->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
+                        return fs->dirs[i];
+        return NULL;
+}
+
 int filestore_status(void *self, struct storaged_status *ret, struct storaged_error *err)
 {
         FileStore *fs = self;

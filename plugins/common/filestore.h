@@ -29,6 +29,7 @@ typedef struct FileStoreKind {
         const char *type;            /* "dir", "nfs"; also the first word of the fault points */
         bool is_count_per_extension; /* vm-100-disk-0.raw and vm-100-disk-0.qcow2 may both exist (nfs, cifs) */
         bool has_no_subvol;
+        const char *if_denied; /* follows the error of an access that was denied; or NULL */
         /* Sets fs->control, and fs->data if asked for. Called at the start of each operation, so it must be cheap. */
         int (*reach)(FileStore *fs, unsigned planes, struct storaged_error *err);
         /* Findings that only this type has, called after reach(); or NULL. */
@@ -86,6 +87,9 @@ int filestore_try(FileStore *fs, const struct storaged_identify_spec *spec, stru
                   uint32_t *ret_mark, STORAGED_ERR);
 
 /* Operations, for the plugin's table. */
+/* Where guests write their disks; NULL: it has none, so it may be read-only. */
+const char *filestore_get_disk_dir(const FileStore *fs);
+#define FILESTORE_READ_ONLY "READ_ONLY: its file system is mounted read-only"
 int filestore_status(void *self, struct storaged_status *ret, STORAGED_ERR);
 int filestore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);
 int filestore_repair(void *self, const char *code, bool dry_run, storaged_finding_fn fn, void *userdata, STORAGED_ERR);

@@ -131,6 +131,17 @@ int newfile_prepare(FileStore *fs, Tree *tree, NewFile *f, struct storaged_error
         return 0;
 }
 
+void newfile_dropp(NewFile *f)
+{
+        char *slash = f->tmp.tree ? strrchr(f->tmp.rel, '/') : NULL;
+
+        store_tmp_dropp(&f->tmp);
+        if (!slash)
+                return;
+        *slash = '\0';
+        (void) f->tmp.tree->ops->rmdir(f->tmp.tree, f->tmp.rel);
+}
+
 static int write_zeroes(FileStore *fs, NewFile *f, uint64_t bytes, struct storaged_error *err)
 {
         AUTO(closep) int fd = tree_local_openat(f->tmp.tree, f->tmp.rel, O_WRONLY, 0);

@@ -15,10 +15,8 @@ typedef struct NewFile {
 
 #define NEWFILE_INIT (NewFile){ 0 }
 
-static inline void newfile_dropp(NewFile *f)
-{
-        store_tmp_dropp(&f->tmp);
-}
+/* Unless it was published, removes the temporary, and the guest's directory if that is empty then. */
+void newfile_dropp(NewFile *f);
 
 /*
  * Uses the requested file name (errors have the parameter "filename"; -EEXIST: taken), or picks

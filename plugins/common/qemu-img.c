@@ -12,6 +12,7 @@
 #include "base/untrusted.h"
 #include "common/store.h"
 
+#define NEW_IMAGE_BYTES (1u << 20)
 #define QEMU_IMG_LEAKS 3 /* exit status: leaked clusters, which are harmless */
 
 static const struct {
@@ -61,6 +62,14 @@ static int run(FileStore *fs, const char *const *argv, int *ret_status, char las
         return 0;
 }
 
+/* NFS reports a failed write late, so qemu-img reads the new image back and says that it is invalid. */
+static bool is_full(FileStore *fs)
+{
+        TreeSpace space;
+
+        return fs->control && fs->control->ops->space(fs->control, &space) == 0 && space.avail_bytes < NEW_IMAGE_BYTES;
+}
+
 int qemu_img_run(FileStore *fs, const char *const *argv, const char *action, const char *rel,
                  struct storaged_error *err)
 {
@@ -74,6 +83,8 @@ int qemu_img_run(FileStore *fs, const char *const *argv, const char *action, con
                         code = reasons[i].code;
                         break;
                 }
+        if (code == -EIO && strcmp(argv[1], "create") == 0 && is_full(fs))
+                code = -ENOSPC;
         if (code == -ENOSPC)
                 return store_fail(fs, err, code, action, rel);
         return error_set(err, code, "%s storage \"%s\": cannot %s %s/%s: qemu-img %s: %s", fs->kind->type, fs->storage,

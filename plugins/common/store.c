@@ -44,9 +44,10 @@ int store_fail(FileStore *fs, struct storaged_error *err, int r, const char *act
                                  "while the unfinished file exists",
                                  fs->kind->type, fs->storage, action, fs->path, *rel ? "/" : "", rel,
                                  (unsigned long long) space.avail_bytes, (unsigned long long) space.total_bytes);
-        return error_set(err, r, "%s storage \"%s\": cannot %s %s%s%s: %s", fs->kind->type, fs->storage, action,
+        return error_set(err, r, "%s storage \"%s\": cannot %s %s%s%s: %s%s", fs->kind->type, fs->storage, action,
                          fs->path, *rel ? "/" : "", rel,
-                         r == -ELOOP ? "the path contains a symbolic link, which is not followed" : strerror(-r));
+                         r == -ELOOP ? "the path contains a symbolic link, which is not followed" : strerror(-r),
+                         (r == -EACCES || r == -EPERM) && fs->kind->if_denied ? fs->kind->if_denied : "");
 }
 
 int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const char *action, STORAGED_VOL,

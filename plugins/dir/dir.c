@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
 #include <storaged/plugin.h>
@@ -61,12 +62,30 @@ static int is_mounted(const char *path)
         return x.stx_dev_major != up.stx_dev_major || x.stx_dev_minor != up.stx_dev_minor;
 }
 
-static int check_mounted(const Dir *d, struct storaged_error *err)
+/* A network file system whose export was replaced, or a FUSE file system whose server has died. */
+static bool is_dead_mount(int code)
+{
+        return code == -ESTALE || code == -ENOTCONN;
+}
+
+/* Closes the directory, or it could not be unmounted. */
+static int fail_dead_mount(Dir *d, int code, struct storaged_error *err)
+{
+        d->store.control = d->store.data = tree_free(d->store.control);
+        return error_set(err, code,
+                         "dir storage \"%s\": the mount that has %s is stale (%s): stop the guests that use it, "
+                         "unmount it, and mount it again",
+                         d->store.storage, d->store.path, strerror(-code));
+}
+
+static int check_mounted(Dir *d, struct storaged_error *err)
 {
         int r = d->mount_point ? is_mounted(d->mount_point) : 1;
 
         if (r > 0)
                 return 0;
+        if (is_dead_mount(r))
+                return fail_dead_mount(d, r, err);
         return error_set(err, r < 0 ? r : -ENODEV,
                          "dir storage \"%s\": %s is not a mount point%s%s; mount it, or set is_mountpoint to no",
                          d->store.storage, d->mount_point, r < 0 ? ": " : "", r < 0 ? strerror(-r) : "");
@@ -93,8 +112,10 @@ static int open_root(FileStore *fs, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (statx(AT_FDCWD, fs->path, 0, STATX_TYPE | STATX_INO, &x) < 0)
-                return error_set(err, -errno, "dir storage \"%s\": cannot use the directory %s: %s", fs->storage,
-                                 fs->path, strerror(errno));
+                return is_dead_mount(-errno)
+                               ? fail_dead_mount(d, -errno, err)
+                               : error_set(err, -errno, "dir storage \"%s\": cannot use the directory %s: %s",
+                                           fs->storage, fs->path, strerror(errno));
         dev = makedev(x.stx_dev_major, x.stx_dev_minor);
         if (fs->control && d->root_dev == dev && d->root_ino == x.stx_ino)
                 return 0;
@@ -203,6 +224,8 @@ static int dir_activate_storage(void *self, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (stat(d->store.path, &st) < 0) {
+                if (is_dead_mount(-errno))
+                        return fail_dead_mount(d, -errno, err);
                 if (errno != ENOENT || !d->store.is_creating_base)
                         return error_set(err, -errno, "dir storage \"%s\": cannot use the directory %s: %s",
                                          d->store.storage, d->store.path, strerror(errno));
@@ -215,6 +238,20 @@ static int dir_activate_storage(void *self, struct storaged_error *err)
         }
         r = dir_reach(&d->store, FILESTORE_CONTROL, err);
         return r < 0 ? r : filestore_activate(&d->store, err);
+}
+
+static int dir_status(void *self, struct storaged_status *ret, struct storaged_error *err)
+{
+        Dir *d = self;
+        struct statvfs v;
+        int r = filestore_status(self, ret, err);
+
+        if (r < 0)
+                return is_dead_mount(r) ? fail_dead_mount(d, r, err) : r;
+        /* ext4 does that by itself after an error of its disk. */
+        if (filestore_get_disk_dir(&d->store) && statvfs(d->store.path, &v) == 0 && (v.f_flag & ST_RDONLY))
+                (void) snprintf(ret->reason, sizeof(ret->reason), FILESTORE_READ_ONLY);
+        return r;
 }
 
 /* Closes the directory, so that it can be unmounted. */
@@ -323,7 +360,7 @@ static struct storaged_plugin dir_plugin = {
         .try_storage = dir_try_storage,
         .activate_storage = dir_activate_storage,
         .deactivate_storage = dir_deactivate_storage,
-        .status = filestore_status,
+        .status = dir_status,
         .identify = dir_identify,
         FILESTORE_OPERATIONS,
         .capabilities = STORAGED_CAPABILITIES_FILES FILESTORE_CAPABILITIES,

@@ -128,6 +128,11 @@ static bool has_option(const char *list, const char *option, size_t n)
         return false;
 }
 
+bool mount_is_read_only(const MountInfo *m)
+{
+        return has_option(m->options, "ro", 2);
+}
+
 /* "4" matches 4.0, 4.1 and 4.2. */
 static bool has_version(const char *list, const char *version, size_t n)
 {

@@ -24,6 +24,7 @@
 #include "nfs/nfs-link.h"
 #include "nfs/nfs-mount.h"
 #include "nfs/nfs-server.h"
+#include "nfs/nfs-stale.h"
 #include "nfs/nfs-wait.h"
 
 typedef struct Nfs {
@@ -35,12 +36,19 @@ typedef struct Nfs {
         /* The mount that was recognised as this export. The kernel may reuse its id after an unmount. */
         int our_mount;
         char *our_source; /* NULL: none yet */
+        StaleProbe *probe;
 } Nfs;
+
+#define STALE_TEXT                                                                                                   \
+        "the mount on '%.100s' is stale, because the export was replaced or restored: stop the guests and programs " \
+        "that use it on this node, and storaged mounts it again"
 
 /* --- access */
 
 static void remember_mount(Nfs *n, const MountInfo *m)
 {
+        if (!m || m->id != n->our_mount)
+                stale_probe_drop(&n->probe);
         free(n->our_source);
         n->our_source = m ? strdup(m->source) : NULL; /* on failure it is checked again */
         n->our_mount = m ? m->id : 0;
@@ -208,6 +216,8 @@ static const FileStoreKind nfs_kind = {
         .type = "nfs",
         .is_count_per_extension = true,
         .has_no_subvol = true,
+        .if_denied = "; if the export has root_squash, set no_root_squash for this node, or give its directory to the "
+                     "anonymous user",
         .reach = nfs_reach,
         .health = nfs_health,
 };
@@ -237,6 +247,7 @@ static void nfs_stop(void *self)
         if (!n)
                 return;
         filestore_deinit(&n->fs); /* first, because its trees use the connection */
+        stale_probe_drop(&n->probe);
         link_deinit(&n->link);
         server_deinit(&n->server);
         free(n->export_path);
@@ -313,6 +324,26 @@ static void undo_mount(Nfs *n, bool was_there)
                 (void) rmdir(n->fs.path);
 }
 
+/* As find_mount(), but unmounts a stale one. Not lazily: a guest that still runs on it would go unnoticed. */
+static int find_fresh_mount(Nfs *n, MountInfo *ret, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = find_mount(n, true, ret, err);
+
+        if (r <= 0 || !mount_is_stale(&n->probe, n->fs.path))
+                return r;
+        mount_info_deinit(ret);
+        filestore_release_mount(&n->fs);
+        r = mount_end(n->fs.path, &why);
+        if (r == -EBUSY)
+                return error_set(err, -ESTALE, "storage '%s': " STALE_TEXT, n->fs.storage, n->fs.path);
+        if (r < 0)
+                return error_set(err, -ESTALE, "storage '%s': its mount is stale: %s", n->fs.storage, why.text);
+        n->fs.host->log(n->fs.host->handle, STORAGED_LOG_WARNING, "the mount on '%s' was stale; mounting it again",
+                        n->fs.path);
+        return find_mount(n, true, ret, err);
+}
+
 static int nfs_activate_storage(void *self, STORAGED_ERR)
 {
         Nfs *n = self;
@@ -324,7 +355,7 @@ static int nfs_activate_storage(void *self, STORAGED_ERR)
         r = check_server(n, err);
         if (r < 0)
                 return r;
-        r = find_mount(n, true, &m, err);
+        r = find_fresh_mount(n, &m, err);
         if (r < 0)
                 return r;
         was_mounted = r == 1;
@@ -363,6 +394,45 @@ static int nfs_deactivate_storage(void *self, STORAGED_ERR)
         return r < 0 ? error_set(err, r, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
 
+static int begin_access(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
+{
+        return nfs_access2_async(nfs, args->path, cb, userdata);
+}
+
+static int take_access(struct nfs_context *nfs, int status, void *data, void *out)
+{
+        (void) nfs, (void) data;
+        *(int *) out = status;
+        return 0;
+}
+
+/* Asks the server, because the kernel caches its rights. Only a clear refusal counts. */
+static bool refuses_writes(Nfs *n, const char *dir)
+{
+        char path[TREE_PATH_MAX + 1];
+        int rights = W_OK;
+
+        (void) snprintf(path, sizeof(path), "/%s", dir);
+        return link_call(&n->link, begin_access, &(LinkArgs) { .path = path }, take_access, &rights) == 0 &&
+               !(rights & W_OK);
+}
+
+static void judge_mount(Nfs *n, const MountInfo *m, struct storaged_status *s)
+{
+        const char *disks = filestore_get_disk_dir(&n->fs);
+
+        s->is_active = !mount_is_stale(&n->probe, n->fs.path);
+        if (!s->is_active)
+                (void) snprintf(s->reason, sizeof(s->reason), STALE_TEXT, n->fs.path);
+        else if (disks && mount_is_read_only(m))
+                (void) snprintf(s->reason, sizeof(s->reason), FILESTORE_READ_ONLY);
+        else if (disks && refuses_writes(n, disks))
+                (void) snprintf(s->reason, sizeof(s->reason),
+                                "READ_ONLY: the server does not let this node write to '%.100s': the export is "
+                                "read-only, or has root_squash",
+                                disks);
+}
+
 static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
 {
         Nfs *n = self;
@@ -384,10 +454,11 @@ static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         s.avail_bytes = space.avail_bytes;
         s.used_bytes = space.used_bytes;
         r = find_mount(n, true, &m, &why);
-        s.is_active = r == 1;
-        if (r == 0)
+        if (r == 1)
+                judge_mount(n, &m, &s);
+        else if (r == 0)
                 tell_not_mounted(n, s.reason, sizeof(s.reason));
-        else if (r < 0)
+        else
                 (void) snprintf(s.reason, sizeof(s.reason), "%.*s", (int) sizeof(s.reason) - 1, why.text);
         s.size = ret->size;
         *ret = s;

@@ -1,4 +1,4 @@
-nfs_LIBS = -lnfs -lmount
+nfs_LIBS = -lnfs -lmount -lpthread
 
 install: install-nfs
 .PHONY: install-nfs

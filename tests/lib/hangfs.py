@@ -37,6 +37,7 @@ class HangFs:
             raise OSError(ctypes.get_errno(), f"can't mount {path}")
         self.lock = threading.Lock()
         self.is_hanging = False
+        self.error = 0  # of every request
         self.held: list[bytes] = []
         self.end = os.eventfd(0)
         self.thread = threading.Thread(target=self.serve, daemon=True)
@@ -48,10 +49,14 @@ class HangFs:
                 op, unique = struct.unpack_from("4xIQ", os.read(self.fd, 65536))
             except BlockingIOError:
                 continue  # withdrawn
+            except OSError as e:
+                if e.errno == errno.ENODEV:
+                    return  # unmounted
+                raise
             if op in (FORGET, BATCH_FORGET, INTERRUPT):
                 continue
-            error = 0 if op in REPLIES else errno.ENOENT if op == LOOKUP else errno.EROFS
-            body = REPLIES.get(op, b"")
+            error = self.error or (0 if op in REPLIES else errno.ENOENT if op == LOOKUP else errno.EROFS)
+            body = b"" if error else REPLIES.get(op, b"")
             reply = struct.pack("IiQ", 16 + len(body), -error, unique) + body
             with self.lock:
                 if self.is_hanging:

@@ -178,6 +178,78 @@ def a_directory_of_another_user():
     assert volids("squash") == [], volids("squash")
 
 
+def export_new(name, fsid, options=EXPORT, size="8M"):
+    """A new file system at that place, as after a restore or a failover. For NFSv3."""
+    if os.path.ismount("/tmp/" + name):
+        run("exportfs", "-u", "127.0.0.0/8:/tmp/" + name)
+        run("exportfs", "-f")
+        run("umount", "-l", "/tmp/" + name)
+    os.makedirs("/tmp/" + name, exist_ok=True)
+    run("mount", "-t", "tmpfs", "-o", f"mode=755,size={size}", "tmpfs", "/tmp/" + name)
+    run("exportfs", "-i", "-o", f"{options},fsid={fsid}", "127.0.0.0/8:/tmp/" + name)
+
+
+def add_v3(name, check=True):
+    return pvesm("add", "nfs", name, "--server", "127.0.0.1", "--export", "/tmp/" + name, "--path", "/mnt/" + name, "--options", "vers=3,nolock",
+                 check=check)
+
+
+def a_stale_mount():
+    export_new("re", 30)
+    add_v3("re")
+    pvesm("add", "dir", "below-re", "--path", "/mnt/re/dir", "--is_mountpoint", "/mnt/re")
+    pvesm("alloc", "re", "510", "", "1M")
+    guest = os.open("/mnt/re/images/510/vm-510-disk-0.raw", os.O_RDONLY)
+    export_new("re", 31, size="16M")
+    for storage in ("re", "below-re"):
+        wait_for(lambda s=storage: "is stale" in state(s).get("reason", ""), f"{storage} is stale")
+        assert state(storage)["state"] == "inactive" and "stop the guests" in state(storage)["reason"], state(storage)
+    assert "is stale" in pvesm("doctor", check=False).stdout
+    assert "is stale" in pvesm("alloc", "re", "511", "", "1M", check=False).stderr
+    os.close(guest)
+    for storage in ("re", "below-re"):
+        wait_for(lambda s=storage: state(s)["state"] == "active", f"{storage} is mounted again")
+    pvesm("remove", "below-re")
+    pvesm("alloc", "re", "511", "", "1M")
+    assert len(mounted("/mnt/re")) == 1, mounted("/mnt/re")
+
+
+def an_export_that_turns_read_only():
+    export_new("ro", 32)
+    add_v3("ro")
+    assert state("ro")["state"] == "active", state("ro")
+    run("exportfs", "-i", "-o", EXPORT.replace("rw", "ro") + ",fsid=32", "127.0.0.0/8:/tmp/ro")
+    wait_for(lambda: state("ro")["state"] == "degraded", "it is degraded")
+    assert "READ_ONLY" in pvesm("health", "ro").stdout
+    run("exportfs", "-i", "-o", EXPORT + ",fsid=32", "127.0.0.0/8:/tmp/ro")
+    wait_for(lambda: state("ro")["state"] == "active", "it is writable again")
+
+
+def a_busy_mount():
+    export_new("busy", 33)
+    add_v3("busy")
+    user = os.open("/mnt/busy", os.O_RDONLY)
+    pvesm("remove", "busy")
+    wait_for(lambda: "keeps trying" in run("cat", "/run/st.log").stdout, "the first unmount fails")
+    os.close(user)
+    wait_for(lambda: not mounted("/mnt/busy"), "it is unmounted")
+
+
+def root_squash():
+    export_new("sq", 34, EXPORT.replace("no_root_squash", "root_squash"))
+    r = add_v3("sq", check=False)
+    assert r.returncode and "root_squash" in r.stderr, r.stderr
+
+
+def a_full_export():
+    export_new("small", 35, size="1M")
+    add_v3("small")
+    run("dd", "if=/dev/zero", "of=/tmp/small/filler", check=False)
+    r = pvesm("alloc", "small", "521", "", "4M", "--format", "qcow2", check=False)
+    assert r.returncode and "no space left" in r.stderr, r.stderr
+    assert os.listdir("/tmp/small/images") == [], os.listdir("/tmp/small/images")
+
+
 class Daemon:
     def __init__(self):
         self.log = open("/run/st.log", "ab")
@@ -202,7 +274,8 @@ os.makedirs(ROOT, exist_ok=True)
 os.environ["STORAGED_ROOT"] = ROOT
 daemon = Daemon()
 for case in (a_file_system_below_the_export, a_server_with_two_addresses, options_that_are_not_in_effect, an_automount,
-             an_automount_that_fails, a_directory_of_another_user):
+             an_automount_that_fails, a_directory_of_another_user, a_stale_mount, an_export_that_turns_read_only, a_busy_mount,
+             root_squash, a_full_export):
     begun = time.monotonic()
     try:
         case()

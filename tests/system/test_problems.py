@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What is wrong shows alike in a storage's status and health, the doctor, the list of problems and the alarms."""
+import errno
 import os
 import sys
 import unittest
@@ -8,7 +9,8 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import openapi
 from cluster import ClusterTest, cluster_is_possible
-from harness import DaemonTest, MiB, main, needs_root, tmpfs, wait_until
+from hangfs import HangFs, libc
+from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
 from https import HTTPS_ARGS, Https
 from monitoring import RecordedSan, fill, grant, replace, run_round
 from recorded import FIRST
@@ -65,6 +67,31 @@ class OneNode(DaemonTest):
         self.assertEqual([alarm["id"] for alarm in self.d.get("/cluster/alarms")], [row["problems"][0]["alarm"]])
         os.unlink(self.path + "/filler")
         self.assertEqual(views(self.d, "st"), everywhere())
+
+    def test_a_read_only_directory(self):
+        self.d.add_dir("st", self.path, content="images")
+        self.d.add_dir("library", self.path + "/library", content="iso")
+        run("mount", "-o", "remount,ro", self.path)
+        self.assertEqual(views(self.d, "st"), everywhere(("READ_ONLY", "error")))
+        self.assertEqual([self.d.status(storage)["state"] for storage in ("st", "library")], ["degraded", "active"])
+
+    def test_a_dead_mount_can_be_unmounted(self):
+        fs = HangFs(self.tmp + "/fuse")
+        self.addCleanup(fs.close)
+        self.write_config(NO_LOCAL + f"dir: st\n\tpath {fs.path}\n\tis_mountpoint 1\n\tcontent iso\n")
+        wait_until(lambda: "'st'" in str(self.d.get("/storage")), "it is defined")
+        self.d.settled("st", "active")
+        fs.error = errno.ESTALE
+        reason = self.d.settled("st", "inactive")["reason"]
+        self.assertRegex(reason, "is stale.*unmount it")
+        self.assertNotIn("is_mountpoint", reason)
+        self.assertEqual(libc.umount2(fs.path.encode(), 0), 0, "storaged no longer has it open")
+
+    def test_a_failed_alloc_leaves_no_directory(self):
+        self.d.add_dir("st", self.path)
+        fill(self.d, "st", self.path, 10 * MiB)
+        self.assertIn("no space left", self.d.pvesm("alloc", "st", "521", "", "4M", "--format", "qcow2", check=False).err)
+        self.assertEqual(os.listdir(self.path + "/images"), [])
 
     def test_users_see_only_problems_of_their_storages(self):
         self.d.add_dir("st", self.path)

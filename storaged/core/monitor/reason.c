@@ -8,8 +8,8 @@
 /* With these, I/O stops or data is damaged. */
 static bool is_error(const char *code)
 {
-        static const char *const codes[] = { "OSD_FULL",     "POOL_FULL",  "PG_AVAILABILITY",    "PG_DAMAGED",
-                                             "MDS_ALL_DOWN", "MDS_DAMAGE", "LUN_WRITE_PROTECTED" };
+        static const char *const codes[] = { "OSD_FULL",     "POOL_FULL",  "PG_AVAILABILITY", "PG_DAMAGED",
+                                             "MDS_ALL_DOWN", "MDS_DAMAGE", "READ_ONLY",       "LUN_WRITE_PROTECTED" };
 
         for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
                 if (str_eq(code, codes[i]))
@@ -22,6 +22,8 @@ static const char *find_remedy(const char *code)
         static const char *const remedies[][2] = {
                 { "LUN_WRITE_PROTECTED", "lift the protection on the array" },
                 { "POOL_FULL", "raise the pool's quota with `pvesm ceph pool set POOL --quota-bytes N`, or add OSDs" },
+                { "READ_ONLY", "find out why (dmesg, the server's exports) before you make it writable: it may be "
+                               "damaged, or this node fenced" },
         };
 
         for (size_t i = 0; i < sizeof(remedies) / sizeof(remedies[0]); i++)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Ceph's storages name the cluster's health checks in the reason of their status: "CODE: summary; CODE: summary". */
+/* An active storage names its failed health checks in the reason of its status: "CODE: summary; CODE: summary". */
 #include <json-c/json.h>
 
 /* Appends {code, severity, summary, action?} for each check in any text. Returns how many are errors, or -ENOMEM.

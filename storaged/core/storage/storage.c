@@ -26,6 +26,8 @@
 #define PAUSE_MAX_USEC (30 * USEC_PER_SEC)
 #define PROBED_PAUSE_MAX_USEC (3 * USEC_PER_SEC) /* asking is cheap: notice soon that the server is back */
 #define ACTIVATION_PAUSE_MAX_USEC (300 * USEC_PER_SEC)
+#define STALE_PAUSE_MAX_USEC (5 * USEC_PER_SEC) /* the administrator waits for the new mount */
+#define LET_GO_PAUSE_MAX_USEC (60 * USEC_PER_SEC)
 #define CRASH_WINDOW_USEC (10 * USEC_PER_SEC)
 
 typedef struct Waiter {
@@ -43,7 +45,8 @@ typedef struct StorageRuntime {
         SurveyEntry survey;
         Queue queue;
         bool is_calling, is_activated, is_refreshing;
-        bool is_retired; /* its definition is gone or has changed: ends after the calls that were begun */
+        bool is_retired;   /* its definition is gone or has changed: ends after the calls that were begun */
+        bool is_lingering; /* retired, but its mount was busy or its server away: the timer tries again */
         bool is_closing;
         bool has_hung;        /* a call has timed out, and the storage has not been active since */
         bool is_repair_tried; /* since the health check was raised */
@@ -308,7 +311,8 @@ static void on_activated(void *userdata, const char *body, size_t len, const str
                 runtime_advance(rt);
                 return;
         }
-        rt->activation_pause_usec = next_pause(rt->activation_pause_usec, ACTIVATION_PAUSE_MAX_USEC);
+        rt->activation_pause_usec = next_pause(rt->activation_pause_usec,
+                                               err->code == -ESTALE ? STALE_PAUSE_MAX_USEC : ACTIVATION_PAUSE_MAX_USEC);
         rt->activation_usec = now_usec() + rt->activation_pause_usec;
         if (rt->status.state != STORAGE_UNRESPONSIVE || err->code != -ETIMEDOUT)
                 runtime_set_state(rt, err->code == -ETIMEDOUT ? STORAGE_UNRESPONSIVE : STORAGE_INACTIVE, err->text);
@@ -354,7 +358,7 @@ static void runtime_advance(StorageRuntime *rt)
         }
         if (!rt->is_calling)
                 borrower_rest(&rt->borrower);
-        if (rt->is_retired && !rt->queue.head)
+        if (rt->is_retired && !rt->queue.head && !rt->is_lingering)
                 runtime_bury(rt);
 }
 
@@ -591,23 +595,66 @@ static void runtime_bury(StorageRuntime *rt)
                 rt->burial = NULL; /* it stays until the daemon ends */
 }
 
+static void runtime_let_go(StorageRuntime *rt);
+
+static const char *runtime_get_path(const StorageRuntime *rt)
+{
+        return json_get_string(json_get(rt->start, "config"), "path");
+}
+
+/* By this storage again, or by another one that was defined on its mount. */
+static bool is_mount_in_use(const StorageRuntime *rt)
+{
+        for (size_t i = 0; runtime_get_path(rt) && i < rt->table->items.n; i++) {
+                const char *rest = str_skip(runtime_get_path(rt->table->items.items[i]) ?: "", runtime_get_path(rt));
+
+                if (rest && (*rest == '\0' || *rest == '/'))
+                        return true;
+        }
+        return false;
+}
+
+static int on_linger_over(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        StorageRuntime *rt = userdata;
+
+        (void) source, (void) usec;
+        rt->is_lingering = false;
+        if (!is_mount_in_use(rt))
+                runtime_let_go(rt);
+        runtime_advance(rt);
+        return 0;
+}
+
 static void on_let_go(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
-        (void) userdata;
-        (void) body;
-        (void) len;
-        if (err && err->code != -EOPNOTSUPP && err->code != -ECANCELED)
-                log_warning("%s", err->text); /* it stays mounted: nothing tries again */
+        StorageRuntime *rt = userdata;
+        bool is_first = !rt->timer;
+
+        (void) body, (void) len;
+        if (!err || err->code == -EOPNOTSUPP || err->code == -ECANCELED)
+                return;
+        /* An error about the path: the mount is not ours. */
+        if (!rt->is_closing && runtime_get_path(rt) && !str_eq(err->param, "path")) {
+                rt->pause_usec = next_pause(is_first ? 0 : rt->pause_usec, LET_GO_PAUSE_MAX_USEC);
+                rt->timer = sd_event_source_disable_unref(rt->timer);
+                rt->is_lingering = sd_event_add_time_relative(rt->table->core->event, &rt->timer, CLOCK_MONOTONIC,
+                                                              rt->pause_usec, 0, on_linger_over, rt) >= 0;
+        }
+        if (is_first)
+                log_warning("%s%s", err->text, rt->is_lingering ? "; storaged keeps trying" : "");
 }
 
 /* Deactivates a network storage that was removed or disabled, or is no longer for this node, whoever changed that. */
 static void runtime_let_go(StorageRuntime *rt)
 {
         const StorageConfig *s = config_find(rt->table->core->config, rt->id);
-        StorageCall call = { .op = "deactivate", .fd = -1, .timeout_usec = ACTIVATE_TIMEOUT_USEC, .done = on_let_go };
+        StorageCall call = {
+                .op = "deactivate", .fd = -1, .timeout_usec = ACTIVATE_TIMEOUT_USEC, .done = on_let_go, .userdata = rt
+        };
         Queued *q;
 
-        if (!rt->type->is_probed || (s && storage_config_is_usable_on(s, rt->table->core->node)))
+        if (!rt->type->is_probed || (!rt->is_retired && s && storage_config_is_usable_on(s, rt->table->core->node)))
                 return;
         q = queued_new(&call);
         if (q)
