@@ -200,7 +200,8 @@ def a_stale_mount():
     pvesm("add", "dir", "below-re", "--path", "/mnt/re/dir", "--is_mountpoint", "/mnt/re")
     pvesm("alloc", "re", "510", "", "1M")
     guest = os.open("/mnt/re/images/510/vm-510-disk-0.raw", os.O_RDONLY)
-    export_new("re", 31, size="16M")
+    export_new("re", 31)
+    os.mkdir("/tmp/re/dir")
     for storage in ("re", "below-re"):
         wait_for(lambda s=storage: "is stale" in state(s).get("reason", ""), f"{storage} is stale")
         assert state(storage)["state"] == "inactive" and "stop the guests" in state(storage)["reason"], state(storage)
@@ -217,7 +218,7 @@ def a_stale_mount():
 def an_export_that_turns_read_only():
     export_new("ro", 32)
     add_v3("ro")
-    assert state("ro")["state"] == "active", state("ro")
+    wait_for(lambda: state("ro")["state"] == "active", "it is active")
     run("exportfs", "-i", "-o", EXPORT.replace("rw", "ro") + ",fsid=32", "127.0.0.0/8:/tmp/ro")
     wait_for(lambda: state("ro")["state"] == "degraded", "it is degraded")
     assert "READ_ONLY" in pvesm("health", "ro").stdout

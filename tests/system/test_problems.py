@@ -110,6 +110,17 @@ class OneNode(DaemonTest):
         self.assertNotIn("vm-100", str(self.d.status("st")))
         self.assertNotIn("free it", self.d.pvesm("health", "st").out)
 
+    def test_lost_paths_degrade_a_storage(self):
+        san = RecordedSan(self.d)
+        self.d.post("/storage", type="multipath", storage="luns")
+        self.assertEqual(views(self.d, "luns"), everywhere(), "it is not full, though all its space is used")
+        san.fail(2)
+        self.assertEqual(self.d.settled("luns", "degraded")["reason"], f"node n1 has 2 of 4 paths to LUN {FIRST}")
+        self.assertEqual(views(self.d, "luns"), everywhere(("STORAGE_PATHS_LOST", "warning")))
+        self.assertIn('state="degraded"', self.d.request("GET", "/metrics").body.decode())
+        san.fail(0)
+        self.assertEqual(views(self.d, "luns"), everywhere())
+
     def test_a_dead_storage_gives_the_cause_of_its_lun(self):
         san = RecordedSan(self.d)
         self.write_config(NO_LOCAL + f"lvm: ibm\n\tvgname ibm\n\tbase luns:{FIRST}\n")

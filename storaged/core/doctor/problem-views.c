@@ -140,7 +140,7 @@ static int health_run(Job *j, void *data, json_object **ret, struct storaged_err
         s = config_find(list.core->config, storage);
         if (s)
                 problems_of_storage(&list, s);
-        if (r < 0 && (r != -EOPNOTSUPP || list.found.n == 0))
+        if (r < 0 && (r != -EOPNOTSUPP || !s || !s->type || !s->type->has_plugin))
                 return explain_failure(&list, err);
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         if (!findings)

@@ -10,6 +10,7 @@
 #include "wire/json-rows.h"
 
 #define PATH_TIMEOUT_MAX_S 600 /* a transport may be set to wait for ever */
+#define LUNS_NAMED_MAX 8       /* of one storage: a cable may carry paths to thousands */
 #define SHOW_LUN "run `pvesm lun show` for details"
 
 static uint64_t lost_since(const WatchedLun *w)
@@ -129,6 +130,7 @@ const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
         const WatchedStorage *storage = m ? storage_watch_find(m, s->id) : NULL;
         bool is_active = storage_get_status(list->core, s)->state == STORAGE_ACTIVE;
         const char *cause = NULL;
+        unsigned n_named[2] = { 0 }; /* by severity */
         json_object *lun;
 
         for (size_t i = 0; storage && (lun = json_get_row(storage->luns, i)); i++) {
@@ -147,7 +149,7 @@ const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
                         p.reason = problem_text(list, "node %s has %" PRIu64 " of %" PRIu64 " paths to LUN %s",
                                                 list->core->node, n_active, n_paths, wwid);
                 }
-                if (p.code)
+                if (p.code && n_named[p.severity]++ < LUNS_NAMED_MAX)
                         problem_add(list, &p, "%s", p.reason);
         }
         return cause;

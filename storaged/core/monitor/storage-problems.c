@@ -14,10 +14,15 @@ static const char *const alarms[] = { "storage-full", "health-check", "storage-u
 
 #define N_ALARMS (sizeof(alarms) / sizeof(alarms[0]))
 
-/* A quota or a file system's reserve can leave nothing available, although much is unused. */
-static double percent_used(const StorageStatus *status)
+/*
+ * A quota or a file system's reserve can leave nothing available, although much is unused. A storage whose volumes are
+ * made elsewhere, such as LUNs, never has free space.
+ */
+static double percent_used(Core *c, const StorageConfig *s)
 {
-        if (status->state != STORAGE_ACTIVE || status->total_bytes == 0)
+        const StorageStatus *status = storage_get_status(c, s);
+
+        if (status->state != STORAGE_ACTIVE || status->total_bytes == 0 || !type_has_op(s->type, SCHEMA_OP_ALLOC))
                 return 0;
         return status->avail_bytes == 0 && status->used_bytes > 0
                        ? 100
@@ -26,12 +31,12 @@ static double percent_used(const StorageStatus *status)
 
 bool storage_is_nearly_full(Core *c, const StorageConfig *s)
 {
-        return percent_used(storage_get_status(c, s)) >= (double) c->monitor->config.full_percent;
+        return percent_used(c, s) >= (double) c->monitor->config.full_percent;
 }
 
 static void check_space(Problems *list, const StorageConfig *s, const WatchedStorage *w)
 {
-        double percent = percent_used(storage_get_status(list->core, s));
+        double percent = percent_used(list->core, s);
         Problem p = { "STORAGE_FULL", percent >= FULL_ERROR_PERCENT ? SEVERITY_ERROR : SEVERITY_WARNING, s->id,
                       .remedy = "enlarge it, raise its quota, or move volumes to another storage",
                       .alarm = { "storage-full", .is_shared = s->is_shared } };

@@ -120,6 +120,24 @@ static void keep_lost_luns(const Monitor *m, const WatchedStorage *w, json_objec
         }
 }
 
+static bool offers_luns(const Core *c, const StorageConfig *s)
+{
+        return str_eq(s->type_name, "multipath") && storage_config_is_enabled_on(s, c->node);
+}
+
+/* Such a storage has every map as a volume, and may have thousands, so it names only those in trouble. */
+static void add_troubled_maps(const Monitor *m, json_object *to)
+{
+        json_object *lun;
+
+        for (size_t i = 0; (lun = json_get_row(json_get(m->luns.inventory, "luns"), i)); i++) {
+                AUTO_JSON *row = json_get(lun, "dm") ? describe_lun(m, lun) : NULL;
+
+                if (row && !str_eq(json_get_string(row, "state"), "ok"))
+                        (void) json_push(to, TAKE(row));
+        }
+}
+
 void storage_watch_take_luns(Monitor *m)
 {
         AUTO_JSON *by_storage = json_object_new_object();
@@ -133,7 +151,12 @@ void storage_watch_take_luns(Monitor *m)
                         (void) json_push(json_ensure(by_storage, json_object_get_string(id), json_object_new_array),
                                          describe_lun(m, lun));
         LIST_FOREACH (w, &m->storages.items, entry) {
-                keep_lost_luns(m, w, by_storage);
+                const StorageConfig *s = config_find(m->core->config, w->id);
+
+                if (s && offers_luns(m->core, s))
+                        add_troubled_maps(m, json_ensure(by_storage, w->id, json_object_new_array));
+                else
+                        keep_lost_luns(m, w, by_storage);
                 if (json_object_equal(w->luns, json_get(by_storage, w->id)))
                         continue;
                 json_object_put(w->luns);
@@ -238,7 +261,7 @@ void storage_watch_take_status(Monitor *m, const char *id)
         if (state != w->state) { /* Ceph names its health checks in the reason */
                 w->inspected_usec = 0;
                 inspection_request(m);
-                if (storage_config_get(s, "vgname"))
+                if (storage_config_get(s, "vgname") || offers_luns(m->core, s))
                         lun_watch_request(m);
         }
         w->state = state;
