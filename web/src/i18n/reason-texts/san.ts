@@ -98,19 +98,11 @@ export const san: ReasonTexts = {
     '此节点缺少卷组 {vg} 的 {count}/{total} 个设备',
     'на цьому вузлі бракує {count} з {total} пристроїв групи томів {vg}',
   ],
-  ON_LUN: [
-    'LUN {wwid}: {reason}',
-    'LUN {wwid}：{reason}',
-    'LUN {wwid}: {reason}',
-  ],
+  ON_LUN: ['LUN {wwid}: {reason}', 'LUN {wwid}：{reason}', 'LUN {wwid}: {reason}'],
   STORAGE_PATHS_LOST: [
     'Knoten {node} hat {count} von {total} Pfaden zur LUN {wwid}',
     '节点 {node} 到 LUN {wwid} 有 {count}/{total} 条路径',
     'вузол {node} має {count} з {total} шляхів до LUN {wwid}',
   ],
-  LUN_VANISHED: [
-    'dieser Knoten sieht sie nicht mehr',
-    '此节点已看不到它',
-    'цей вузол його більше не бачить',
-  ],
+  LUN_VANISHED: ['dieser Knoten sieht sie nicht mehr', '此节点已看不到它', 'цей вузол його більше не бачить'],
 };

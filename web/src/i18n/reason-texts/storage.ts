@@ -180,11 +180,7 @@ export const storage: ReasonTexts = {
     '备份 "{volume}" 受保护；请先取消保护',
     'резервну копію "{volume}" захищено; спершу зніміть захист',
   ],
-  STORAGE_FULL: [
-    'er ist zu {percent} % voll',
-    '已用 {percent}%',
-    'заповнено на {percent} %',
-  ],
+  STORAGE_FULL: ['er ist zu {percent} % voll', '已用 {percent}%', 'заповнено на {percent} %'],
   DEAD_HOLDER: [
     'Knoten {node} fehlt und hält Volumes: {count}',
     '节点 {node} 不在线，仍持有 {count} 个卷',

@@ -28,7 +28,8 @@ export function issueOf(storage: Storage): Issue | undefined {
       detail: reasonText(worst.action, worst.action_msg),
     };
   }
-  const isOnlyFull = condition.state === 'warning' && worst && problems.every(({ code }) => code === 'STORAGE_FULL');
+  const isOnlyFull =
+    condition.state === 'warning' && worst && problems.every(({ code }) => code === 'STORAGE_FULL');
   if ((troubled.length === 0 || isOnlyFull) && usage) {
     const title = t('isFull', { id, percent: percent(usage.used / usage.total) });
     return {

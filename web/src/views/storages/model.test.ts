@@ -32,7 +32,11 @@ test('a problem needs attention, though the storage is active', () => {
   const problems: StorageStatus['problems'] = [
     { check: 'storages', code: 'DEAD_HOLDER', severity: 'warning', summary: 'n3 holds a volume' },
   ];
-  const rows = [row('a', 'n1', { problems }), row('b', 'n1'), row('b', 'n3', { problems, node_reason: 'offline' })];
+  const rows = [
+    row('a', 'n1', { problems }),
+    row('b', 'n1'),
+    row('b', 'n3', { problems, node_reason: 'offline' }),
+  ];
   expect(groupStorages(rows).map(({ attention }) => attention)).toEqual(['warning', undefined]);
 });
 

@@ -113,7 +113,9 @@ function fullest(rows: StorageStatus[]): Usage | undefined {
 
 function problemsOf(rows: StorageStatus[]): Problem[] {
   const rank = ({ severity }: Problem) => (severity === 'error' ? 0 : 1);
-  return rows.flatMap((row) => (row.node_reason ? [] : (row.problems ?? []))).sort((a, b) => rank(a) - rank(b));
+  return rows
+    .flatMap((row) => (row.node_reason ? [] : (row.problems ?? [])))
+    .sort((a, b) => rank(a) - rank(b));
 }
 
 /** Nodes of the previous release list no problems, so the usage counts, too. */
