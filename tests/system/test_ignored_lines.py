@@ -18,10 +18,12 @@ FILES = {
                     "", "!watchdog-timeout: soon"],
     "datacenter.cfg": ["#note", "keyboard: de", "crs: ha=static", "  max_workers: 4", "!bwlimt: default=1", "!bwlimit: mvoe=1", "!fencing: auto",
                        "!http_proxy http://ann:hush@proxy"],
-    "domains.cfg": ["!pam: pam", "", "pam: pam", "\tdefault 1", "", *LDAP.splitlines(), "!\tfiltre x", "!\tport 2", "!\tmode ldpas", "!\tdefault 1", "",
-                    "openid: sso", "\tissuer-url https://sso.example", "\tclient-key hush", "!client-key hush", "", "!lpad: typo"],
-    "user.cfg": ["!user:ann@pve:0:0::::::", "user:ann@pve:1:0::::::", "!usr:bob@pve:1:0::::::", "!acl:1:/:ann@pve:NoAcess:", "!acl:1:/:@stuff:NoAccess:",
-                 "group:staff:ann@pve::", "!group:ops:anne@pve::", "!token:bob@pve!ci:0:0::", "role:old:VM.Monitor:", "!role:new:VM.Audti:", "acl:1:/:@staff:old:"],
+    "domains.cfg": ["!pam: pam", "", "pam: pam", "\tdefault 1", "", *LDAP.splitlines(), "!\tfiltre x", "!\tport 2", "!\tmode ldpas",
+                    "!\tdefault 1", "", "openid: sso", "\tissuer-url https://sso.example", "\tclient-key hush", "!client-key hush", "",
+                    "!lpad: typo"],
+    "user.cfg": ["!user:ann@pve:0:0::::::", "user:ann@pve:1:0::::::", "!usr:bob@pve:1:0::::::", "!acl:1:/:ann@pve:NoAcess:",
+                 "!acl:1:/:@stuff:NoAccess:", "group:staff:ann@pve::", "!group:ops:anne@pve::", "!token:bob@pve!ci:0:0::",
+                 "role:old:VM.Monitor:", "!role:new:VM.Audti:", "acl:1:/:@staff:old:"],
     "priv/shadow.cfg": [f"!ann:{HASH}:", f"ann:{HASH}:", "!bob:hush"],
     "priv/token.cfg": [f"ann@pve!ci {SECRET}", "!ann@pve!cd=hush"],
     "priv/storaged/notifications.cfg": ["settings: monitor", "\tfull 80", "!\tfull 90", "!\tpasword hush"],
@@ -63,7 +65,8 @@ class Lines(LoginTest):
         self.assertEqual(self.d.get("/cluster/options")["bwlimit"], "default=10")
 
     def test_realm_with_a_mistyped_protection_is_closed(self):
-        for line in "\ttfa: type=oath", "\tTFA type=oath", "\ttfa=type=oath", "\t2fa type=oath", "tfa type=oath", "tfa: type=oath", "\n\ttfa type=oath":
+        for line in ("\ttfa: type=oath", "\tTFA type=oath", "\ttfa=type=oath", "\t2fa type=oath", "tfa type=oath", "tfa: type=oath",
+                     "\n\ttfa type=oath"):
             with self.subTest(line):
                 write(self.d, "domains.cfg", f"pve: pve\n{line}\n")
                 self.unavailable("of domains.cfg looks like a protection")
@@ -82,7 +85,8 @@ class Lines(LoginTest):
         self.assertEqual(Path(self.root, "etc/pve/domains.cfg").read_text(), "pve: pve\n\tcomment Hi\n\tdefault 1\n")
 
     def test_piped_password_is_decoded(self):
-        for number, (encoding, end) in enumerate((("utf-8-sig", "\n"), ("utf-8", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("latin-1", "\n"))):
+        forms = ("utf-8-sig", "\n"), ("utf-8", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("latin-1", "\n")
+        for number, (encoding, end) in enumerate(forms):
             with self.subTest(encoding):
                 password = f" {PASSWORD} \xe4{number} "
                 text = ("\ufeff" if encoding == "utf-16-be" else "") + (password + end) * 2
