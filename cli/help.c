@@ -21,9 +21,9 @@ static const struct {
         const char *name, *commands;
 } subjects[] = {
         { "Storages", "status, add, set, remove, health, repair, manage, unmanage" },
-        { "Volumes", "list, info, path, alloc, free, resize, rename" },
+        { "Volumes", "list, info, path, alloc, free, resize, rename, move, moves, unmark" },
         { "Copies", "copy, clone, template, snapshot, snapshots, rollback, delsnapshot" },
-        { "Transfer", "move, moves, unmark, drain, undrain, export, import, upload, uploads, discard-upload" },
+        { "Transfer", "drain, undrain, export, import, upload, uploads, discard-upload" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Access", "activate, deactivate, holders, share, unshare, shared-disks, guest" },
         { "Nodes", "separate, fence, fence-status, unfence" },
