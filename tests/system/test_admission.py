@@ -23,7 +23,8 @@ REFERS = "refers to another file"
 OVF = ("a.ovf", b"<Envelope/>")
 
 DESCRIPTION = """<?xml version="1.0"?>
-<Envelope xmlns="http://schemas.dmtf.org/ovf/envelope/1" xmlns:ovf="http://schemas.dmtf.org/ovf/envelope/1" xmlns:vmw="http://www.vmware.com/schema/ovf"
+<Envelope xmlns="http://schemas.dmtf.org/ovf/envelope/1" xmlns:ovf="http://schemas.dmtf.org/ovf/envelope/1"
+  xmlns:vmw="http://www.vmware.com/schema/ovf"
   xmlns:r="http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/CIM_ResourceAllocationSettingData">
 <References><File ovf:id="f1" ovf:href="disk one.vmdk"/><File ovf:id="f2" ovf:href="two.raw"/></References>
 <DiskSection><Disk ovf:diskId="d1" ovf:fileRef="f1" ovf:capacity="40" ovf:capacityAllocationUnits="byte * 2^30"/>
@@ -33,7 +34,8 @@ DESCRIPTION = """<?xml version="1.0"?>
   <Item><r:ResourceType>4</r:ResourceType><r:VirtualQuantity>4</r:VirtualQuantity><r:AllocationUnits>byte * 2^30</r:AllocationUnits></Item>
   <Item><r:ResourceType>6</r:ResourceType><r:InstanceID>7</r:InstanceID></Item>
   <Item><r:ResourceType>20</r:ResourceType><r:InstanceID>8</r:InstanceID></Item>
-  <Item><r:ResourceType>17</r:ResourceType><r:Parent>7</r:Parent><r:AddressOnParent>0</r:AddressOnParent><r:HostResource>ovf:/disk/d1</r:HostResource></Item>
+  <Item><r:ResourceType>17</r:ResourceType><r:Parent>7</r:Parent><r:AddressOnParent>0</r:AddressOnParent>
+    <r:HostResource>ovf:/disk/d1</r:HostResource></Item>
   <Item><r:ResourceType>17</r:ResourceType><r:Parent>8</r:Parent><r:AddressOnParent>1</r:AddressOnParent><r:HostResource>/disk/d2</r:HostResource></Item>
   <Item><r:ResourceType>10</r:ResourceType><r:ResourceSubType>VmxNet3</r:ResourceSubType></Item>
   <vmw:Config vmw:key="firmware" vmw:value="efi"/>
@@ -139,7 +141,8 @@ class Admission(DaemonTest):
         extent = f'version=1\nCID=1\nparentCID=ffffffff\ncreateType="monolithicFlat"\nRW 2048 FLAT "{self.secret}" 0\n'.encode()
         run("qemu-img", "create", "-f", "vmdk", f"{self.tmp}/parent.vmdk", "1M")
         for data in (self.overlay("qcow"), self.overlay("qed"), self.image("qcow2", "-o", f"data_file={self.secret}"),
-                     self.image("vmdk", "-F", "vmdk", "-b", f"{self.tmp}/parent.vmdk"), extent, b"# a\0comment\n  \r\n" + extent, b"COWD" + bytes(999)):
+                     self.image("vmdk", "-F", "vmdk", "-b", f"{self.tmp}/parent.vmdk"), extent, b"# a\0comment\n  \r\n" + extent,
+                     b"COWD" + bytes(999)):
             self.assert_refused(self.upload, "iso/a.iso", data)
         self.assert_refused(self.upload, "iso/a.iso", self.overlay()[:80], "invalid header")
         for data in (*(self.image(fmt) for fmt in ("qcow", "qed", "vmdk", "vdi")), b"", b"# text\n"):
@@ -150,7 +153,8 @@ class Admission(DaemonTest):
         spies = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         spies.chmod(0o777)
         for name in ("qemu-img", "tar", "gzip"):
-            (spies / name).write_text(f'#!/bin/sh\necho $(id -u; id -G; grep CapEff /proc/self/status) >>{spies}/{name}.log\nexec {shutil.which(name)} "$@"\n')
+            (spies / name).write_text(f'#!/bin/sh\necho $(id -u; id -G; grep CapEff /proc/self/status) >>{spies}/{name}.log\n'
+                                      f'exec {shutil.which(name)} "$@"\n')
             (spies / name).chmod(0o755)
         self.d.stop()
         self.start_daemon(env={**self.daemon_env, "PATH": f"{spies}:{os.environ['PATH']}"})
@@ -187,8 +191,10 @@ class Admission(DaemonTest):
     def test_appliances(self):
         disk, overlay = ("disk one.vmdk", self.image("vmdk") + bytes(9 * MiB)), self.overlay()
         for data, reason in ((b"x" * 2000, "not a complete tar archive"), (archive(OVF, disk)[:MiB], "not a complete tar archive"),
-                             (archive(OVF, disk, ("b.raw", overlay + bytes(9 * MiB))), REFERS), (gzip.compress(archive(OVF, ("b.qcow2", overlay))), REFERS),
-                             (archive(OVF, ("b.raw", str(self.secret))), "is a link"), (archive(OVF, ("b.raw", b"x"), ("b.raw", overlay)), "used twice"),
+                             (archive(OVF, disk, ("b.raw", overlay + bytes(9 * MiB))), REFERS),
+                             (gzip.compress(archive(OVF, ("b.qcow2", overlay))), REFERS),
+                             (archive(OVF, ("b.raw", str(self.secret))), "is a link"),
+                             (archive(OVF, ("b.raw", b"x"), ("b.raw", overlay)), "used twice"),
                              (archive(OVF, ("../b.raw", b"x")), "is invalid")):
             self.assert_refused(self.upload, "import/a.ova", data, reason)
         for data in (archive(OVF, disk, ("--a.mf", b"")), gzip.compress(archive(OVF, disk), 1)):

@@ -152,7 +152,8 @@ class CsiPlugin(DaemonTest):
         self.d.settled("st", "active")
         self.c = Https(self.d)
         self.c.login("root@pam", PASSWORD)
-        self.assertIn(("st", "dir", "available"), [(s["storage"], s["plugintype"], s["status"]) for s in self.c.get("/cluster/resources", type="storage")])
+        self.assertIn(("st", "dir", "available"),
+                      [(s["storage"], s["plugintype"], s["status"]) for s in self.c.get("/cluster/resources", type="storage")])
         volume, snapshot, restored, clone = disks = [f"9999/vm-9999-{name}.raw" for name in ("pvc-1", "snapshot-1", "pvc-2", "pvc-3")]
         self.assertIsNone(self.size_of(volume))
         made = self.send("POST", "/nodes/n1/storage/st/content", vmid=9999, node="n1", storage="st", filename="vm-9999-pvc-1.raw", size="1024")

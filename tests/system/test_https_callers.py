@@ -32,7 +32,8 @@ class Callers(HttpsTest):
 
     def test_log_has_the_address_that_a_trusted_proxy_appended(self):
         for source, lines, caller in ((PROXY, ["192.0.2.1"], "192.0.2.1"), (STRANGER, ["192.0.2.1"], STRANGER), (PROXY, [], PROXY),
-                                      (PROXY, ["192.0.2.9", "192.0.2.2"], "192.0.2.2"), (PROXY, ["192.0.2.9, 192.0.2.3:80, [2001:db8::5]:1"], "192.0.2.3"),
+                                      (PROXY, ["192.0.2.9", "192.0.2.2"], "192.0.2.2"),
+                                      (PROXY, ["192.0.2.9, 192.0.2.3:80, [2001:db8::5]:1"], "192.0.2.3"),
                                       (PROXY, ["192.0.2.9, unknown"], PROXY), (PROXY, ["::ffff:192.0.2.4"], "192.0.2.4")):
             self.ask(source, *lines)
             self.assertEqual(self.d.log.rsplit("rhost=", 1)[1].split()[0], caller, lines)

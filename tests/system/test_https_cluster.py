@@ -85,7 +85,8 @@ class TwoNodes(ClusterTest):
         os.mkdir(f"{self.tmp}/mine")
         with tmpfs(f"{self.tmp}/mine", "1m"):
             c, (head, tail) = self.begin(), form_around("a.iso", {"content": "iso"})
-            self.assertIn("2 MiB short", self.fails(c.request("POST", c.at("mine", "/upload"), body=head + b"x" * (5 * MiB // 2) + tail, headers=FORM_TYPE)))
+            self.assertIn("2 MiB short",
+                          self.fails(c.request("POST", c.at("mine", "/upload"), body=head + b"x" * (5 * MiB // 2) + tail, headers=FORM_TYPE)))
 
     def test_the_port_between_nodes_has_limits_too(self):
         c = self.begin()

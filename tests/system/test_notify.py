@@ -145,12 +145,14 @@ class Notify(DaemonTest):
     @needs_root()
     def test_mail_and_certificate_have_the_full_name(self):
         mailbox = self.smtp("mail", "--mode", "insecure")
-        for host, hosts, full in (("n1.a.test", "", "n1.a.test"), ("n1", "192.0.2.1 n10.c.test\n192.0.2.2 n1.b.test n1\n", "n1.b.test"), ("n1", "", "n1.d.test")):
+        for host, hosts, full in (("n1.a.test", "", "n1.a.test"), ("n1", "192.0.2.1 n10.c.test\n192.0.2.2 n1.b.test n1\n", "n1.b.test"),
+                                  ("n1", "", "n1.d.test")):
             pathlib.Path(self.tmp, "hosts").write_text(hosts)
             pathlib.Path(self.tmp, "resolv").write_text("nameserver 127.0.0.1\nsearch d.test e.test\n")
             self.d.stop()
             os.unlink(f"{self.root}/var/lib/storaged/https/node.pem")
-            self.restart_in_namespace(f"hostname {host} && mount --bind {self.tmp}/hosts /etc/hosts && mount --bind {self.tmp}/resolv /etc/resolv.conf")
+            self.restart_in_namespace(f"hostname {host} && mount --bind {self.tmp}/hosts /etc/hosts "
+                                      f"&& mount --bind {self.tmp}/resolv /etc/resolv.conf")
             self.d.pvesm("notify", "test", "mail")
             self.assertEqual(mailbox.greeting, full)
             with Https(self.d).tls() as s:

@@ -145,7 +145,8 @@ class ResumableUpload(Transfer):
         (row,) = bob.get(self.d.at("st", "/uploads"))
         self.assertEqual([row[key] for key in ("volid", "node", "offset", "size")], ["st:iso/a.iso", "n1", MiB, len(DATA)])
         self.assertRegex(self.d.pvesm("uploads", "st").out, rf"{row['id']} +st:iso/a.iso +{MiB} +{len(DATA)} +ann@pve")
-        self.assertEqual([(f["code"], f["severity"]) for f in self.d.pvesm("health", "st", "--output-format", "json").json], [("UPLOAD_UNFINISHED", "info")])
+        self.assertEqual([(f["code"], f["severity"]) for f in self.d.pvesm("health", "st", "--output-format", "json").json],
+                         [("UPLOAD_UNFINISHED", "info")])
         os.utime(*self.partials(), (0, time.time() - 2 * 3600))
         self.assertIn(f"pvesm discard-upload st {row['id']}", self.d.pvesm("doctor", check=False).out)
         self.fails(bob.request("DELETE", self.d.at("st", f"/uploads/{row['id']}")), 403)
@@ -167,7 +168,8 @@ class FormUpload(Transfer):
         return self.d.request("POST", self.d.at("st", "/upload"), body=before + DATA + after, headers=headers)
 
     def test_boundary_among_other_parameters(self):
-        for parameters in ("boundary=the-boundary; charset=UTF-8", 'charset=UTF-8;BOUNDARY="the-boundary" ;a=b', 'a="; boundary=x"; boundary=the-boundary'):
+        for parameters in ("boundary=the-boundary; charset=UTF-8", 'charset=UTF-8;BOUNDARY="the-boundary" ;a=b',
+                           'a="; boundary=x"; boundary=the-boundary'):
             self.assert_stored(self.upload("a.iso", {"Content-Type": f"multipart/form-data; {parameters}"}, content="iso").data)
 
     def test_wrong_extension_names_the_right_ones(self):
