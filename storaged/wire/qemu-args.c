@@ -34,6 +34,14 @@ static bool is_server(json_object *list)
         return str_eq(value, "on") || str_eq(value, "yes") || str_eq(value, "true");
 }
 
+/* QEMU 11.1 deprecates -mon for an object. */
+static bool is_control_monitor(const char *option, json_object *list)
+{
+        if (str_eq(option, "object"))
+                return str_eq(json_get_string(list, "qom-type") ?: json_get_string(list, ""), "monitor-qmp");
+        return str_eq(option, "mon") && str_eq(json_get_string(list, "mode"), "control");
+}
+
 static int push_text(json_object *array, const char *text)
 {
         return text ? json_push(array, json_object_new_string(text)) : 0;
@@ -75,7 +83,7 @@ static int add_option(const char *option, const char *value, json_object *socket
                 return json_add_string(sockets, json_get_string(list, "id") ?: "", json_get_string(list, "path"));
         if ((str_eq(option, "qmp") || str_eq(option, "qmp-pretty")) && (is_server(list) || str_skip(first, "chardev:")))
                 return strlist_adds(monitors, first);
-        if (!str_eq(option, "mon") || !str_eq(json_get_string(list, "mode"), "control"))
+        if (!is_control_monitor(option, list))
                 return 0;
         r = str_printf(&monitor, "chardev:%s", json_get_string(list, "chardev") ?: first);
         return r < 0 ? r : strlist_adds(monitors, monitor);

@@ -15,13 +15,15 @@ static void only_unix_sockets_that_serve_qmp_are_monitors(void **state)
                 "-chardev\0socket,id=qmp,path=/1.qmp,server=on,wait=off\0"
                 "-chardev\0socket,id=event,path=/event,reconnect-ms=5000\0-mon\0event,mode=control\0"
                 "-chardev\0socket,id=hmp,path=/hmp,server=on\0-mon\0hmp\0"
+                "-chardev\0socket,id=new,path=/new,server=on\0-object\0monitor-qmp,id=m,chardev=new\0"
+                "-object\0monitor-hmp,id=h,chardev=hmp\0"
                 "-qmp\0tcp:localhost:1,server\0--qmp\0unix:/2,server,nowait\0-blockdev\0pool=p,image=i";
         AUTO_JSON *args = NULL;
 
         (void) state;
         assert_int_equal(qemu_args_parse(cmdline, sizeof(cmdline), &args), 0);
         assert_string_equal(json_text(args),
-                            "{\"monitors\":[\"/1.qmp\",\"/2\"],\"files\":[\"rbd:p/i\"],\"name\":\"a,b\"}");
+                            "{\"monitors\":[\"/1.qmp\",\"/new\",\"/2\"],\"files\":[\"rbd:p/i\"],\"name\":\"a,b\"}");
 }
 
 static void file_names_lead_to_the_data(void **state)
