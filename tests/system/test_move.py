@@ -179,7 +179,7 @@ class Stopped(Case):
         volume = self.disk("aa")
         self.configure(volume)
         QemuGuest(self, self.d, "web", [self.d.path(volume)], drive=",snapshot=on", more=["-S"])
-        self.assertIn("is in use by guest web (backing file of", self.failure(self.begin(volume, "bb", delete=1)))
+        self.assertIn("is in use by guest 100 (backing file of", self.failure(self.begin(volume, "bb", delete=1)))
         self.assertEqual(self.configured(), [volume])
 
     def test_guest_that_has_another_name_for_the_volume(self):

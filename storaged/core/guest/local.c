@@ -195,6 +195,15 @@ static uint32_t vmid_of_process(const Local *l, const Guest *process)
         return vmid;
 }
 
+/* With `-snapshot`, the drive is a temporary file of QEMU, and the disk is the next layer. */
+static bool is_below_temporary(const Guest *process, const Need *live)
+{
+        const Need *above = live > process->needs.items ? live - 1 : NULL;
+
+        return live->role == NEED_BACKING && above && above->is_drive && !above->volid &&
+               strstr(above->path ?: "", "/vl.");
+}
+
 /* How many of the configuration's own disks the process writes to. */
 static size_t count_common_disks(const Guest *process, const Guest *conf)
 {
@@ -204,7 +213,8 @@ static size_t count_common_disks(const Guest *process, const Guest *conf)
                 const Need *live =
                         n->volid && !n->section && need_is_exclusive(n) ? guest_find_need(process, n->volid) : NULL;
 
-                count += live && (live->is_drive || live->is_written) && !live->is_readonly;
+                count += live && (((live->is_drive || live->is_written) && !live->is_readonly) ||
+                                  is_below_temporary(process, live));
         }
         return count;
 }
