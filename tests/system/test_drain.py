@@ -102,12 +102,14 @@ class OneNode(DaemonTest):
             self.d.put("/storage/" + name, content="images,iso,snippets")
         for name in "snippets/hook.sh", "snippets/u.yaml", "iso/a.iso":
             self.put_file("old:" + name)
+        os.chmod(self.d.path("old:snippets/hook.sh"), 0o755)
         text = ("#was old:snippets/hook.sh\ncicustom: user={0}:snippets/u.yaml,meta=two:snippets/u.yaml,vendor={0}:snippets/u.yaml\n"
                 "hookscript: {0}:snippets/hook.sh\nide2: {0}:iso/a.iso,media=cdrom\n\n[before]\nhookscript: {0}:snippets/hook.sh\n")
         confs = [pathlib.Path(write_conf(self.d, vmid, text.format("old"))) for vmid in (100, 101, 102)]
         self.d.done(drain(self.d, "one"))
         self.assertEqual([conf.read_text() for conf in confs], [text.format("one")] * 3)
         self.assertEqual(self.d.volids("one"), ["one:iso/a.iso", "one:snippets/hook.sh", "one:snippets/u.yaml"])
+        self.assertTrue(os.access(self.d.path("one:snippets/hook.sh"), os.X_OK))
 
     def test_linked_clones_follow_their_template(self):
         volume = self.d.alloc("old", 100, format="qcow2")
@@ -175,6 +177,13 @@ class OneNode(DaemonTest):
         self.cli_refused(self.d.pvesm("drain", "old", "--to", "one", check=False), text="nothing was changed")
         write_conf(self.d, 100, f"scsi0: {volume}\nunused0: old:100/vm-100-disk-9.raw\nvmstatestorage: one\n")  # that disk is gone
         self.assertEqual(self.d.done(drain(self.d)), {"moved": 1})
+
+    def test_a_template_below_a_disk_elsewhere_blocks_the_drain(self):
+        base = self.d.post(self.d.at("old", "/template"), volume=fill(self.d, 100), sync=1)
+        write_conf(self.d, 101, f"scsi0: {self.d.post(self.d.at('old', '/clone'), volume=base, vmid=101, sync=1)}\n")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.d.path(base), self.tmp + "/top.qcow2")
+        write_conf(self.d, 102, f"scsi0: {self.tmp}/top.qcow2\n")
+        self.assertEqual([(b.get("guest"), b["code"]) for b in self.plan(to="one")["blocked"]], [("102", "backing")])
 
     def test_another_name_of_the_same_directory_is_no_target(self):
         fill(self.d, 100)

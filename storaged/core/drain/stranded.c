@@ -7,6 +7,23 @@
 
 #define IMAGES (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)
 
+static bool is_on(const StorageConfig *s, const char *volid)
+{
+        return volid && (str_skip(volid, s->id) ?: "")[0] == ':';
+}
+
+/* A move lets a template go first, because its clones follow. An overlay elsewhere never does. */
+static bool is_foreign_base(const StorageConfig *s, const Guest *g, const Need *n)
+{
+        if (n->role != NEED_BACKING || !is_on(s, n->volid) || n->aliases.n > 0 ||
+            !str_skip(volid_get_file_name(n->volid), "base"))
+                return false;
+        GUEST_EACH_NEED (above, g)
+                if (above->role != NEED_BACKING && str_eq(above->slot, n->slot) && is_on(s, above->volid))
+                        return false;
+        return true;
+}
+
 /* A volume that the storage would list and does not is gone; the files of a chain go with their volume. */
 static bool is_unlisted(Core *c, const StorageConfig *s, const char *volid)
 {
@@ -15,7 +32,7 @@ static bool is_unlisted(Core *c, const StorageConfig *s, const char *volid)
         AUTO_JSON *name = NULL;
         uint32_t content;
 
-        if ((str_skip(volid, s->id) ?: "")[0] != ':' || str_skip(file, "snap-") || str_skip(file, "snap_"))
+        if (!is_on(s, volid) || str_skip(file, "snap-") || str_skip(file, "snap_"))
                 return false;
         if (volume_info(c, volid, &name, &ignored) < 0)
                 return true;
@@ -58,6 +75,12 @@ static int check_guest(Core *c, const StorageConfig *s, const char *top, const G
                 r = block(blocked, g, "referenced", reason, "set the guest's vmstatestorage to another storage");
         }
         GUEST_EACH_NEED (n, g) {
+                if (r >= 0 && is_foreign_base(s, g, n)) {
+                        (void) snprintf(reason, sizeof(reason),
+                                        "guest %s has a disk (%s) elsewhere that is built on '%s'", g->id, n->slot,
+                                        n->volid);
+                        r = block(blocked, g, "backing", reason, "detach that disk with `qemu-img rebase -b ''`");
+                }
                 if (r < 0 || !is_stranded(c, s, top, n))
                         continue;
                 (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
