@@ -26,6 +26,7 @@
 #include "lvm/fencing.h"
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
+#include "lvm/lock-daemons.h"
 #include "lvm/locks.h"
 
 /* Enough for more than 10000 volumes: each needs about 700 bytes, and there are always two copies. */
@@ -413,7 +414,17 @@ static void on_cut_off(void *userdata, const char *lv, const struct storaged_err
                              "volume %s/%s was cut off from its storage: all its I/O now fails", a->vg, lv);
 }
 
-/* The storage or its locks are lost: makes sure that this node no longer writes, and releases the locks. */
+static int dlm_awaited(Act *a)
+{
+        a->answer = dlm_list_awaited(a->host);
+        return a->answer ? 0 : error_set(a->err, -ENOMEM, "out of memory");
+}
+
+static int dlm_unused(Act *a)
+{
+        return dlm_check_lockspaces("", a->err);
+}
+
 /* Also for lockspaces that are not LVM's: the node was reset. Without DLM there is nobody to tell. */
 static int dlm_fenced(Act *a)
 {
@@ -421,6 +432,7 @@ static int dlm_fenced(Act *a)
         return 0;
 }
 
+/* The storage or its locks are lost: makes sure that this node no longer writes, and releases the locks. */
 static int cut_off_all(Act *a)
 {
         int r = cut_off(a->vg, on_cut_off, a, a->err);
@@ -535,6 +547,8 @@ static const struct {
         { "lock-stop", lock_stop, .is_changing = true },
         { "pv-resize", pv_resize },
         { "cut-off", cut_off_all },
+        { "dlm-awaited", dlm_awaited },
+        { "dlm-unused", dlm_unused },
         { "dlm-fenced", dlm_fenced },
         { "forget", forget },
         { "wipe", wipe },
@@ -558,6 +572,8 @@ const struct storaged_action lvm_actions[] = {
         { "pv-resize", "Extend a volume group to the new size of its LUN.", SLOW, p_device },
         { "cut-off", "After the storage or its locks are lost: make all I/O of this node to the volume group fail.",
           SLOW, p_vg },
+        { "dlm-awaited", "List the ids of the nodes for whose fencing DLM waits.", READ, p_none },
+        { "dlm-unused", "Check that DLM locks no volume group or file system on this node.", READ, p_none },
         { "dlm-fenced", "Tell DLM that a node was reset or powered off, so that its locks are released.", 0, p_node },
         { "forget", "Remove the stale device of a volume that another node removed or changed.", STORAGE, p_volume },
         { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,

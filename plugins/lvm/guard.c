@@ -23,6 +23,7 @@
 #include "common-lvm/dm.h"
 #include "lvm/dlm.h"
 #include "lvm/host-lvm.h"
+#include "lvm/lock-daemons.h"
 
 #define RULES "rules.d/57-storaged-dm.rules"
 
@@ -313,6 +314,25 @@ static void add_stopped(void *userdata, const char *lockspace, const char *why)
             "DLM lockspace %s %s: until then all LVM commands on its volume group hang", lockspace, why);
 }
 
+static void check_lock_daemons(const struct storaged_host *host, json_object *rows)
+{
+        json_object *ids = dlm_list_awaited(host);
+
+        for (size_t i = 0; ids && i < json_object_array_length(ids); i++) {
+                const char *id = json_object_get_string(json_object_array_get_idx(ids, i));
+
+                row(rows, "error", "DLM_FENCE_PENDING", id,
+                    "run `pvesm fence NODE`; if DLM still waits, power that node off, then run `dlm_tool fence_ack ID`",
+                    "DLM waits until the node with id %s is fenced: until then no lockspace can be joined or left", id);
+        }
+        json_object_put(ids);
+        if (sanlock_lacks_watchdog(host))
+                row(rows, "warning", "SANLOCK_NO_WATCHDOG", NULL,
+                    "enable wdmd, remove -w 0 from sanlock's options, and reboot the node when it has no guests",
+                    "sanlock runs without a watchdog: if this node hangs, it may still write after another one has "
+                    "taken over its leases");
+}
+
 static int act_doctor(const struct storaged_host *host, json_object *rows, struct storaged_error *err)
 {
         __attribute__((cleanup(host_pvs_deinit))) HostPvs all = { 0 };
@@ -320,6 +340,7 @@ static int act_doctor(const struct storaged_host *host, json_object *rows, struc
         HostLvm h;
         int r = 0;
 
+        check_lock_daemons(host, rows);
         if (!host->root[0] && dlm_each_stopped(add_stopped, rows))
                 return 0; /* LVM would hang, too */
         host_lvm_read(host, &h);

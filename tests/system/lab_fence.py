@@ -24,6 +24,7 @@ class Sanlock(FenceWords, LabCase):
 
     def test_1_keys_are_registered(self):
         self.create_group("sanlock")
+        self.assertIn("SANLOCK_NO_WATCHDOG", self.on(1, "pvesm doctor --output-format json", timeout=120)[1])
 
     def test_2_node_of_the_previous_release_is_not_locked_out(self):
         shutil.copytree(first_release(), f"{self.lab.share}/old", ignore=shutil.ignore_patterns("obj", "*.a", "tests"), dirs_exist_ok=True)
@@ -152,6 +153,39 @@ class Dlm(FenceWords, LabCase):
         self.assertEqual(finds(bystander.end()), {})
         self.fault("path-up", 3, 1)
         self.boot_and_unfence()
+
+
+class DlmIsTold(FenceWords, LabCase):
+    KIND = "ft"
+    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
+
+    def is_awaited(self):
+        return "\nfence 3 " in self.must(1, "dlm_tool status")
+
+    def test_1_node_that_is_fenced_first_and_goes_down_afterwards(self):
+        for n in ALL:
+            self.must(n, DLM, timeout=120)
+        self.create_group("dlm")
+        volume, oracle, _ = self.start_writer(3, 101)
+        self.must(3, "f=/run/storaged.pid; kill $(cat $f); pidwait -F $f || true", timeout=120)  # so that it keeps its locks
+        self.must(1, "pvesm fence n3", timeout=240)
+        self.fault("power-cut", 3)
+        cluster.wait_quorum(self.lab, 1, True, (1, 2))
+        self.take_over(volume, oracle)
+        self.assertFalse(self.is_awaited())
+        self.boot_and_unfence()
+
+    def test_2_node_that_is_removed_while_it_runs(self):
+        self.must(1, "pvesm set ibm --nodes n1,n2", timeout=120)
+        self.must(3, "vgchange --lock-stop; lvmlockctl --stop-lockspaces", timeout=120)
+        wait_until(lambda: not self.must(3, "dlm_tool ls").strip(), "n3 has left its lockspaces", 120, 1)
+        self.must(1, "pvesm cluster leave n3", timeout=300)
+        self.must(1, "timeout 100 dlm_tool join later && dlm_tool leave later", timeout=240)
+        self.assertFalse(self.is_awaited())
+
+    def test_3_any_other_wait_is_reported(self):
+        self.fault("power-cut", 2)
+        wait_until(lambda: "DLM_FENCE_PENDING" in self.on(1, "pvesm doctor --output-format json", timeout=120)[1], "the doctor's row", 180, 2)
 
 
 if __name__ == "__main__":

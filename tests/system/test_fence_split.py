@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Fencing where a quorum proves nothing: daemons that hang, and splits with a quorum on both sides."""
 import os
+import re
 import signal
 import sys
 from pathlib import Path
@@ -92,6 +93,21 @@ class TwoNodes(Split):
         Path(self.n1.pve, "priv/storaged/fencing/state.json").unlink()
         self.assertIn("sx: no fence is left", self.n1.d.pvesm("unfence", "n2", "--force").out)
         self.assertEqual(self.writers(), ["n1", "n2"])
+
+
+class FormerMember(FenceCase):
+    def test_it_can_still_be_fenced(self):
+        self.hook()
+        self.n1.wait_unlocked()
+        self.n3.lose_power()
+        Path(self.n1.pve, "priv/storaged/removed-nodes").write_text("3 1 n3\n")
+        for n in (self.n1, self.n2):
+            Path(n.conf).write_text(re.sub(r"node \{[^}]*name: n3[^}]*\}", "", Path(n.conf).read_text()))
+        wait_until(lambda: self.n1.online() == ["n1", "n2"] and self.n1.is_writable(), "n3 is out", 60)
+        run(*self.n1.in_network(), "corosync-cfgtool", "-R")
+        wait_until(lambda: len(self.n1.d.get("/nodes")) == 2, "n3 is no member", 60)
+        self.assertRegex(self.n1.d.pvesm("fence", "n3").out, "sx: fenced by export hook: .* 10.77.0.3;")
+        self.n1.d.pvesm("unfence", "n3", "--force")
 
 
 class LoweredVotes(Split):

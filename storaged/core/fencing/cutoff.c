@@ -325,15 +325,15 @@ static bool may_tell_dlm(const Cutoff *x, const char *groups)
 
 int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *err)
 {
-        const Member *m = membership_find(job_get_core(x->job)->members, x->node);
+        uint32_t number = roster_get_id(x->roster, job_get_core(x->job), x->node);
         AUTO_JSON *params = NULL;
         char id[16] = "";
         int r;
 
         if (!fencing_step_is_offered(find_storage(x), "fence-unlock"))
                 return 0;
-        if (m && !m->is_online)
-                (void) snprintf(id, sizeof(id), "%u", m->id);
+        if (number && !roster_is_online(job_get_core(x->job), x->node))
+                (void) snprintf(id, sizeof(id), "%u", number);
         if (id[0] && fencing_step_is_offered(find_storage(x), "fence-lockspaces") && !may_tell_dlm(x, groups))
                 id[0] = '\0';
         r = make_params(x, &params, err);

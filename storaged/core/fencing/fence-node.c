@@ -282,7 +282,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 return r;
         if (fenced_has(roster.fenced, c->node))
                 return error_set(err, -EBUSY, "node '%s' is fenced itself: run this on another node", c->node);
-        if (!strlist_has(&roster.nodes, f->node) && !(f->work >= FENCE_NODE_UNDO && json_get(roster.fenced, f->node)))
+        if (!strlist_has(&roster.nodes, f->node) && !removed_find(&roster.removed, f->node) &&
+            !json_get(roster.fenced, f->node))
                 return error_set(err, -ENOENT, "no such node '%s': `pvesm fence-status` lists the nodes", f->node);
         if (f->work == FENCE_NODE_LOST && !fenced_has(roster.fenced, f->node) &&
             (roster_is_online(c, f->node) || !roster_has_watchdog(&roster, f->node))) {

@@ -115,15 +115,16 @@ static int record_path(const Paths *p, const char *node, char **ret)
 static int load_records(const Paths *p, Roster *r)
 {
         r->records = json_object_new_object();
-        for (size_t i = 0; i < r->nodes.n; i++) {
+        for (size_t i = 0; i < r->nodes.n + r->removed.n; i++) {
+                const char *node = i < r->nodes.n ? r->nodes.items[i] : r->removed.items[i - r->nodes.n].name;
                 AUTO(freep) char *path = NULL;
                 json_object *record = NULL;
-                int e = record_path(p, r->nodes.items[i], &path);
+                int e = record_path(p, node, &path);
 
                 if (e >= 0)
                         e = record_read(path, &record);
                 if (e >= 0)
-                        e = json_add(r->records, r->nodes.items[i], record);
+                        e = json_add(r->records, node, record);
                 if (e < 0 && e != -ENOENT && e != -EBADMSG)
                         return e;
         }
@@ -134,8 +135,10 @@ static int load(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *nodes = NULL, *ids = NULL;
         Roster *r = data;
-        int e = 0;
+        int e = removed_load(&c->paths, &r->removed, err);
 
+        if (e < 0)
+                return e;
         if (str_printf(&nodes, "%s/nodes", c->paths.cluster) < 0 ||
             str_printf(&ids, "%s/storaged/host-ids", c->paths.priv) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -195,6 +198,7 @@ void roster_deinit(Roster *r)
         if (r->lock)
                 (void) cluster_lock_release(r->lock);
         strlist_deinit(&r->nodes);
+        removed_deinit(&r->removed);
         json_object_put(r->fenced);
         json_object_put(r->records);
         json_object_put(r->host_ids);
@@ -258,6 +262,14 @@ const char *roster_get_key(const Roster *r, const Core *c, const char *node, cha
         if (number)
                 (void) snprintf(ret, ROSTER_KEY_SIZE, "0x%016" PRIx64, LVM_KEY | number);
         return ret;
+}
+
+uint32_t roster_get_id(const Roster *r, const Core *c, const char *node)
+{
+        const Member *m = membership_find(c->members, node);
+        const RemovedNode *former = removed_find(&r->removed, node);
+
+        return m ? m->id : former ? former->id : 0;
 }
 
 const char *roster_get_text(const Roster *r, const char *node, const char *key)

@@ -3,6 +3,7 @@
 /* What the cluster directory knows for fencing: the nodes, their addresses and keys, who is fenced, and cluster.cfg. */
 #include "core/job/job.h"
 #include "core/nodes/fenced.h"
+#include "core/nodes/removed.h"
 
 #define ROSTER_KEY_SIZE 24
 #define ROSTER_BOOT_SIZE 40
@@ -15,11 +16,13 @@ typedef struct FencingOptions {
 } FencingOptions;
 
 typedef struct Roster {
-        ClusterLock *lock;    /* needed to save it; or NULL */
-        bool is_cluster;      /* else `nodes` are the directories in nodes/ */
-        StrList nodes;        /* by their ids */
-        json_object *fenced;  /* core/nodes/fenced.h */
-        json_object *records; /* {NODE: {"boot", "addresses", "watchdog"}}, as each node wrote it */
+        ClusterLock *lock;   /* needed to save it; or NULL */
+        bool is_cluster;     /* else `nodes` are the directories in nodes/ */
+        StrList nodes;       /* by their ids */
+        json_object *fenced; /* core/nodes/fenced.h */
+        json_object
+                *records; /* {NODE: {"boot", "addresses", "watchdog"}}, as each node wrote it; also former members' */
+        RemovedNodes removed;
         json_object *host_ids;
         FencingOptions options;
 } Roster;
@@ -36,6 +39,8 @@ int job_roster_save(Job *j, const Roster *r, struct storaged_error *err);
 
 /* The node's reservation key; "" if it has none. Returns `ret`. */
 const char *roster_get_key(const Roster *r, const Core *c, const char *node, char ret[static ROSTER_KEY_SIZE]);
+/* Its id in Corosync, also if it is a former member; 0: unknown. */
+uint32_t roster_get_id(const Roster *r, const Core *c, const char *node);
 /* A text of the node's record; "" if it has none. */
 const char *roster_get_text(const Roster *r, const char *node, const char *key);
 bool roster_has_watchdog(const Roster *r, const char *node);

@@ -63,3 +63,16 @@ bool fencing_explains_reservation(json_object *fenced, const char *vg)
         }
         return false;
 }
+
+enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f)
+{
+        if (f->is_online)
+                return AWAITED_WAIT;
+        if (!f->is_member && f->has_left_cleanly)
+                return AWAITED_TELL;
+        if (!str_eq(f->state, "fenced") && !str_eq(f->state, "incomplete"))
+                return AWAITED_WAIT;
+        if (f->n_groups > 0)
+                return AWAITED_BY_GROUPS;
+        return str_eq(f->state, "fenced") ? AWAITED_IF_UNUSED : AWAITED_WAIT;
+}

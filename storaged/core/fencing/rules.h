@@ -32,3 +32,20 @@ const char *fencing_judge_watchdog(const WatchdogFacts *f);
  * has not heard from has reserved them, and may have fenced this node.
  */
 bool fencing_explains_reservation(json_object *fenced, const char *vg);
+
+typedef struct AwaitedFacts {
+        bool is_member, is_online;
+        bool has_left_cleanly; /* RemovedNode.is_clean */
+        const char *state;     /* in the record; or NULL */
+        size_t n_groups;       /* volume groups from which it is fenced */
+} AwaitedFacts;
+
+enum awaited_verdict {
+        AWAITED_WAIT,      /* it may still write */
+        AWAITED_TELL,      /* it holds no lock */
+        AWAITED_BY_GROUPS, /* tell DLM if the groups confirm the fence, and it locks nothing else */
+        AWAITED_IF_UNUSED, /* tell DLM if it locks nothing at all */
+};
+
+/* What to do about a node for whose fencing DLM waits. */
+enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f);

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/fencing/aftercare.h"
+#include "core/fencing/dlm-wait.h"
 #include "core/fencing/fence-node.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/rules.h"
@@ -25,6 +26,7 @@
 
 #define ALIVE_DIR "priv/storaged/alive" /* not in FENCED_DIR, whose changes wake all nodes */
 #define RETRY_USEC (5 * USEC_PER_SEC)
+#define DLM_PAUSE_MAX_USEC (32 * USEC_PER_SEC)
 #define RETRY_MAX_USEC (320 * USEC_PER_SEC)
 
 typedef struct Fencing Fencing;
@@ -41,7 +43,8 @@ typedef struct Duty {
 
 struct Fencing {
         Core *core;
-        Duty record, keys, losses, alive, restore;
+        Duty record, keys, losses, alive, restore, dlm;
+        uint64_t dlm_pause_usec;
         FencingOptions options;
         Watchdog *watchdog;
         bool is_recorded;     /* the cluster has this node's present record */
@@ -108,6 +111,33 @@ static void duty_want(Duty *d, uint64_t usec)
 static bool has_fences(const Fencing *f)
 {
         return f->fenced && json_object_object_length(f->fenced) > 0;
+}
+
+/* --- DLM */
+
+/*
+ * dlm_controld reports nothing by itself, and may notice a loss later than we do. So it is asked with growing pauses
+ * after each event, and for as long as a node is fenced: it may start later, and then wait for all that are missing.
+ */
+static int serve_dlm(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        int r = dlm_wait_is_possible(f->core) ? job_dlm_wait_end(j, err) : 0;
+
+        (void) roster;
+        if (f->dlm_pause_usec < DLM_PAUSE_MAX_USEC)
+                f->dlm_pause_usec *= 2;
+        else if (r == 0 && !has_fences(f))
+                return 0;
+        duty_want(&f->dlm, f->dlm_pause_usec);
+        return r < 0 ? r : 0;
+}
+
+static void look_at_dlm(Fencing *f)
+{
+        if (!membership_is_cluster(f->core->members) || (!has_fences(f) && !dlm_wait_is_possible(f->core)))
+                return;
+        f->dlm_pause_usec = USEC_PER_SEC;
+        duty_want(&f->dlm, f->dlm_pause_usec);
 }
 
 /* --- the key on the LUNs */
@@ -228,6 +258,8 @@ static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error
                 duty_want(&f->restore, 0);
         json_object_put(f->fenced);
         f->fenced = json_object_get(roster->fenced);
+        if (has_fences(f))
+                look_at_dlm(f);
         if (had_fences != has_fences(f) || was_out || f->keys.retry_usec > 0)
                 duty_want(&f->keys, 0);
         if (!has_fences(f))
@@ -413,8 +445,10 @@ void fencing_look(Core *c)
 /* The cluster file system is slow just now, so it is read only if something depends on the members. */
 void fencing_on_members(Core *c)
 {
-        const Fencing *f = c->fencing;
+        Fencing *f = c->fencing;
 
+        if (f)
+                look_at_dlm(f);
         if (f && (!f->is_recorded || f->record.retry_usec > 0 || f->options.is_automatic || f->options.error[0] ||
                   has_fences(f)))
                 fencing_look(c);
@@ -443,8 +477,10 @@ int fencing_open(Core *c)
                          .keys = { f, "keys", keep_keys },
                          .losses = { f, "losses", fence_lost },
                          .alive = { f, "alive", keep_alive, .is_without_roster = true },
-                         .restore = { f, "restore", restore_dropped, .is_without_roster = true } };
+                         .restore = { f, "restore", restore_dropped, .is_without_roster = true },
+                         .dlm = { f, "dlm", serve_dlm, .is_without_roster = true } };
         c->fencing = f;
+        look_at_dlm(f);
         fencing_look(c);
         return 0;
 }
@@ -465,6 +501,7 @@ void fencing_close(Core *c)
         (void) sd_event_source_disable_unref(f->losses.timer);
         (void) sd_event_source_disable_unref(f->alive.timer);
         (void) sd_event_source_disable_unref(f->restore.timer);
+        (void) sd_event_source_disable_unref(f->dlm.timer);
         (void) sd_event_source_disable_unref(f->addresses);
         (void) uevents_free(f->paths);
         json_object_put(f->fenced);

@@ -64,12 +64,36 @@ static void reservation_is_explained_only_by_a_fence_that_reached_its_group(void
         assert_false(fencing_explains_reservation(fenced, "other"));
 }
 
+static void dlm_is_told_only_of_nodes_that_cannot_write(void **state)
+{
+        static const struct {
+                AwaitedFacts facts;
+                enum awaited_verdict verdict;
+        } rows[] = {
+                { { true, false, false, "fenced", 1 }, AWAITED_BY_GROUPS },
+                { { false, false, false, "incomplete", 1 }, AWAITED_BY_GROUPS },
+                { { true, false, false, "fenced", 0 }, AWAITED_IF_UNUSED },
+                { { false, false, true, NULL, 0 }, AWAITED_TELL },
+                { { true, false, true, NULL, 0 }, AWAITED_WAIT }, /* its removal has only begun */
+                { { false, false, false, NULL, 0 }, AWAITED_WAIT },
+                { { true, true, false, "fenced", 1 }, AWAITED_WAIT },
+                { { true, false, false, "incomplete", 0 }, AWAITED_WAIT },
+                { { true, false, false, "unfencing", 1 }, AWAITED_WAIT },
+                { { true, false, false, "separated", 1 }, AWAITED_WAIT },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+                assert_int_equal(fencing_judge_awaited(&rows[i].facts), rows[i].verdict);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(automatic_fencing_needs_one_quorum_and_a_fitting_timeout),
                 cmocka_unit_test(watchdog_is_fed_only_on_recent_evidence),
                 cmocka_unit_test(reservation_is_explained_only_by_a_fence_that_reached_its_group),
+                cmocka_unit_test(dlm_is_told_only_of_nodes_that_cannot_write),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
