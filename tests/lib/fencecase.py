@@ -63,6 +63,10 @@ class FenceCase(ClusterfsTest):
     def node_state(self, name="n3", on=None):
         return next(row for row in (on or self.n1).d.get("/cluster/fence")["nodes"] if row["node"] == name)
 
+    def problems(self, n):
+        rows = json.loads(n.d.pvesm("doctor", "--output-format", "json", check=False).out)
+        return {row["code"]: row["summary"] for row in rows if row["severity"] in ("warning", "error")}
+
     def writers(self, storage="sx"):
         return [n.name for n in self.nodes
                 if not n.d.post(f"/nodes/{n.name}/fence-step", storage=storage, action="fence-try", params="{}")["refused"]]

@@ -10,6 +10,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from fencecase import FenceCase
 from harness import main, run, wait_until
+from monitoring import Inbox
 
 
 class Watchdog(FenceCase):
@@ -29,6 +30,22 @@ class Watchdog(FenceCase):
             finally:
                 process.send_signal(signal.SIGCONT)
         self.wait_fed(self.n3)
+
+    def test_a_fence_that_failed_is_announced_and_repeated(self):
+        self.hook("echo Connection refused >&2; exit 1")
+        self.n1.d.pvesm("monitor", "set", "--delay", "0", "--interval", "1")
+        inbox = Inbox(self.n1.d, self.tmp)
+        self.configure("fencing: auto\nfence-delay: 1\nwatchdog-timeout: 60\n")
+        wait_until(lambda: all(self.node_state(n.name)["watchdog"] for n in self.nodes), "all watchdogs are armed", 60)
+        self.n1.wait_unlocked()
+        self.n3.stop_network()
+        wait_until(lambda: self.node_state()["state"] == "incomplete", "the fence fails", 60)
+        wait_until(lambda: "Connection refused" in self.problems(self.n2).get("FENCE_INCOMPLETE", ""), "the doctor says why", 60)
+        wait_until(lambda: inbox.events("fence-incomplete:n3") == ["raised"], "an alarm is raised", 90)
+        self.hook()
+        wait_until(lambda: self.node_state()["state"] == "fenced", "it is repeated", 180, 1)
+        self.assertEqual({"NODE_FENCED", "FENCE_INCOMPLETE"} & set(self.problems(self.n1)), {"NODE_FENCED"})
+        wait_until(lambda: "ended" in inbox.events("fence-incomplete:n3") and inbox.events("node-fenced:n3"), "the alarms follow", 90)
 
     def fed(self, n):
         return Path(n.root, "dev/watchdog").stat().st_size
@@ -74,6 +91,7 @@ class TwoNodes(Split):
         self.split(n1, n2)
         for n in self.nodes:
             wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+        self.assertLessEqual({"NO_MAJORITY", "FENCING_NOT_AUTOMATIC"}, set(self.problems(n1)))
         self.denied("may be running with a quorum of its own (two_node)", "activate", volume, "--force", "--dead-node", "n2")
         self.denied("sx: fenced by export hook", "fence", "n2")
         self.denied("may be fenced itself", "fence", "n1", on=n2)

@@ -2,9 +2,11 @@
 /* The checks that make up the list of problems. */
 #include "core/doctor/problem-checks.h"
 
+#include "core/fencing/fence-problems.h"
 #include "core/monitor/problems.h"
 
 const ProblemCheck problem_checks[] = {
+        { "fencing", problems_of_fences },
         { "quorum", problems_of_members },
         { "cluster directory", problems_of_cluster_directory },
         { "certificate", problems_of_certificates },

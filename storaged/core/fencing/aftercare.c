@@ -5,6 +5,8 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "cluster/membership.h"
+#include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 
 /* --- a split has healed, and the other side's files have won */
@@ -51,4 +53,38 @@ int job_aftercare_restore(Job *j, json_object *entry, struct storaged_error *err
         if (json_add(roster.fenced, node, json_object_get(entry)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_roster_save(j, &roster, err);
+}
+
+/* --- a fence has failed, or was interrupted */
+
+static bool is_keeper(const Core *c, const Roster *roster, json_object *entry)
+{
+        AUTO(freep) KeeperFacts *members = calloc(roster->nodes.n, sizeof(*members));
+        size_t n = members ? roster->nodes.n : 0, keeper;
+
+        for (size_t i = 0; i < n; i++) {
+                const char *node = roster->nodes.items[i];
+
+                members[i] = (KeeperFacts) { .is_online = roster_is_online(c, node),
+                                             .is_fenced = fenced_has(roster->fenced, node),
+                                             .has_watchdog = roster_has_watchdog(roster, node),
+                                             .is_author = str_eq(json_get_string(entry, "by"), node) };
+        }
+        keeper = fencing_pick_keeper(members, n);
+        return keeper < n && str_eq(roster->nodes.items[keeper], c->node);
+}
+
+bool aftercare_is_retry_due(const Core *c, const Roster *roster, const char *node)
+{
+        json_object *entry = json_get(roster->fenced, node);
+        RetryFacts facts = { .state = json_get_string(entry, "state"),
+                             .is_automatic = roster->options.is_automatic,
+                             .is_online = roster_is_online(c, node) };
+
+        if (!entry || !roster->is_cluster || !membership_is_majority(c->members))
+                return false;
+        json_object_object_foreach (json_get(entry, "storages"), id, row)
+                facts.has_failed_storage |= json_get_int(row, "fenced", 0) != 1 &&
+                                            fencing_step_is_offered(config_find(c->config, id), "fence");
+        return fencing_wants_retry(&facts) && is_keeper(c, roster, entry);
 }

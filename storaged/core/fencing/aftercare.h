@@ -10,3 +10,6 @@
 int aftercare_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
 /* Puts such an entry back, if a storage confirms that it still refuses the node. */
 int job_aftercare_restore(Job *j, json_object *entry, struct storaged_error *err);
+
+/* Whether this node has to repeat the fence of that one. */
+bool aftercare_is_retry_due(const Core *c, const Roster *roster, const char *node);

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
+#include "core/fencing/aftercare.h"
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/step.h"
 #include "core/storage/action.h"
@@ -139,21 +140,24 @@ static int begin_fence(Job *j, Roster *roster, const char *node, const StrList *
         return r < 0 ? r : job_roster_save(j, roster, err);
 }
 
-static int fence(Job *j, Roster *roster, const char *node, struct storaged_error *err)
+/* A retry leaves the proofs that exist alone, because takeovers may be using them. */
+static int fence(Job *j, Roster *roster, const char *node, bool is_retry, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, done = STRLIST_INIT;
         int r = list_storages(j, node, &storages, err);
 
         if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
-        if (r >= 0)
+        if (r >= 0 && !is_retry)
                 r = begin_fence(j, roster, node, &storages, err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const char *id = storages.items[i];
                 CutoffProof proof;
 
-                if (cutoff_run(&(Cutoff) { j, roster, node, id, 0 }, &proof, &why) < 0)
+                if (is_retry && json_get_int(fenced_get_row(roster->fenced, node, id), "fenced", 0) == 1)
+                        (void) strlist_adds(&done, id); /* without memory it counts as not fenced */
+                else if (cutoff_run(&(Cutoff) { j, roster, node, id, 0 }, &proof, &why) < 0)
                         job_log(j, "%s: NOT FENCED: %s", id, why.text);
                 else if (strlist_adds(&done, id) >= 0)
                         job_log(j, "%s: fenced by %s: %s", id, proof.method, proof.text);
@@ -270,6 +274,15 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
 
 /* --- the task */
 
+/* Things may have changed while the task waited for the lock. */
+static bool is_needed(const Core *c, const Roster *roster, const FenceNode *f)
+{
+        if (f->work == FENCE_NODE_AGAIN)
+                return aftercare_is_retry_due(c, roster, f->node);
+        return f->work != FENCE_NODE_LOST || (membership_is_majority(c->members) && !roster_is_online(c, f->node) &&
+                                              roster_has_watchdog(roster, f->node));
+}
+
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(roster_deinit) Roster roster = { 0 };
@@ -285,8 +298,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         if (!strlist_has(&roster.nodes, f->node) && !removed_find(&roster.removed, f->node) &&
             !json_get(roster.fenced, f->node))
                 return error_set(err, -ENOENT, "no such node '%s': `pvesm fence-status` lists the nodes", f->node);
-        if (f->work == FENCE_NODE_LOST && !fenced_has(roster.fenced, f->node) &&
-            (roster_is_online(c, f->node) || !roster_has_watchdog(&roster, f->node))) {
+        if (!is_needed(c, &roster, f)) {
                 job_log(j, "node %s no longer needs to be fenced", f->node);
                 return 0;
         }
@@ -294,7 +306,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         if (r < 0)
                 return r;
         return f->work >= FENCE_NODE_UNDO ? unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err)
-                                          : fence(j, &roster, f->node, err);
+                                          : fence(j, &roster, f->node, f->work == FENCE_NODE_AGAIN, err);
 }
 
 void fence_node_begin(Core *c, enum fence_node_work work, const char *node, const char *user, reply_fn fn,
@@ -304,7 +316,7 @@ void fence_node_begin(Core *c, enum fence_node_work work, const char *node, cons
         JobSpec spec = { .name = work >= FENCE_NODE_UNDO ? "unfence" : "fence",
                          .id = node,
                          .has_task = true,
-                         .is_sync = work == FENCE_NODE_LOST,
+                         .is_sync = work == FENCE_NODE_LOST || work == FENCE_NODE_AGAIN,
                          .user = user,
                          .run = run,
                          .data = f,

@@ -5,12 +5,13 @@
 
 enum fence_node_work {
         FENCE_NODE,
-        FENCE_NODE_LOST, /* automatically: only if it is still offline */
+        FENCE_NODE_LOST,  /* automatically: only if it is still offline */
+        FENCE_NODE_AGAIN, /* automatically: only the storages that have failed */
         FENCE_NODE_UNDO,
         FENCE_NODE_UNDO_FORCED, /* although it has not rebooted */
 };
 
-/* The reply is a UPID; with FENCE_NODE_LOST it comes when the task has ended. */
+/* The reply is a UPID; for automatic work it comes when the task has ended. */
 void fence_node_begin(Core *c, enum fence_node_work work, const char *node, const char *user, reply_fn fn,
                       void *userdata);
 /* The reply of GET /cluster/fence. */

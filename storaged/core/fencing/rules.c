@@ -76,3 +76,29 @@ enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f)
                 return AWAITED_BY_GROUPS;
         return str_eq(f->state, "fenced") ? AWAITED_IF_UNUSED : AWAITED_WAIT;
 }
+
+/* An armed watchdog shows that storaged runs there. Otherwise the author is most likely to have the hooks. */
+size_t fencing_pick_keeper(const KeeperFacts *members, size_t n)
+{
+        size_t best = n;
+        int best_rank = 0;
+
+        for (size_t i = 0; i < n; i++) {
+                const KeeperFacts *m = &members[i];
+                int rank = !m->is_online || m->is_fenced ? 0 : m->has_watchdog ? 3 : m->is_author ? 2 : 1;
+
+                if (rank > best_rank) {
+                        best = i;
+                        best_rank = rank;
+                }
+        }
+        return best;
+}
+
+/* A member that runs and has no watchdog would lose its guests at a time that nobody has chosen. */
+bool fencing_wants_retry(const RetryFacts *f)
+{
+        if (f->is_online && !f->is_automatic)
+                return false;
+        return str_eq(f->state, "fencing") || (str_eq(f->state, "incomplete") && f->has_failed_storage);
+}

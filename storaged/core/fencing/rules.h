@@ -49,3 +49,19 @@ enum awaited_verdict {
 
 /* What to do about a node for whose fencing DLM waits. */
 enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f);
+
+typedef struct KeeperFacts {
+        bool is_online, is_fenced, has_watchdog;
+        bool is_author; /* it has made the fence */
+} KeeperFacts;
+
+/* Which of the members, sorted by id, repeats a fence that has failed. Returns `n` if none does. */
+size_t fencing_pick_keeper(const KeeperFacts *members, size_t n);
+
+typedef struct RetryFacts {
+        const char *state;
+        bool is_automatic, is_online;
+        bool has_failed_storage; /* of a type that can fence */
+} RetryFacts;
+
+bool fencing_wants_retry(const RetryFacts *f);

@@ -43,7 +43,8 @@ typedef struct Duty {
 
 struct Fencing {
         Core *core;
-        Duty record, keys, losses, alive, restore, dlm;
+        Duty record, keys, losses, alive, restore, dlm, retries;
+        size_t n_unfinished; /* fences that this node has to repeat */
         uint64_t dlm_pause_usec;
         FencingOptions options;
         Watchdog *watchdog;
@@ -269,6 +270,61 @@ static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error
         return r;
 }
 
+/* --- fences that have failed */
+
+static int run_fence(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err)
+{
+        JobCall *call = job_call_new(j, err, "fencing node %s", node);
+
+        if (!call)
+                return err->code;
+        fence_node_begin(job_get_core(j), work, node, NULL, job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, NULL, err);
+}
+
+/* The lock makes it wait for a fence that is still running. */
+static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = job_roster_lock(j, &roster, err);
+
+        if (r < 0)
+                return r;
+        json_object_object_foreach (roster.fenced, node, entry)
+                if (entry && aftercare_is_retry_due(job_get_core(j), &roster, node) && strlist_adds(ret, node) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+static int retry_fences(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        int r = f->n_unfinished > 0 ? list_unfinished(j, &nodes, err) : 0;
+
+        (void) roster;
+        for (size_t i = 0; r != -ECANCELED && i < nodes.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (run_fence(j, FENCE_NODE_AGAIN, nodes.items[i], &why) < 0)
+                        r = error_set(err, why.code, "%s", why.text);
+        }
+        return r;
+}
+
+/* Each attempt changes the record, so only a new failure may cut the pause short. */
+static void plan_retries(Fencing *f, const Roster *roster)
+{
+        size_t n = 0;
+
+        json_object_object_foreach (roster->fenced, node, entry)
+                n += entry && aftercare_is_retry_due(f->core, roster, node);
+        if (n > f->n_unfinished) {
+                f->retries.retry_usec = 0;
+                duty_want(&f->retries, RETRY_USEC);
+        }
+        f->n_unfinished = n;
+}
+
 /* --- the record and the watchdog */
 
 static int on_address(sd_event_source *source, int fd, uint32_t events, void *userdata)
@@ -370,6 +426,7 @@ static int keep_record(Job *j, Fencing *f, const Roster *roster, struct storaged
         armed = keep_watchdog(f, roster, json_get_string(record, "boot"), err);
         if (f->options.is_automatic)
                 duty_want(&f->losses, 0);
+        plan_retries(f, roster);
         r = follow_fences(f, roster, err);
         if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
@@ -403,25 +460,19 @@ static int fence_lost(Job *j, Fencing *f, const Roster *roster, struct storaged_
         int r = 0;
 
         for (size_t i = 0; roster->options.is_automatic && is_in_charge(f->core, roster) && i < roster->nodes.n; i++) {
-                const char *node = roster->nodes.items[i],
-                           *state = json_get_string(json_get(roster->fenced, node), "state");
+                const char *node = roster->nodes.items[i];
                 const Member *m = membership_find(f->core->members, node);
                 uint64_t due, now = now_usec();
-                JobCall *call;
 
                 if (!m || m->is_online || !m->gone_usec || !roster_has_watchdog(roster, node) ||
-                    (state && !str_eq(state, "fencing")))
+                    json_get(roster->fenced, node))
                         continue;
                 due = m->gone_usec + roster->options.delay_s * USEC_PER_SEC;
                 if (due > now) {
                         duty_want(&f->losses, due - now);
                         continue;
                 }
-                call = job_call_new(j, err, "fencing node %s", node);
-                if (!call)
-                        return err->code;
-                fence_node_begin(f->core, FENCE_NODE_LOST, node, NULL, job_call_on_reply, call);
-                r = job_call_wait(call, NULL, NULL, NULL, err);
+                r = run_fence(j, FENCE_NODE_LOST, node, err);
         }
         return r;
 }
@@ -478,7 +529,8 @@ int fencing_open(Core *c)
                          .losses = { f, "losses", fence_lost },
                          .alive = { f, "alive", keep_alive, .is_without_roster = true },
                          .restore = { f, "restore", restore_dropped, .is_without_roster = true },
-                         .dlm = { f, "dlm", serve_dlm, .is_without_roster = true } };
+                         .dlm = { f, "dlm", serve_dlm, .is_without_roster = true },
+                         .retries = { f, "retries", retry_fences, .is_without_roster = true } };
         c->fencing = f;
         look_at_dlm(f);
         fencing_look(c);
@@ -502,6 +554,7 @@ void fencing_close(Core *c)
         (void) sd_event_source_disable_unref(f->alive.timer);
         (void) sd_event_source_disable_unref(f->restore.timer);
         (void) sd_event_source_disable_unref(f->dlm.timer);
+        (void) sd_event_source_disable_unref(f->retries.timer);
         (void) sd_event_source_disable_unref(f->addresses);
         (void) uevents_free(f->paths);
         json_object_put(f->fenced);

@@ -87,6 +87,27 @@ static void dlm_is_told_only_of_nodes_that_cannot_write(void **state)
                 assert_int_equal(fencing_judge_awaited(&rows[i].facts), rows[i].verdict);
 }
 
+static void one_node_repeats_a_fence_that_can_still_succeed(void **state)
+{
+        const KeeperFacts offline = { false, false, true, true }, fenced = { true, true, true, true };
+        const KeeperFacts plain = { true, false, false, false }, author = { true, false, false, true };
+        const KeeperFacts armed = { true, false, true, false };
+
+        (void) state;
+        assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { offline, fenced }, 2), 2);
+        assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { offline, plain, plain }, 3), 1);
+        assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { plain, author }, 2), 1);
+        assert_int_equal(fencing_pick_keeper((KeeperFacts[]) { author, armed, armed }, 3), 1);
+
+        assert_true(fencing_wants_retry(&(RetryFacts) { "incomplete", false, false, true }));
+        assert_true(fencing_wants_retry(&(RetryFacts) { "incomplete", true, true, true }));
+        assert_true(fencing_wants_retry(&(RetryFacts) { "fencing", false, false, false }));
+        assert_false(fencing_wants_retry(&(RetryFacts) { "incomplete", false, true, true }));
+        assert_false(fencing_wants_retry(&(RetryFacts) { "incomplete", true, false, false }));
+        assert_false(fencing_wants_retry(&(RetryFacts) { "unfencing", true, false, true }));
+        assert_false(fencing_wants_retry(&(RetryFacts) { NULL, true, false, true }));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -94,6 +115,7 @@ int main(void)
                 cmocka_unit_test(watchdog_is_fed_only_on_recent_evidence),
                 cmocka_unit_test(reservation_is_explained_only_by_a_fence_that_reached_its_group),
                 cmocka_unit_test(dlm_is_told_only_of_nodes_that_cannot_write),
+                cmocka_unit_test(one_node_repeats_a_fence_that_can_still_succeed),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
