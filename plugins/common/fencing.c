@@ -56,19 +56,32 @@ int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, S
         return 0;
 }
 
-int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
+static int answer(const FencingCall *f, bool is_refused, bool is_readable, const char *method, const char *proof)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        jsonw_object_begin(&b);
+        jsonw_add_uint(&b, "refused", is_refused);
+        if (is_readable)
+                jsonw_add_uint(&b, "readable", 1);
+        jsonw_add_string(&b, "method", method);
+        jsonw_add_string(&b, "proof", proof);
+        jsonw_object_end(&b);
+        return strbuf_error(&b) < 0 ? -ENOMEM : f->fn(f->userdata, b.data, b.len);
+}
+
+int fencing_answer_read_only(const FencingCall *f, const char *method, const char *proof)
+{
+        return answer(f, true, true, method, proof);
+}
+
+int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
+{
         char proof[512];
         va_list ap;
 
         va_start(ap, fmt);
         (void) vsnprintf(proof, sizeof(proof), fmt, ap);
         va_end(ap);
-        jsonw_object_begin(&b);
-        jsonw_add_uint(&b, "refused", is_refused);
-        jsonw_add_string(&b, "method", method);
-        jsonw_add_string(&b, "proof", proof);
-        jsonw_object_end(&b);
-        return strbuf_error(&b) < 0 ? -ENOMEM : f->fn(f->userdata, b.data, b.len);
+        return answer(f, is_refused, false, method, proof);
 }

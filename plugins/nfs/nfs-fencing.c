@@ -70,6 +70,14 @@ static int begin_rmdir(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb,
         return nfs_rmdir_async(nfs, args->path, cb, userdata);
 }
 
+static bool can_read(Link *l)
+{
+        char root[] = "/";
+        LinkStat st = { .path = root };
+
+        return link_stat_many(l, &st, 1) >= 0 && st.status >= 0;
+}
+
 static int try_write(Link *l, const FencingCall *f, STORAGED_ERR)
 {
         char path[48];
@@ -83,7 +91,8 @@ static int try_write(Link *l, const FencingCall *f, STORAGED_ERR)
         (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
         r = link_call(l, begin_mkdir, &args, NULL, NULL);
         if (r == -EACCES || r == -EPERM || r == -EROFS)
-                return fencing_answer(f, true, TRIAL, "%s", strerror(-r));
+                return can_read(l) ? fencing_answer_read_only(f, TRIAL, strerror(-r))
+                                   : fencing_answer(f, true, TRIAL, "%s", strerror(-r));
         if (r >= 0)
                 r = link_call(l, begin_rmdir, &args, NULL, NULL);
         if (r < 0)

@@ -473,6 +473,7 @@ static int nfs_identify(void *self, const struct storaged_identify_spec *spec, s
                         STORAGED_ERR)
 {
         struct storaged_identity id = { .size = ret->size, .kind = "nfs-export" };
+        struct storaged_error why = STORAGED_ERROR_INIT;
         bool is_change = spec->mark == STORAGED_MARK_WRITE || spec->mark == STORAGED_MARK_REMOVE;
         char root[] = "/";
         LinkStat st = { .path = root };
@@ -487,9 +488,9 @@ static int nfs_identify(void *self, const struct storaged_identify_spec *spec, s
         if (r < 0)
                 return error_set(err, r, "storage '%s': can't read the root of export '%s' on NFS server '%s': %s",
                                  n->fs.storage, n->export_path, n->server.name, strerror(-r));
-        r = filestore_mark(&n->fs, spec, &id.mark, err);
-        if (r < 0)
-                return r;
+        r = filestore_mark(&n->fs, spec, &id.mark, &why);
+        if (r < 0 && r != -EROFS) /* a read-only export takes no mark, and is known by its id alone */
+                return error_set_param(err, r, why.param, "%s", why.text);
         (void) snprintf(id.id, sizeof(id.id), "%.200s fileid %llu", n->export_path, (unsigned long long) st.st.nfs_ino);
         (void) snprintf(id.detail, sizeof(id.detail), "%.80s:%.80s at %.46s, NFSv%u", n->server.name, n->export_path,
                         n->link.addr, n->link.version);

@@ -114,6 +114,23 @@ class Dlm(FenceWords, LabCase):
         self.must(3, "mount -t nfs4 10.77.2.1:/sub /media && touch /media/file && umount /media", timeout=120)
         self.refused(1, "/etc/storaged/export-hooks/default check-export n3 10.77.2.3 /srv/a/sub", "as client 10.77.0.0/16 of /srv/a")
 
+    def test_1_parent_with_crossmnt_and_read_only_export(self):
+        def can_write():
+            return self.on(3, "dd if=/dev/zero of=/mnt/vm/file bs=4096 count=1 oflag=direct conv=notrunc")[0] == 0
+        hook, o = "/etc/storaged/export-hooks/default", "no_root_squash,no_subtree_check"
+        self.must(1, "for d in /srv/tank /srv/tank/vm /srv/iso; do mkdir $d && mount -t tmpfs none $d; done; printf '%s\\n' "
+                     f"'/srv/tank 10.77.0.0/16(rw,crossmnt,{o},fsid=4)' '/srv/tank/vm 10.77.2.99(ro,{o},fsid=5)' "
+                     f"'/srv/iso 10.77.0.0/16(ro,{o},fsid=6)' >> /etc/exports && exportfs -r")
+        self.must(1, "pvesm add nfs isos --server 10.77.2.1 --export /srv/iso --content iso --options vers=3,nolock", timeout=240)
+        self.assertIn("n1 reads; n3: Read-only file system", self.must(1, "pvesm fence n3 2>&1", timeout=240))
+        self.must(1, "pvesm unfence n3 --force && pvesm remove isos", timeout=240)
+        self.must(3, "mkdir -p /mnt/vm && mount -t nfs -o vers=3,nolock 10.77.2.1:/srv/tank/vm /mnt/vm", timeout=120)
+        self.assertTrue(can_write())
+        self.refused(1, f"{hook} check-export n3 10.77.2.3 /srv/tank/vm", "of /srv/tank")
+        self.must(1, f"for verb in fence check; do {hook} $verb-export n3 10.77.2.3 /srv/tank/vm || exit; done", timeout=120)
+        self.assertFalse(can_write())
+        self.must(3, "umount /mnt/vm", timeout=120)
+
     def test_2_keys_are_registered(self):
         for n in ALL:
             self.must(n, DLM, timeout=120)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from fencecase import FenceCase
-from harness import main, run, wait_until
+from harness import REPO, main, run, wait_until
 
 
 class Fence(FenceCase):
@@ -33,6 +33,16 @@ class Fence(FenceCase):
         self.assertEqual((self.writers(), self.node_state()["state"]), (["n1", "n2", "n3"], "unfenced"))
         self.assertEqual(Path(self.server, "ganesha.conf").read_text(), before)
         self.assertEqual(os.listdir(self.server + "/x/x"), [])
+
+    def test_read_only_export(self):
+        conf = Path(self.server, "ganesha.conf")
+        conf.write_text(conf.read_text().replace("Access_Type = RW", "Access_Type = RO"))
+        run(f"{REPO}/dist/storaged-export-ganesha", "--pid-file", f"{self.server}/ganesha.pid", "unfence-export", "n3", self.n3.ip, "/x")  # reloads
+        self.denied("sx: NOT FENCED: node 'n1' can't write to storage 'sx' (Read-only file system)", "fence", "n3")
+        self.n1.d.pvesm("set", "sx", "--content", "iso")
+        self.assertIn("sx: fenced by read-only export: nothing was changed; n1 reads; n3: Read-only", self.n1.d.pvesm("fence", "n3").out)
+        self.hook()
+        self.assertRegex(self.n1.d.pvesm("fence", "n3").out, "sx: fenced by export hook: .*; n1 reads; n3: the server does not let")
 
     def test_without_proof_it_is_not_fenced(self):
         for name, text in (("n1", "is this node"), ("n9", "no such node"), ("n 3", "invalid node name")):

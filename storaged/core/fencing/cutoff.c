@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "cluster/membership.h"
+#include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 
 static const StorageConfig *find_storage(const Cutoff *x)
@@ -61,6 +62,7 @@ static void take_proof(json_object *answer, CutoffProof *ret)
 
         (void) snprintf(ret->method, sizeof(ret->method), "%s", method ? method : "");
         (void) snprintf(ret->text, sizeof(ret->text), "%s", text ? text : "");
+        ret->can_read = json_get_int(answer, "readable", 0) == 1;
 }
 
 /* --- addresses and keys */
@@ -213,6 +215,14 @@ static int register_others(const Cutoff *x, struct storaged_error *err)
         return 0;
 }
 
+/* Whether a trial that was refused shows only that the storage is read-only. */
+static bool is_read_only(const Cutoff *x, const CutoffProof *trial)
+{
+        const StorageConfig *s = find_storage(x);
+
+        return s && trial->can_read && fencing_may_be_read_only(s->contents, storage_config_get(s, "options"));
+}
+
 /* A trial without a result is no obstacle for the majority: it may wait for locks of the node that is to be fenced. */
 int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
 {
@@ -224,7 +234,7 @@ int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
         if (!is_user(x, agent) || !fencing_step_is_offered(find_storage(x), "fence-try"))
                 return 0;
         r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
-        if (r == CUTOFF_E_REFUSED)
+        if (r == CUTOFF_E_REFUSED && !is_read_only(x, &trial))
                 return error_set(err, -ESHUTDOWN,
                                  "node '%s' can't write to storage '%s' (%.300s), and may be fenced itself", agent,
                                  x->storage, trial.text);
@@ -241,8 +251,9 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
         size_t len = strlen(proof->text);
         CutoffProof trial;
         int r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
+        bool only_reads = r == CUTOFF_E_REFUSED && is_read_only(x, &trial);
 
-        if (r != CUTOFF_E_WRITTEN)
+        if (r != CUTOFF_E_WRITTEN && !only_reads)
                 return error_set(err, r < 0 ? r : -EIO, "node '%s' can't write either: %.800s", agent,
                                  r < 0 ? why.text : trial.text);
         r = roster_is_online(job_get_core(x->job), x->node) ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
@@ -252,9 +263,21 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
                                  x->node, trial.method, trial.text, proof->method, proof->text);
         if (r < 0 && why.code < 0)
                 job_log(x->job, "%s: no trial write on node %s: %s", x->storage, x->node, why.text);
-        (void) snprintf(proof->text + len, sizeof(proof->text) - len, "; %s writes; %s: %.200s", agent, x->node,
-                        r < 0 ? "no answer" : trial.text);
+        (void) snprintf(proof->text + len, sizeof(proof->text) - len, "; %s %s; %s: %.200s", agent,
+                        only_reads ? "reads" : "writes", x->node, r < 0 ? "no answer" : trial.text);
         return job_check_stop(x->job, err);
+}
+
+/* An export that is read-only anyway needs no hook. Nothing is taken over on this proof: its row has no parameters. */
+static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (job_cutoff_try(x->job, pick_agent(x), x->storage, ret, &why) != CUTOFF_E_REFUSED || !is_read_only(x, ret))
+                return err->code;
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        *ret = (CutoffProof) { .method = "read-only export", .text = "nothing was changed" };
+        return try_both_sides(x, ret, err);
 }
 
 static int pass(const char *point, struct storaged_error *err)
@@ -284,6 +307,9 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
                 json_object_put(*params);
                 *params = TAKE(ours);
         }
+        if (r == -EOPNOTSUPP && !has_keys &&
+            fenced_has(x->roster->fenced, x->node)) /* a separation ends reading, too */
+                return prove_read_only(x, ret, err);
         if (r >= 0)
                 r = pass("cutoff.fenced", err);
         if (r < 0)

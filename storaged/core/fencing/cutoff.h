@@ -10,6 +10,7 @@
 typedef struct CutoffProof {
         char method[128]; /* "SCSI reservation"; of a trial: what was tried */
         char text[STORAGED_ERROR_TEXT];
+        bool can_read; /* of a trial write that was refused: a read has succeeded */
 } CutoffProof;
 
 enum {

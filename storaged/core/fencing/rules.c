@@ -3,6 +3,9 @@
 #include "core/fencing/rules.h"
 
 #include <stdio.h>
+#include <string.h>
+
+#include <storaged/types.h>
 
 #include "base/clock.h"
 #include "base/str.h"
@@ -101,4 +104,13 @@ bool fencing_wants_retry(const RetryFacts *f)
         if (f->is_online && !f->is_automatic)
                 return false;
         return str_eq(f->state, "fencing") || (str_eq(f->state, "incomplete") && f->has_failed_storage);
+}
+
+/* Where guests have their disks, a read-only export may be this node's own fence. */
+bool fencing_may_be_read_only(uint32_t contents, const char *options)
+{
+        for (const char *at = options; at && *at; at += strcspn(at, ","), at += strspn(at, ","))
+                if (str_eq(at, "ro") || str_skip(at, "ro,"))
+                        return true;
+        return !(contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
 }

@@ -65,3 +65,6 @@ typedef struct RetryFacts {
 } RetryFacts;
 
 bool fencing_wants_retry(const RetryFacts *f);
+
+/* Whether it is normal that a storage refuses writes. `options`: those of its mount, or NULL. */
+bool fencing_may_be_read_only(uint32_t contents, const char *options);

@@ -7,6 +7,8 @@
 #include <cmocka.h>
 #include <string.h>
 
+#include <storaged/types.h>
+
 #include "base/clock.h"
 #include "core/fencing/rules.h"
 #include "wire/json.h"
@@ -108,6 +110,16 @@ static void one_node_repeats_a_fence_that_can_still_succeed(void **state)
         assert_false(fencing_wants_retry(&(RetryFacts) { NULL, true, false, true }));
 }
 
+static void storage_with_disks_is_read_only_only_by_its_options(void **state)
+{
+        (void) state;
+        assert_true(fencing_may_be_read_only(STORAGED_CONTENT_ISO | STORAGED_CONTENT_BACKUP, NULL));
+        assert_true(fencing_may_be_read_only(STORAGED_CONTENT_IMAGES, "vers=4,ro"));
+        assert_true(fencing_may_be_read_only(STORAGED_CONTENT_IMAGES, "ro,vers=4"));
+        assert_false(fencing_may_be_read_only(STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ISO, "proto=tcp,root"));
+        assert_false(fencing_may_be_read_only(STORAGED_CONTENT_ROOTDIR, NULL));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -116,6 +128,7 @@ int main(void)
                 cmocka_unit_test(reservation_is_explained_only_by_a_fence_that_reached_its_group),
                 cmocka_unit_test(dlm_is_told_only_of_nodes_that_cannot_write),
                 cmocka_unit_test(one_node_repeats_a_fence_that_can_still_succeed),
+                cmocka_unit_test(storage_with_disks_is_read_only_only_by_its_options),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
