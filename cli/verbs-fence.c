@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Fencing of nodes. */
+#include <unistd.h>
+
 #include "cli/output.h"
 #include "cli/run.h"
 #include "cli/verbs.h"
+#include "wire/json-rows.h"
 #include "wire/json.h"
 
 static const char *watchdog_cell(json_object *row, char buf[OUTPUT_CELL_SIZE])
@@ -61,15 +64,70 @@ static void show_fencing(Cli *c, json_object *data)
                 show_storages(rows[i]);
 }
 
+/* A job in the background has the terminal, too, but would be stopped by reading it. */
+static bool has_listener(void)
+{
+        pid_t foreground = tcgetpgrp(STDIN_FILENO);
+
+        return isatty(STDIN_FILENO) && (foreground <= 0 || foreground == getpgrp());
+}
+
+static bool is_other_online_node(json_object *rows, const char *node)
+{
+        json_object *row;
+
+        for (size_t i = 0; (row = json_get_row(rows, i)); i++)
+                if (str_eq(json_get_string(row, "type"), "node") && str_eq(json_get_string(row, "name"), node))
+                        return json_get_int(row, "online", 0) == 1 && json_get_int(row, "local", 0) == 0;
+        return false;
+}
+
+static int run_fence(Cli *c)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        const char *node = args_get(&c->args, "member");
+        char word[256] = "";
+        bool is_known;
+
+        if (args_get_bool(&c->args, "yes") || !has_listener())
+                return run_task(c);
+        is_known = cli_try_call(c, &(Request) { .method = "GET", .path = "/cluster/status" }, &a, &err) == 0 &&
+                   json_count_rows(a.data) > 0;
+        if (is_known && !is_other_online_node(a.data, node))
+                return run_task(c);
+        (void) fputs("Node ", stderr);
+        output_text(stderr, node);
+        (void) fprintf(stderr,
+                       " %s online. Its guests will get I/O errors, and it will need a reboot. Fence it? [y/N] ",
+                       is_known ? "is" : "may be");
+        if (fgets(word, sizeof(word), stdin))
+                word[strcspn(word, "\n")] = '\0';
+        if (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0 || str_eq(word, node))
+                return run_task(c);
+        return cli_error("nothing was changed");
+}
+
 #define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "Name of the node." }
 
-static const Param fence_params[] = { P_MEMBER, P_END };
+static const Param fence_params[] = {
+        P_MEMBER,
+        { .name = "yes",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_LOCAL,
+          .text = "On a terminal: don't ask if the node is online." },
+        P_END,
+};
 
 static const Param unfence_params[] = {
         P_MEMBER,
         { .name = "force",
           .type = PARAM_BOOLEAN,
           .text = "Also if it has not reported a reboot. Make sure that it is powered off." },
+        { .name = "dead-node",
+          .type = PARAM_LIST,
+          .complete = "node",
+          .text = "With --force, on the fenced node itself: all unfenced nodes. Make sure that they are powered off." },
         P_END,
 };
 
@@ -82,7 +140,7 @@ const Verb fence_verbs[] = {
           .flags = VERB_EXACT,
           .method = "POST",
           .path = "/cluster/fence/{member}",
-          .run = run_task },
+          .run = run_fence },
         { .name = "fence-status",
           .text = "Show which nodes are fenced, with the proofs.",
           .params = no_params,

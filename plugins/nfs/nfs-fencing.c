@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 
 #define HOOKS "/etc/storaged/export-hooks"
 #define HOOK_MS 60000
@@ -53,6 +54,8 @@ static int run_hook(const Link *l, const FencingCall *f, const char *hook, const
                 return r;
         if (result.timed_out)
                 return error_set(err, -EIO, "%s %s did not finish within %d s", hook, verb, HOOK_MS / 1000);
+        if (result.status == EX_TEMPFAIL && str_eq(verb, "expire-client"))
+                return error_set(err, -EAGAIN, "%s", result.last_error);
         if (result.status != 0)
                 return error_set(err, -EIO, "%s %s failed with status %d: %s", hook, verb, result.status,
                                  result.last_error);

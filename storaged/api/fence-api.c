@@ -21,15 +21,16 @@ static void change(Request *r)
         enum fence_node_work work = params_get_bool(&r->params, "force", false) ? FENCE_NODE_UNDO_FORCED
                                                                                 : (enum fence_node_work) r->route->op;
         int n = node_locate(r->core, "member", node, &err);
+        const FenceRequest request = { work, n == 0 ? r->core->node : node, request_get(r, "dead-node"), r->user };
 
-        if (n == 0)
+        if (n == 0 && work != FENCE_NODE_UNDO_FORCED)
                 n = error_set_param(&err, -EINVAL, "member", "node '%s' is this node: run this on another one", node);
-        if (n > 0 || n == -ENOENT) /* it may be a former member */
+        if (n >= 0 || n == -ENOENT) /* it may be a former member */
                 n = node_check_quorum(r->core, NULL, &err);
         if (n < 0)
                 request_fail(r, n, &err);
         else
-                fence_node_begin(r->core, work, node, r->user, request_on_reply, r);
+                fence_node_begin(r->core, &request, request_on_reply, r);
 }
 
 static void run_step(Request *r)
@@ -47,6 +48,9 @@ static void run_step(Request *r)
 
 static const ParamSpec unfence_params[] = {
         { .name = "force", .type = PARAM_BOOLEAN, .description = "Also if the node has not reported a reboot." },
+        { .name = "dead-node",
+          .max_length = 4096,
+          .description = "With force, on the fenced node itself: all unfenced nodes, which are powered off." },
         { 0 },
 };
 

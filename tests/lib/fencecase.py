@@ -43,8 +43,8 @@ class FenceCase(ClusterfsTest):
             Path(n.root, "dev/watchdog").touch()
         return {"LD_PRELOAD": shim, "ASAN_OPTIONS": "verify_asan_link_order=0"}
 
-    def configure(self, text):
-        Path(self.n1.pve, "cluster.cfg").write_text(text)
+    def configure(self, text, on=None):
+        Path((on or self.n1).pve, "cluster.cfg").write_text(text)
 
     def define(self, text, storage):
         Path(self.n1.pve, "storage.cfg").write_text(text)

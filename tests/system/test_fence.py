@@ -2,15 +2,23 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm fence and unfence on three nodes with an export of Ganesha: proofs, refusals, and the hook's contract."""
 import os
+import subprocess
 import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from fencecase import FenceCase
-from harness import REPO, main, run, wait_until
+from harness import BUILD, REPO, main, run, wait_until
 
 
 class Fence(FenceCase):
+    def fence_on_terminal(self, answer, *options):
+        ours, theirs = os.openpty()
+        with open(ours, "wb", 0) as keyboard, open(theirs, "rb", 0) as terminal:
+            keyboard.write(answer.encode())
+            return subprocess.run([f"{BUILD}/pvesm", "--root", self.n1.root, "fence", "n3", *options], stdin=terminal, stdout=subprocess.PIPE,
+                                  stderr=subprocess.STDOUT, text=True, timeout=120, check=False).stdout
+
     def test_fenced_until_it_has_rebooted(self):
         before = Path(self.server, "ganesha.conf").read_text()
         self.hook()
@@ -18,9 +26,12 @@ class Fence(FenceCase):
             run("ip", "-n", n.netns, "addr", "add", address + "/32", "dev", "lo")
             wait_until(lambda n=n, a=address: a in self.node_state(n.name)["addresses"], "a new address is recorded")
         self.assertEqual(self.writers(), ["n1", "n2", "n3"])
-        for _ in range(2):
-            self.assertRegex(self.n1.d.pvesm("fence", "n3").out,
-                             "sx: fenced by export hook: .* 10.77.0.3, 10.77.9.3; n1 writes; n3: the server does not let")
+        for answer in ("\n", "no\n", "n2\n"):
+            self.assertRegex(self.fence_on_terminal(answer), r"Node n3 is online\..*nothing was changed")
+        self.assertEqual(self.node_state()["state"], "unfenced")
+        for said in (self.fence_on_terminal("y\n"), self.fence_on_terminal("\n", "--yes"), self.n1.d.pvesm("fence", "n3").out):
+            self.assertRegex(said, "sx: fenced by export hook: .* 10.77.0.3, 10.77.9.3; n1 writes; n3: the server does not let")
+            self.assertIn("must wait for the node's locks: Ganesha releases them 10 s after the node has stopped", said)
         self.assertEqual((self.writers(), self.writers("sy")), (["n1", "n2"], ["n1", "n2", "n3"]))
         self.assertRegex(self.n1.d.pvesm("fence-status").out, r"(?s)n3 +fenced +off.*\nsx +export hook +Ganesha")
         self.denied("is fenced itself", "fence", "n1", on=self.n3)

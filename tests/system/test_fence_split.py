@@ -105,6 +105,23 @@ class TwoNodes(Split):
         wait_until(lambda: self.node_state("n2", on=n2)["state"] == "incomplete", "n2 learns that it is fenced", 60)
         self.assertEqual((self.writers(), Path(n1.root, "dev/watchdog").stat().st_size), (["n1"], 0))
 
+    def test_the_last_node_unfences_itself(self):
+        n1, n2 = self.nodes
+        self.hook(on=n1)
+        self.hook(on=n2)
+        n1.d.pvesm("fence", "n2")
+        rescue = ("unfence", "n2", "--force", "--dead-node", "n1")
+        self.denied("run this on another node", *rescue, on=n2)
+        self.reboot(n2)
+        n1.wait_unlocked()
+        n1.lose_power()
+        wait_until(lambda: n2.online() == ["n2"] and n2.is_writable(), "n2 is alone", 60)
+        for words in (("fence", "n1"), rescue[:3]):
+            self.denied("run `pvesm unfence n2 --force --dead-node n1`", *words, on=n2)
+        self.configure("fence-delay: 1\n", on=n2)
+        n2.d.pvesm(*rescue)
+        self.assertRegex(n2.d.pvesm("fence", "n1").out, "(?s)waiting 1 s, in case node n1 fences first.*n2 writes")
+
     def test_unfence_ends_a_fence_whose_record_is_lost(self):
         self.hook()
         self.n1.d.pvesm("fence", "n2")

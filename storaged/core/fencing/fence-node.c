@@ -14,14 +14,26 @@
 #include "core/config/config-file.h"
 #include "core/fencing/aftercare.h"
 #include "core/fencing/cutoff-parts.h"
+#include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/storage/action.h"
 #include "core/volume/held.h"
 
 typedef struct FenceNode {
         enum fence_node_work work;
-        char node[];
+        char *node, *dead_nodes;
 } FenceNode;
+
+static void fence_node_free(void *data)
+{
+        FenceNode *f = data;
+
+        if (!f)
+                return;
+        free(f->node);
+        free(f->dead_nodes);
+        free(f);
+}
 
 /* --- fence */
 
@@ -206,7 +218,7 @@ static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret,
                 if (strlist_adds(ret, id) < 0 || json_add_bool01(row, "fenced", false) < 0 ||
                     json_add_string(row, "proof", "being unfenced") < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        r = check_not_shut_out(j, roster, node, ret, err);
+        r = str_eq(node, job_get_core(j)->node) ? 0 : check_not_shut_out(j, roster, node, ret, err);
         if (r >= 0 && roster_has_watchdog(roster, node) && !roster_is_online(job_get_core(j), node)) {
                 json_object_object_del(record, "watchdog"); /* or it would be fenced again at once */
                 r = job_roster_write_record(j, node, record, err);
@@ -272,6 +284,35 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
         return r;
 }
 
+/* If no unfenced node is left, a fenced one may let itself in. Its guests must be gone, so it has to reboot first. */
+static int run_while_fenced(Job *j, Roster *roster, const FenceNode *f, struct storaged_error *err)
+{
+        AUTO(freep) RescueFacts *members = calloc(roster->nodes.n + 1, sizeof(*members));
+        AUTO(strlist_deinit) StrList dead = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        bool is_own = f->work == FENCE_NODE_UNDO_FORCED && str_eq(f->node, c->node);
+        size_t n = roster->nodes.n, obstacle;
+
+        if (!members || strlist_split(&dead, f->dead_nodes, ",; ") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < n; i++)
+                members[i] = (RescueFacts) { .is_fenced = fenced_has(roster->fenced, roster->nodes.items[i]),
+                                             .is_online = roster_is_online(c, roster->nodes.items[i]),
+                                             .is_named = strlist_has(&dead, roster->nodes.items[i]) };
+        obstacle = fencing_find_rescue_obstacle(members, n);
+        if (!roster->is_cluster || (obstacle < n && members[obstacle].is_online))
+                return error_set(err, -EBUSY, "node '%s' is fenced itself: run this on another node", c->node);
+        if (obstacle < n || !is_own)
+                return error_set(err, -EBUSY,
+                                 "node '%s' is fenced itself, and no unfenced node is online: start one. If they are "
+                                 "lost, power them all off, and run `pvesm unfence %s --force%s%s`",
+                                 c->node, c->node, obstacle < n ? " --dead-node " : "",
+                                 obstacle < n ? roster->nodes.items[obstacle] : "");
+        if (check_rebooted(roster, c->node, NULL) < 0)
+                return error_set(err, -EBUSY, "node '%s' may still have writes pending: reboot it first", c->node);
+        return unfence(j, roster, c->node, true, err);
+}
+
 /* --- the task */
 
 /* Things may have changed while the task waited for the lock. */
@@ -288,13 +329,19 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         AUTO(roster_deinit) Roster roster = { 0 };
         const Core *c = job_get_core(j);
         const FenceNode *f = data;
-        int r = f ? job_roster_lock(j, &roster, err) : error_set(err, -ENOMEM, "out of memory");
+        int r = f && f->node && f->dead_nodes ? job_roster_lock(j, &roster, err)
+                                              : error_set(err, -ENOMEM, "out of memory");
 
         (void) ret;
         if (r < 0)
                 return r;
+        r = job_read_config(j, err);
+        if (r < 0)
+                return r;
         if (fenced_has(roster.fenced, c->node))
-                return error_set(err, -EBUSY, "node '%s' is fenced itself: run this on another node", c->node);
+                return run_while_fenced(j, &roster, f, err);
+        if (str_eq(f->node, c->node))
+                return error_set(err, -EINVAL, "node '%s' is this node: run this on another one", c->node);
         if (!strlist_has(&roster.nodes, f->node) && !removed_find(&roster.removed, f->node) &&
             !json_get(roster.fenced, f->node))
                 return error_set(err, -ENOENT, "no such node '%s': `pvesm fence-status` lists the nodes", f->node);
@@ -302,30 +349,24 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 job_log(j, "node %s no longer needs to be fenced", f->node);
                 return 0;
         }
-        r = job_read_config(j, err);
-        if (r < 0)
-                return r;
         return f->work >= FENCE_NODE_UNDO ? unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err)
                                           : fence(j, &roster, f->node, f->work == FENCE_NODE_AGAIN, err);
 }
 
-void fence_node_begin(Core *c, enum fence_node_work work, const char *node, const char *user, reply_fn fn,
-                      void *userdata)
+void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata)
 {
-        FenceNode *f = malloc(sizeof(*f) + strlen(node) + 1);
-        JobSpec spec = { .name = work >= FENCE_NODE_UNDO ? "unfence" : "fence",
-                         .id = node,
+        FenceNode *f = malloc(sizeof(*f));
+        JobSpec spec = { .name = request->work >= FENCE_NODE_UNDO ? "unfence" : "fence",
+                         .id = request->node,
                          .has_task = true,
-                         .is_sync = work == FENCE_NODE_LOST || work == FENCE_NODE_AGAIN,
-                         .user = user,
+                         .is_sync = request->work == FENCE_NODE_LOST || request->work == FENCE_NODE_AGAIN,
+                         .user = request->user,
                          .run = run,
                          .data = f,
-                         .free_data = free };
+                         .free_data = fence_node_free };
 
-        if (f) {
-                f->work = work;
-                memcpy(f->node, node, strlen(node) + 1);
-        }
+        if (f)
+                *f = (FenceNode) { request->work, strdup(request->node), strdup(request->dead_nodes ?: "") };
         job_begin(c, &spec, fn, userdata);
 }
 

@@ -11,8 +11,14 @@ enum fence_node_work {
         FENCE_NODE_UNDO_FORCED, /* although it has not rebooted */
 };
 
+typedef struct FenceRequest {
+        enum fence_node_work work;
+        const char *node;
+        const char *dead_nodes; /* for a node that unfences itself: those that are powered off; or NULL */
+        const char *user;       /* NULL: root@pam */
+} FenceRequest;
+
 /* The reply is a UPID; for automatic work it comes when the task has ended. */
-void fence_node_begin(Core *c, enum fence_node_work work, const char *node, const char *user, reply_fn fn,
-                      void *userdata);
+void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata);
 /* The reply of GET /cluster/fence. */
 void fence_node_query(Core *c, reply_fn fn, void *userdata);

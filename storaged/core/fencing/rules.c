@@ -114,3 +114,16 @@ bool fencing_may_be_read_only(uint32_t contents, const char *options)
                         return true;
         return !(contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
 }
+
+size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n)
+{
+        size_t found = n;
+
+        for (size_t i = 0; i < n; i++) {
+                if (!members[i].is_fenced && members[i].is_online)
+                        return i;
+                if (!members[i].is_fenced && !members[i].is_named && found == n)
+                        found = i;
+        }
+        return found;
+}

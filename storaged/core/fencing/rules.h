@@ -68,3 +68,11 @@ bool fencing_wants_retry(const RetryFacts *f);
 
 /* Whether it is normal that a storage refuses writes. `options`: those of its mount, or NULL. */
 bool fencing_may_be_read_only(uint32_t contents, const char *options);
+
+typedef struct RescueFacts {
+        bool is_fenced, is_online;
+        bool is_named; /* the administrator says that it is powered off */
+} RescueFacts;
+
+/* The first member that keeps a fenced node from unfencing itself, or `n`. One that is online comes first. */
+size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n);

@@ -278,7 +278,7 @@ static int run_fence(Job *j, enum fence_node_work work, const char *node, struct
 
         if (!call)
                 return err->code;
-        fence_node_begin(job_get_core(j), work, node, NULL, job_call_on_reply, call);
+        fence_node_begin(job_get_core(j), &(FenceRequest) { .work = work, .node = node }, job_call_on_reply, call);
         return job_call_wait(call, NULL, NULL, NULL, err);
 }
 

@@ -120,6 +120,17 @@ static void storage_with_disks_is_read_only_only_by_its_options(void **state)
         assert_false(fencing_may_be_read_only(STORAGED_CONTENT_ROOTDIR, NULL));
 }
 
+static void node_unfences_itself_only_if_all_others_are_fenced_or_off(void **state)
+{
+        const RescueFacts fenced = { true, true, false }, off = { false, false, true };
+        const RescueFacts silent = { false, false, false }, alive = { false, true, true };
+
+        (void) state;
+        assert_int_equal(fencing_find_rescue_obstacle((RescueFacts[]) { fenced, off, fenced }, 3), 3);
+        assert_int_equal(fencing_find_rescue_obstacle((RescueFacts[]) { fenced, off, silent }, 3), 2);
+        assert_int_equal(fencing_find_rescue_obstacle((RescueFacts[]) { silent, alive, fenced }, 3), 1);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -129,6 +140,7 @@ int main(void)
                 cmocka_unit_test(dlm_is_told_only_of_nodes_that_cannot_write),
                 cmocka_unit_test(one_node_repeats_a_fence_that_can_still_succeed),
                 cmocka_unit_test(storage_with_disks_is_read_only_only_by_its_options),
+                cmocka_unit_test(node_unfences_itself_only_if_all_others_are_fenced_or_off),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
