@@ -47,7 +47,7 @@ struct Membership {
         Pulse *pulse;
         uint64_t pulse_usec;
         bool is_pulse_requested;
-        bool is_pulse_majority; /* by the last beat */
+        bool is_pulse_majority; /* at the last beat this side had quorum, and no other side could have had it */
         bool is_silent;         /* the beats have stopped, so what Corosync said last is void */
         void (*fn)(void *userdata);
         void *userdata;
@@ -134,8 +134,8 @@ static void on_beat(void *userdata, const PulseBeat *beat)
         bool was_majority = membership_is_majority(m), was_silent = m->is_silent;
 
         m->is_silent = !beat;
-        m->is_pulse_majority = beat && beat->is_quorate && (is_most(m, beat->votes) || is_most(m, beat->threshold));
-        if (m->is_pulse_majority)
+        m->is_pulse_majority = beat && beat->is_quorate && is_most(m, beat->threshold);
+        if (m->is_pulse_majority || (beat && beat->is_quorate && is_most(m, beat->votes)))
                 m->pulse_usec = beat->usec;
         if (m->is_silent != was_silent)
                 log_warning("cluster: %s", beat ? "Corosync delivers messages again"

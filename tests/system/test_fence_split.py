@@ -5,11 +5,13 @@ import os
 import re
 import signal
 import sys
+import unittest
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from cluster import ClusterTest, Witness, cluster_is_possible
 from fencecase import FenceCase
-from harness import main, run, wait_until
+from harness import main, needs_program, run, wait_until
 from monitoring import Inbox
 
 
@@ -153,6 +155,49 @@ class LoweredVotes(Split):
         run(*self.n3.in_network(), "corosync-quorumtool", "-e", "1", check=False)
         wait_until(lambda: self.n3.quorate() and self.n3.is_writable(), "n3 has a quorum of its own", 60)
         self.denied("this side has no majority", "activate", volume, "--force", on=self.n3)
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+class Options(ClusterTest):
+    together = False
+
+    def test_each_option_that_allows_two_quorums_is_recognized(self):
+        n1 = self.nodes[0]
+        plain = Path(n1.conf).read_text()
+        Path(self.shared, "cluster.cfg").write_text("fencing: auto\n")
+        n1.start()
+        for line in ("last_man_standing: 1", "expected_votes: 1", "allow_downscale: 1", "expected_votes: 3"):
+            Path(n1.conf).write_text(plain.replace("votequorum\n", f"votequorum\n    {line}\n"))
+            n1.start_corosync()
+            text = "Fencing: auto" if line.endswith("3") else f"with {line.partition(':')[0]} in corosync.conf"
+            wait_until(lambda text=text: text in n1.d.pvesm("fence-status").out, line, 60)
+            self.assertEqual("QUORUM_ON_BOTH_SIDES" in n1.d.pvesm("doctor", "--output-format", "json", check=False).out, not line.endswith("3"))
+            n1.kill_corosync()
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+@needs_program("corosync-qnetd")
+class QuorumDevice(ClusterTest):
+    n_nodes = 2
+    quorum = Witness.CONF
+
+    def test_its_vote_makes_a_majority(self):
+        n1, n2 = self.nodes
+        witness = Witness(self)
+        self.addCleanup(witness.end)
+        witness.start()
+        self.start_all("--gone-after", "3")
+        for n in self.nodes:
+            witness.serve(n)
+            wait_until(lambda n=n: re.search(r"Total votes: +3", run("ip", "netns", "exec", n.netns, "corosync-quorumtool", check=False).out),
+                       f"the device votes on {n.name}", 60)
+        os.mkdir(self.tmp + "/pool")
+        n2.d.post("/storage", type="dir", storage="pool", path=self.tmp + "/pool", shared=1, force=1)
+        volume = n2.d.alloc("pool")
+        n2.d.pvesm("activate", volume)
+        witness.leave(n2)
+        n2.kill_corosync()
+        wait_until(lambda: n1.d.pvesm("activate", volume, "--force", check=False).rc == 0, "n1 takes the volume over", 90, 0.5)
 
 
 if __name__ == "__main__":

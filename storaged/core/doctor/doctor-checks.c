@@ -236,6 +236,7 @@ const DoctorCheck doctor_checks[] = {
         { "cluster directory", check_cluster_directory },
         { "certificate", check_certificate },
         { "name", check_node_name },
+        { "fencing", check_quorum_rules },
         { "locks", check_locks },
         { "leases", check_leases },
         { "migrations", check_tickets },

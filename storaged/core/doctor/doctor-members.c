@@ -1,9 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks of this node's membership, and of what former members have left behind. */
+#include "cluster/membership.h"
 #include "core/doctor/doctor.h"
 #include "core/fencing/cutoff.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
+
+void check_quorum_rules(Doctor *d)
+{
+        const char *option = membership_get_split_option(d->core->members);
+
+        if (option)
+                doctor_row(d, "info", "QUORUM_ON_BOTH_SIDES", option,
+                           "add a quorum device or a node, and remove that option",
+                           "with %s both sides of a split can have quorum: a lost node must be fenced by hand before "
+                           "its volumes can be taken over",
+                           option);
+}
 
 void check_node_name(Doctor *d)
 {

@@ -67,6 +67,7 @@ void check_config(Doctor *d);
 /* doctor-members.c */
 void check_node_name(Doctor *d);
 void check_reservations(Doctor *d);
+void check_quorum_rules(Doctor *d);
 
 /* doctor-problems.c: the rows of this node */
 void doctor_examine(Doctor *d);

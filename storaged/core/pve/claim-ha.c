@@ -44,12 +44,12 @@ static int read_facts(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* 0: it is online or not a member, or this node has no quorum. */
+/* 0: it is online or not a member, or it may have quorum, and then goes on feeding its watchdog. */
 static uint64_t get_gone_usec(const Core *c, const char *node)
 {
         const Member *m = membership_find(c->members, node);
 
-        return m && !m->is_online && membership_is_quorate(c->members) ? m->gone_usec : 0;
+        return m && !membership_get_split_option(c->members) ? m->gone_usec : 0;
 }
 
 enum ha_verdict job_claim_judge_ha(Job *j, const char *node)

@@ -211,13 +211,13 @@ static bool is_flushed(const LunJob *l)
 
 /* --- a step on all nodes */
 
-/* It died after it had flushed like all others, and this side has quorum to say so. */
+/* It died after it had flushed like all others, and this side has the majority to say so. */
 static bool is_done_without(const Job *j, const LunJob *l, const char *node)
 {
         const Membership *members = job_get_core(j)->members;
         const Member *m = membership_find(members, node);
 
-        return is_flushed(l) && m && !m->is_online && membership_is_quorate(members);
+        return is_flushed(l) && m && !m->is_online && membership_is_majority(members);
 }
 
 static const NodeAnswer *find_failure(const Job *j, const LunJob *l, const Answers *answers)

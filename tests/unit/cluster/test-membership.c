@@ -292,6 +292,12 @@ static void quorum_that_both_sides_can_have_is_no_majority(void **state)
                 assert_int_equal(membership_find(f->m, "n1")->gone_usec > 0, rows[i].is_majority);
                 assert_int_equal(membership_get_pulse_usec(f->m) == b.usec, rows[i].is_majority);
         }
+        rules.device_votes = 0;
+        give_list(3);
+        events.quorum(events.userdata, true, online, 2);
+        beat(f->m, &(PulseBeat) { 99, true, 2, 1 });
+        events.quorum(events.userdata, true, online, 1); /* the votes of that beat are outdated at once */
+        assert_false(membership_is_majority(f->m));
 }
 
 static void options_that_allow_two_quorums_are_named(void **state)

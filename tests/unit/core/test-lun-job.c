@@ -119,6 +119,13 @@ bool __wrap_membership_is_quorate(const Membership *m)
         return is_quorate;
 }
 
+bool __wrap_membership_is_majority(const Membership *m);
+bool __wrap_membership_is_majority(const Membership *m)
+{
+        (void) m;
+        return is_quorate;
+}
+
 int __real_job_sleep(Job *j, uint64_t usec, struct storaged_error *err);
 int __wrap_job_sleep(Job *j, uint64_t usec, struct storaged_error *err);
 int __wrap_job_sleep(Job *j, uint64_t usec, struct storaged_error *err)
