@@ -38,7 +38,7 @@ bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t siz
         return false;
 }
 
-uint64_t fencing_get_write_interval_usec(unsigned timeout_s)
+uint64_t fencing_get_probe_interval_usec(unsigned timeout_s)
 {
         return timeout_s * USEC_PER_SEC / 6;
 }
@@ -52,8 +52,8 @@ const char *fencing_judge_watchdog(const WatchdogFacts *f)
         if (f->pulse_age_usec > RECENT_USEC)
                 return "gets no messages through Corosync";
         /* Then it would not learn that it is fenced. */
-        if (f->write_age_usec > fencing_get_write_interval_usec(f->timeout_s) + RECENT_USEC)
-                return "can't write to the cluster file system";
+        if (f->files_age_usec > fencing_get_probe_interval_usec(f->timeout_s) + RECENT_USEC)
+                return "has no working cluster file system";
         return NULL;
 }
 

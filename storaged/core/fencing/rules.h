@@ -20,10 +20,10 @@ typedef struct WatchdogFacts {
         unsigned timeout_s;
         bool is_fenced, is_majority;
         uint64_t pulse_age_usec; /* of the last round trip through Corosync */
-        uint64_t write_age_usec; /* of the last write to the cluster file system */
+        uint64_t files_age_usec; /* since the cluster file system last answered that it has quorum */
 } WatchdogFacts;
 
-uint64_t fencing_get_write_interval_usec(unsigned timeout_s);
+uint64_t fencing_get_probe_interval_usec(unsigned timeout_s);
 /* Why the watchdog must not be fed, after "this node"; or NULL. */
 const char *fencing_judge_watchdog(const WatchdogFacts *f);
 

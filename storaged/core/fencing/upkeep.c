@@ -21,10 +21,10 @@
 #include "core/fencing/step.h"
 #include "core/fencing/watchdog.h"
 #include "core/monitor/timer.h"
+#include "core/volume/lease.h"
 #include "host/uevents.h"
 #include "wire/json-rows.h"
 
-#define ALIVE_DIR "priv/storaged/alive" /* not in FENCED_DIR, whose changes wake all nodes */
 #define RETRY_USEC (5 * USEC_PER_SEC)
 #define DLM_PAUSE_MAX_USEC (32 * USEC_PER_SEC)
 #define RETRY_MAX_USEC (320 * USEC_PER_SEC)
@@ -43,7 +43,7 @@ typedef struct Duty {
 
 struct Fencing {
         Core *core;
-        Duty record, keys, losses, alive, restore, dlm, retries;
+        Duty record, keys, losses, probe, restore, dlm, retries;
         size_t n_unfinished; /* fences that this node has to repeat */
         uint64_t dlm_pause_usec;
         FencingOptions options;
@@ -354,34 +354,49 @@ static int watch_addresses(Fencing *f)
         return sd_event_source_set_io_fd_own(f->addresses, true);
 }
 
-static int write_alive(Core *c, void *data, struct storaged_error *err)
+typedef struct Probe {
+        bool is_in_step;
+        json_object *fenced; /* NULL: it can't be read */
+} Probe;
+
+/* It only reads: a write would make storaged unkillable for as long as Corosync hangs. */
+static int probe_files(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(freep) char *dir = NULL, *path = NULL;
+        AUTO(freep) char *options = NULL, *members = NULL;
+        AUTO_JSON *status = NULL;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Probe *p = data;
         int r;
 
-        (void) data;
-        if (str_printf(&dir, "%s/" ALIVE_DIR, c->paths.cluster) < 0 || str_printf(&path, "%s/%s", dir, c->node) < 0)
+        if (str_printf(&options, "%s/cluster.cfg", c->paths.cluster) < 0 ||
+            str_printf(&members, "%s/.members", c->paths.cluster) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = fs_write_atomic(path, "", 0, 0600); /* empty, so that a full cluster file system resets nobody */
-        if (r == -ENOENT && fs_mkdir_p(dir, 0700) >= 0)
-                r = fs_write_atomic(path, "", 0, 0600);
-        return r < 0 ? error_set(err, r, "can't write %s: %s", path, fs_strerror(r)) : 0;
+        r = record_read(members, &status);
+        if (r == -ENOENT) /* a plain directory; or an empty mount point, which has no cluster.cfg */
+                p->is_in_step = fs_exists(options) > 0;
+        else /* an answer that we can't parse must not reset all nodes */
+                p->is_in_step = r == -EBADMSG || json_get_int(json_get(status, "cluster"), "quorate", 0) == 1;
+        if (p->is_in_step)
+                (void) fenced_load(&c->paths, &p->fenced, &ignored); /* nor must a damaged record */
+        return 0;
 }
 
-/* It does not read the roster: a damaged record must not reset all nodes. The watchdog reports failures. */
-static int keep_alive(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+/* A node learns from the cluster file system that it is fenced, so that must be in step. The watchdog logs failures. */
+static int keep_in_step(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        bool is_written =
-                f->watchdog && membership_is_quorate(f->core->members) && job_aside(j, write_alive, NULL, &why) >= 0;
+        Probe p = { 0 };
+        int r = f->watchdog ? job_aside(j, probe_files, &p, err) : 0;
 
         (void) roster;
-        if (f->watchdog && is_written)
-                watchdog_note_write(f->watchdog);
+        if (p.fenced && !json_object_equal(p.fenced, f->fenced))
+                duty_want(&f->record, 0);
+        json_object_put(p.fenced);
+        if (f->watchdog && p.is_in_step)
+                watchdog_note_files(f->watchdog);
         if (f->watchdog)
-                duty_want(&f->alive,
-                          is_written ? fencing_get_write_interval_usec(f->options.watchdog_s) : USEC_PER_SEC);
-        return job_check_stop(j, err);
+                duty_want(&f->probe,
+                          p.is_in_step ? fencing_get_probe_interval_usec(f->options.watchdog_s) : USEC_PER_SEC);
+        return r;
 }
 
 /*
@@ -404,7 +419,7 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
         f->options = *o;
         if (is_wanted && !f->watchdog && (is_promised || membership_is_majority(f->core->members))) {
                 r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
-                duty_want(&f->alive, 0);
+                duty_want(&f->probe, 0);
         }
         if (f->watchdog)
                 watchdog_set_fenced(f->watchdog, fenced_has(roster->fenced, f->core->node) &&
@@ -527,7 +542,7 @@ int fencing_open(Core *c)
                          .record = { f, "record", keep_record },
                          .keys = { f, "keys", keep_keys },
                          .losses = { f, "losses", fence_lost },
-                         .alive = { f, "alive", keep_alive, .is_without_roster = true },
+                         .probe = { f, "probe", keep_in_step, .is_without_roster = true },
                          .restore = { f, "restore", restore_dropped, .is_without_roster = true },
                          .dlm = { f, "dlm", serve_dlm, .is_without_roster = true },
                          .retries = { f, "retries", retry_fences, .is_without_roster = true } };
@@ -551,7 +566,7 @@ void fencing_close(Core *c)
         (void) sd_event_source_disable_unref(f->record.timer);
         (void) sd_event_source_disable_unref(f->keys.timer);
         (void) sd_event_source_disable_unref(f->losses.timer);
-        (void) sd_event_source_disable_unref(f->alive.timer);
+        (void) sd_event_source_disable_unref(f->probe.timer);
         (void) sd_event_source_disable_unref(f->restore.timer);
         (void) sd_event_source_disable_unref(f->dlm.timer);
         (void) sd_event_source_disable_unref(f->retries.timer);

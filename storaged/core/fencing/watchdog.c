@@ -19,7 +19,7 @@ struct Watchdog {
         int fd;
         sd_event_source *timer;
         unsigned timeout_s;
-        uint64_t armed_usec, write_usec;
+        uint64_t armed_usec, files_usec;
         bool is_fenced, is_starving;
 };
 
@@ -32,7 +32,7 @@ static int on_timer(sd_event_source *timer, uint64_t usec, void *userdata)
                                    .is_fenced = w->is_fenced,
                                    .is_majority = membership_is_majority(w->core->members),
                                    .pulse_age_usec = now - (pulse_usec > w->armed_usec ? pulse_usec : w->armed_usec),
-                                   .write_age_usec = now - w->write_usec });
+                                   .files_age_usec = now - w->files_usec });
         bool is_starving = why != NULL;
 
         (void) usec;
@@ -57,7 +57,7 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
 
         if (w)
                 *w = (Watchdog) {
-                        .core = c, .fd = -EBADF, .timeout_s = timeout_s, .armed_usec = now, .write_usec = now
+                        .core = c, .fd = -EBADF, .timeout_s = timeout_s, .armed_usec = now, .files_usec = now
                 };
         if (!w || str_printf(&path, "%s%s", c->paths.root, device) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -100,7 +100,7 @@ void watchdog_set_fenced(Watchdog *w, bool is_fenced)
         w->is_fenced = is_fenced;
 }
 
-void watchdog_note_write(Watchdog *w)
+void watchdog_note_files(Watchdog *w)
 {
-        w->write_usec = now_usec();
+        w->files_usec = now_usec();
 }

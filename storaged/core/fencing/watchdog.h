@@ -10,5 +10,5 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
 /* Disarms it, unless this node is fenced. */
 Watchdog *watchdog_free(Watchdog *w);
 void watchdog_set_fenced(Watchdog *w, bool is_fenced);
-/* A write to the cluster file system has just succeeded. */
-void watchdog_note_write(Watchdog *w);
+/* The cluster file system has just answered, and has quorum. */
+void watchdog_note_files(Watchdog *w);

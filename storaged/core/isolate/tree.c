@@ -36,7 +36,6 @@ static const char *const cluster_only[] = {
         DIR_OURS "/alarms.json",
         DIR_OURS "/drains",
         DIR_OURS "/fencing",
-        DIR_OURS "/alive",
         DIR_OURS "/join-tokens",
         DIR_OURS "/leaving",
         DIR_OURS "/luns",
