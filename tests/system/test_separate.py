@@ -7,10 +7,12 @@ import os
 import pathlib
 import re
 import sys
+import tempfile
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from clusterfs import clusterfs_is_possible
+from fencecase import SERVER
 from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, run, tmpfs, wait_until
 from qemuguest import QemuGuest
 from separating import PATIENCE, TARGET, SeparateTest, options
@@ -309,6 +311,34 @@ class Snippets(SeparateTest):
         self.assertIn(text.replace("sh:", "solo:"), self.conf(101).read_text())
         self.assertEqual(run(self.node.d.path("solo:snippets/hook.sh")).out, "hook.sh\n")
         self.assertEqual(os.stat(self.node.d.path("solo:snippets/user.yaml")).st_mode & 0o777, 0o600)
+
+
+@needs_program("ganesha.nfsd")
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
+class ReadOnlyExport(SeparateTest):
+    n_nodes = 2
+
+    def setUp(self):
+        filer = self.enterContext(tempfile.TemporaryDirectory())
+        self.addCleanup(run, SERVER, "stop", "--dir", filer)
+        self.port = json.loads(run(SERVER, "start", "--dir", filer).out)["port"]
+        super().setUp()
+        run("ip", "addr", "add", "10.77.0.254/24", "dev", "br0")
+        conf = pathlib.Path(filer, "ganesha.conf")
+        conf.write_text(conf.read_text().replace("Access_Type = RW", "Access_Type = RO"))
+        run(f"{REPO}/dist/storaged-export-ganesha", "--pid-file", f"{filer}/ganesha.pid", "unfence-export", "n2", "10.77.0.2", "/x")  # reloads
+
+    def test_owners_of_a_read_only_library_only_have_to_read(self):
+        self.begin()
+        for phase in "prepare", "move", "detach":
+            self.separate(phase)
+        self.revoke()
+        with open(self.first.d.config, "a", encoding="ascii") as f:
+            f.write(f"nfs: isos\n\tserver 10.77.0.254\n\texport /x\n\tpath /mnt/pve/isos\n\toptions vers=4,port={self.port}\n\tnodes n1\n")
+        wait_until(lambda: "isos" in self.storages(self.node), "n2 knows the storage")
+        self.refuses("verify", "--disable 1")  # it is meant for disks
+        self.first.d.pvesm("set", "isos", "--content", "iso", "--force")
+        self.assertRegex(self.separate("verify").out, r"(?s)isos +cluster +n1 +works +read.*isos +node +n2 +refused")
 
 
 if __name__ == "__main__":

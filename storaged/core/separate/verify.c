@@ -4,6 +4,7 @@
  * refused: without the first, a dead server would pass. A timeout is not a refusal.
  */
 #include "core/fencing/cutoff.h"
+#include "core/fencing/rules.h"
 #include "core/nodes/stream.h"
 #include "core/separate/parts.h"
 
@@ -56,6 +57,15 @@ static int note_doubt(const Trial *t, const char *node, const char *tried, const
         return note(t, node, tried, reason, false, "this proves nothing: make the storage answer that node", err);
 }
 
+/* The owners of a library of ISO images may be unable to write, too. A read then shows that the server works. */
+static bool is_read_enough(const Job *j, const Trial *t)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, t->id);
+
+        return s && !str_eq(t->id, t->s->storage) &&
+               fencing_may_be_read_only(s->contents, storage_config_get(s, "options"));
+}
+
 static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, struct storaged_error *err)
 {
         CutoffProof proof = { 0 };
@@ -63,6 +73,8 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
 
         if (r < 0)
                 return r == -ECANCELED ? r : note_doubt(t, node, "write", err->text, err);
+        if (is_owner && proof.can_read && is_read_enough(j, t))
+                return note(t, node, "read", "the storage is read-only", true, NULL, err);
         return note(t, node, proof.method, proof.text, is_owner == (r == CUTOFF_E_WRITTEN), NULL, err);
 }
 
