@@ -63,6 +63,9 @@ int job_login_forget_user(Job *j, const char *userid, struct storaged_error *err
 int job_login_new_token(Job *j, const char *tokenid, char ret[static LOGIN_SECRET_SIZE], struct storaged_error *err);
 int job_login_forget_token(Job *j, const char *tokenid, struct storaged_error *err);
 
+/* The user that a login with this name means, by the realm's rule on case. NULL: there is none, or several (-EEXIST).
+ */
+const User *login_find_user(Core *c, const UserConfig *u, const char *userid, struct storaged_error *err);
 /* Borrowed; NULL if there is no such realm. */
 const char *login_get_realm_type(Core *c, const char *realm);
 /* Adds "totp-locked" and "tfa-locked-until" if they apply. */

@@ -164,12 +164,16 @@ static int check_new_id(const char *id, struct storaged_error *err)
 static int check_new(Job *j, UserConfig *u, void *request, struct storaged_error *err)
 {
         const char *id = request_get(request, "userid"), *password = request_get(request, "password");
+        struct storaged_error twins = STORAGED_ERROR_INIT;
         int n = check_new_id(id, err);
+        const User *known;
 
         if (n < 0)
                 return n;
-        if (records_find(&u->users, id))
-                return error_set_param(err, -EEXIST, "userid", "user '%s' already exists", id);
+        known = login_find_user(job_get_core(j), u, id, &twins);
+        if (known || twins.code < 0)
+                return error_set_param(err, -EEXIST, "userid", "user '%s' already exists",
+                                       known ? known->record.id : id);
         if (!login_get_realm_type(job_get_core(j), user_id_get_realm(id)))
                 return error_set_param(err, -EINVAL, "userid", "realm '%s' does not exist: see pvesm realm list",
                                        user_id_get_realm(id));

@@ -203,6 +203,20 @@ class Ldap(LoginTest):
         self.modify("--filter", "uid=ann")
         self.assertIn("group:ops-office:ann@office::", self.sync("--scope", "groups"))
 
+    def test_a_name_in_another_case_is_the_same_user(self):
+        self.serve(person("John", "JDoe") + group("ops", "John"))
+        self.modify("--case-sensitive", "0")
+        acl = "acl:1:/:jdoe@office:PVEAuditor:\n"
+        write_users(self.d, "jdoe@office", more=acl)
+        self.assertIn("'jdoe@office' already exists", str(self.refused(self.d.request("POST", "/access/users", {"userid": "JDOE@office"}), 400).errors))
+        synced = self.sync("--scope", "both", "--remove-vanished", "acl;entry")
+        self.assertNotIn("JDoe", synced)
+        for line in acl, "group:ops-office:jdoe@office::":
+            self.assertIn(line, synced)
+        self.assertEqual(self.admitted("JDoe@office")["username"], "jdoe@office")
+        self.modify("--case-sensitive", "1")
+        self.d.post("/access/users", userid="JDOE@office")
+
     def test_sync_refuses_two_groups_of_one_name(self):
         self.serve(group("ops", "Ann") + group("ops", "Bob").replace("cn=ops,", "cn=ops,cn=Bob,"))
         self.cli_refused(self.d.pvesm("realm", "sync", "office", "--scope", "both", check=False), text="several groups named 'ops'")

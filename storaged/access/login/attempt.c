@@ -32,37 +32,45 @@ static int refuse(int r, const char *address, const char *user, struct storaged_
         return error_set(err, -EKEYREJECTED, "authentication failure");
 }
 
-/* Replaces the name by its spelling in user.cfg. */
-static int match_case(const UserConfig *u, char *user, struct storaged_error *err)
+const User *login_find_user(Core *c, const UserConfig *u, const char *userid, struct storaged_error *err)
 {
-        const char *found = NULL;
+        const char *realm = user_id_get_realm(userid);
+        const User *found = NULL;
 
+        if (!domain_ignores_case(realm_find(c, realm, NULL)))
+                return records_find(&u->users, userid);
         for (size_t i = 0; i < u->users.n; i++) {
-                const char *id = ((const Record *) u->users.items[i])->id;
+                const User *user = u->users.items[i];
 
-                if (strcasecmp(id, user) != 0 || !str_eq(user_id_get_realm(id), user_id_get_realm(user)))
+                if (strcasecmp(user->record.id, userid) != 0 || !str_eq(user_id_get_realm(user->record.id), realm))
                         continue;
-                if (found)
-                        return error_set(err, -EKEYREJECTED, "the users '%s' and '%s' differ only in case", found, id);
-                found = id;
+                if (found) {
+                        (void) error_set_param(err, -EEXIST, "userid", "the users '%s' and '%s' differ only in case",
+                                               found->record.id, user->record.id);
+                        return NULL;
+                }
+                found = user;
         }
-        if (found)
-                (void) strcpy(user, found);
-        return 0;
+        return found;
 }
 
 static int check_user(Core *c, char *user, struct storaged_error *err)
 {
+        struct storaged_error twins = STORAGED_ERROR_INIT;
         json_object *realm;
         const char *obstacle;
+        const User *found;
 
         if (!user_id_is_valid(user))
                 return error_set(err, -EKEYREJECTED, "invalid user name: use NAME@REALM");
         realm = realm_find(c, user_id_get_realm(user), err);
         if (!realm || access_check_known(c, err) < 0)
                 return err->code == -ENOENT ? -EKEYREJECTED : err->code;
-        if (!domain_get_flag(realm, "case-sensitive", true) && match_case(access_get_users(c), user, err) < 0)
-                return err->code;
+        found = login_find_user(c, access_get_users(c), user, &twins);
+        if (twins.code < 0)
+                return error_set(err, -EKEYREJECTED, "%s", twins.text);
+        if (found)
+                (void) strcpy(user, found->record.id); /* its spelling in user.cfg */
         obstacle = rights_get_obstacle(access_get_users(c), user, time(NULL));
         return obstacle ? error_set(err, -EKEYREJECTED, "the user %s", obstacle) : 0;
 }

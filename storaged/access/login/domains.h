@@ -21,6 +21,10 @@ bool domain_is_type(json_object *realm, const char *type);
 /* LDAP or Active Directory. */
 bool domain_is_directory(json_object *realm);
 bool domain_get_flag(json_object *realm, const char *key, bool dflt);
+static inline bool domain_ignores_case(json_object *realm)
+{
+        return !domain_get_flag(realm, "case-sensitive", true);
+}
 #define DOMAIN_PART_SIZE 64
 /* One part of a value like "type=oath,digits=8". Returns `buf`, or NULL if it is not there. */
 const char *domain_get_part(json_object *realm, const char *key, const char *part, char buf[static DOMAIN_PART_SIZE]);

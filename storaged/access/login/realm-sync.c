@@ -3,6 +3,8 @@
  * Copies the users and groups of a directory into user.cfg, as NAME@REALM and NAME-REALM. The directory is read before
  * the file is locked. A user who has vanished keeps their second factors: they may return, with their ACLs.
  */
+#include <ctype.h>
+
 #include "access/access.h"
 #include "access/login/domains.h"
 #include "access/login/realm.h"
@@ -16,7 +18,8 @@ typedef struct Sync {
         char *realm;
         bool has_users, has_groups, enables_new, is_dry_run;
         bool removes_entries, removes_acls, removes_properties;
-        json_object *found; /* the answer of "ldap-list" */
+        json_object *found;     /* the answer of "ldap-list" */
+        json_object *spellings; /* in a realm that ignores case: the names of its users, by their lower case */
 } Sync;
 
 static void sync_free(void *data)
@@ -24,6 +27,7 @@ static void sync_free(void *data)
         Sync *s = data;
 
         json_putp(&s->found);
+        json_putp(&s->spellings);
         free(s->realm);
         free(s);
 }
@@ -44,6 +48,44 @@ static bool is_foreign_group(const Job *j, const Sync *s, const char *id)
                 if (login_get_realm_type(job_get_core(j), p + 1))
                         return true;
         return false;
+}
+
+/* The spelling that user.cfg has, or will have, for a name. The first one counts. Borrowed; NULL: out of memory. */
+static const char *spell(const Sync *s, const char *name)
+{
+        AUTO(freep) char *key = NULL;
+
+        if (!s->spellings)
+                return name;
+        key = strdup(name);
+        for (char *p = key; p && *p; p++)
+                *p = (char) tolower((unsigned char) *p);
+        if (!key || (!json_get(s->spellings, key) && json_add_string(s->spellings, key, name) < 0))
+                return NULL;
+        return json_get_string(s->spellings, key);
+}
+
+/* If the directory has a name in another case than user.cfg, it is that user: a second one would lock both out. */
+static int adopt_spellings(const UserConfig *u, Sync *s)
+{
+        AUTO_JSON *users = json_object_new_object();
+
+        s->spellings = json_object_new_object();
+        if (!s->spellings)
+                return -ENOMEM;
+        for (size_t i = 0; i < u->users.n; i++) {
+                AUTO(freep) char *name = name_in_realm(((const Record *) u->users.items[i])->id, '@', s->realm);
+
+                if (name && !spell(s, name))
+                        return -ENOMEM;
+        }
+        json_object_object_foreach (json_get(s->found, "users"), name, fields) {
+                const char *spelling = spell(s, name);
+
+                if (!spelling || json_add(users, spelling, json_object_get(fields)) < 0)
+                        return -ENOMEM;
+        }
+        return json_add_new(s->found, "users", TAKE(users));
 }
 
 static void remove_entry(UserConfig *u, const char *id, bool is_group)
@@ -74,7 +116,7 @@ static int remove_vanished(const Job *j, UserConfig *u, const Sync *s, bool is_g
                 const char *id = ((const Record *) records->items[i])->id, *kind = is_group ? "group" : "user";
                 AUTO(freep) char *name = name_in_realm(id, is_group ? '-' : '@', s->realm), *subject = NULL;
 
-                if (!name || json_get(found, name) || (is_group && is_foreign_group(j, s, id)))
+                if (!name || json_get(found, is_group ? name : spell(s, name) ?: name) || (is_group && is_foreign_group(j, s, id)))
                         continue;
                 if (str_printf(&subject, "%s%s", is_group ? "@" : "", id) < 0)
                         return -ENOMEM;
@@ -169,9 +211,10 @@ static int sync_group(const Job *j, UserConfig *u, const Sync *s, const char *na
         if (s->removes_properties)
                 r = record_set_text(&group->record.comment, NULL);
         for (size_t i = 0; r >= 0 && i < json_object_array_length(members); i++) {
+                const char *member = spell(s, json_object_get_string(json_object_array_get_idx(members, i)));
                 AUTO(freep) char *user = NULL;
 
-                r = str_printf(&user, "%s@%s", json_object_get_string(json_object_array_get_idx(members, i)), s->realm);
+                r = member ? str_printf(&user, "%s@%s", member, s->realm) : -ENOMEM;
                 if (r >= 0 && records_find(&u->users, user) && user_id_is_safe(user))
                         r = members_set(&group->users, user, true);
         }
@@ -194,8 +237,10 @@ static int sync_all(const Job *j, UserConfig *u, const Sync *s, bool is_group)
 
 static int edit(Job *j, UserConfig *u, void *data, struct storaged_error *err)
 {
-        const Sync *s = data;
+        Sync *s = data;
 
+        if (domain_ignores_case(realm_find(job_get_core(j), s->realm, NULL)) && adopt_spellings(u, s) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
         if ((s->has_users && sync_all(j, u, s, false) < 0) || (s->has_groups && sync_all(j, u, s, true) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
         return 0;
