@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import openapi
 from harness import die_with_parent, main, needs_program, run, wait_until
 from logins import PASSWORD, SANDBOX, LoginTest, read, write, write_users
+from ranged import RangedDirectory
 
 BASE = "dc=example,dc=test"
 OFFICE = {"realm": "office", "type": "ldap", "server1": "127.0.0.1", "base_dn": BASE, "user_attr": "uid"}
@@ -60,6 +61,15 @@ class Realms(LoginTest):
                 ("POST", "old/sync", {"scope": "both", "remove-vanished": "all"}, 400, "remove-vanished")):
             self.refused(self.d.request(method, "/access/domains/" + path, params), status, key)
         self.assertEqual(self.state(), before)
+
+    def test_sync_reads_a_large_group_in_ranges(self):
+        server = self.enterContext(RangedDirectory(3100))
+        self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=server.server_address[1], domain="corp")
+        self.d.done(self.d.post("/access/domains/corp/sync", scope="both"))
+        self.assertEqual(len(self.d.get("/access/groups/all-corp")["members"]), 3100)
+        synced, server.skips = read(self.d, "user.cfg"), 1
+        self.assertIn("only some members", self.d.wait_task(self.d.post("/access/domains/corp/sync", scope="both"))["exitstatus"])
+        self.assertEqual(read(self.d, "user.cfg"), synced)
 
 
 def person(cn, uid, more=""):

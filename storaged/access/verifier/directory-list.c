@@ -2,12 +2,15 @@
 /* Lists the users and groups of a directory, for a sync. An incomplete answer is an error: a sync may remove the rest.
  */
 #include <ctype.h>
+#include <inttypes.h>
 
 #include "access/login/domains.h"
 #include "access/names.h"
 #include "access/verifier/directory.h"
+#include "base/parse.h"
 
 #define PAGE_ENTRIES 500
+#define RANGE ";range="
 
 DEFINE_CLEANUP(LDAPControl *, ldap_control_free)
 DEFINE_CLEANUP(LDAPControl **, ldap_controls_free)
@@ -110,19 +113,65 @@ static int add_members(const Listing *l, LDAPMessage *entry, const char *attribu
         return 0;
 }
 
-/* Active Directory sends only the first 1500 members of a group, as "member;range=0-1499". */
-static bool is_truncated(LDAP *ldap, LDAPMessage *entry)
+/* The name of an attribute of the entry that has only a part of its values; free it with ldap_memfree(). Or NULL. */
+static char *find_range(LDAP *ldap, LDAPMessage *entry, const char *attribute)
 {
         BerElement *position = NULL;
-        bool has_range = false;
+        char *name = entry ? ldap_first_attribute(ldap, entry, &position) : NULL;
+        size_t n = strlen(attribute);
 
-        for (char *name = ldap_first_attribute(ldap, entry, &position); name;
-             name = ldap_next_attribute(ldap, entry, position)) {
-                has_range |= strcasestr(name, ";range=") != NULL;
+        while (name && (strncasecmp(name, attribute, n) != 0 || strncasecmp(name + n, RANGE, strlen(RANGE)) != 0)) {
                 ldap_memfree(name);
+                name = ldap_next_attribute(ldap, entry, position);
         }
         ber_free(position, 0);
-        return has_range;
+        return name;
+}
+
+/* 1 and *next if more values follow, 0 after the last; -EPROTO if the part does not begin at *next. */
+static int read_range(const char *name, uint64_t *next)
+{
+        char first[11], last[11];
+        uint64_t from, to;
+
+        if (!name || sscanf(strchr(name, '=') + 1, "%10[0-9]-%10[0-9*]", first, last) != 2 ||
+            parse_u64(first, &from) < 0 || from != *next)
+                return -EPROTO;
+        if (str_eq(last, "*"))
+                return 0;
+        if (parse_u64(last, &to) < 0 || to < from)
+                return -EPROTO;
+        *next = to + 1;
+        return 1;
+}
+
+/* Active Directory sends 1500 members at a time: "member;range=0-1499", and the last ones as "member;range=1500-*". */
+static int add_all_members(const Listing *l, LDAPMessage *entry, const char *attribute, json_object *members)
+{
+        LDAP *ldap = l->directory.ldap;
+        AUTO(ldap_memfreep) char *dn = ldap_get_dn(ldap, entry), *name = find_range(ldap, entry, attribute);
+        AUTO(ldap_msgfreep) LDAPMessage *result = NULL;
+        uint64_t next = 0;
+        char wanted[64];
+        int r;
+
+        if (!name)
+                return add_members(l, entry, attribute, members);
+        while ((r = read_range(name, &next)) >= 0) {
+                if (add_members(l, entry, name, members) < 0)
+                        return -ENOMEM;
+                if (r == 0)
+                        break;
+                (void) snprintf(wanted, sizeof(wanted), "%s" RANGE "%" PRIu64 "-*", attribute, next);
+                ldap_memfree(TAKE(name));
+                (void) ldap_msgfree(TAKE(result));
+                if (ldap_search_ext_s(ldap, dn, LDAP_SCOPE_BASE, NULL, (char *[]) { wanted, NULL }, 0, NULL, NULL, NULL,
+                                      0, &result) != LDAP_SUCCESS)
+                        return -EPROTO;
+                entry = ldap_first_entry(ldap, result);
+                name = find_range(ldap, entry, attribute);
+        }
+        return r;
 }
 
 static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct storaged_error *err)
@@ -131,6 +180,7 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
         AUTO(ldap_memfreep) char *dn = ldap_get_dn(ldap, entry);
         AUTO(freep) char *name = first_value(ldap, entry, s->attributes[2]) ?: name_from_dn(dn);
         AUTO_JSON *members = json_object_new_array();
+        int r;
 
         if (!name)
                 return 0;
@@ -139,13 +189,13 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
                 return error_set(err, -EEXIST,
                                  "%s has several groups named '%s': choose one with group_dn or group_filter",
                                  l->directory.url, name);
-        if (is_truncated(ldap, entry))
+        r = members ? add_all_members(l, entry, s->attributes[0], members) : -ENOMEM;
+        if (r >= 0)
+                r = add_all_members(l, entry, s->attributes[1], members);
+        if (r == -EPROTO)
                 return error_set(err, -EIO, "%s lists only some members of group '%s': exclude it with group_filter",
                                  l->directory.url, name);
-        if (!members || add_members(l, entry, s->attributes[0], members) < 0 ||
-            add_members(l, entry, s->attributes[1], members) < 0)
-                return -ENOMEM;
-        return json_add(l->groups, name, TAKE(members));
+        return r < 0 ? r : json_add(l->groups, name, TAKE(members));
 }
 
 /* Replaces `cookie` by that of the next page, which is empty after the last one. */
