@@ -172,6 +172,7 @@ static int run_change(Job *j, void *data, json_object **ret, struct storaged_err
                 .password = request_get(r, "password"),
                 .digest = request_get(r, "digest"),
                 .checks_connection = params_get_bool(&r->params, "check-connection", false),
+                .may_reuse_password = str_eq(r->user, ROOT_USER),
         };
         int n = collect(r, options, given) ?: collect_deleted(r, &change, err);
 

@@ -183,10 +183,36 @@ static void change_token(Request *r)
         request_change_users(r, changes[r->route->op]);
 }
 
-/* A token does not count as its user here, or it could lift its own restrictions. */
+/* A token with restrictions must not get rid of them, neither for itself nor with another token of its user. */
+static int check_restrictions(const Request *r, const Token *own, struct storaged_error *err)
+{
+        bool is_new = r->route->op == TOKEN_ADD, is_regenerated = params_get_bool(&r->params, "regenerate", false);
+        int64_t expire = params_get_int(&r->params, "expire", is_new ? 0 : own->expire);
+
+        if (is_regenerated && str_eq(token_id_get_name(r->user), request_get(r, "tokenid")))
+                is_regenerated = false;
+        if (own->is_separated && (is_regenerated || !params_get_bool(&r->params, "privsep", true)))
+                return error_set(err, -EACCES,
+                                 "Permission check failed: a token with privilege separation can't get one of its user "
+                                 "without; log in as the user");
+        if (own->expire > 0 && (is_regenerated || expire == 0 || expire > own->expire))
+                return error_set(err, -EACCES,
+                                 "Permission check failed: a token that expires can't get one of its user that lasts "
+                                 "longer; log in as the user");
+        return 0;
+}
+
+/* A token does not count as its user here. */
 static int permit(const Request *r, struct storaged_error *err)
 {
-        return str_eq(r->user, request_get(r, "userid")) ? 0 : request_require_user(r, PRIV_USER_MODIFY, err);
+        const char *user = request_get(r, "userid");
+        int n = str_eq(r->user, user) ? 0 : request_require_user(r, PRIV_USER_MODIFY, err);
+        const Token *own = records_find(&access_get_users(r->core)->tokens, r->user);
+
+        if (n < 0 || !own || !str_eq(own->user->record.id, user) || str_eq(r->route->method, "GET") ||
+            r->route->op == TOKEN_DELETE)
+                return n;
+        return check_restrictions(r, own, err);
 }
 
 #define PROPERTIES                                        \

@@ -189,6 +189,35 @@ class Delegation(AccessTest):
         secret = ann.put("/access/users/ann@pve/token/ci", regenerate=1)["value"]
         self.assertEqual(self.cluster_file("priv/token.cfg"), f"ann@pve!ci {secret}\n")
 
+    def test_token_cannot_lift_its_own_restrictions(self):
+        self.account("ann", "/ Administrator")
+        own, end = "/access/users/ann@pve/token/", 4000000000
+        separated, expiring = self.token("ann@pve", "ci"), self.token("ann@pve", "short", privsep=0, expire=end)
+        self.d.put("/access/acl", path="/access", roles="PVEUserAdmin", tokens="ann@pve!ci")
+        before = self.state()
+        for client, method, name, params in ((separated, "PUT", "ci", {"privsep": 0}), (separated, "POST", "new", {"privsep": 0}),
+                                             (separated, "PUT", "all", {"regenerate": 1}), (expiring, "PUT", "short", {"expire": 0}),
+                                             (expiring, "POST", "new", {}), (expiring, "POST", "new", {"expire": end + 1}),
+                                             (expiring, "PUT", "all", {"regenerate": 1})):
+            self.denied(client, method, own + name, params, "log in as the user")
+        self.assertEqual(self.state(), before)
+        separated.post(own + "new")
+        expiring.post(own + "shorter", expire=end)
+        separated.put(own + "ci", comment="mine", regenerate=1)
+
+    def test_bind_password_does_not_follow_a_realm_to_another_server(self):
+        self.d.pvesm(*"realm add office --type ldap --server1 127.0.0.1 --base_dn dc=a --user_attr uid --mode ldaps --verify".split(),
+                     "--bind_dn", "cn=a", "--password", "hush")
+        ann, realm = self.account("ann", "/ Administrator"), "/access/domains/office"
+        before = self.state()
+        for params in {"server1": "127.0.0.2"}, {"server2": "127.0.0.2"}, {"port": 1}, {"mode": "ldap"}, {"delete": "verify"}, {"capath": "/x"}:
+            self.refused(ann.request("PUT", realm, params), 400, "password")
+        self.assertEqual(self.state(), before)
+        ann.put(realm, server1="127.0.0.1", verify=1, secure=0, comment="the same server")
+        ann.put(realm, server1="127.0.0.2", delete="bind_dn")
+        self.refused(ann.request("PUT", realm, {"bind_dn": "cn=a"}), 400, "password")
+        self.assertEqual(ann.request("PUT", realm, {"bind_dn": "cn=a", "password": "mine"}).status, 200)
+
     def test_user_cannot_fill_the_file_with_tokens(self):
         ann = self.logged_in("ann")
         append(self.d, "user.cfg", "".join(f"token:ann@pve!t{i}:0:1::\n" for i in range(64)))

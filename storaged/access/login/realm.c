@@ -240,6 +240,29 @@ static int check_target(const char *bytes, size_t len, const RealmChange *change
         return 0;
 }
 
+/* Whoever may change a realm may not read its stored password, and so must not have it sent elsewhere. */
+static int check_password_stays(const char *old_text, json_object *realm, const RealmChange *change,
+                                struct storaged_error *err)
+{
+        static const char *const keys[] = { "server1", "server2", "port",   "bind_dn", "mode",
+                                            "secure",  "verify",  "capath", NULL };
+        AUTO_JSON *all = NULL;
+
+        if (change->may_reuse_password || change->password || change->type || !json_get(realm, "bind_dn"))
+                return 0;
+        if (domains_parse(old_text, &all) < 0)
+                return -ENOMEM;
+        for (const char *const *key = keys; *key; key++) {
+                const char *dflt = str_eq(*key, "verify") || str_eq(*key, "secure") ? "0" : NULL;
+
+                if (!str_eq(json_get_string(realm, *key) ?: dflt,
+                            json_get_string(json_get(all, change->name), *key) ?: dflt))
+                        return error_set_param(err, -EINVAL, "password",
+                                               "a change of '%s' needs the password of bind_dn again", *key);
+        }
+        return 0;
+}
+
 static int edit_realm(Job *j, const char *bytes, size_t len, void *data, StrBuf *to, struct storaged_error *err)
 {
         const RealmChange *change = data;
@@ -254,6 +277,8 @@ static int edit_realm(Job *j, const char *bytes, size_t len, void *data, StrBuf 
                 r = domains_parse(to->data, &all);
         if (r >= 0)
                 r = check_options(json_get(all, change->name), change, err);
+        if (r >= 0)
+                r = check_password_stays(text, json_get(all, change->name), change, err);
         if (r >= 0 && change->checks_connection)
                 r = probe(j, json_get(all, change->name), change, err);
         /* A new realm must not inherit the password of a former one. */

@@ -21,6 +21,7 @@ typedef struct RealmChange {
         const char *password; /* of bind_dn; "" removes it, NULL keeps it */
         const char *digest;   /* or NULL */
         bool checks_connection;
+        bool may_reuse_password; /* the stored one may go to another server, or over another kind of connection */
 } RealmChange;
 
 int job_realm_change(Job *j, const RealmChange *change, struct storaged_error *err);
