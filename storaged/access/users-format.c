@@ -35,6 +35,8 @@ static void end_line(StrBuf *to, const Record *record)
 
 static void add_user(StrBuf *to, const UserConfig *u, const User *user)
 {
+        const Token *token;
+
         strbuf_addf(to, "user:%s:%d:%lld:", user->record.id, user->is_enabled, (long long) user->expire);
         add_encoded(to, user->firstname);
         add_encoded(to, user->lastname);
@@ -42,11 +44,7 @@ static void add_user(StrBuf *to, const UserConfig *u, const User *user)
         add_encoded(to, user->record.comment);
         add_plain(to, user->keys);
         end_line(to, &user->record);
-        for (size_t i = 0; i < u->tokens.n; i++) {
-                const Token *token = u->tokens.items[i];
-
-                if (token->user != user)
-                        continue;
+        for (size_t i = 0; (token = users_next_token(u, user, &i));) {
                 strbuf_addf(to, "token:%s:%lld:%d:", token->record.id, (long long) token->expire, token->is_separated);
                 add_encoded(to, token->record.comment);
                 end_line(to, &token->record);

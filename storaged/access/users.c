@@ -214,14 +214,34 @@ Acl *users_ensure_acl(UserConfig *u, const char *path, const char *subject, cons
         return acl;
 }
 
+/* Where the name is in a sorted list, or would have to be inserted. */
+static size_t members_locate(const StrList *members, const char *name)
+{
+        size_t low = 0, high = members->n;
+
+        while (low < high) {
+                size_t middle = low + (high - low) / 2;
+
+                if (strcmp(members->items[middle], name) < 0)
+                        low = middle + 1;
+                else
+                        high = middle;
+        }
+        return low;
+}
+
+static bool members_have(const StrList *members, const char *name)
+{
+        size_t i = members_locate(members, name);
+
+        return i < members->n && str_eq(members->items[i], name);
+}
+
 int members_set(StrList *members, const char *name, bool is_member)
 {
-        size_t i = members->n;
+        size_t i = members_locate(members, name);
         bool was_member;
 
-        /* From the end, because the lists in the file are sorted. */
-        while (i > 0 && strcmp(members->items[i - 1], name) >= 0)
-                i--;
         was_member = i < members->n && str_eq(members->items[i], name);
         if (was_member && !is_member) {
                 free(members->items[i]);
@@ -239,33 +259,67 @@ int members_set(StrList *members, const char *name, bool is_member)
         return 0;
 }
 
-static void remove_acl_at(UserConfig *u, size_t i)
+const Token *users_next_token(const UserConfig *u, const User *user, size_t *position)
 {
-        acl_free(u->acls.items[i]);
-        VEC_REMOVE(&u->acls, i);
+        char prefix[USER_ID_MAX + 1];
+
+        (void) snprintf(prefix, sizeof(prefix), "%s!", user->record.id);
+        if (*position == 0)
+                (void) records_locate(&u->tokens, prefix, position);
+        while (*position < u->tokens.n) {
+                const Token *token = u->tokens.items[(*position)++];
+
+                if (token->user == user)
+                        return token;
+                if (!str_skip(token->record.id, prefix)) /* "a@pve!b@pve" is the name of another user */
+                        break;
+        }
+        return NULL;
+}
+
+/* In one pass, however many go. */
+static void records_remove_if(Records *records, bool (*is_gone)(const void *item, const void *data), const void *data,
+                              void (*free_item)(void *item))
+{
+        size_t n = 0;
+
+        for (size_t i = 0; i < records->n; i++)
+                if (is_gone(records->items[i], data))
+                        free_item(records->items[i]);
+                else
+                        records->items[n++] = records->items[i];
+        records->n = n;
+}
+
+static bool acl_matches(const void *item, const void *pattern)
+{
+        const Acl *acl = item, *p = pattern;
+
+        return (!p->path || str_eq(acl->path, p->path)) && (!p->subject || str_eq(acl->subject, p->subject)) &&
+               (!p->role || str_eq(acl->role, p->role));
 }
 
 void users_remove_acls(UserConfig *u, const char *path, const char *subject, const char *role)
 {
-        for (size_t i = u->acls.n; i-- > 0;) {
-                const Acl *acl = u->acls.items[i];
+        const Acl pattern = { .path = (char *) path, .subject = (char *) subject, .role = (char *) role };
 
-                if ((!path || str_eq(acl->path, path)) && (!subject || str_eq(acl->subject, subject)) &&
-                    (!role || str_eq(acl->role, role)))
-                        remove_acl_at(u, i);
-        }
+        records_remove_if(&u->acls, acl_matches, &pattern, acl_free);
+}
+
+static bool acl_is_below(const void *acl, const void *path)
+{
+        const char *rest = str_skip(((const Acl *) acl)->path, path);
+
+        return rest && (!rest[0] || rest[0] == '/');
 }
 
 /* The ACLs on an object's path and below it. */
 static void remove_acls_on(UserConfig *u, const char *prefix, const char *id)
 {
-        for (size_t i = u->acls.n; i-- > 0;) {
-                const char *rest = str_skip(((const Acl *) u->acls.items[i])->path, prefix);
+        char path[2 * ACL_PATH_MAX];
 
-                rest = rest ? str_skip(rest, id) : NULL;
-                if (rest && (!rest[0] || rest[0] == '/'))
-                        remove_acl_at(u, i);
-        }
+        (void) snprintf(path, sizeof(path), "%s%s", prefix, id);
+        records_remove_if(&u->acls, acl_is_below, path, acl_free);
 }
 
 void users_remove_token(UserConfig *u, const char *id)
@@ -274,25 +328,81 @@ void users_remove_token(UserConfig *u, const char *id)
         records_remove(&u->tokens, id, token_free);
 }
 
+static bool is_listed(const void *record, const void *ids)
+{
+        return members_have(ids, ((const Record *) record)->id);
+}
+
+static bool token_is_of_listed(const void *token, const void *users)
+{
+        return is_listed(((const Token *) token)->user, users);
+}
+
+static bool acl_is_of_listed_user(const void *acl, const void *users)
+{
+        return members_have(users, ((const Acl *) acl)->subject);
+}
+
+static bool acl_is_of_listed_group(const void *acl, const void *groups)
+{
+        const char *group = str_skip(((const Acl *) acl)->subject, "@");
+
+        return group && members_have(groups, group);
+}
+
+static bool acl_is_of_their_token(const void *acl, const void *users)
+{
+        char user[USER_ID_MAX];
+
+        return token_id_get_user(((const Acl *) acl)->subject, user) && members_have(users, user);
+}
+
+static void members_remove_all(StrList *members, const StrList *names)
+{
+        size_t n = 0;
+
+        for (size_t i = 0; i < members->n; i++) {
+                char *name = TAKE(members->items[i]);
+
+                if (members_have(names, name))
+                        free(name);
+                else
+                        members->items[n++] = name;
+        }
+        members->n = n;
+}
+
+void users_remove_acls_of(UserConfig *u, const StrList *ids, bool are_groups)
+{
+        records_remove_if(&u->acls, are_groups ? acl_is_of_listed_group : acl_is_of_listed_user, ids, acl_free);
+}
+
+void users_remove_entries(UserConfig *u, const StrList *ids, bool are_groups)
+{
+        if (are_groups) {
+                records_remove_if(&u->groups, is_listed, ids, group_free);
+                return;
+        }
+        records_remove_if(&u->acls, acl_is_of_their_token, ids, acl_free);
+        records_remove_if(&u->tokens, token_is_of_listed, ids, token_free);
+        for (size_t i = 0; i < u->groups.n; i++)
+                members_remove_all(&((Group *) u->groups.items[i])->users, ids);
+        records_remove_if(&u->users, is_listed, ids, user_free);
+}
+
 void users_remove_user(UserConfig *u, const char *id)
 {
-        for (size_t i = u->tokens.n; i-- > 0;) {
-                const Token *token = u->tokens.items[i];
+        char copy[USER_ID_MAX]; /* `id` may be freed with the user */
+        const StrList one = { (char *[]) { copy, NULL }, 1 };
 
-                if (str_eq(token->user->record.id, id))
-                        users_remove_token(u, token->record.id);
-        }
-        for (size_t i = 0; i < u->groups.n; i++)
-                (void) members_set(&((Group *) u->groups.items[i])->users, id, false); /* removing can't fail */
-        users_remove_acls(u, NULL, id, NULL);
-        records_remove(&u->users, id, user_free);
+        (void) snprintf(copy, sizeof(copy), "%s", id);
+        users_remove_acls_of(u, &one, false);
+        users_remove_entries(u, &one, false);
 }
 
 void users_remove_group(UserConfig *u, const char *id)
 {
-        for (size_t i = u->acls.n; i-- > 0;)
-                if (str_eq(str_skip(((const Acl *) u->acls.items[i])->subject, "@"), id))
-                        remove_acl_at(u, i);
+        users_remove_acls_of(u, &(StrList) { (char *[]) { (char *) id, NULL }, 1 }, true);
         remove_acls_on(u, "/access/groups/", id);
         records_remove(&u->groups, id, group_free);
 }

@@ -90,6 +90,9 @@ int users_parse(const char *text, size_t len, UserConfig **ret);
 /* users-format.c: in the order in which Proxmox VE writes it. */
 int users_format(const UserConfig *u, StrBuf *to);
 
+/* The user's tokens, in their order; NULL after the last. *position begins as 0. */
+const Token *users_next_token(const UserConfig *u, const User *user, size_t *position);
+
 /* These find the object or add it; a new user is enabled. The id must be valid. NULL: out of memory. */
 User *users_ensure_user(UserConfig *u, const char *id);
 Group *users_ensure_group(UserConfig *u, const char *id);
@@ -106,3 +109,6 @@ void users_remove_role(UserConfig *u, const char *id);
 void users_remove_storage(UserConfig *u, const char *id);
 /* NULL matches all. */
 void users_remove_acls(UserConfig *u, const char *path, const char *subject, const char *role);
+/* Many users or groups at once; `ids` is sorted. The second leaves their ACLs, but not those of their tokens. */
+void users_remove_acls_of(UserConfig *u, const StrList *ids, bool are_groups);
+void users_remove_entries(UserConfig *u, const StrList *ids, bool are_groups);

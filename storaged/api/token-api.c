@@ -26,12 +26,10 @@ static void write_token(StrBuf *b, const Token *token, bool with_name)
 
 void tokens_write(StrBuf *b, const UserConfig *u, const User *user, bool as_array)
 {
-        (as_array ? jsonw_array_begin : jsonw_object_begin)(b);
-        for (size_t i = 0; i < u->tokens.n; i++) {
-                const Token *token = u->tokens.items[i];
+        const Token *token;
 
-                if (token->user != user)
-                        continue;
+        (as_array ? jsonw_array_begin : jsonw_object_begin)(b);
+        for (size_t i = 0; (token = users_next_token(u, user, &i));) {
                 if (!as_array)
                         jsonw_key(b, token_id_get_name(token->record.id));
                 write_token(b, token, as_array);
@@ -118,8 +116,8 @@ static size_t count_tokens(const UserConfig *u, const User *user)
 {
         size_t n = 0;
 
-        for (size_t i = 0; i < u->tokens.n; i++)
-                n += ((const Token *) u->tokens.items[i])->user == user;
+        for (size_t i = 0; users_next_token(u, user, &i);)
+                n++;
         return n;
 }
 

@@ -88,45 +88,27 @@ static int adopt_spellings(const UserConfig *u, Sync *s)
         return json_add_new(s->found, "users", TAKE(users));
 }
 
-static void remove_entry(UserConfig *u, const char *id, bool is_group)
-{
-        Records acls;
-
-        for (size_t i = u->tokens.n; !is_group && i-- > 0;) {
-                const Token *token = u->tokens.items[i];
-                char token_id[LOGIN_ID_SIZE];
-
-                (void) snprintf(token_id, sizeof(token_id), "%s", token->record.id);
-                if (id_belongs_to(token_id, id))
-                        users_remove_token(u, token_id);
-        }
-        /* Whether the entry's ACLs are removed is an option of its own. */
-        acls = u->acls;
-        u->acls = (Records) { 0 };
-        (is_group ? users_remove_group : users_remove_user)(u, id);
-        u->acls = acls;
-}
-
 static int remove_vanished(const Job *j, UserConfig *u, const Sync *s, bool is_group)
 {
         const Records *records = is_group ? &u->groups : &u->users;
         json_object *found = json_get(s->found, is_group ? "groups" : "users");
+        AUTO(strlist_deinit) StrList vanished = STRLIST_INIT;
 
-        for (size_t i = records->n; i-- > 0;) {
+        for (size_t i = 0; i < records->n; i++) {
                 const char *id = ((const Record *) records->items[i])->id, *kind = is_group ? "group" : "user";
-                AUTO(freep) char *name = name_in_realm(id, is_group ? '-' : '@', s->realm), *subject = NULL;
+                AUTO(freep) char *name = name_in_realm(id, is_group ? '-' : '@', s->realm);
 
                 if (!name || json_get(found, is_group ? name : spell(s, name) ?: name) || (is_group && is_foreign_group(j, s, id)))
                         continue;
-                if (str_printf(&subject, "%s%s", is_group ? "@" : "", id) < 0)
+                if (strlist_adds(&vanished, id) < 0)
                         return -ENOMEM;
                 job_log(j, "%s '%s' has vanished: %s it, %s its ACLs", kind, id,
                         s->removes_entries ? "removing" : "keeping", s->removes_acls ? "removing" : "keeping");
-                if (s->removes_acls)
-                        users_remove_acls(u, NULL, subject, NULL);
-                if (s->removes_entries)
-                        remove_entry(u, subject + is_group, is_group);
         }
+        if (s->removes_acls)
+                users_remove_acls_of(u, &vanished, is_group);
+        if (s->removes_entries)
+                users_remove_entries(u, &vanished, is_group);
         return 0;
 }
 

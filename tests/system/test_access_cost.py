@@ -1,0 +1,75 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Cost follows the work: CPU time grows with the size of the files, and memory with that of the answer."""
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from accounts import SECRET, AccessTest
+from harness import main
+from https import Https
+from logins import write
+from ranged import RangedDirectory
+
+
+def users(n, realm="pve"):
+    """Each with two tokens and an ACL; all in one group, in falling order."""
+    names = [f"u{i:05}@{realm}" for i in range(n)]
+    lines = [f"user:{name}:1:0::::::\ntoken:{name}!aa:0:0::\ntoken:{name}!bb:0:1::\nacl:1:/vms/{100 + i}:{name}:PVEVMUser:\n"
+             for i, name in enumerate(names)]
+    return "".join(lines) + f"group:all:{','.join(reversed(names))}::\n"
+
+
+class Time(AccessTest):
+    def cpu(self, work):
+        """Nanoseconds of the daemon's main thread."""
+        def now():
+            return int(Path(f"/proc/{self.d.pid}/schedstat").read_text().split()[0])
+        before = now()
+        work()
+        return now() - before
+
+    def growth(self, prepare, work, repeats=2):
+        """By how much the work gets more expensive with ten times the users."""
+        def cost(n):
+            prepare(n)
+            self.d.get("/access/groups")
+            return self.cpu(work)
+        small, large = (min(cost(n) for _ in range(repeats)) for n in (800, 8000))
+        return large / small
+
+    def test_a_change_and_a_list_are_linear(self):
+        def prepare(n):
+            write(self.d, "user.cfg", users(n))
+        self.assertLess(self.growth(prepare, lambda: self.d.post("/access/groups", groupid="new")), 20)
+        self.assertLess(self.growth(prepare, lambda: self.d.get("/access/users", full=1)), 20)
+
+    def test_a_sync_that_removes_everybody_is_linear(self):
+        port = self.enterContext(RangedDirectory(1)).server_address[1]
+        self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=port, domain="corp")
+
+        def sync():
+            self.d.done(self.d.post("/access/domains/corp/sync", scope="users", **{"remove-vanished": "acl;entry"}))
+        self.assertLess(self.growth(lambda n: write(self.d, "user.cfg", users(n, "corp")), sync), 20)
+        self.assertNotIn("u00", self.cluster_file())
+
+    def test_a_token_costs_the_same_among_many(self):
+        client = Https(self.d, token=f"u00000@pve!aa={SECRET}")
+        connection = client.connection()
+        self.addCleanup(connection.close)
+
+        def prepare(n):
+            write(self.d, "priv/token.cfg", "".join(f"u{i:05}@pve!aa {SECRET}\n" for i in range(5 * n)))
+            ask(1)
+
+        def ask(times=100):
+            for _ in range(times):
+                connection.request("GET", "/api2/json/version", headers=client.headers)
+                self.assertIn(b"release", connection.getresponse().read())
+        write(self.d, "user.cfg", users(1))
+        self.assertLess(self.growth(prepare, ask), 3)
+
+
+if __name__ == "__main__":
+    main()
