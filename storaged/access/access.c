@@ -155,6 +155,11 @@ int access_require_content(Core *c, const char *caller, const char *storage, con
         return r < 0 || !is_backup ? r : access_require(c, caller, PRIV_VM_BACKUP, "/vms", guest, err);
 }
 
+int access_require_guest(Core *c, const char *caller, const char *id, struct storaged_error *err)
+{
+        return access_require(c, caller, PRIV_VM_CONFIG_DISK, "/vms", access_name_guest(id), err);
+}
+
 bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid)
 {
         Privileges has = access_get_privileges(c, caller, "/storage", storage);

@@ -36,6 +36,8 @@ const char *access_name_guest(const char *id);
 /* Whether the caller may put such content on the storage, in whatever way; else -EACCES. `vmid`: its owner, or 0. */
 int access_require_content(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid,
                            struct storaged_error *err);
+/* Whether the caller may have the disks in a guest's configuration changed; else -EACCES. `id`: its VMID or name. */
+int access_require_guest(Core *c, const char *caller, const char *id, struct storaged_error *err);
 /* `content`: "images", "iso", …; `vmid`: the volume's owner, or 0. */
 bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid);
 /* `owner`: the user or token in the task's UPID. */

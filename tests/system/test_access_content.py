@@ -54,6 +54,25 @@ class Content(AccessTest):
         self.assertNotEqual(ann.wait_task(ann.post(ann.at("own", "/drain"), to="other", partial=1))["exitstatus"], "OK")
         self.assertEqual(self.d.volids("other"), [])
 
+    def test_a_guest_follows_only_with_a_privilege_on_it(self):
+        disk, guests = self.d.alloc("own"), Path(self.root, "etc/pve/nodes/n1/qemu-server")
+        self.touch(ISO)
+        guests.mkdir(parents=True)
+        (guests / "100.conf").write_text(f"scsi0: {disk}\n")
+        for vmid in 101, 102:
+            (guests / f"{vmid}.conf").write_text(f"ide2: {ISO},media=cdrom\n")
+        ann = self.account("ann", "/storage PVEDatastoreAdmin", "/vms NoAccess", "/vms/101 PVEVMAdmin")
+        before = self.state()
+        for upid, vmid in ((self.move(ann, disk).data, 100), (self.move(ann, ISO).data, 102)):
+            self.assertIn(f"(/vms/{vmid}, VM.Config.Disk)", ann.wait_task(upid)["exitstatus"])
+        for rest, params in ("/rename", {"name": "vm-100-new.raw"}), ("/template", {}):
+            self.denied(ann, "POST", ann.at("own", rest), {"volume": disk, "sync": 1, **params}, "(/vms/100, VM.Config.Disk)")
+        self.assertEqual([row["code"] for row in ann.get(ann.at("own", "/drain"), to="other")["blocked"]], ["forbidden"] * 2)
+        self.assertEqual(self.state(), before)
+        append(self.d, "user.cfg", "acl:1:/vms/100:ann@pve:PVEVMAdmin:\n")
+        ann.done(self.move(ann, disk).data)
+        self.assertIn("other:100/", (guests / "100.conf").read_text())
+
 
 if __name__ == "__main__":
     main()

@@ -5,6 +5,7 @@
  */
 #include "core/guest/guard.h"
 
+#include "access/access.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
@@ -67,6 +68,8 @@ static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *
 
         if (!use || json_push(g->followers, use) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
+        if (access_require_guest(job_get_core(j), g->request->user, guest->id, err) < 0)
+                return -EACCES;
         if (!str_eq(guest->node, job_get_core(j)->node))
                 return error_set(
                         err, -EBUSY,

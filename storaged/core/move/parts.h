@@ -96,6 +96,9 @@ int plan_make(Job *j, const MoveSpec *spec, json_object *source, json_object **r
 /* --- survey.c: job_move_plan() for a spec with a round */
 int survey_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
 
+/* --- rights.c: -EACCES unless the user may change each guest that would follow the volume */
+int move_require_guests(Core *c, const char *user, json_object *use, struct storaged_error *err);
+
 /* --- target.c */
 /* Journals disk["temporary"], the volume id under which the target is to be created. */
 int target_announce(Job *j, Move *m, json_object *disk, struct storaged_error *err);

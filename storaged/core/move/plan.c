@@ -362,7 +362,8 @@ static bool check_rights(Plan *p)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (move_require_target(p->core, p->spec->user, json_get(p->source, "name"), p->to->id, &why) < 0)
+        if (move_require_target(p->core, p->spec->user, json_get(p->source, "name"), p->to->id, &why) < 0 ||
+            move_require_guests(p->core, p->spec->user, p->use, &why) < 0)
                 return refuse(p, "forbidden", "ask an administrator for this privilege", "%s", why.text);
         return true;
 }
