@@ -43,7 +43,8 @@ static void list_guests(Request *r)
 {
         InventoryQuery q = { INVENTORY_ALL, params_get_bool(&r->params, "layers", true), request_get(r, "volume") };
 
-        q.with_others = params_get_bool(&r->params, "others", false);
+        q.with_others = params_get_bool(&r->params, "others", false) &&
+                        access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", r->core->node);
         for (size_t i = 0; inventory_depths[i]; i++)
                 if (str_eq(inventory_depths[i], request_get(r, "depth")))
                         q.depth = i;
