@@ -181,7 +181,17 @@ static int permit_permissions(const Request *r, struct storaged_error *err)
         return access_require(r->core, r->user, PRIV_SYS_AUDIT, "/access", NULL, err);
 }
 
-static int add_permissions(const Request *r, const UserConfig *u, json_object *to, struct storaged_error *err)
+static void write_rights(StrBuf *b, const char *path, Rights rights)
+{
+        jsonw_key(b, path);
+        jsonw_object_begin(b);
+        for (unsigned i = 0; i < N_PRIVILEGES; i++)
+                if (rights.all & PRIV(i))
+                        jsonw_add_uint(b, privilege_names[i], (rights.propagated & PRIV(i)) != 0);
+        jsonw_object_end(b);
+}
+
+static int add_permissions(const Request *r, const UserConfig *u, StrBuf *to, struct storaged_error *err)
 {
         const char *subject = get_subject(r), *wanted = request_get(r, "path");
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
@@ -197,8 +207,7 @@ static int add_permissions(const Request *r, const UserConfig *u, json_object *t
                 Rights rights = rights_get(u, subject, paths.items[i]);
 
                 if (wanted || rights.all)
-                        n = json_add_new(to, wanted ? wanted : paths.items[i],
-                                         access_privileges_to_json(rights.all, rights.propagated));
+                        write_rights(to, wanted ?: paths.items[i], rights);
         }
         return n;
 }
@@ -207,16 +216,18 @@ static void get_permissions(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const UserConfig *u = request_get_users(r);
-        AUTO_JSON *o = json_object_new_object();
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         int n;
 
         if (!u)
                 return;
-        n = add_permissions(r, u, o, &err);
+        jsonw_object_begin(&b);
+        n = add_permissions(r, u, &b, &err);
+        jsonw_object_end(&b);
         if (n < 0)
                 request_fail(r, n, &err);
         else
-                request_reply_take(r, TAKE(o));
+                request_reply_written(r, &b);
 }
 
 static void get_index(Request *r)

@@ -10,8 +10,10 @@
 #include "core/doctor/affects.h"
 #include "core/guest/volume-details.h"
 #include "wire/json-rows.h"
+#include "wire/json-scan.h"
 
 #define SNAPSHOT_ROWS_MAX 500
+#define BATCH_ROWS 4096
 
 static bool shows_guest(const Request *r, json_object *guest)
 {
@@ -61,57 +63,118 @@ static unsigned details_of(const Request *r)
                (strstr(words, "snapshots") ? DETAILS_SNAPSHOTS : 0);
 }
 
-static int cut_page(const Request *r, json_object *all, json_object *page)
-{
-        size_t start = (size_t) params_get_int(&r->params, "start", 0),
-               limit = (size_t) params_get_int(&r->params, "limit", INT32_MAX);
-        json_object *rows = json_ensure(page, "rows", json_object_new_array);
-        AUTO_JSON *shown = visible_volumes(r, all);
-        int n = shown && rows ? json_add_uint(page, "total", json_count_rows(shown)) : -ENOMEM;
+/* The rows are kept as text, and only a batch at a time is a tree. */
+typedef struct Page {
+        Request *request;
+        StrBuf rows, answer;
+        uint64_t n_rows, total;
+} Page;
 
-        for (size_t i = start; n >= 0 && i < json_count_rows(shown) && i - start < limit; i++)
-                n = json_push(rows, json_object_get(json_get_row(shown, i)));
-        return n;
+static int cut_page(Page *p, const Reply *reply)
+{
+        const Request *r = p->request;
+        uint64_t start = (uint64_t) params_get_int(&r->params, "start", 0),
+                 limit = (uint64_t) params_get_int(&r->params, "limit", INT32_MAX);
+        const char *text = reply->raw ?: json_text(reply->data);
+        AUTO_JSON *row = NULL;
+        JsonScan s;
+        int n;
+
+        if (!text || !json_scan_begin(&s, (Slice) { text, reply->raw ? reply->raw_len : strlen(text) }, '['))
+                return -EPROTO;
+        jsonw_array_begin(&p->rows);
+        while ((n = json_scan_parse_next(&s, &row)) > 0)
+                if (volid_is_visible(r, json_get_string(row, "volid")) && p->total++ >= start && p->n_rows < limit) {
+                        jsonw_raw(&p->rows, s.value.data, s.value.len);
+                        p->n_rows++;
+                }
+        jsonw_array_end(&p->rows);
+        return n < 0 ? -EPROTO : strbuf_error(&p->rows);
 }
 
-/* *ret: {"rows", "total"} */
-static int page_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+/* 1: there may be more. */
+static int add_batch(Job *j, Page *p, JsonScan *s, struct storaged_error *err)
 {
-        const Request *r = request;
-        AUTO_JSON *args = params_to_args(&r->params, r->route->params);
-        VolumeCall call = { .op = VOLUME_LIST, .storage = request_get(r, "storage"), .args = args, .user = r->user };
-        AUTO_JSON *all = NULL;
-        int n = args ? job_volume(j, &call, &all, err) : error_set(err, -ENOMEM, "out of memory");
+        AUTO_JSON *rows = json_object_new_array(), *row = NULL;
+        int n, more = 1;
 
+        while (json_count_rows(rows) < BATCH_ROWS && (more = json_scan_parse_next(s, &row)) > 0)
+                if (json_push(rows, TAKE(row)) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        n = job_add_volume_details(j, request_get(p->request, "storage"), details_of(p->request), rows, err);
         if (n < 0)
                 return n;
-        *ret = json_object_new_object();
-        if (cut_page(r, all, *ret) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        if ((details_of(r) & DETAILS_SNAPSHOTS) && json_count_rows(json_get(*ret, "rows")) > SNAPSHOT_ROWS_MAX)
+        hide_names(p->request, rows);
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                jsonw_tree(&p->answer, json_get_row(rows, i));
+        return more < 0 ? error_set(err, -ENOMEM, "out of memory") : more;
+}
+
+static int page_run(Job *j, void *page, json_object **ret, struct storaged_error *err)
+{
+        Page *p = page;
+        JsonScan s;
+        int n;
+
+        (void) ret;
+        if ((details_of(p->request) & DETAILS_SNAPSHOTS) && p->n_rows > SNAPSHOT_ROWS_MAX)
                 return error_set_param(err, -EINVAL, "limit",
                                        "snapshots are counted for at most %d volumes at once: use start and limit",
                                        SNAPSHOT_ROWS_MAX);
-        return job_add_volume_details(j, call.storage, details_of(r), json_get(*ret, "rows"), err);
+        (void) json_scan_begin(&s, (Slice) { p->rows.data, p->rows.len }, '[');
+        jsonw_array_begin(&p->answer);
+        while ((n = add_batch(j, p, &s, err)) > 0)
+                ;
+        jsonw_array_end(&p->answer);
+        return n;
 }
 
-static void on_page(void *request, const Reply *reply, const struct storaged_error *err)
+static void on_page(void *page, const Reply *reply, const struct storaged_error *err)
 {
-        if (err) {
-                request_on_reply(request, NULL, err);
+        AUTO(freep) Page *p = page;
+
+        (void) reply;
+        strbuf_deinit(&p->rows);
+        if (err)
+                request_on_reply(p->request, NULL, err);
+        else
+                request_reply_rows(p->request, &p->answer, &p->total);
+        strbuf_deinit(&p->answer);
+}
+
+static void on_listed(void *page, const Reply *reply, const struct storaged_error *err)
+{
+        struct storaged_error failure = STORAGED_ERROR_INIT;
+        Page *p = page;
+        JobSpec spec = { .name = "list", .id = request_get(p->request, "storage"), .run = page_run, .data = p };
+        int n = err ? 0 : cut_page(p, reply);
+
+        if (n < 0)
+                (void) error_set(&failure, n, "can't read the list of storage '%s': %s", spec.id, strerror(-n));
+        if (err || n < 0)
+                on_page(p, NULL, err ?: &failure);
+        else
+                job_begin(p->request->core, &spec, on_page, p);
+}
+
+static void list_page(Request *r)
+{
+        AUTO_JSON *args = params_to_args(&r->params, r->route->params);
+        VolumeCall call = { .op = VOLUME_LIST, .storage = request_get(r, "storage"), .args = args, .user = r->user };
+        Page *p = args ? calloc(1, sizeof(*p)) : NULL;
+
+        if (!p) {
+                request_fail(r, -ENOMEM, NULL);
                 return;
         }
-        hide_names(request, reply->data);
-        request_reply_list(request, json_object_get(json_get(reply->data, "rows")),
-                           json_get_uint(reply->data, "total", 0));
+        p->request = r;
+        volume_call(r->core, &call, on_listed, p);
 }
 
 void details_list_volumes(Request *r)
 {
-        JobSpec spec = { .name = "list", .id = request_get(r, "storage"), .run = page_run, .data = r };
-
         if (request_get(r, "details") || request_get(r, "start") || request_get(r, "limit"))
-                job_begin(r->core, &spec, on_page, r);
+                list_page(r);
         else
                 volume_handle_storage(r);
 }

@@ -12,7 +12,9 @@
 #include "base/parse.h"
 #include "base/str.h"
 #include "base/vec.h"
-#include "wire/json.h"
+#include "wire/json-scan.h"
+
+#define JSON_VALUES_MAX 16384u /* in a tree, each takes up to 800 bytes */
 
 void params_deinit(Params *p)
 {
@@ -201,6 +203,8 @@ int params_add_json(Params *p, const char *text, size_t len, struct storaged_err
         Slice twice;
         int r;
 
+        if (json_scan_count((Slice) { text, len }) > JSON_VALUES_MAX)
+                return error_set(err, -EINVAL, "the body has more than %u values", JSON_VALUES_MAX);
         r = json_parse(text, len, &body);
         if (r == -ENOMEM)
                 return r;

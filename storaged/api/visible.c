@@ -104,11 +104,6 @@ json_object *visible_problems(const Request *r, json_object *rows)
         return filter(r, rows, shows_problem);
 }
 
-json_object *visible_volumes(const Request *r, json_object *rows)
-{
-        return sees_all_volumes(r) ? json_object_get(rows) : filter(r, rows, shows_volume);
-}
-
 void request_reply_filtered(Request *r, const Reply *reply, shows_fn shows)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;

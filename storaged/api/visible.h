@@ -7,8 +7,6 @@
 json_object *visible_storages(const Request *r, json_object *rows);
 /* The same of rows that may have one. */
 json_object *visible_problems(const Request *r, json_object *rows);
-/* The same of rows with `volid`, on the request's storage. */
-json_object *visible_volumes(const Request *r, json_object *rows);
 /* Whether the caller may see that volume of the request's storage. */
 bool volume_is_visible(const Request *r, const char *volname);
 /* The same for STORAGE:NAME; false for NULL. */

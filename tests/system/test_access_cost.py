@@ -7,7 +7,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from accounts import SECRET, AccessTest
-from harness import main
+from harness import IS_ASAN, main
 from https import Https
 from logins import write
 from ranged import RangedDirectory
@@ -69,6 +69,52 @@ class Time(AccessTest):
                 self.assertIn(b"release", connection.getresponse().read())
         write(self.d, "user.cfg", users(1))
         self.assertLess(self.growth(prepare, ask), 3)
+
+
+class Memory(AccessTest):
+    def peak(self, field):
+        return int(Path(f"/proc/{self.d.pid}/status").read_text().split(field + ":")[1].split()[0]) * 1024
+
+    def check(self, client, method, path, params=None, status=200, **more):
+        """A new daemon has no free memory in which the request could hide."""
+        self.d.stop()
+        self.start_daemon().get("/access/groups")
+        client = Https(self.d, token=f"{client}@pve!all={SECRET}")
+        client.get("/version")
+        Path(f"/proc/{self.d.pid}/clear_refs").write_text("5")
+        before = self.peak("VmRSS")
+        reply = client.request(method, path, params, **more)
+        self.assertEqual(reply.status, status, reply.body[:200])
+        beyond = self.peak("VmHWM") - before - len(reply.body)
+        print(f"      {method} {path} {params or ''}: {len(reply.body) / 1e6:.1f} MB, and {beyond / 1e6:.1f} MB more")
+        if not IS_ASAN:
+            self.assertLess(beyond, 32e6)
+        return reply
+
+    def test_bodies(self):
+        self.account("ann", "/ Administrator")
+        members = ",".join(f'"k{i}":0' for i in range(90000))
+        for body in '{"comment":[' + "{}," * 340000 + "{}]}", '{"comment":[' + '"",' * 340000 + '""]}', "{" + members + "}":
+            self.check("ann", "POST", "/access/groups", status=400, body=body, headers={"Content-Type": "application/json"})
+        for body in "comment=a&" * 100000, "&".join(f"k{i}=" for i in range(120000)):
+            self.check("ann", "POST", "/access/groups", status=400, body=body, headers={"Content-Type": "application/x-www-form-urlencoded"})
+
+    def test_users_and_acls(self):
+        write(self.d, "user.cfg", users(5000) + "".join(f"acl:1:/vms/{i}:u00000@pve:PVEVMUser:\n" for i in range(10000, 40000)))
+        self.account("ann", "/ Administrator")
+        self.assertGreater(len(self.check("ann", "GET", "/access/permissions").body), 32e6)
+        self.check("ann", "GET", "/access/acl")
+        self.check("ann", "GET", "/access/users", {"full": 1})
+        self.check("ann", "POST", "/access/groups", {"groupid": "new"})
+
+    def test_volumes(self):
+        folder = Path(self.d.add_dir("st", content="iso"), "template/iso")
+        (folder / "0.iso").touch()
+        for i in range(1, 40000):
+            os.link(folder / "0.iso", folder / f"{i}.iso")
+        self.account("ann", "/ PVEAuditor", "/vms/100 NoAccess")
+        for params, n in (None, 40000), ({"limit": 50, "start": 39990}, 10), ({"details": "guest,holders"}, 40000):
+            self.assertEqual(len(self.check("ann", "GET", self.d.at("st", "/content"), params).data), n)
 
 
 if __name__ == "__main__":
