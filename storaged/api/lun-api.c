@@ -4,6 +4,7 @@
 
 #include "api/request.h"
 #include "api/route.h"
+#include "core/job/job.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-summary.h"
@@ -84,29 +85,43 @@ static void list_ports(Request *r)
         luns_query(r->core, query_flags(r), on_ports, r);
 }
 
-static void on_cluster(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        AUTO_JSON *o = NULL;
-        Request *r = userdata;
+typedef struct Listing {
+        Request *request;
+        StrBuf text;
+} Listing;
 
-        if (err) {
-                request_fail(r, -EIO, err);
-                return;
-        }
-        o = json_object_new_object();
-        if (json_copy_members(o, reply->data, (const char *const[]) { "nodes", "removals", NULL }) < 0 ||
-            json_add(o, "luns", rows_of(json_get(reply->data, "luns"), request_get(r, "transport"))) < 0)
-                request_fail(r, -ENOMEM, NULL);
+static int run_list(Job *j, void *listing, json_object **ret, struct storaged_error *err)
+{
+        Listing *l = listing;
+        const Request *r = l->request;
+
+        (void) ret;
+        return job_list_luns(j, query_flags(r), request_get(r, "transport"),
+                             params_get_bool(&r->params, "summary", false), &l->text, err);
+}
+
+static void on_cluster(void *listing, const Reply *reply, const struct storaged_error *err)
+{
+        AUTO(freep) Listing *l = listing;
+
+        (void) reply;
+        if (err)
+                request_fail(l->request, -EIO, err);
         else
-                request_reply(r, o);
+                request_reply_written(l->request, &l->text);
+        strbuf_deinit(&l->text);
 }
 
 static void list_cluster(Request *r)
 {
-        if (params_get_bool(&r->params, "summary", false))
-                luns_summary_query(r->core, query_flags(r), on_cluster, r);
-        else
-                luns_cluster_query(r->core, NULL, query_flags(r), on_cluster, r);
+        Listing *l = calloc(1, sizeof(*l));
+
+        if (!l) {
+                request_fail(r, -ENOMEM, NULL);
+                return;
+        }
+        l->request = r;
+        job_begin(r->core, &(JobSpec) { .name = "list", .id = "LUNs", .run = run_list, .data = l }, on_cluster, l);
 }
 
 static void list_cluster_ports(Request *r)

@@ -12,7 +12,7 @@
 #include "cluster/membership.h"
 #include "core/job/job.h"
 #include "core/nodes/links.h"
-#include "wire/json.h"
+#include "wire/json-scan.h"
 
 typedef struct Asked Asked;
 
@@ -25,6 +25,7 @@ struct Asked {
         NodeAnswer *answers;
         AskedNode *nodes;
         size_t n, n_open;
+        bool keeps_text;
         everywhere_fn fn;
         void *userdata;
 };
@@ -112,6 +113,14 @@ static void take_answer(NodeAnswer *answer, int status, const char *body, size_t
                                  message ? message : "it refused  ");
 }
 
+static bool take_text(NodeAnswer *answer, const char *body, size_t len)
+{
+        Slice data = json_scan_find((Slice) { body, len }, "data");
+
+        answer->data = data.len > 0 ? json_object_new_string_len(data.data, (int) data.len) : NULL;
+        return answer->data;
+}
+
 static void on_there(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
 {
         AskedNode *n = userdata;
@@ -120,7 +129,7 @@ static void on_there(void *userdata, int status, const char *body, size_t len, c
         answer->usec = clock_usec(CLOCK_REALTIME);
         if (err)
                 answer->err = *err;
-        else
+        else if (status != 200 || !n->asked->keeps_text || !take_text(answer, body, len))
                 take_answer(answer, status, body, len);
         one_done(n->asked);
 }
@@ -185,6 +194,7 @@ int everywhere_ask(Core *c, const EverywhereCall *call)
                 return -ENOMEM;
         }
         a->fn = call->fn;
+        a->keeps_text = call->keeps_text;
         a->userdata = call->userdata;
         for (size_t i = 0; i < n_members; i++)
                 if (is_wanted(call->nodes, members[i].name))

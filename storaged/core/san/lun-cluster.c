@@ -271,9 +271,14 @@ static void on_answers(void *userdata, const NodeAnswer *answers, size_t n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         Query *q = userdata;
-        AUTO_JSON *merged = luns_merge(answers, n, q->wwid);
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO_JSON *merged = NULL;
+        int r;
 
-        if (!merged)
+        jsonw_object_begin(&text);
+        r = luns_merge_text(answers, n, &(LunFilter) { .wwid = q->wwid }, &text, &err);
+        jsonw_object_end(&text);
+        if (r >= 0 && (strbuf_error(&text) < 0 || json_parse(text.data, text.len, &merged) < 0))
                 (void) error_set(&err, -ENOMEM, "out of memory");
         query_end(q, merged, merged ? NULL : &err);
 }
@@ -287,7 +292,8 @@ void luns_cluster_query(Core *c, const char *wwid, unsigned flags, reply_fn fn, 
                                 .here = here,
                                 .here_data = q,
                                 .fn = on_answers,
-                                .userdata = q };
+                                .userdata = q,
+                                .keeps_text = true };
 
         (void) error_set(&err, -ENOMEM, "out of memory");
         if (!q) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* LUN × node: who sees a LUN, over how many paths, and where the nodes disagree. */
+#include "base/str.h"
 #include "core/core.h"
 #include "core/nodes/everywhere.h"
 
@@ -15,9 +16,24 @@ int job_luns(Job *j, const char *wwid, unsigned flags, json_object **ret, struct
 /* Makes that answer from the nodes' inventories. Pure; new reference, NULL: out of memory. */
 json_object *luns_merge(const NodeAnswer *answers, size_t n, const char *wwid);
 
+/* --- lun-merge.c */
+
+/* NULL: all, and as they are. */
+typedef struct LunFilter {
+        const char *wwid, *transport;
+        void (*trim)(json_object *row);
+} LunFilter;
+
+/* Writes the two members of luns_merge(), with little memory. An inventory may also be a string with its JSON text. */
+int luns_merge_text(const NodeAnswer *answers, size_t n, const LunFilter *f, StrBuf *to, struct storaged_error *err);
+
 /* --- lun-overview.c */
 
-/* As luns_cluster_query(), with a summary for each LUN and node (lun-summary.h), and "removals": [{"wwid", "step"}]. */
-void luns_summary_query(Core *c, unsigned flags, reply_fn fn, void *userdata);
+/*
+ * Writes the answer of luns_cluster_query() for all LUNs of a transport, or of any. is_summary: with a summary for each
+ * LUN and node (lun-summary.h), and "removals": [{"wwid", "step"}].
+ */
+int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary, StrBuf *to,
+                  struct storaged_error *err);
 /* reply->data: [{"node", "online", "error"?, "ports", "links"}] */
 void luns_ports_query(Core *c, unsigned flags, reply_fn fn, void *userdata);

@@ -8,6 +8,7 @@
 #include "core/san/lun-summary.h"
 #include "core/san/lun.h"
 #include "wire/json-rows.h"
+#include "wire/json-scan.h"
 
 typedef struct Glance {
         unsigned flags;
@@ -23,7 +24,12 @@ static void ask_here(Core *c, void *glance, reply_fn fn, void *userdata)
 static int ask(Job *j, Glance *g, const char *const *nodes, const char *more, Answers *ret, struct storaged_error *err)
 {
         char path[64];
-        EverywhereCall call = { .nodes = nodes, .method = "GET", .path = path, .here = ask_here, .here_data = g };
+        EverywhereCall call = { .nodes = nodes,
+                                .method = "GET",
+                                .path = path,
+                                .here = ask_here,
+                                .here_data = g,
+                                .keeps_text = g->with_luns };
         int r;
 
         (void) snprintf(path, sizeof(path), "/luns?whole=1%s%s", g->flags & LUNS_FRESH ? "&fresh=1" : "", more);
@@ -43,6 +49,15 @@ static int ask_older_node(Job *j, Glance *g, NodeAnswer *a, struct storaged_erro
         return r;
 }
 
+static bool is_summarized(json_object *data)
+{
+        if (!json_object_is_type(data, json_type_string))
+                return json_get(data, "links");
+        return json_scan_find((Slice) { json_object_get_string(data), (size_t) json_object_get_string_len(data) },
+                              "links")
+                       .len > 0;
+}
+
 static int gather(Job *j, Glance *g, Answers *ret, struct storaged_error *err)
 {
         int r = ask(j, g, NULL, g->with_luns ? "&summary=luns" : "&summary=ports", ret, err);
@@ -53,9 +68,14 @@ static int gather(Job *j, Glance *g, Answers *ret, struct storaged_error *err)
 
                 if (a->err.code == -EINVAL)
                         r = ask_older_node(j, g, a, err);
-                if (!a->data || json_get(a->data, "links"))
+                if (!a->data || is_summarized(a->data))
                         continue;
-                whole = a->data;
+                if (!json_object_is_type(a->data, json_type_string))
+                        whole = json_object_get(a->data);
+                else if (json_parse(json_object_get_string(a->data), (size_t) json_object_get_string_len(a->data),
+                                    &whole) < 0)
+                        continue; /* the merge reports it */
+                json_object_put(a->data);
                 a->data = luns_summarize(whole, g->with_luns);
                 if (!a->data)
                         r = error_set(err, -ENOMEM, "out of memory");
@@ -111,43 +131,44 @@ static json_object *ports_to_json(const Answers *answers)
         return TAKE(rows);
 }
 
-static int glance_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary, StrBuf *to,
+                  struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        Glance *g = data;
-        json_object *row;
-        int r;
+        AUTO_JSON *removals = json_object_new_array();
+        Glance g = { flags, true };
+        LunFilter filter = { .transport = transport, .trim = is_summary ? trim_cells : NULL };
+        int r = is_summary ? gather(j, &g, &answers, err) : ask(j, &g, NULL, "", &answers, err);
 
-        if (!g)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = gather(j, g, &answers, err);
+        jsonw_object_begin(to);
+        if (r >= 0)
+                r = luns_merge_text(answers.items, answers.n, &filter, to, err);
+        if (r >= 0 && is_summary) {
+                r = job_aside(j, read_removals, removals, err);
+                jsonw_key(to, "removals");
+                jsonw_tree(to, removals);
+        }
+        jsonw_object_end(to);
+        return r;
+}
+
+static int ports_run(Job *j, void *glance, json_object **ret, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = glance ? gather(j, glance, &answers, err) : error_set(err, -ENOMEM, "out of memory");
+
         if (r < 0)
                 return r;
-        *ret = g->with_luns ? luns_merge(answers.items, answers.n, NULL) : ports_to_json(&answers);
-        if (!*ret)
-                return error_set(err, -ENOMEM, "out of memory");
-        for (size_t i = 0; (row = json_get_row(json_get(*ret, "luns"), i)); i++)
-                trim_cells(row);
-        return g->with_luns ? job_aside(j, read_removals, json_ensure(*ret, "removals", json_object_new_array), err)
-                            : 0;
-}
-
-static void glance_begin(Core *c, Glance glance, reply_fn fn, void *userdata)
-{
-        Glance *g = malloc(sizeof(*g));
-
-        if (g)
-                *g = glance;
-        job_begin(c, &(JobSpec) { .name = "list", .id = "LUNs", .run = glance_run, .data = g, .free_data = free }, fn,
-                  userdata);
-}
-
-void luns_summary_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
-{
-        glance_begin(c, (Glance) { .flags = flags, .with_luns = true }, fn, userdata);
+        *ret = ports_to_json(&answers);
+        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
 
 void luns_ports_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
 {
-        glance_begin(c, (Glance) { .flags = flags }, fn, userdata);
+        Glance *g = calloc(1, sizeof(*g));
+
+        if (g)
+                g->flags = flags;
+        job_begin(c, &(JobSpec) { .name = "list", .id = "LUNs", .run = ports_run, .data = g, .free_data = free }, fn,
+                  userdata);
 }
