@@ -99,7 +99,8 @@ class Identity(LvmWords, LabCase):
         self.hold_open(2, IDLE)
         self.refused(2, f"pvesm activate {IDLE}", "not its group's")
         self.doCleanups()
-        self.assertEqual(self.must(2, f"pvesm export {IDLE} raw+size /run/export > /dev/null && tail -c +9 /run/export | head -c 6", timeout=120), "friday")
+        self.must(2, f"pvesm export {IDLE} raw+size /run/export", timeout=120)
+        self.assertEqual(self.must(2, "tail -c +9 /run/export | head -c 6"), "friday")
         row, = self.findings(2, "VG_COPY")
         self.assertIn(san.wwid(SNAPSHOT), row["summary"])
 
