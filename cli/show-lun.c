@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "cli/output.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define N(a) (sizeof(a) / sizeof((a)[0]))
 
@@ -53,8 +53,14 @@ static const char *cell_model(json_object *row, char buf[OUTPUT_CELL_SIZE])
 static const char *cell_content(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         const char *kind = text_of(row, "content"), *vg = json_get_string(row, "vg");
+        json_object *lookalike =
+                json_count_rows(json_get(row, "storages")) > 0 ? NULL : json_get_row(json_get(row, "lookalike_of"), 0);
 
-        if (strcmp(kind, "pv") == 0)
+        if (lookalike)
+                (void) snprintf(buf, OUTPUT_CELL_SIZE, "%s VG %.40s",
+                                str_eq(text_of(lookalike, "kind"), "copy") ? "copy of" : "other",
+                                text_of(lookalike, "vg"));
+        else if (strcmp(kind, "pv") == 0)
                 (void) snprintf(buf, OUTPUT_CELL_SIZE, vg && *vg ? "VG %.50s" : "PV without VG", vg ? vg : "");
         else if (vg && *vg)
                 (void) snprintf(buf, OUTPUT_CELL_SIZE, "VG %.36s (%.8s)", vg, text_of(row, "signature"));

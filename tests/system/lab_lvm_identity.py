@@ -101,6 +101,7 @@ class Identity(LvmWords, LabCase):
         self.doCleanups()
         self.must(2, f"pvesm export {IDLE} raw+size /run/export", timeout=120)
         self.assertEqual(self.must(2, "tail -c +9 /run/export | head -c 6"), "friday")
+        self.assertRegex(self.must(1, "pvesm lun list", timeout=120), san.wwid(SNAPSHOT) + " .* copy of VG ibm")
         row, = self.findings(2, "VG_COPY")
         self.assertIn(san.wwid(SNAPSHOT), row["summary"])
 
