@@ -43,6 +43,8 @@ class SingleNode(DaemonTest):
         self.assertEqual((row["object"], row["severity"]), ("ibm", "warning"))
         self.assertIn("separate release n3", row["action"])
         self.cli_refused(self.d.pvesm("separate", "release", "n3", check=False), text="--confirm")
+        self.assertIn("ibm", self.d.pvesm("separate", "release", "n3", "--confirm", "n3", check=False).err)  # there is no such group
+        self.assertEqual(json.loads(path.read_text())["nodes"]["n3"]["storages"].keys(), rows.keys())
 
     def test_damaged_journal_is_reported(self):
         path = pathlib.Path(self.root, "etc/pve/priv/storaged/separate/n2.json")
