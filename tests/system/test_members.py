@@ -148,6 +148,9 @@ class Changes(MachinesTest):
         n1.d.pvesm("fence", "n3", check=False)  # a directory can't fence
         self.pvecm_refused(n1, "delnode n3", "not fenced")
         n1.pvecm("delnode", "n3", "--force")
+        self.wait_cluster([n1, n2])
+        wait_until(lambda: len(n1.d.get("/nodes")) == 2, "n1 has forgotten n3")
+        wait_until(lambda: "needs --dead-node" in n1.d.pvesm("activate", volid, "--force", check=False).err, "n2 is not taken for n3")
         n1.pvecm("delnode", "n2")
         self.assertRegex(n1.path("etc/pve/priv/storaged/removed-nodes").read_text(), r"^3 \d+ n3\n2 \d+ n2 clean\n$")
         self.wait_cluster([n1])

@@ -16,6 +16,7 @@
 #include "core/members/runtime.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
+#include "core/nodes/removed.h"
 #include "core/volume/held.h"
 
 #define LEAVE_TIMEOUT_S 60
@@ -57,7 +58,12 @@ static int expel(Job *j, json_object *node, struct storaged_error *err)
         return job_retry(j, LEAVE_TIMEOUT_S, check_offline, node, err);
 }
 
-/* A member that may use another name may hold every volume that is not another member's. */
+static int load_removed(Core *c, void *ret, struct storaged_error *err)
+{
+        return removed_load(&c->paths, ret, err);
+}
+
+/* A member that may use another name may hold every volume that is not another member's, or a former member's. */
 static int list_held(Job *j, const char *name, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList others = STRLIST_INIT;
@@ -65,13 +71,19 @@ static int list_held(Job *j, const char *name, StrList *ret, struct storaged_err
         const Member *m = membership_find(c->members, name);
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
+        AUTO(removed_deinit) RemovedNodes removed = { 0 };
+        int r;
 
         if (m && node_has_own_name(c, m) > 0)
                 return job_held_volumes(j, name, ret, err);
         for (size_t i = 0; i < n; i++)
                 if (&members[i] != m && strlist_adds(&others, members[i].is_local ? c->node : members[i].name) < 0)
                         return out_of_memory(err);
-        return job_held_by_rest(j, &others, ret, err);
+        r = job_aside(j, load_removed, &removed, err);
+        for (size_t i = 0; r >= 0 && i < removed.n; i++)
+                if (!str_eq(removed.items[i].name, name) && strlist_adds(&others, removed.items[i].name) < 0)
+                        return out_of_memory(err);
+        return r < 0 ? r : job_held_by_rest(j, &others, ret, err);
 }
 
 static int load_fenced(Core *c, void *ret, struct storaged_error *err)

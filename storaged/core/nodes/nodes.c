@@ -15,6 +15,7 @@
 #include "core/config/config.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/https-cert.h"
+#include "core/nodes/removed.h"
 #include "wire/json.h"
 
 #define SILENCE_MAX_USEC USEC_PER_SEC /* without an answer of the cluster file system, before requests say so */
@@ -83,14 +84,16 @@ int node_check_no_member(const Core *c, const char *name, struct storaged_error 
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
+        int was_removed;
 
         if (!membership_is_settled(c->members))
                 return error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
+        was_removed = removed_glance(&c->paths, name);
         for (size_t i = 0; i < n; i++) {
-                int r = members[i].is_local ? 1 : node_has_own_name(c, &members[i]);
+                int r = members[i].is_local ? 1 : was_removed ?: node_has_own_name(c, &members[i]);
 
                 if (r < 0)
-                        return error_set(err, -EBUSY, "can't tell whether node '%s' is a member: %s", name,
+                        return error_set(err, -EBUSY, "can't tell whether node '%s' is a member: %s; try again", name,
                                          fs_strerror(r));
                 if (r == 0)
                         return error_set(err, -EBUSY,

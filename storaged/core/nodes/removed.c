@@ -30,13 +30,15 @@ static int add_line(RemovedNodes *list, const char *line)
         return VEC_PUSH(list, node);
 }
 
-static int add_file(RemovedNodes *list, const char *dir, const char *name)
+typedef int (*read_fn)(const char *path, size_t max, char **ret, size_t *ret_len);
+
+static int add_file(RemovedNodes *list, read_fn read_file, const char *dir, const char *name)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
         int r = str_printf(&path, "%s/%s", dir, name);
 
         if (r >= 0)
-                r = fs_read_file(path, FILE_MAX, &text, NULL);
+                r = read_file(path, FILE_MAX, &text, NULL);
         for (char *rest = text; r >= 0 && rest;)
                 r = add_line(list, strsep(&rest, "\n"));
         return r == -ENOENT ? 0 : r;
@@ -52,7 +54,7 @@ static int add_leaving(RemovedNodes *list, const Paths *p)
                 r = fs_list_dir(dir, &names);
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 if (!strstr(names.items[i], ".tmp."))
-                        r = add_file(list, dir, names.items[i]);
+                        r = add_file(list, fs_read_file, dir, names.items[i]);
         return r == -ENOENT ? 0 : r;
 }
 
@@ -62,7 +64,7 @@ int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err)
         int r = add_leaving(&leaving, p); /* first, because a line may be moving from there */
 
         if (r >= 0)
-                r = add_file(ret, p->cluster, CLUSTER_REMOVED_FILE);
+                r = add_file(ret, fs_read_file, p->cluster, CLUSTER_REMOVED_FILE);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
                 r = VEC_PUSH(ret, leaving.items[i]);
         return r < 0 ? error_set(err, r, "can't read the removed nodes in %s: %s", p->cluster, fs_strerror(r)) : 0;
@@ -74,4 +76,12 @@ const RemovedNode *removed_find(const RemovedNodes *list, const char *name)
                 if (str_eq(list->items[i].name, name))
                         return &list->items[i];
         return NULL;
+}
+
+int removed_glance(const Paths *p, const char *name)
+{
+        AUTO(removed_deinit) RemovedNodes list = { 0 };
+        int r = add_file(&list, fs_glance_file, p->cluster, CLUSTER_REMOVED_FILE);
+
+        return r < 0 ? r : removed_find(&list, name) != NULL;
 }

@@ -28,3 +28,5 @@ void removed_deinit(RemovedNodes *list);
 int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err);
 /* The last one of that name, or NULL. */
 const RemovedNode *removed_find(const RemovedNodes *list, const char *name);
+/* 1: a node of that name was removed; 0; -errno. For the event loop: it waits only for a moment. */
+int removed_glance(const Paths *p, const char *name);
