@@ -8,6 +8,8 @@
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
+#define BATCH_BYTES (32u << 10) /* of names; a call of storaged-guest has a size limit */
+
 static json_object *add_place(json_object *places, const StorageConfig *s, const char *top, const char *below)
 {
         AUTO(strlist_deinit) StrList parts = STRLIST_INIT;
@@ -107,8 +109,8 @@ json_object *guest_places(const Core *c)
         return guest_places_for(c, NULL);
 }
 
-int job_guest_locate_all(Job *j, json_object *places, json_object *names, bool with_ids, json_object **ret,
-                         struct storaged_error *err)
+static int locate_batch(Job *j, json_object *places, json_object *names, bool with_ids, json_object **ret,
+                        struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
 
@@ -116,6 +118,31 @@ int job_guest_locate_all(Job *j, json_object *places, json_object *names, bool w
             json_add(args, "names", json_object_get(names)) < 0 || json_add_bool01(args, "ids", with_ids) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_agent(j, AGENT_QEMU, "locate", NULL, args, ret, err);
+}
+
+int job_guest_locate_all(Job *j, json_object *places, json_object *names, bool with_ids, json_object **ret,
+                         struct storaged_error *err)
+{
+        AUTO_JSON *all = json_object_new_array();
+        size_t i = 0;
+
+        do {
+                AUTO_JSON *batch = json_object_new_array(), *found = NULL;
+                int r = all && batch ? 0 : -ENOMEM;
+
+                for (size_t bytes = 0; r >= 0 && i < json_count_rows(names) && bytes < BATCH_BYTES; i++) {
+                        bytes += (size_t) json_object_get_string_len(json_get_row(names, i)) + strlen("\"\",");
+                        r = json_object_array_add(batch, json_object_get(json_get_row(names, i))) < 0 ? -ENOMEM : 0;
+                }
+                if (r >= 0)
+                        r = locate_batch(j, places, batch, with_ids, &found, err);
+                for (size_t k = 0; r >= 0 && k < json_count_rows(batch); k++)
+                        r = json_object_array_add(all, json_object_get(json_get_row(found, k))) < 0 ? -ENOMEM : 0;
+                if (r < 0)
+                        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        } while (i < json_count_rows(names));
+        *ret = TAKE(all);
+        return 0;
 }
 
 int job_guest_locate(Job *j, const char *name, json_object *disk, struct storaged_error *err)
