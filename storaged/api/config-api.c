@@ -10,17 +10,15 @@ static void check(Request *r)
 {
         const char *text = request_get(r, "text");
         AUTO(config_freep) Config *parsed = NULL;
-        int n;
+        int n = text ? config_parse(r->core->schema, text, strlen(text), &parsed) : 0;
+        StrBuf b = STRBUF_INIT;
 
-        if (!text) {
-                request_reply_take(r, config_check_to_json(r->core->config));
+        if (n < 0) {
+                request_fail(r, n, NULL);
                 return;
         }
-        n = config_parse(r->core->schema, text, strlen(text), &parsed);
-        if (n < 0)
-                request_fail(r, n, NULL);
-        else
-                request_reply_take(r, config_check_to_json(parsed));
+        config_write_check(parsed ?: r->core->config, &b);
+        request_reply_written(r, &b);
 }
 
 /* The answer has the whole file, with comments and with any passwords that were written into it. */

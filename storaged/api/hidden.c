@@ -178,7 +178,8 @@ static bool prune_members(View v, json_object *o, bool is_kept)
                 if (IS_ONE_OF(key, "notes", "comment", "upid") || str_ends_with(key, "_msg") ||
                     (is_kept && IS_ONE_OF(key, "volid", "volume", "vmid", "id", "object")) || !prune(v, key, value))
                         continue;
-                if (is_text && strchr(json_object_get_string(value), ' ') && !IS_ONE_OF(key, "object", "id", "path")) {
+                if (is_text && (str_eq(key, "t") || strchr(json_object_get_string(value), ' ')) &&
+                    !IS_ONE_OF(key, "object", "id", "path")) {
                         drop_message(o, key);
                         if (json_add_string(o, key, HIDDEN_TEXT) < 0)
                                 return true;

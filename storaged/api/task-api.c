@@ -124,39 +124,53 @@ static void get_status(Request *r)
                 request_fail(r, n, &err);
 }
 
-/* Takes `lines`. */
-static void reply_as_file(Request *r, json_object *lines)
+typedef struct LogFile {
+        const Request *hidden_from; /* or NULL */
+        StrBuf text;
+} LogFile;
+
+static void add_line(void *file, uint64_t n, const char *line)
 {
-        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
-        bool has_secrets = hidden_applies(r);
+        LogFile *f = file;
 
-        for (size_t i = 0; i < json_object_array_length(lines); i++) {
-                const char *line = json_get_string(json_object_array_get_idx(lines, i), "t");
+        (void) n;
+        strbuf_addf(&f->text, "%s\n", f->hidden_from && hidden_is_in_text(f->hidden_from, line) ? HIDDEN_TEXT : line);
+}
 
-                strbuf_addf(&text, "%s\n", has_secrets && hidden_is_in_text(r, line) ? HIDDEN_TEXT : line);
-        }
-        json_object_put(lines);
-        if (strbuf_error(&text) < 0)
-                request_fail(r, -ENOMEM, NULL);
+static void download_log(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        LogFile f = { hidden_applies(r) ? r : NULL };
+        uint64_t total = 0;
+        int n = task_store_read_log(r->core->tasks, request_get(r, "upid"), get_uint(r, "start", 0),
+                                    get_uint(r, "limit", 0), add_line, &f, &total, &err);
+
+        if (n < 0 || strbuf_error(&f.text) < 0)
+                request_fail(r, -ENOMEM, &err);
         else
-                request_reply_log_file(r, text.data, text.len);
+                request_reply_log_file(r, f.text.data, f.text.len);
+        strbuf_deinit(&f.text);
 }
 
 static void get_log(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        json_object *lines = NULL;
-        bool is_download = params_get_bool(&r->params, "download", false);
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         uint64_t total = 0;
-        int n = task_store_log(r->core->tasks, request_get(r, "upid"), get_uint(r, "start", 0),
-                               get_uint(r, "limit", is_download ? 0 : 50), &lines, &total, &err);
+        int n;
 
+        if (params_get_bool(&r->params, "download", false)) {
+                download_log(r);
+                return;
+        }
+        jsonw_array_begin(&b);
+        n = task_store_read_log(r->core->tasks, request_get(r, "upid"), get_uint(r, "start", 0),
+                                get_uint(r, "limit", 50), task_write_line, &b, &total, &err);
+        jsonw_array_end(&b);
         if (n < 0)
                 request_fail(r, n, &err);
-        else if (is_download)
-                reply_as_file(r, lines);
         else
-                request_reply_list(r, lines, total);
+                request_reply_rows(r, &b, &total);
 }
 
 static void stop_task(Request *r)

@@ -86,7 +86,7 @@ class Memory(AccessTest):
         reply = client.request(method, path, params, **more)
         self.assertEqual(reply.status, status, reply.body[:200])
         beyond = self.peak("VmHWM") - before - len(reply.body)
-        print(f"      {method} {path} {params or ''}: {len(reply.body) / 1e6:.1f} MB, and {beyond / 1e6:.1f} MB more")
+        print(f"      {method} {path} {str(params or ''):.40}: {len(reply.body) / 1e6:.1f} MB, and {beyond / 1e6:.1f} MB more")
         if not IS_ASAN:
             self.assertLess(beyond, 32e6)
         return reply
@@ -115,6 +115,36 @@ class Memory(AccessTest):
         self.account("ann", "/ PVEAuditor", "/vms/100 NoAccess")
         for params, n in (None, 40000), ({"limit": 50, "start": 39990}, 10), ({"details": "guest,holders"}, 40000):
             self.assertEqual(len(self.check("ann", "GET", self.d.at("st", "/content"), params).data), n)
+
+    def test_backups(self):
+        folder = Path(self.d.add_dir("st", content="backup"), "dump")
+        (folder / "empty").touch()
+        for i in range(30000):
+            os.link(folder / "empty", folder / f"vzdump-qemu-{100 + i // 25}-2026_01_{i % 25 + 1:02}-10_00_00.vma")
+        self.account("ann", "/ Administrator")
+        self.assertEqual(len(self.check("ann", "GET", self.d.at("st", "/prunebackups"), {"prune-backups": "keep-last=1"}).data), 30000)
+        self.assertEqual(self.check("ann", "DELETE", "/storage/st", {"dry-run": 1}).data["contents"], {"backup": 30000})
+
+    def test_guests(self):
+        self.d.add_dir("st")
+        folder = Path(self.root, "etc/pve/nodes/n1/qemu-server")
+        folder.mkdir(parents=True)
+        for vmid in range(100, 2100):
+            (folder / f"{vmid}.conf").write_text("".join(f"scsi{i}: st:{vmid}/vm-{vmid}-disk-{i}.raw\n" for i in range(3)))
+        self.account("ann", "/ PVEAuditor")
+        guests = self.check("ann", "GET", "/nodes/n1/guests", {"layers": 0}).data
+        self.assertEqual([g["volumes"][2] for g in guests], [f"st:{vmid}/vm-{vmid}-disk-2.raw" for vmid in range(100, 2100)])
+
+    def test_a_long_log_and_a_long_storage_cfg(self):
+        self.d.add_dir("st")
+        upid = self.d.delete(self.d.at("st", "/content/" + self.d.alloc("st")))
+        self.d.done(upid)
+        [log] = Path(self.root, "var/lib/storaged/tasks").glob("*/UPID*")
+        log.write_text("adding user 'u00001@office'\n" * 140000 + log.read_text())
+        self.account("ann", "/ PVEAuditor")
+        self.assertGreater(len(self.check("ann", "GET", self.d.task(upid) + "/log", {"limit": 0}).data), 140000)
+        self.check("ann", "GET", self.d.task(upid) + "/log", {"download": 1})
+        self.check("ann", "POST", "/nodes/n1/config/check", {"text": "".join(f"dir: s{i}\n\tpath /s{i}\n" for i in range(23000))})
 
 
 if __name__ == "__main__":

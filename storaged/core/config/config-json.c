@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/parse.h"
-#include "wire/json.h"
+#include "wire/json-scan.h"
 #include "wire/volname.h"
 
 static json_object *text_to_json(const char *s)
@@ -166,26 +166,50 @@ static json_object *warnings_to_json(const Config *c)
         return a;
 }
 
+static void write_taken(StrBuf *b, json_object *o)
+{
+        if (o)
+                jsonw_tree(b, o);
+        else
+                b->error = -ENOMEM;
+        json_object_put(o);
+}
+
+void config_write_check(const Config *c, StrBuf *b)
+{
+        AUTO(freep) char *text = NULL;
+
+        if (!c->foreign && config_text_copy(c, &text) < 0)
+                b->error = -ENOMEM;
+        jsonw_object_begin(b);
+        jsonw_add_string(b, "digest", c->digest);
+        jsonw_key(b, "ids");
+        jsonw_object_begin(b);
+        for (size_t i = 0; i < c->n_storages; i++) {
+                jsonw_key(b, c->storages[i]->id);
+                write_taken(b, storage_config_to_json(c->storages[i]));
+        }
+        jsonw_object_end(b);
+        jsonw_key(b, "order");
+        jsonw_array_begin(b);
+        for (size_t i = 0; i < c->n_storages; i++)
+                jsonw_string(b, c->storages[i]->id);
+        jsonw_array_end(b);
+        jsonw_key(b, "warnings");
+        write_taken(b, warnings_to_json(c));
+        jsonw_key(b, "rewritten");
+        if (text)
+                write_taken(b, text_to_json(text));
+        else /* there is no new text, but scripts expect the field */
+                jsonw_raw(b, "null", strlen("null"));
+        jsonw_object_end(b);
+}
+
 json_object *config_check_to_json(const Config *c)
 {
-        AUTO_JSON *o = json_object_new_object(), *ids = json_object_new_object(), *order = json_object_new_array();
-        AUTO(freep) char *text = NULL;
-        int r = c->foreign ? 0 : config_text_copy(c, &text);
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        json_object *o = NULL;
 
-        if (r < 0 || !o || !ids || !order)
-                return NULL;
-        add(o, "digest", json_object_new_string(c->digest), &r);
-        for (size_t i = 0; i < c->n_storages; i++) {
-                add(ids, c->storages[i]->id, storage_config_to_json(c->storages[i]), &r);
-                if (r == 0)
-                        r = json_object_array_add(order, json_object_new_string(c->storages[i]->id));
-        }
-        add(o, "ids", TAKE(ids), &r);
-        add(o, "order", TAKE(order), &r);
-        add(o, "warnings", warnings_to_json(c), &r);
-        if (text)
-                add(o, "rewritten", text_to_json(text), &r);
-        else if (r == 0) /* there is no new text, but scripts expect the field */
-                r = json_object_object_add(o, "rewritten", NULL);
-        return r < 0 ? NULL : TAKE(o);
+        config_write_check(c, &b);
+        return strbuf_error(&b) < 0 || json_parse(b.data, b.len, &o) < 0 ? NULL : o;
 }

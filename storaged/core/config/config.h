@@ -89,3 +89,5 @@ json_object *storage_config_to_json(const StorageConfig *s);
 json_object *storage_config_to_api(const StorageConfig *s, const char *digest);
 /* The output of `pvesm config check --output-format json`. */
 json_object *config_check_to_json(const Config *c);
+/* The same as text. */
+void config_write_check(const Config *c, StrBuf *b);

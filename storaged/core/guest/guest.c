@@ -5,6 +5,7 @@
 #include "core/guest/overlays.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
+#include "wire/json-scan.h"
 #include "wire/volname.h"
 
 bool guest_has_volume(json_object *volids, const char *volid)
@@ -125,7 +126,23 @@ int job_guests_visible(Job *j, json_object **ret, struct storaged_error *err)
 
 static int list_run(Job *j, void *query, json_object **ret, struct storaged_error *err)
 {
-        return query ? list_here(j, query, ret, err) : error_set(err, -ENOMEM, "out of memory");
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        StrBuf *text = job_get_text(j);
+        int r = query ? job_inventory_here(j, query, &v, err) : error_set(err, -ENOMEM, "out of memory");
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        jsonw_array_begin(text);
+        INVENTORY_EACH (g, &v) {
+                AUTO_JSON *row = guest_to_json(g);
+
+                if (!row)
+                        return error_set(err, -ENOMEM, "out of memory");
+                jsonw_tree(text, row);
+        }
+        jsonw_array_end(text);
+        return 0;
 }
 
 void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata)

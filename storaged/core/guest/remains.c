@@ -11,6 +11,7 @@
 #include "core/volume/volume.h"
 #include "wire/catalog.h"
 #include "wire/json-rows.h"
+#include "wire/json-scan.h"
 
 static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
 {
@@ -37,24 +38,29 @@ static int add_answer(json_object *o, const NodeAnswer *a)
 {
         json_object *contents = json_ensure(o, "contents", json_object_new_object);
         json_object *unknown = json_ensure(o, "unknown", json_object_new_array), *row;
-        uint64_t size = 0;
+        const char *text = json_object_get_string(a->data) ?: "[]";
+        AUTO_JSON *volume = NULL;
+        uint64_t size = 0, n = 0;
+        JsonScan s;
+        int r = json_scan_begin(&s, (Slice) { text, strlen(text) }, '[') ? 0 : -EINVAL;
 
         if (!a->data) {
                 row = json_push_object(unknown);
                 if (json_add_string(row, "node", a->node) < 0 || catalog_add(row, "reason", a->err.text) < 0)
                         return -ENOMEM;
         }
-        for (size_t i = 0; (row = json_get_row(a->data, i)); i++) {
-                size += json_get_uint(row, "size", 0);
-                if (json_get_string(row, "content") && json_increase(contents, json_get_string(row, "content"), 1) < 0)
+        for (; r >= 0 && (r = json_scan_parse_next(&s, &volume)) > 0; n++) {
+                size += json_get_uint(volume, "size", 0);
+                if (json_get_string(volume, "content") &&
+                    json_increase(contents, json_get_string(volume, "content"), 1) < 0)
                         return -ENOMEM;
         }
-        return json_increase(o, "volumes", json_count_rows(a->data)) < 0 ? -ENOMEM : json_increase(o, "size", size);
+        return r ?: json_increase(o, "volumes", n) ?: json_increase(o, "size", size);
 }
 
 static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_error *err)
 {
-        EverywhereCall call = { .method = "GET", .here = list_here, .here_data = storage };
+        EverywhereCall call = { .method = "GET", .here = list_here, .here_data = storage, .keeps_text = true };
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO(freep) char *path = NULL;
@@ -67,9 +73,13 @@ static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_er
         call.nodes = (const char *const *) nodes.items;
         call.path = path;
         r = job_ask(j, &call, &answers, err);
-        for (size_t i = 0; i < answers.n; i++)
-                if (add_answer(o, &answers.items[i]) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < answers.n; i++) {
+                int n = add_answer(o, &answers.items[i]);
+
+                if (n < 0)
+                        return error_set(err, n == -EINVAL ? -EPROTO : n, "can't count the volumes on node '%s': %s",
+                                         answers.items[i].node, strerror(-n));
+        }
         return answers.n > 0 ? 0 : r;
 }
 

@@ -37,6 +37,7 @@ struct Job {
         void *userdata;
         bool is_stopped, is_undoing, is_over;
         json_object *result;
+        StrBuf text;
         struct storaged_error err;
         char step[160]; /* what it is doing; for a part, the whole job's */
         uint64_t step_usec;
@@ -233,6 +234,8 @@ static void part_run(void *userdata)
         Job *j = userdata;
         int r = j->part(j, j->data, &j->err);
 
+        if (r >= 0 && strbuf_error(&j->text) < 0)
+                r = error_set(&j->err, -ENOMEM, "out of memory");
         j->err.code = r < 0 ? r : 0;
 }
 
@@ -291,6 +294,12 @@ int job_both(Job *j, job_part a, job_part b, void *data, struct storaged_error *
 
 /* --- from start to end */
 
+StrBuf *job_get_text(Job *j)
+{
+        assert(!j->task && !j->whole);
+        return &j->text;
+}
+
 static void job_run(void *userdata)
 {
         Job *j = userdata;
@@ -307,7 +316,7 @@ static void job_answer(Job *j, json_object *data, const struct storaged_error *e
 
         j->fn = NULL;
         if (fn)
-                fn(j->userdata, err ? NULL : &(Reply) { .data = data }, err);
+                fn(j->userdata, err ? NULL : &(Reply) { data, j->text.data, j->text.len }, err);
 }
 
 /* Called on the event loop's stack. */
@@ -327,6 +336,7 @@ static void job_ended(void *userdata)
         }
         job_answer(j, j->result, err);
         json_object_put(j->result);
+        strbuf_deinit(&j->text);
         free(j->name);
         free(j);
 }

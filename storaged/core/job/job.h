@@ -55,6 +55,8 @@ const char *job_get_name(const Job *j);  /* "add c2" */
 const char *job_get_upid(const Job *j);  /* NULL without a task */
 struct Task *job_get_task(const Job *j); /* likewise */
 const ClusterLock *job_get_lock(const Job *j);
+/* For a long answer, instead of a tree in *ret: the job writes JSON text into this. Not for tasks. */
+struct StrBuf *job_get_text(Job *j);
 /* A line in the log of its task, if it has one; the task's progress. */
 void job_log(const Job *j, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void job_progress(const Job *j, uint64_t done, uint64_t total);

@@ -179,21 +179,10 @@ int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct 
         return 0;
 }
 
-static int line_add(json_object *rows, uint64_t n, const char *text)
-{
-        AUTO_JSON *row = json_object_new_object();
-        int r = row ? json_add_uint(row, "n", n) : -ENOMEM;
-
-        if (r >= 0)
-                r = json_add_string(row, "t", text);
-        return r < 0 ? r : json_push(rows, TAKE(row));
-}
-
-int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, json_object **ret,
-                   uint64_t *ret_total, struct storaged_error *err)
+int task_store_read_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, task_line_fn fn, void *userdata,
+                        uint64_t *ret_total, struct storaged_error *err)
 {
         const Task *t = task_store_find(s, upid);
-        AUTO_JSON *rows = json_object_new_array();
         AUTO(freep) char *path = NULL, *text = NULL;
         uint64_t n = 0;
         size_t len = 0;
@@ -201,7 +190,7 @@ int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limi
 
         if (!t)
                 return error_set_param(err, -ENOENT, "upid", "no such task: '%.255s'", upid);
-        r = rows ? task_log_path(s, &t->fields, t->upid, &path) : -ENOMEM;
+        r = task_log_path(s, &t->fields, t->upid, &path);
         if (r >= 0)
                 r = fs_read_file(path, TASK_LOG_MAX + 65536, &text, &len);
         if (r == -ENOENT)
@@ -217,10 +206,30 @@ int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limi
                 if (n <= start || (limit > 0 && n - start > limit))
                         continue;
                 task_log_clean(line);
-                if (line_add(rows, n, line) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                fn(userdata, n, line);
         }
-        *ret = TAKE(rows);
         *ret_total = n;
         return 0;
+}
+
+void task_write_line(void *strbuf, uint64_t n, const char *text)
+{
+        jsonw_object_begin(strbuf);
+        jsonw_add_uint(strbuf, "n", n);
+        jsonw_add_string(strbuf, "t", text);
+        jsonw_object_end(strbuf);
+}
+
+int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, json_object **ret,
+                   uint64_t *ret_total, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        int r;
+
+        jsonw_array_begin(&b);
+        r = task_store_read_log(s, upid, start, limit, task_write_line, &b, ret_total, err);
+        jsonw_array_end(&b);
+        if (r >= 0 && (strbuf_error(&b) < 0 || json_parse(b.data, b.len, ret) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        return r;
 }

@@ -75,7 +75,13 @@ typedef struct TaskFilter {
 int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64_t *ret_total,
                     struct storaged_error *err);
 int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct storaged_error *err);
-/* [{"n": 1, "t": "text"}, …] */
+/* `n` counts from 1. */
+typedef void (*task_line_fn)(void *userdata, uint64_t n, const char *text);
+int task_store_read_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, task_line_fn fn, void *userdata,
+                        uint64_t *ret_total, struct storaged_error *err);
+/* A task_line_fn that appends {"n": 1, "t": "text"} to a StrBuf. */
+void task_write_line(void *strbuf, uint64_t n, const char *text);
+/* An array of these, for a few lines. */
 int task_store_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, json_object **ret,
                    uint64_t *ret_total, struct storaged_error *err);
 /* *ret: the limit that is now in force. */

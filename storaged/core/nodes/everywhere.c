@@ -47,6 +47,14 @@ static void one_done(Asked *a)
         asked_free(a);
 }
 
+static void take_text(NodeAnswer *answer, Slice text)
+{
+        answer->data = text.len > 0 ? json_object_new_string_len(text.data, (int) text.len) : NULL;
+        if (!answer->data)
+                (void) error_set(&answer->err, text.len > 0 ? -ENOMEM : -EPROTO, "can't read the answer of node '%s'",
+                                 answer->node);
+}
+
 static void on_here(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         AskedNode *n = userdata;
@@ -55,6 +63,8 @@ static void on_here(void *userdata, const Reply *reply, const struct storaged_er
         answer->usec = clock_usec(CLOCK_REALTIME);
         if (err)
                 answer->err = *err;
+        else if (reply->raw && n->asked->keeps_text)
+                take_text(answer, (Slice) { reply->raw, reply->raw_len });
         else if (reply->raw && json_parse(reply->raw, reply->raw_len, &answer->data) < 0)
                 (void) error_set(&answer->err, -EPROTO, "the answer is invalid");
         else if (!reply->raw)
@@ -113,14 +123,6 @@ static void take_answer(NodeAnswer *answer, int status, const char *body, size_t
                                  message ? message : "it refused  ");
 }
 
-static bool take_text(NodeAnswer *answer, const char *body, size_t len)
-{
-        Slice data = json_scan_find((Slice) { body, len }, "data");
-
-        answer->data = data.len > 0 ? json_object_new_string_len(data.data, (int) data.len) : NULL;
-        return answer->data;
-}
-
 static void on_there(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
 {
         AskedNode *n = userdata;
@@ -129,7 +131,9 @@ static void on_there(void *userdata, int status, const char *body, size_t len, c
         answer->usec = clock_usec(CLOCK_REALTIME);
         if (err)
                 answer->err = *err;
-        else if (status != 200 || !n->asked->keeps_text || !take_text(answer, body, len))
+        else if (status == 200 && n->asked->keeps_text)
+                take_text(answer, json_scan_find((Slice) { body, len }, "data"));
+        else
                 take_answer(answer, status, body, len);
         one_done(n->asked);
 }

@@ -24,7 +24,7 @@ typedef struct EverywhereCall {
         everywhere_fn fn; /* called once, maybe before everywhere_ask() returns */
         void *userdata;
         bool tries_offline; /* also asks members that Corosync does not see */
-        bool keeps_text;    /* for long answers: the data of other nodes is a string with its JSON text, unchecked */
+        bool keeps_text;    /* for long answers: data that arrives as JSON text becomes a string, unchecked */
 } EverywhereCall;
 
 /* Copies everything but here_data. -ENOMEM: fn is not called. */

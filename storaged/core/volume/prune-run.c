@@ -17,7 +17,7 @@
 #include "core/volume/backup-name.h"
 #include "core/volume/prune.h"
 #include "core/volume/volume.h"
-#include "wire/json.h"
+#include "wire/json-scan.h"
 
 typedef struct Candidate {
         char *volid;
@@ -113,10 +113,28 @@ static int mark_candidates(Prune *p)
         return 0;
 }
 
+/* Row by row: the list may be long. */
+static void on_listed(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        JobCall *call = userdata;
+        const char *text = err || !call->job ? NULL : reply->raw ?: json_text(reply->data);
+        AUTO_JSON *row = NULL;
+        JsonScan s;
+        int r = -EINVAL;
+
+        if (text && json_scan_begin(&s, (Slice) { text, reply->raw ? reply->raw_len : strlen(text) }, '['))
+                while ((r = json_scan_parse_next(&s, &row)) > 0 && (r = add_candidate(call->place, row)) >= 0)
+                        ;
+        if (err || r >= 0)
+                job_call_done(call, NULL, err);
+        else
+                job_call_fail(call, r == -EINVAL ? -EPROTO : r, "can't read the list of backups: %s", strerror(-r));
+}
+
 static int find_candidates(Job *j, Prune *p, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
-        AUTO_JSON *rows = NULL;
+        JobCall *call;
         VolumeCall list = { .op = VOLUME_LIST, .storage = p->storage, .args = args, .user = p->user };
         int r = json_add(args, "contents", json_object_new_array());
 
@@ -126,49 +144,34 @@ static int find_candidates(Job *j, Prune *p, struct storaged_error *err)
                 r = json_add_uint(args, "vmid", p->vmid);
         if (r < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = job_volume(j, &list, &rows, err);
-        if (r < 0)
-                return r;
-        if (!json_object_is_type(rows, json_type_array))
-                return error_set(err, -EPROTO, "storage '%s': can't read its list of backups", p->storage);
-        for (size_t i = 0; i < json_object_array_length(rows) && r >= 0; i++)
-                r = add_candidate(p, json_object_array_get_idx(rows, i));
-        if (r >= 0)
-                r = mark_candidates(p);
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+        call = job_call_new(j, err, "listing the backups on %s", p->storage);
+        if (!call)
+                return err->code;
+        call->place = p;
+        volume_call(job_get_core(j), &list, on_listed, call);
+        r = job_call_wait(call, NULL, NULL, NULL, err);
+        return r >= 0 && mark_candidates(p) < 0 ? error_set(err, -ENOMEM, "out of memory") : r;
 }
 
 /* --- what happens to them */
 
-static int row_add(json_object *rows, const Candidate *c)
+static void show(const Prune *p, StrBuf *to)
 {
-        AUTO_JSON *o = json_object_new_object();
-        int r = o ? json_add_string(o, "volid", c->volid) : -ENOMEM;
+        jsonw_array_begin(to);
+        for (size_t i = 0; i < p->candidates.n; i++) {
+                const Candidate *c = &p->candidates.items[i];
 
-        if (r >= 0)
-                r = json_add_string(o, "type", c->name.type);
-        if (r >= 0 && c->name.vmid)
-                r = json_add_uint(o, "vmid", c->name.vmid);
-        if (r >= 0)
-                r = json_add_int(o, "ctime", c->name.ctime);
-        if (r >= 0)
-                r = json_add_string(o, "mark", c->mark);
-        if (r >= 0 && json_object_array_add(rows, o) < 0)
-                r = -ENOMEM;
-        if (r >= 0)
-                (void) TAKE(o);
-        return r;
-}
-
-static int show(const Prune *p, json_object **ret, struct storaged_error *err)
-{
-        int r;
-
-        *ret = json_object_new_array();
-        r = *ret ? 0 : -ENOMEM;
-        for (size_t i = 0; i < p->candidates.n && r >= 0; i++)
-                r = row_add(*ret, &p->candidates.items[i]);
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+                jsonw_object_begin(to);
+                jsonw_add_string(to, "volid", c->volid);
+                jsonw_add_string(to, "type", c->name.type);
+                if (c->name.vmid)
+                        jsonw_add_uint(to, "vmid", c->name.vmid);
+                jsonw_key(to, "ctime");
+                jsonw_int(to, c->name.ctime);
+                jsonw_add_string(to, "mark", c->mark);
+                jsonw_object_end(to);
+        }
+        jsonw_array_end(to);
 }
 
 static int remove_one(Job *j, const Prune *p, const char *volid, struct storaged_error *err)
@@ -220,9 +223,11 @@ static int prune_run(Job *j, void *data, json_object **ret, struct storaged_erro
         Prune *p = data;
         int r = find_candidates(j, p, err);
 
-        if (r < 0)
-                return r;
-        return p->is_dry_run ? show(p, ret, err) : remove_marked(j, p, err);
+        (void) ret;
+        if (r < 0 || !p->is_dry_run)
+                return r < 0 ? r : remove_marked(j, p, err);
+        show(p, job_get_text(j));
+        return 0;
 }
 
 static int prune_init(Prune *p, Core *c, const PruneCall *call, struct storaged_error *err)
