@@ -4,7 +4,6 @@
 
 The guest writes each number to a block of its own, so a write that any move has lost is still missing at the end.
 """
-import hashlib
 import itertools
 import json
 import os
@@ -189,24 +188,6 @@ class Moves(Tasks, LabCase):
         self.refused(1, disk.command("thin"), "needs 1024 MiB")
         disk.run(f"{GUEST} end {disk.guest}; pvesm deactivate {disk.volume}")
         disk.remove()
-
-    def test_running_disk_leaves_lvm_thin_and_comes_back_with_a_clean_tail(self):
-        disk = Disk(self, "lv", 48)
-        disk.start_guest()
-        disk.move("librbd", "mirror")
-        self.assertLessEqual(self.pvesm(f"info {disk.volume}")["used"], 8 << 20)
-        disk.stop_and_check()
-        disk.remove()
-
-        disk = Disk(self, "file", 5)
-        disk.run("lvcreate -qy -L 64M -n old lv; yes | dd of=/dev/lv/old bs=1M count=64 iflag=fullblock oflag=direct status=none; lvremove -qy lv/old")
-        disk.start_guest()
-        disk.move("lv", "mirror")
-        self.assertEqual(disk.run(f"dd if=$(pvesm path {disk.volume}) bs=1M skip=5 iflag=direct status=none | md5sum").split()[0],
-                         hashlib.md5(bytes(3 << 20)).hexdigest())
-        disk.run(f"{GUEST} end {disk.guest}; pvesm deactivate {disk.volume}")
-        disk.remove()
-        self.assert_nothing_is_left()
 
     def test_ring_stopped(self):
         self.travel_stopped(RING[::-1])

@@ -3,6 +3,7 @@
 """A moved volume is what its source was: its data, thinness, encryption, cache mode, name and attributes."""
 import os
 import pathlib
+import signal
 import struct
 import sys
 
@@ -38,8 +39,12 @@ class Case(Moving, DaemonTest):
     def used(self, volume):
         return os.stat(self.d.path(volume)).st_blocks * 512
 
-    def encrypt(self, path):
-        self.qemu("qemu-img", "create", "-f", "qcow2", "-" + SECRET[0], SECRET[1], "-o", "encrypt.format=aes,encrypt.key-secret=key", path, "12M")
+    def create_with_key(self, path, fmt, options):
+        wait_until(lambda: run("qemu-img", "create", "-f", fmt, "--object", SECRET[1], "-o", options, path, "12M", check=False).rc == 0,
+                   "the key is derived, which can fail on a busy machine", PATIENCE)
+
+    def encrypt(self, path, method="aes"):
+        self.create_with_key(path, "qcow2", f"encrypt.key-secret=key,encrypt.format={method}")
 
     def crash_at(self, step, volume, storage):
         self.d.stop()
@@ -189,13 +194,20 @@ class Running(Case):
     def test_encryption_below_other_nodes_is_refused(self):
         volume = self.d.alloc("aa", size="12M")
         path = self.d.path(volume)
-        wait_until(lambda: run("qemu-img", "create", "-f", "luks", "-" + SECRET[0], SECRET[1], "-o", "key-secret=key,iter-time=10", path, "12M",
-                               check=False).rc == 0, "the key is derived, which can fail on a busy machine")
+        self.create_with_key(path, "luks", "key-secret=key,iter-time=10")
         for above in ["throttle,throttle-group=g"], ["copy-on-read", "throttle,throttle-group=g"], ["raw"]:
             guest = Writer(self, [], more=[*SECRET, *THROTTLE, *stack(path, "luks,key-secret=key", *above)])
             self.assertIn("clear text", self.plan(volume)["bb"].get("reason", ""))
             self.assertIn("clear text", self.failure(self.begin(volume, "bb")))
             guest.kill()
+
+    def test_encrypted_qcow2_below_a_throttle_stays(self):
+        volume = self.d.alloc("aa", format="qcow2")
+        self.encrypt(self.d.path(volume), "luks,encrypt.iter-time=10")
+        Writer(self, [], more=[*SECRET, *THROTTLE, *stack(self.d.path(volume), "qcow2,encrypt.format=luks,encrypt.key-secret=key",
+                                                          "throttle,throttle-group=g")])
+        self.assertIn("encrypted", self.failure(self.begin(volume, "bb", delete=1)))
+        self.assertEqual((self.d.volids("aa"), self.d.volids("bb")), ([volume], []))
 
     def test_filters_and_the_cache_mode_stay(self):
         volume = self.disk("aa", "qcow2")
@@ -215,11 +227,21 @@ class Running(Case):
         self.start_guest(volume, more=["-drive", f"if=none,id=b,format=raw,file.locking=off,file={link}", "-device", "virtio-blk,drive=b,addr=9"])
         self.assertIn("attached twice", self.plan(volume)["bb"].get("reason", ""))
 
-    def test_rounded_target_is_reported(self):
-        volume = self.d.alloc("aa")
-        os.truncate(self.d.path(volume), LOG + 512)
+    def test_rounded_target_is_cleared_and_reported(self):
+        volume, size = self.d.alloc("aa"), LOG + 512
+        os.truncate(self.d.path(volume), size)
         self.start_guest(volume)
-        self.assertIn("can't resize it until", self.d.pvesm("move", volume, "bb").out)
+        target = pathlib.Path(self.d.path("bb" + volume[2:]))
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "move.activated=stop"})
+        upid = self.begin(volume, "bb")
+        wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), "the target exists", PATIENCE)
+        with target.open("r+b") as f:  # as a thick logical volume would have
+            f.seek(size)
+            f.write(b"old data")
+        os.kill(self.d.pid, signal.SIGCONT)
+        self.assertEqual((self.failure(upid), target.read_bytes()[size:]), ("OK", bytes(512)))
+        self.assertIn("can't resize it until", self.d.task_log(upid))
         self.assertIsNone(self.plan("bb" + volume[2:])["aa"].get("code"))
 
 

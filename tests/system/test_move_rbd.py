@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """`pvesm move` to, from and between pools of a real Ceph cluster."""
 import os
+import pathlib
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from ceph import CephTest
-from harness import main
+from harness import MiB, main
 from moving import SIZE, Moving
 
 
@@ -38,6 +39,13 @@ class Pools(Moving, CephTest):
             self.assertTrue(clone.startswith(base + "/"), clone)
             self.same(self.read(clone), data)
         self.assertEqual(self.marks(), {})
+
+    def test_running_disk_without_holes_becomes_thin(self):
+        volume = self.d.alloc("files", 400, size="48M")
+        pathlib.Path(self.d.path(volume)).write_bytes(bytes(48 * MiB))  # like a logical volume
+        self.start_guest(volume, wrapper=self.wrapper)
+        volume = self.move(volume, "one")
+        self.assertLessEqual(self.d.get(self.d.at("one", "/content/" + volume))["used"], 4 * MiB)
 
     def test_running_guest_with_a_size_that_ceph_rounds_up(self):
         volume = self.disk("files", size=SIZE + 1024)

@@ -230,12 +230,15 @@ static int copy_blocks(Job *j, Move *m, json_object *disk, struct storaged_error
 static int clear_tail(Job *j, Move *m, json_object *disk, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass p = { .move = m, .op = "clear" };
+        const char *path = json_get_string(disk, "to_path");
         uint64_t size = json_get_uint(disk, "size", 0);
 
-        if (json_get_uint(disk, "to_size", 0) <= size)
+        /* Even a thin pool may have old data in the rest of its last block. Ceph and qcow2 have none. */
+        if (json_get_uint(disk, "to_size", 0) <= size || path[0] != '/' ||
+            !str_eq(json_get_string(disk, "format"), "raw"))
                 return 0;
-        p.args = move_with(describe_target(j, disk, true), "offset", json_object_new_uint64(size));
-        return json_get(p.args, "contains") ? 0 : pass_run(j, &p, err);
+        p.args = move_with(TEXTS("path", path, "format", "raw"), "offset", json_object_new_uint64(size));
+        return pass_run(j, &p, err);
 }
 
 int copy_prepare_mirror(Job *j, Move *m, json_object *disk, struct storaged_error *err)

@@ -2,6 +2,7 @@
 #pragma once
 /* What a mirror has to know about QEMU's nodes below a disk, and the nodes of its target. Pure. */
 #include "core/move/driver.h"
+#include "wire/json.h"
 
 /* Borrows from the answers that it was read from. */
 typedef struct DiskGraph {
