@@ -119,6 +119,7 @@ class Identity(LvmWords, LabCase):
 
     def test_3_a_guests_group_of_the_same_name(self):
         lun = san.device(GUESTS)
+        self.day(1, "friday")
         self.must(1, f"vgcreate -q --devices {lun} ibm {lun} && lvcreate -qy --devices {lun} -an -Zn -L 4M -n root ibm", timeout=120)
         cluster.restart_storaged(self.lab, 2)
         self.assertEqual(self.day(2), "friday")
@@ -131,7 +132,8 @@ class Identity(LvmWords, LabCase):
         self.must(2, "cp /etc/lvm/lvm.conf /run/lvm.conf && sed -i -e /global_filter/d -e /use_devicesfile/d /etc/lvm/lvm.conf")
         self.addCleanup(self.must, 2, "pvesm vg guard --off 1; cp /run/lvm.conf /etc/lvm/lvm.conf")
         guard = json.loads(self.must(2, "pvesm vg guard --vgname ibm --output-format json", timeout=120))
-        self.assertEqual([[row["device"] for row in guard[key]] for key in ("devices", "left-out")], [[san.device(OURS)], [lun]])
+        self.assertEqual([[os.path.basename(row["device"]) for row in guard[key]] for key in ("devices", "left-out")],
+                         [[san.wwid(OURS)], [san.wwid(GUESTS)]])
         self.must(2, "pvesm remove ibm && pvesm add lvm ibm --vgname ibm --shared 1", timeout=120)  # without a record, the list decides
         self.assertEqual([self.day(n) for n in NODES], ["friday", "friday"])
         self.assertIn("now unmap", self.must(1, f"pvesm lun remove {san.wwid(GUESTS)} --force", timeout=300))
@@ -164,7 +166,7 @@ class Identity(LvmWords, LabCase):
 
     def test_6_an_interrupted_free_leaves_no_snapshots(self):
         def left():
-            return [name for name in self.must(1, "lvs --noheadings -o lv_name ibm").split() if "vm-103" in name]
+            return [name for name in self.must(1, f"lvs --devices {san.device(OURS)} --noheadings -o lv_name ibm").split() if "vm-103" in name]
         self.must(1, "pvesm set ibm --snapshot-as-volume-chain 1 --saferemove 1", timeout=120)
         volume = self.alloc(1, 103, "1M")
         self.must(1, f"pvesm snapshot {volume} one && pvesm snapshot {volume} two", timeout=240)
