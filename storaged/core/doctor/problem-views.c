@@ -35,7 +35,7 @@ void job_problems_refresh(Job *j, const char *storage)
         if (!c->monitor)
                 return;
         refresh_status(j, storage, true);
-        if (lun_watch_is_following(c->monitor))
+        if (storage ? storage_watch_get_luns(c, storage) != NULL : lun_watch_is_following(c->monitor))
                 job_lun_watch_read(j);
         if (!storage || c->monitor->holders.found.n > 0)
                 job_dead_holders_read(j);

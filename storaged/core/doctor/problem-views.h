@@ -10,5 +10,5 @@ void problems_query_all(Core *c, reply_fn fn, void *userdata);
 /* Reply: the findings of the storage's plugin, and its problems. */
 void health_query(Core *c, const char *storage, reply_fn fn, void *userdata);
 
-/* Brings what the checks rest on up to date, for one storage or (NULL) all. Gives up after some seconds. */
+/* Brings what the checks rest on up to date, for one storage or (NULL) all. */
 void job_problems_refresh(Job *j, const char *storage);
