@@ -140,14 +140,16 @@ class OneNode(DaemonTest):
         self.assertEqual([p["code"] for p in self.d.status("ibm")["problems"]], ["INACTIVE"])
 
     def test_advice_on_types_without_a_plugin(self):
-        text = NO_LOCAL + "zfspool: tank\n\tpool tank\n\nbtrfs: tree\n\tpath /tree\n\niscsi: far\n\tportal 192.0.2.1\n\ttarget iqn.2000-01.example:far\n"
+        text = NO_LOCAL + "zfspool: tank\n\tpool tank\n\nbtrfs: tree\n\tpath /tree\n\n"
+        text += "iscsi: far\n\tportal 127.0.0.1\n\ttarget iqn.2000-01.example:far\n"
         self.write_config(text)
         rows = wait_until(lambda: [row for row in self.d.get("/nodes/n1/doctor") if row["code"] == "NO_PLUGIN"], "the doctor has the storages")
         self.assertEqual([row["action_msg"]["code"] for row in rows], ["DO_USE_OWN_TOOLS"] * 3)
         self.d.stop()
         replace(self.root + "/usr/bin/pveversion", "")
         self.start_daemon()
-        self.assertEqual([row["code"] for row in self.d.get("/nodes/n1/doctor") if row.get("object") in ("tank", "tree", "far")], ["SERVED_BY_PVE"] * 3)
+        rows = self.d.get("/nodes/n1/doctor")
+        self.assertEqual([row["code"] for row in rows if row.get("object") in ("tank", "tree", "far")], ["SERVED_BY_PVE"] * 3)
 
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
@@ -185,6 +187,7 @@ class Cluster(ClusterTest):
         fill(n2.d, "own", own, 9 * MiB)
         n2.d.put("/cluster/monitor", delay=0, always=1)
         wait_until(lambda: run_round(n2.d) or "storage-full:own@n2" in str(n1.d.get("/cluster/alarms")), "the alarm is open")
+
         def about_own(path):
             return [(row["node"], row["code"], row["severity"]) for row in n1.d.get(path) if row.get("storage") == "own"]
         self.assertEqual(about_own("/nodes/n1/doctor"), [("n1", "ALARM_OPEN", "warning")])
