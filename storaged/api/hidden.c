@@ -345,15 +345,22 @@ bool hidden_applies(const Request *r)
 {
         const char *path = r->route ? r->route->path : "";
 
-        /* ACLs name what they hide, and the API's description has only examples. */
+        /* ACLs name what they hide, the API's description has only examples, and a check repeats its text. */
         return r->route && r->user && !str_skip(path, "/access") &&
-               !IS_ONE_OF(path, "/schema", "/openapi.json", "/messages") && access_has_denials(r->core, r->user);
+               !IS_ONE_OF(path, "/schema", "/openapi.json", "/messages", "/nodes/{node}/config/check") &&
+               access_has_denials(r->core, r->user);
 }
 
 int hidden_filter(const Request *r, Slice json, StrBuf *to)
 {
-        int n = filter(view_of(r), (Slice) { "\"\"", 2 }, json, to);
+        AUTO(strbuf_deinit) StrBuf repaired = STRBUF_INIT;
+        int n;
 
+        if (!json_is_utf8(json.data, json.len)) {
+                jsonw_repaired(&repaired, json);
+                json = (Slice) { repaired.data, repaired.len };
+        }
+        n = strbuf_error(&repaired) ?: filter(view_of(r), (Slice) { "\"\"", 2 }, json, to);
         return strbuf_error(to) ?: n;
 }
 

@@ -114,12 +114,30 @@ size_t json_scan_count(Slice text)
         return n;
 }
 
+void jsonw_repaired(StrBuf *b, Slice text)
+{
+        size_t start = 0, i = 0;
+
+        jsonw_raw(b, "", 0); /* the comma */
+        while (i < text.len) {
+                size_t n = (unsigned char) text.data[i] < 0x80 ? 1 : str_utf8_sequence(text.data + i, text.len - i);
+
+                if (n == 0) {
+                        strbuf_add(b, text.data + start, i - start);
+                        strbuf_adds(b, "\xef\xbf\xbd");
+                        start = i + 1;
+                }
+                i += n ?: 1;
+        }
+        strbuf_add(b, text.data + start, text.len - start);
+}
+
 void jsonw_tree(StrBuf *b, json_object *o)
 {
         const char *text = json_text(o);
 
         if (text)
-                jsonw_raw(b, text, strlen(text));
+                jsonw_repaired(b, (Slice) { text, strlen(text) });
         else
                 b->error = -ENOMEM;
 }

@@ -26,7 +26,9 @@ Slice json_scan_find(Slice object, const char *name);
 /* An upper limit for the number of values in the text, at any depth. */
 size_t json_scan_count(Slice text);
 
-/* Appends a tree with the streaming writer. */
+/* As jsonw_raw(), with U+FFFD for invalid UTF-8: json-c prints that, but json_parse() refuses it. */
+void jsonw_repaired(StrBuf *b, Slice text);
+/* Appends a tree in that way. */
 void jsonw_tree(StrBuf *b, json_object *o);
 /* The same for the members of an object, without its braces. */
 void jsonw_members(StrBuf *b, json_object *o);

@@ -295,6 +295,16 @@ class Hidden(AccessTest):
         self.assertEqual(bob.get("/nodes/n1/moves"), self.d.get("/nodes/n1/moves"))
         self.assertEqual([g["name"] for g in bob.get("/nodes/n1/guests")], ["web"])
 
+    def test_long_answers_and_names_that_are_not_utf8(self):
+        guests = Path(self.root, "etc/pve/nodes/n1/qemu-server")
+        for vmid in range(1000, 1900):
+            (guests / f"{vmid}.conf").write_bytes(b"name: caf\xe9\nscsi0: st:%d/vm-%d-disk-0.raw\nargs: -kernel /caf\xe9\n" % (vmid, vmid))
+        whole, shown = (client.request("DELETE", "/storage/st", {"dry-run": 1}) for client in (self.d, self.clients["admin"]))
+        self.assertGreater(len(shown.body), 65536)
+        whole = json.loads(whole.body.decode(errors="replace"))["data"]
+        self.assertEqual(shown.data, {**whole, "guests": [g for g in whole["guests"] if g["vmid"] != 47110]})
+        self.assertEqual([len(client.get("/nodes/n1/guests", layers=0)) for client in (self.d, self.clients["auditor"])], [902, 901])
+
     def test_affects_needs_the_right_to_see_the_guest(self):
         append(self.d, "user.cfg", "role:Look:Sys.Audit,Datastore.Audit:\n")
         client = self.account("look", "/ Look", "/vms/100 PVEAuditor")

@@ -218,7 +218,8 @@ class Ldap(LoginTest):
         self.modify("--case-sensitive", "0")
         acl = "acl:1:/:jdoe@office:PVEAuditor:\n"
         write_users(self.d, "jdoe@office", more=acl)
-        self.assertIn("'jdoe@office' already exists", str(self.refused(self.d.request("POST", "/access/users", {"userid": "JDOE@office"}), 400).errors))
+        reply = self.refused(self.d.request("POST", "/access/users", {"userid": "JDOE@office"}), 400)
+        self.assertIn("'jdoe@office' already exists", reply.errors["userid"])
         synced = self.sync("--scope", "both", "--remove-vanished", "acl;entry")
         self.assertNotIn("JDoe", synced)
         for line in acl, "group:ops-office:jdoe@office::":
