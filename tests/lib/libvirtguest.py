@@ -70,7 +70,8 @@ class WithLibvirt(Moving):
 
     def boot(self, *volids, verb="define", driver=""):
         disks = "".join(DISK.format(format_of(v), driver, self.d.path(v), letter) for v, letter in zip(volids, "ab"))
-        pathlib.Path(self.tmp, "web.xml").write_text(DOMAIN.format(emulator=shutil.which(QEMU), image=writer_image(self.tmp), disks=disks, root=self.root))
+        xml = DOMAIN.format(emulator=shutil.which(QEMU), image=writer_image(self.tmp), disks=disks, root=self.root)
+        pathlib.Path(self.tmp, "web.xml").write_text(xml)
         self.virsh(verb, self.tmp + "/web.xml")
         if verb == "define":
             self.virsh("start", "web")

@@ -218,7 +218,8 @@ class Running(Case):
         self.assertIn("replaces the named nodes", self.d.pvesm("move", volume, "bb", "--delete", "1").out)
         self.runs_on(guest, "bb" + volume[2:], data)
         nodes = guest.qmp("query-named-block-nodes", flat=True)
-        self.assertEqual([(n["cache"]["direct"], n["cache"]["no-flush"]) for n in nodes if n["drv"] == "file" and "/bb/" in n["file"]], [(True, True)])
+        [cache] = [n["cache"] for n in nodes if n["drv"] == "file" and "/bb/" in n["file"]]
+        self.assertEqual((cache["direct"], cache["no-flush"]), (True, True))
         self.assertEqual({n["node-name"] for n in nodes} & {"n0", "n1", "n2", "n3"}, {"n2", "n3"})
 
     def test_volume_with_two_paths_is_refused(self):

@@ -147,7 +147,8 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.boot(self.volid)
         self.virsh("destroy", "web")
         xml, path = pathlib.Path(self.tmp, "web.xml"), self.d.path(self.volid)
-        xml.write_text(xml.read_text().replace(f"{path}'/>", f"{path}'><slices><slice type='storage' offset='0' size='{12 * MiB - 4096}'/></slices></source>"))
+        slices = f"<slices><slice type='storage' offset='0' size='{12 * MiB - 4096}'/></slices>"
+        xml.write_text(xml.read_text().replace(f"{path}'/>", f"{path}'>{slices}</source>"))
         self.virsh("define", xml)
         self.assertIn("sliced", self.plan(self.volid)["two"].get("reason", ""))
         self.virsh("start", "web")
