@@ -99,12 +99,13 @@ static void trouble_deinit(Trouble *t)
         problems_deinit(&t->problems);
 }
 
-/* The cause of a failure replaces the plugin's reason, which only names the symptom. */
+/* The cause of a failure replaces the plugin's reason, which only names the symptom, unless volumes were cut off. */
 static void find_trouble(Core *c, const StorageConfig *s, Trouble *t)
 {
         const StorageFacts *facts = storage_table_get_facts(c->storages);
         const StorageStatus *known = storage_get_status(c, s);
         bool is_active = known->state == STORAGE_ACTIVE;
+        bool keeps_reason = is_active || strstr(known->reason, "were cut off");
 
         t->problems = (Problems) { c, .check = "storages" };
         t->since = !is_active || known->reason[0] ? known->since : 0;
@@ -112,7 +113,7 @@ static void find_trouble(Core *c, const StorageConfig *s, Trouble *t)
         if (facts)
                 facts->find_problems(&t->problems, s);
         PROBLEMS_EACH (p, &t->problems) {
-                size_t used = is_active ? strlen(t->reason) : 0;
+                size_t used = keeps_reason ? strlen(t->reason) : 0;
 
                 if (!p->reason || (!is_active && !str_eq(p->code, "STORAGE_LUN_BROKEN")))
                         continue;
