@@ -8,6 +8,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -112,15 +113,11 @@ static int write_in(const VgPin *p, const char *dir, bool with_devices)
         AUTO(freep) char *path = locate(p, dir, p->storage);
         AUTO(freep) char *folder = locate(p, dir, "");
         AUTO(freep) char *text = vg_record_format(&p->record, with_devices);
-        char *slash;
+        AUTO(freep) char *parent = folder ? strdup(folder) : NULL;
 
-        if (!path || !folder || !text)
+        if (!path || !parent || !text)
                 return -ENOMEM;
-        *strrchr(folder, '/') = '\0';
-        slash = strrchr(folder, '/');
-        *slash = '\0';
-        (void) mkdir(folder, 0700); /* if these fail, the write does, too */
-        *slash = '/';
+        (void) mkdir(dirname(parent), 0700); /* if these fail, the write does, too */
         (void) mkdir(folder, 0700);
         return text_write_private(path, text);
 }

@@ -76,10 +76,19 @@ static void remains_of_shared(Core *c)
         remains_query(c, "ibm", play_on_end, NULL);
 }
 
+static int list_summaries(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        int r = job_list_luns(j, 0, NULL, true, &text, err);
+
+        (void) data;
+        return r < 0 ? r : json_parse(text.data, text.len, ret);
+}
+
 static void summary(Core *c)
 {
         play->fail_code = fail_code;
-        luns_summary_query(c, 0, play_on_end, NULL);
+        job_begin(c, &(JobSpec) { .name = "list", .id = "LUNs", .run = list_summaries }, play_on_end, NULL);
 }
 
 static const char *result_of(void (*job)(Core *c))
