@@ -83,15 +83,21 @@ bool caller_is_still_valid(Request *r)
         return !r->is_https || authenticate(r, &err) >= 0;
 }
 
-/* A client that repeats one outdated token stays below the limit of its address, so it locks out nobody else. */
+/*
+ * Many callers may share an address. So only a guess counts for it: a client that repeats an outdated token slows down
+ * only itself, and a token that has worked is always checked.
+ */
 static int authenticate_slowly(Request *r, struct storaged_error *err)
 {
-        static ThrottleSlot slots[2][THROTTLE_SLOTS];
+        static ThrottleSlot slots[3][THROTTLE_SLOTS];
         static const Throttle by_origin = { .burst = 100, .per_second = 5, .slots = slots[0] },
-                              by_token = { .burst = 20, .per_second = 1, .slots = slots[1] };
-        uint64_t now = now_usec(), origin_key, token_key;
+                              by_name = { .burst = 20, .per_second = 1, .slots = slots[1] },
+                              by_repeat = { .burst = 20, .per_second = 1, .slots = slots[2] };
+        static uint64_t accepted[THROTTLE_SLOTS * 8];
+        uint64_t now = now_usec(), origin_key, name_key, key, *known;
         const char *secret;
         uint8_t origin[16];
+        bool is_repeat;
         Slice token;
         int n;
 
@@ -101,15 +107,27 @@ static int authenticate_slowly(Request *r, struct storaged_error *err)
         secret = memrchr(token.data, '=', token.len);
         network_get_origin(r->address, origin);
         origin_key = throttle_key(origin, sizeof(origin));
-        token_key = origin_key ^ throttle_key(token.data, secret ? (size_t) (secret - token.data) : 0);
-        if (throttle_is_spent(&by_origin, origin_key, now) || throttle_is_spent(&by_token, token_key, now))
+        name_key = origin_key ^ throttle_key(token.data, secret ? (size_t) (secret - token.data) : 0);
+        key = throttle_key(token.data, token.len);
+        known = &accepted[key % (sizeof(accepted) / sizeof(accepted[0]))];
+        is_repeat = throttle_has(&by_repeat, origin_key ^ key);
+        if (*known != key &&
+            (is_repeat ? throttle_is_spent(&by_repeat, origin_key ^ key, now)
+                       : throttle_is_spent(&by_origin, origin_key, now) || throttle_is_spent(&by_name, name_key, now)))
                 return error_set(err, -EKEYREJECTED,
                                  "authentication failure - too many invalid API tokens from this address: try again in "
                                  "a second");
         n = authenticate(r, err);
-        if (n < 0) {
+        if (n >= 0) {
+                *known = key;
+                return n;
+        }
+        if (*known == key)
+                *known = 0;
+        throttle_count(&by_repeat, origin_key ^ key, now);
+        if (!is_repeat) {
                 throttle_count(&by_origin, origin_key, now);
-                throttle_count(&by_token, token_key, now);
+                throttle_count(&by_name, name_key, now);
         }
         return n;
 }

@@ -22,6 +22,11 @@ static uint64_t cost(const Throttle *t)
         return USEC_PER_SEC / t->per_second;
 }
 
+bool throttle_has(const Throttle *t, uint64_t key)
+{
+        return t->slots[key % THROTTLE_SLOTS].key == key;
+}
+
 bool throttle_is_spent(const Throttle *t, uint64_t key, uint64_t now)
 {
         const ThrottleSlot *s = &t->slots[key % THROTTLE_SLOTS];

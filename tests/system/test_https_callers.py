@@ -56,6 +56,17 @@ class Callers(HttpsTest):
         wait_until(lambda: TOO_MANY in self.ask(PROXY, f"2001:db8:1::{(n := next(names)):x}", token=f"admin@pve!t{n}=wrong")[1],
                    "a network is limited", 3 * DEADLINE, pause=0)
 
+    def test_wrong_tokens_do_not_lock_out_others_at_that_address(self):
+        def wrong(token):
+            return TOO_MANY in self.ask(STRANGER, token=token)[1]
+        wait_until(lambda: wrong("admin@pve!test=outdated"), "the outdated token is limited", pause=0)
+        self.assertEqual(self.ask(STRANGER, token=self.token)[0], 200)
+        guesses = itertools.count()
+        for guess in "admin@pve!test={}", "admin@pve!t{}=wrong":
+            for _ in range(3):
+                wait_until(lambda guess=guess: wrong(guess.format(next(guesses))), "guessing is limited", 3 * DEADLINE, pause=0)
+                self.assertEqual(self.ask(STRANGER, token=self.token)[0], 200)
+
     def is_greeted(self, client):
         with client.tcp() as s:
             s.sendall(self.hello)
