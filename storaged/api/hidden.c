@@ -111,8 +111,35 @@ static bool names_hidden_guest(const Request *r, const Words *w)
                           "stopped");
 }
 
+static bool is_shown_storage(const Request *r, const char *id)
+{
+        return id && config_find(r->core->config, id) && !is_hidden_storage(r, id);
+}
+
+/* How much of `path` is the directory of a storage that is not hidden. Its name may have any words. */
+static size_t measure_shown_dir(const Request *r, const char *path)
+{
+        const Config *config = r->core->config;
+        const char *id = NULL;
+        size_t longest = 0;
+
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const char *dir = storage_config_get(config->storages[i], "path") ?: "";
+                size_t n = strlen(dir);
+
+                while (n > 0 && dir[n - 1] == '/')
+                        n--;
+                if (n > longest && strncmp(path, dir, n) == 0 && strspn(path + n, WORD) == 0) {
+                        longest = n;
+                        id = config->storages[i]->id;
+                }
+        }
+        return is_shown_storage(r, id) ? longest : 0;
+}
+
 static bool names_hidden(View v, const char *text)
 {
+        const char *shown_end = text;
         Words w = { 0 };
 
         for (const char *p = text; *(p += strcspn(p, WORD));) {
@@ -126,13 +153,19 @@ static bool names_hidden(View v, const char *text)
                 (void) snprintf(w.last, sizeof(w.last), "%.15s", w.now);
                 (void) snprintf(w.now, sizeof(w.now), "%.*s", (int) len, p);
                 w.is_quoted = p > text && p[-1] == '\'' && p[n] == '\'';
+                if (p > text && p[-1] == '/' && (p - 1 == text || !strchr(WORD, p[-2])))
+                        shown_end = p - 1 + measure_shown_dir(v.request, p - 1);
                 p += n;
+                if (p <= shown_end)
+                        continue;
                 if (n_volname > 0 && is_hidden_storage(v.request, w.now))
                         return true;
                 if (n_volname > 0 && config_find(v.request->core->config, w.now) && sees_all_volumes(v.request, w.now))
                         p = volname + n_volname;
-                else if (names_hidden_storage(v.request, &w) || names_hidden_guest(v.request, &w) ||
-                         (!v.sees_disks && names_hidden_disk(v.request, w.now)))
+                else if (names_hidden_guest(v.request, &w) ||
+                         (!is_shown_storage(v.request, w.now) &&
+                          (names_hidden_storage(v.request, &w) ||
+                           (!v.sees_disks && names_hidden_disk(v.request, w.now)))))
                         return true;
         }
         return false;
@@ -206,6 +239,13 @@ static bool prune_object(View v, json_object *o)
         bool is_kept = false;
         Upid upid;
 
+        /* A definition is about its storage alone, whatever its server, export or pool is called. */
+        if (json_get(o, "digest") && json_get(o, "type") &&
+            is_shown_storage(v.request, json_get_string(o, "storage"))) {
+                if (prune(v, "base", json_get(o, "base")))
+                        json_object_object_del(o, "base");
+                return false;
+        }
         if (volid && volid_split(volid, storage, &volname, NULL) >= 0) {
                 if (is_hidden_volume(v.request, storage, volname))
                         return true;

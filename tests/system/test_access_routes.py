@@ -11,7 +11,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from accounts import SECRET, AccessTest, append
-from harness import main
+from harness import main, wait_until
 from https import Https
 from monitoring import run_round
 from sse import Listener
@@ -294,6 +294,22 @@ class Hidden(AccessTest):
         bob = self.account("bob", "/storage/st PVEDatastoreAdmin", "/storage/vault PVEDatastoreAdmin", "/vms/100 PVEVMUser")
         self.assertEqual(bob.get("/nodes/n1/moves"), self.d.get("/nodes/n1/moves"))
         self.assertEqual([g["name"] for g in bob.get("/nodes/n1/guests")], ["web"])
+
+    def test_storages_that_only_resemble_something_hidden_are_shown(self):
+        append(self.d, "user.cfg", "acl:1:/vms/47110:admin@pve:NoAccess:\n")
+        admin, names = self.clients["admin"], ["below", "beside", "storage-vault", "vm-47110-pool"]
+        for name, path in zip(names, ("srv/storage/vault/fast", "mnt/pve/vault/sub", "third", "fourth")):
+            self.d.add_dir(name, f"{self.tmp}/{path}")
+        with open(self.d.config, "a", encoding="ascii") as f:
+            f.write(f"\nnfs: filer\n\tserver 127.0.0.1\n\texport /storage/vault\n\tpath {self.tmp}/filer\n\tdisable\n")
+        wait_until(lambda: "filer" in str(self.d.get("/storage")), "it is defined")
+        for path in "/storage", "/nodes/n1/storage", "/cluster/storages":
+            self.assertEqual({row["storage"] for row in self.d.get(path)} - {row["storage"] for row in admin.get(path)}, {"vault"}, path)
+        self.assertEqual(admin.get("/storage/filer"), self.d.get("/storage/filer"))
+        for name in names:
+            volid = self.d.alloc(name)
+            self.assertEqual(admin.get(admin.at(name, "/path"), volume=volid)["path"], self.d.path(volid))
+            self.assertEqual(admin.get(admin.at(name, "/content/" + volid))["path"], self.d.path(volid))
 
     def test_long_answers_and_names_that_are_not_utf8(self):
         guests = Path(self.root, "etc/pve/nodes/n1/qemu-server")
