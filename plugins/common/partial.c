@@ -273,6 +273,7 @@ int filestore_reserve_partial(void *self, const struct storaged_partial_spec *sp
                 .volname = vol.volname, .user = user, .node = fs->host->node, .total_bytes = bytes
         };
         char partial[TREE_PATH_MAX], record[TREE_PATH_MAX];
+        AUTO_JSON *before = NULL;
         TreeAttr attr;
         int r = upload_name_volume(fs, spec->content, spec->filename, &vol, err);
 
@@ -283,12 +284,17 @@ int filestore_reserve_partial(void *self, const struct storaged_partial_spec *sp
         r = fs->data->ops->stat(fs->data, path_of(layout_dir(fs, vol.content), PREFIX, spec->key, partial), &attr);
         if (r < 0)
                 return store_fail(fs, err, r, "open", partial);
+        before = read_record(&(Walk) { .tree = fs->data, .dir = layout_dir(fs, vol.content) }, spec->key);
         r = write_record(fs, path_of(layout_dir(fs, vol.content), RECORD_PREFIX, spec->key, record), &file, err);
         if (r == 0 || r == -ENOSPC) { /* on a full storage, say how much is missing */
                 int k = partial_check_room(fs, &vol, partial, bytes - MIN(bytes, attr.bytes), ret_room, err);
 
                 r = k < 0 ? k : r;
         }
+        /* A size that was refused must not keep other uploads out. */
+        file.total_bytes = json_get_uint(before, "size", 0);
+        if (r < 0 && bytes > file.total_bytes && fs->data->ops->unlink(fs->data, record) == 0)
+                (void) write_record(fs, record, &file, &(struct storaged_error) STORAGED_ERROR_INIT);
         return r;
 }
 

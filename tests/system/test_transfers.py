@@ -138,6 +138,14 @@ class ResumableUpload(Transfer):
             self.assert_stored(self.finish().data)
             self.assertEqual(os.listdir(self.isos), ["a.iso"])
 
+    def test_a_refused_size_claims_no_space(self):
+        with tmpfs(str(self.isos), "8m"):
+            for key, size in ("sized", {"size": len(DATA)}), ("unsized", {}):
+                self.assertEqual(self.put(0, key=key, **size).status, 200)
+                self.refused(self.put(MiB, key=key, size=1 << 40), 507)
+            self.assertEqual({row.get("size") for row in self.d.get(self.d.at("st", "/uploads"))}, {len(DATA), None})
+            self.assertEqual(self.put(0, size=len(DATA)).status, 200)
+
     def test_unfinished_uploads_are_listed_and_can_be_removed(self):
         ann, bob = account(self.d, "ann", "/storage/st PVEDatastoreAdmin"), account(self.d, "bob", "/storage/st PVEAuditor")
         self.put(0, client=ann, size=len(DATA))
