@@ -16,6 +16,7 @@
 #include "wire/image.h"
 
 #define HEAD_BYTES (8u << 20) /* ova_read() may stop at half of it; a qcow2 header lies within 2 MiB */
+#define APPLE_DOUBLE "\0\5\26\7"
 
 typedef struct Appliance {
         FileStore *fs;
@@ -56,8 +57,12 @@ static int check_member(void *userdata, const char *name)
 {
         Appliance *a = userdata;
         AUTO(closep) int head = ova_read(a->fs->host, a->fd, name, HEAD_BYTES, a->err);
+        char magic[4];
 
         a->has_description |= ova_is_description(name);
+        if (head >= 0 && ova_is_attributes(name) && pread(head, magic, 4, 0) == 4 &&
+            memcmp(magic, APPLE_DOUBLE, 4) == 0)
+                return 0;
         return head < 0 ? head : check_references(a->fs, head, name, a->err);
 }
 

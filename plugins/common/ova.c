@@ -16,9 +16,21 @@
 /* tar doesn't detect the compression of its standard input. */
 static const char *compression_option(int fd)
 {
-        char magic[2];
+        static const char *const options[][2] = {
+                { "\x1f\x8b", "--gzip" },
+                { "\xfd"
+                  "7zXZ",
+                  "--xz" },
+                { "\x28\xb5\x2f\xfd", "--zstd" },
+                { "BZh91AY", "--bzip2" },
+        };
+        char magic[8] = "";
 
-        return pread(fd, magic, 2, 0) == 2 && memcmp(magic, "\x1f\x8b", 2) == 0 ? "--gzip" : "--no-auto-compress";
+        if (pread(fd, magic, sizeof(magic) - 1, 0) > 0)
+                for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+                        if (strncmp(magic, options[i][0], strlen(options[i][0])) == 0)
+                                return options[i][1];
+        return "--no-auto-compress";
 }
 
 /* A line for each member; tar escapes line breaks. */
@@ -95,9 +107,16 @@ int ova_read(const struct storaged_host *host, int fd, const char *name, size_t 
         return r < 0 ? r : TAKE_FD(out);
 }
 
+bool ova_is_attributes(const char *name)
+{
+        const char *slash = strrchr(name, '/');
+
+        return strncmp(slash ? slash + 1 : name, "._", 2) == 0;
+}
+
 bool ova_is_description(const char *name)
 {
         const char *dot = strrchr(name, '.');
 
-        return dot && strcmp(dot, ".ovf") == 0;
+        return dot && strcmp(dot, ".ovf") == 0 && !ova_is_attributes(name);
 }

@@ -11,3 +11,5 @@ int ova_list(const struct storaged_host *host, int fd, OvaMemberFn fn, void *use
 /* Returns a file in memory with the first `max` bytes of the member; its offset is their number. */
 int ova_read(const struct storaged_host *host, int fd, const char *name, size_t max, struct storaged_error *err);
 bool ova_is_description(const char *name);
+/* As ._disk.vmdk, which the tar of macOS adds for the extended attributes of disk.vmdk. */
+bool ova_is_attributes(const char *name);

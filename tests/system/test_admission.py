@@ -5,6 +5,7 @@ import functools
 import gzip
 import http.server
 import io
+import lzma
 import os
 import pathlib
 import shutil
@@ -195,9 +196,13 @@ class Admission(DaemonTest):
                              (gzip.compress(archive(OVF, ("b.qcow2", overlay))), REFERS),
                              (archive(OVF, ("b.raw", str(self.secret))), "is a link"),
                              (archive(OVF, ("b.raw", b"x"), ("b.raw", overlay)), "used twice"),
+                             (archive(OVF, ("._b.vmdk", overlay)), REFERS),
+                             (lzma.compress(archive(OVF, ("b.qcow2", overlay)), preset=0), REFERS),
                              (archive(OVF, ("../b.raw", b"x")), "is invalid")):
             self.assert_refused(self.upload, "import/a.ova", data, reason)
-        for data in (archive(OVF, disk, ("--a.mf", b"")), gzip.compress(archive(OVF, disk), 1)):
+        attributes = b"\0\5\x16\7" + bytes(200)  # as the tar of macOS adds them
+        for data in (archive(OVF, disk, ("--a.mf", b"")), gzip.compress(archive(OVF, disk), 1), lzma.compress(archive(OVF, disk), preset=0),
+                     archive(("._" + OVF[0], attributes), OVF, ("._" + disk[0], attributes), disk)):
             self.assertEqual(self.upload("import/a.ova", data), "OK")
 
 
