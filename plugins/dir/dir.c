@@ -248,9 +248,13 @@ static int dir_status(void *self, struct storaged_status *ret, struct storaged_e
 
         if (r < 0)
                 return is_dead_mount(r) ? fail_dead_mount(d, r, err) : r;
-        /* ext4 does that by itself after an error of its disk. */
-        if (filestore_get_disk_dir(&d->store) && statvfs(d->store.path, &v) == 0 && (v.f_flag & ST_RDONLY))
+        if (!filestore_get_disk_dir(&d->store) || statvfs(d->store.path, &v) < 0)
+                return r;
+        if (v.f_flag & ST_RDONLY) /* ext4 does that by itself after an error of its disk */
                 (void) snprintf(ret->reason, sizeof(ret->reason), FILESTORE_READ_ONLY);
+        else if (v.f_files > 0 && v.f_ffree == 0) /* some file systems have no limit, and say 0 for both */
+                (void) snprintf(ret->reason, sizeof(ret->reason),
+                                "NO_INODES: its file system has no room for more files");
         return r;
 }
 

@@ -75,6 +75,22 @@ class OneNode(DaemonTest):
         self.assertEqual(views(self.d, "st"), everywhere(("READ_ONLY", "error")))
         self.assertEqual([self.d.status(storage)["state"] for storage in ("st", "library")], ["degraded", "active"])
 
+    def test_a_full_library_is_not_degraded(self):
+        self.d.add_dir("st", self.path, content="iso")
+        with open(self.path + "/all", "wb") as f:
+            f.write(bytes(10 * MiB))
+        self.assertEqual(views(self.d, "st"), everywhere(("STORAGE_FULL", "error")))
+        self.assertEqual(self.d.status("st")["state"], "active")
+        [finding] = checked(self.d, self.d.at("st", "/health"), "/nodes/{node}/storage/{storage}/health")
+        self.assertEqual(repr(finding["repairable"]), "0")
+
+    def test_no_inode_is_left(self):
+        self.d.add_dir("st", self.path, content="images")
+        space = os.statvfs(self.path)
+        run("mount", "-o", f"remount,nr_inodes={space.f_files - space.f_ffree}", self.path)
+        self.assertEqual(views(self.d, "st"), everywhere(("NO_INODES", "warning")))
+        self.assertEqual(self.d.status("st")["state"], "degraded")
+
     def test_a_dead_mount_can_be_unmounted(self):
         fs = HangFs(self.tmp + "/fuse")
         self.addCleanup(fs.close)

@@ -102,7 +102,7 @@ static int add_finding(json_object *findings, const Problem *p)
             json_add_string(row, "severity", severity_to_string(p->severity)) < 0 ||
             catalog_add(row, "summary", p->summary) < 0 || catalog_add(row, "action", p->remedy) < 0)
                 return -ENOMEM;
-        return json_add_new(row, "repairable", json_object_new_boolean(false));
+        return json_add_bool01(row, "repairable", false);
 }
 
 static bool is_among(json_object *findings, size_t n, const Problem *p)

@@ -21,6 +21,7 @@ static const char *find_remedy(const char *code)
 {
         static const char *const remedies[][2] = {
                 { "LUN_WRITE_PROTECTED", "lift the protection on the array" },
+                { "NO_INODES", "remove small files or enlarge the file system; `df -i` shows its inodes" },
                 { "POOL_FULL", "raise the pool's quota with `pvesm ceph pool set POOL --quota-bytes N`, or add OSDs" },
                 { "READ_ONLY", "find out why (dmesg, the server's exports) before you make it writable: it may be "
                                "damaged, or this node fenced" },

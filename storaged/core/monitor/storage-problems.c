@@ -9,6 +9,7 @@
 #define FULL_ERROR_PERCENT 95
 #define FULL_DEGRADED_PERCENT 99
 #define FULL_MARGIN_PERCENT 2 /* the alarm ends this far below its limit, so that it does not flap */
+#define WRITTEN_CONTENTS (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR | STORAGED_CONTENT_BACKUP)
 
 static const char *const alarms[] = { "storage-full", "health-check", "storage-unresponsive", "storage-unusable" };
 
@@ -48,7 +49,8 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
                 return;
         }
         summary = problem_text(list, "it is %d%% full", (int) percent);
-        p.reason = percent >= FULL_DEGRADED_PERCENT ? summary : NULL;
+        /* Guests only read ISO images and templates, and a read-only library of them is always full. */
+        p.reason = percent >= FULL_DEGRADED_PERCENT && (s->contents & WRITTEN_CONTENTS) ? summary : NULL;
         if (w->forecast.full)
                 p.alarm.text =
                         problem_text(list, "storage '%s' is %d%% full; at its recent growth it will be full on %s",
