@@ -48,7 +48,6 @@ const CatalogEntry catalog_entries[] = {
         { "STORAGE_EXISTS",
           "storage '{storage}' is already defined: choose another id, or change it with `pvesm set {storage}`" },
         { "STORAGE_NOT_FOUND", "storage '{storage}' does not exist" },
-        { "NO_SUCH_STORAGE", "storage '{storage}' does not exist (No such storage)" },
         { "STORAGE_DISABLED", "storage '{storage}' is disabled" },
         { "STORAGE_BROKEN", "storage '{storage}' can't be used: {reason}" },
         { "STORAGE_NOT_ON_NODE", "storage '{storage}' is not available on node '{node}'" },

@@ -97,7 +97,11 @@ static json_object *find(const char *s, size_t len, unsigned depth)
 
 json_object *catalog_find(const char *sentence)
 {
-        return sentence && json_is_utf8(sentence, strlen(sentence)) ? find(sentence, strlen(sentence), 0) : NULL;
+        size_t len = sentence ? strlen(sentence) : 0;
+
+        if (!sentence || !json_is_utf8(sentence, len))
+                return NULL;
+        return find(sentence, str_ends_with(sentence, CATALOG_NO_STORAGE) ? len - strlen(CATALOG_NO_STORAGE) : len, 0);
 }
 
 void catalog_annotate(json_object *o, const char *key)

@@ -28,3 +28,6 @@ int catalog_add(json_object *o, const char *key, const char *sentence);
 void catalog_write(StrBuf *b, const char *key, const char *sentence);
 /* [{"code", "text"}]; new reference, NULL: out of memory. */
 json_object *catalog_to_json(void);
+
+/* Proxmox VE's words, by which its clients know a missing storage. They don't change the code of a sentence. */
+#define CATALOG_NO_STORAGE " (No such storage)"

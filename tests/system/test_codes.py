@@ -48,7 +48,8 @@ class Messages(DaemonTest):
         self.assertEqual(lost, [], "these sentences were reworded: change them in storaged/wire/catalog-list.c, too")
 
     def test_refusals(self):
-        self.assertEqual(self.d.request("GET", "/storage/gone").json["msg"], {"code": "STORAGE_NOT_FOUND", "values": {"storage": "gone"}})
+        for path in "/storage/gone", "/nodes/n1/storage/gone/status", "/nodes/n1/storage?storage=gone":
+            self.assertEqual(self.d.request("GET", path).json["msg"], {"code": "STORAGE_NOT_FOUND", "values": {"storage": "gone"}})
         reply = self.d.request("POST", "/storage", {"type": "dir", "storage": "st", "path": "a {b}"})
         self.assertEqual(reply.json["msg"], {"code": "VALUE_INVALID", "values": {
             "value": "a {b}", "property": "path", "reason": {"code": "EXPECTED_PATH", "values": {}}}})

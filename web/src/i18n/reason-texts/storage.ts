@@ -24,11 +24,6 @@ export const storage: ReasonTexts = {
     "存储 '{storage}' 不存在",
     "сховища '{storage}' не існує",
   ],
-  NO_SUCH_STORAGE: [
-    "Speicher '{storage}' existiert nicht",
-    "存储 '{storage}' 不存在",
-    "сховища '{storage}' не існує",
-  ],
   STORAGE_DISABLED: [
     "Speicher '{storage}' ist deaktiviert",
     "存储 '{storage}' 已禁用",
