@@ -97,23 +97,6 @@ static void get_info(Request *r)
                 request_reply_take(r, info);
 }
 
-/* Without a name the volume gets the next free one: that is only wanted for another guest. */
-static void rename_volume(Request *r)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* volume_handle() reports a wrong name */
-        const char *volname = request_get_volname(r, &ignored), *name = request_get(r, "name");
-        uint32_t content, owner = 0;
-
-        if (volname)
-                volume_classify(r->core, request_get(r, "storage"), volname, &content, &owner);
-        if (owner != 0 && (!name || !*name) && params_get_int(&r->params, "vmid", owner) == owner)
-                request_fail_status(r, 400, "name",
-                                    "volume '%s' belongs to guest %u already: give a new name or another VMID", volname,
-                                    owner);
-        else
-                volume_handle(r);
-}
-
 /* --- resize: +SIZE is added to the present size */
 
 /* base: what `size` is added to. An image is never made empty, nor larger than an off_t. */
@@ -254,7 +237,7 @@ static const ParamSpec rename_params[] = {
           .type = PARAM_NAME,
           .max_length = 255,
           .arg = "name",
-          .description = "New name; default for another guest: the next free one." },
+          .description = "New name; default: the next free one." },
         UPDATE_GUEST,
         RECLAIM_PARAM,
         SYNC_PARAM,
@@ -392,7 +375,7 @@ const Route volume_routes[] = {
         ROW("POST", "/template", template_params, VOLUME_TEMPLATE, CHANGE,
             "Turns the volume into a template for linked clones.", volume_handle),
         ROW("POST", "/rename", rename_params, VOLUME_RENAME, CHANGE, "Changes the name or the owner of the volume.",
-            rename_volume),
+            volume_handle),
         { "POST", BASE "/export", export_params, ROUTE_HERE, VOLUME_EXPORT, PERMIT_ROOT,
           "Sends the volume as a stream.", stream },
         { "POST", BASE "/import", import_params, ROUTE_HERE, VOLUME_IMPORT, PERMIT_ROOT,

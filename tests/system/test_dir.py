@@ -288,11 +288,16 @@ class Dir(DaemonTest):
         self.assertNotIn("backing-filename", self.info(copy))
         self.assertTrue(qemu_reads(self.d.path(copy), 0x13, 0, MiB, copy.rsplit(".", 1)[1]))
 
-    def test_rename_without_a_new_name_or_guest_changes_nothing(self):
-        vol = self.d.alloc("st")
-        for more in ({}, {"vmid": 100}):
-            self.refused(self.d.request("POST", self.at + "/rename", {"volume": vol, "sync": 1, **more}), 400, "name")
+    def test_rename_without_a_name_takes_the_next_free_one_and_the_guest_follows(self):
+        vol, conf = self.d.alloc("st", name="vm-100-old.raw"), f"{self.root}/etc/pve/nodes/n1/qemu-server/100.conf"
+        os.makedirs(os.path.dirname(conf), exist_ok=True)
+        with open(conf, "w", encoding="ascii") as f:
+            f.write(f"scsi0: {vol}\n")
+        self.fails(self.d.request("POST", self.at + "/rename", {"volume": vol, "sync": 1}))
         self.assertEqual(self.d.volids("st"), [vol])
+        self.assertEqual(self.do("POST", "rename", volume=vol, vmid=100), "st:100/vm-100-disk-0.raw")
+        with open(conf, encoding="ascii") as f:
+            self.assertEqual(f.read(), "scsi0: st:100/vm-100-disk-0.raw\n")
 
     def test_rename(self):
         vol = self.qcow2()

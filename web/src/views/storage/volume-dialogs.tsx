@@ -118,6 +118,7 @@ export function Rename(props: DialogProps) {
         label={word('name')}
         value={name}
         onChange={setName}
+        isRequired={vmid === String(props.volume.vmid ?? '')}
         placeholder={t('nextFreeName')}
         help={t('configUnchanged')}
       />
