@@ -56,23 +56,26 @@ int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, S
         return 0;
 }
 
-static int answer(const FencingCall *f, bool is_refused, bool is_readable, const char *method, const char *proof)
+/* `write_error`: of a trial write on a storage that can be read; otherwise 0. */
+static int answer(const FencingCall *f, bool is_refused, int write_error, const char *method, const char *proof)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         jsonw_object_begin(&b);
         jsonw_add_uint(&b, "refused", is_refused);
-        if (is_readable)
+        if (write_error < 0)
                 jsonw_add_uint(&b, "readable", 1);
+        if (write_error == -EROFS)
+                jsonw_add_uint(&b, "read-only", 1);
         jsonw_add_string(&b, "method", method);
         jsonw_add_string(&b, "proof", proof);
         jsonw_object_end(&b);
         return strbuf_error(&b) < 0 ? -ENOMEM : f->fn(f->userdata, b.data, b.len);
 }
 
-int fencing_answer_read_only(const FencingCall *f, const char *method, const char *proof)
+int fencing_answer_readable(const FencingCall *f, const char *method, int write_error)
 {
-        return answer(f, true, true, method, proof);
+        return answer(f, true, write_error, method, strerror(-write_error));
 }
 
 int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
@@ -83,5 +86,5 @@ int fencing_answer(const FencingCall *f, bool is_refused, const char *method, co
         va_start(ap, fmt);
         (void) vsnprintf(proof, sizeof(proof), fmt, ap);
         va_end(ap);
-        return answer(f, is_refused, false, method, proof);
+        return answer(f, is_refused, 0, method, proof);
 }

@@ -28,7 +28,7 @@ const char *fencing_get(const FencingCall *f, const char *key);
 /* A parameter with IP addresses. -EINVAL: there is none, or an invalid one. */
 int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, STORAGED_ERR);
 /* For `fence-try`: the write was refused, but a read has succeeded. */
-int fencing_answer_read_only(const FencingCall *f, const char *method, const char *proof);
+int fencing_answer_readable(const FencingCall *f, const char *method, int write_error);
 /* `is_refused`: the storage refuses the node's writes. */
 int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
         __attribute__((format(printf, 4, 5)));

@@ -94,7 +94,7 @@ static int try_write(Link *l, const FencingCall *f, STORAGED_ERR)
         (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
         r = link_call(l, begin_mkdir, &args, NULL, NULL);
         if (r == -EACCES || r == -EPERM || r == -EROFS)
-                return can_read(l) ? fencing_answer_read_only(f, TRIAL, strerror(-r))
+                return can_read(l) ? fencing_answer_readable(f, TRIAL, r)
                                    : fencing_answer(f, true, TRIAL, "%s", strerror(-r));
         if (r >= 0)
                 r = link_call(l, begin_rmdir, &args, NULL, NULL);

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm fence and unfence on three nodes with an export of Ganesha: proofs, refusals, and the hook's contract."""
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -54,6 +55,17 @@ class Fence(FenceCase):
         self.assertIn("sx: fenced by read-only export: nothing was changed; n1 reads; n3: Read-only", self.n1.d.pvesm("fence", "n3").out)
         self.hook()
         self.assertRegex(self.n1.d.pvesm("fence", "n3").out, "sx: fenced by export hook: .*; n1 reads; n3: the server does not let")
+
+    def test_squashed_root_is_no_read_only_export(self):
+        conf = Path(self.server, "ganesha.conf")
+        conf.write_text(conf.read_text().replace("No_Root_Squash", "Root_Squash"))
+        for export in re.findall(r'Path = "?([^";]+)', conf.read_text()):
+            os.chmod(export, 0o755)
+        run(f"{REPO}/dist/storaged-export-ganesha", "--pid-file", f"{self.server}/ganesha.pid", "unfence-export", "n3", self.n3.ip, "/x")  # reloads
+        self.n1.d.pvesm("set", "sx", "--content", "backup")
+        self.denied("sx: NOT FENCED: node 'n1' has no export hook", "fence", "n3")
+        self.hook()
+        self.assertRegex(self.n1.d.pvesm("fence", "n3").out, "sx: fenced by export hook: .*; n1 reads")
 
     def test_without_proof_it_is_not_fenced(self):
         for name, text in (("n1", "is this node"), ("n9", "no such node"), ("n 3", "invalid node name")):

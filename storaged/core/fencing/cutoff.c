@@ -63,6 +63,7 @@ static void take_proof(json_object *answer, CutoffProof *ret)
         (void) snprintf(ret->method, sizeof(ret->method), "%s", method ? method : "");
         (void) snprintf(ret->text, sizeof(ret->text), "%s", text ? text : "");
         ret->can_read = json_get_int(answer, "readable", 0) == 1;
+        ret->is_read_only = json_get_int(answer, "read-only", 0) == 1;
 }
 
 /* --- addresses and keys */
@@ -268,12 +269,16 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
         return job_check_stop(x->job, err);
 }
 
-/* An export that is read-only anyway needs no hook. Nothing is taken over on this proof: its row has no parameters. */
+/*
+ * An export that is read-only anyway needs no hook. A denied permission is not enough: a squashed root may write to
+ * other directories. Nothing is taken over on this proof: its row has no parameters.
+ */
 static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (job_cutoff_try(x->job, pick_agent(x), x->storage, ret, &why) != CUTOFF_E_REFUSED || !is_read_only(x, ret))
+        if (job_cutoff_try(x->job, pick_agent(x), x->storage, ret, &why) != CUTOFF_E_REFUSED || !ret->is_read_only ||
+            !is_read_only(x, ret))
                 return err->code;
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         *ret = (CutoffProof) { .method = "read-only export", .text = "nothing was changed" };

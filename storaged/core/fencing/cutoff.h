@@ -10,7 +10,8 @@
 typedef struct CutoffProof {
         char method[128]; /* "SCSI reservation"; of a trial: what was tried */
         char text[STORAGED_ERROR_TEXT];
-        bool can_read; /* of a trial write that was refused: a read has succeeded */
+        bool can_read;     /* of a trial write that was refused: a read has succeeded */
+        bool is_read_only; /* and the storage has called itself read-only, rather than denied a permission */
 } CutoffProof;
 
 enum {
