@@ -95,6 +95,7 @@ class TwoNodes(Split):
             wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
         self.assertLessEqual({"NO_MAJORITY", "FENCING_NOT_AUTOMATIC"}, set(self.problems(n1)))
         self.denied("may be running with a quorum of its own (two_node)", "activate", volume, "--force", "--dead-node", "n2")
+        self.denied("power it off and remove it with `pvecm delnode --force`", "fence", "n2")
         self.denied("sx: fenced by export hook", "fence", "n2")
         self.denied("may be fenced itself", "fence", "n1", on=n2)
         self.denied("may be fenced itself", "unfence", "n1", "--force", on=n2)
@@ -123,6 +124,28 @@ class TwoNodes(Split):
         self.configure("fence-delay: 1\n", on=n2)
         n2.d.pvesm(*rescue)
         self.assertRegex(n2.d.pvesm("fence", "n1").out, "(?s)waiting 1 s, in case node n1 fences first.*n2 writes")
+
+    def test_the_last_node_has_no_record_of_its_fence(self):
+        n1, n2 = self.nodes
+        rescue = ("unfence", "n1", "--force", "--dead-node", "n2")
+        self.hook(on=n2)
+        self.configure("fence-delay: 1\n")
+        self.denied("is this node", *rescue)
+        self.split(n1, n2)
+        for n in self.nodes:
+            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+        self.assertIn("nothing was changed", n1.d.pvesm(*rescue).out)
+        n2.d.pvesm("fence", "n1")
+        n2.lose_power()
+        self.denied("run `pvesm unfence n1 --force`", "fence", "n2")
+        self.denied("run `pvesm unfence n1 --force --dead-node n2`", *rescue[:3])
+        for _ in range(2):
+            self.denied("reboot it first", *rescue)
+        self.reboot(n1)
+        self.denied("check the storage and this node's hook", *rescue)
+        self.hook()
+        n1.d.pvesm(*rescue)
+        self.assertRegex(n1.d.pvesm("fence", "n2").out, "sx: fenced by export hook: .*n1 writes")
 
     def test_unfence_ends_a_fence_whose_record_is_lost(self):
         self.hook()

@@ -95,7 +95,7 @@ static int add_addresses(const Cutoff *x, json_object *to)
         bool is_complete = true;
         int r = roster_make_record(false, &here);
 
-        if (r >= 0)
+        if (r >= 0 && !str_eq(x->node, job_get_core(x->job)->node))
                 r = merge(&others, json_get_string(here, "addresses"), NULL);
         for (size_t i = 0; r >= 0 && i < x->roster->nodes.n; i++) {
                 const char *node = x->roster->nodes.items[i], *list = roster_get_text(x->roster, node, "addresses");

@@ -96,7 +96,8 @@ static void release_locks(Job *j, Roster *roster, const char *node, const StrLis
         }
         joined = strlist_join(&groups, ",");
         for (size_t i = 0; joined && i < storages->n; i++)
-                if (cutoff_unlock(&(Cutoff) { j, roster, node, storages->items[i], 0 }, joined, &why) < 0)
+                if (json_get(fenced_get_row(roster->fenced, node, storages->items[i]), "params") &&
+                    cutoff_unlock(&(Cutoff) { j, roster, node, storages->items[i], 0 }, joined, &why) < 0)
                         job_log(j, "%s: a takeover must wait for the node's locks: %s", storages->items[i], why.text);
 }
 
@@ -107,21 +108,33 @@ static int set_state(Job *j, Roster *roster, const char *node, const char *state
         return r < 0 ? r : job_roster_save(j, roster, err);
 }
 
+/* Whether a storage refuses this side of the cluster. */
+static bool is_shut_out(Job *j, Roster *roster, const char *node, const StrList *storages,
+                        struct storaged_error *ret_why)
+{
+        int r = 0;
+
+        for (size_t i = 0; r != -ESHUTDOWN && r != -ECANCELED && i < storages->n; i++) {
+                *ret_why = (struct storaged_error) STORAGED_ERROR_INIT;
+                r = cutoff_check_own_access(&(Cutoff) { j, roster, node, storages->items[i], 0 }, ret_why);
+        }
+        return r == -ESHUTDOWN;
+}
+
 /* Without a majority the other side may have quorum, too, and a record of its own. Then the storages are the judge. */
 static int check_not_shut_out(Job *j, Roster *roster, const char *node, const StrList *storages,
                               struct storaged_error *err)
 {
-        for (size_t i = 0; i < storages->n && !membership_is_majority(job_get_core(j)->members); i++) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
-                int r = cutoff_check_own_access(&(Cutoff) { j, roster, node, storages->items[i], 0 }, &why);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const Core *c = job_get_core(j);
 
-                if (r == -ESHUTDOWN || r == -ECANCELED)
-                        return error_set(err, r == -ECANCELED ? r : -EBUSY,
-                                         "%.800s: this side has no majority, so nothing was changed. Repair the "
-                                         "cluster's network first",
-                                         why.text);
-        }
-        return 0;
+        if (membership_is_majority(c->members) || !is_shut_out(j, roster, node, storages, &why))
+                return job_check_stop(j, err);
+        return error_set(err, -EBUSY,
+                         "%.600s: this side has no majority, so nothing was changed. Repair the cluster's network, "
+                         "or the storage if it refuses all nodes. If the other nodes are lost, power them off and run "
+                         "`pvesm unfence %s --force`",
+                         why.text, c->node);
 }
 
 /* If both sides fenced at once, both would lose the storages. The side with the lowest id goes first. */
@@ -156,6 +169,7 @@ static int begin_fence(Job *j, Roster *roster, const char *node, const StrList *
 static int fence(Job *j, Roster *roster, const char *node, bool is_retry, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, done = STRLIST_INIT;
+        const Membership *members = job_get_core(j)->members;
         int r = list_storages(j, node, &storages, err);
 
         if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
@@ -182,9 +196,12 @@ static int fence(Job *j, Roster *roster, const char *node, bool is_retry, struct
         r = set_state(j, roster, node, done.n == storages.n ? "fenced" : "incomplete", err);
         if (r >= 0 && done.n < storages.n)
                 return error_set(err, -EBUSY,
-                                 "node '%s' is not fenced from %zu of %zu shared storages: power it off, or "
+                                 "node '%s' is not fenced from %zu of %zu shared storages: power it off%s, or "
                                  "remove the cause and fence it again",
-                                 node, storages.n - done.n, storages.n);
+                                 node, storages.n - done.n, storages.n,
+                                 membership_is_majority(members) && !membership_get_split_option(members)
+                                         ? ""
+                                         : " and remove it with `pvecm delnode --force`");
         return r;
 }
 
@@ -230,9 +247,11 @@ static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret,
 static int unfence_unrecorded(Job *j, Roster *roster, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        struct storaged_error refusal = STORAGED_ERROR_INIT;
+        bool is_own = str_eq(node, job_get_core(j)->node);
         int r = list_storages(j, node, &storages, err);
 
-        if (r >= 0)
+        if (r >= 0 && !is_own)
                 r = check_not_shut_out(j, roster, node, &storages, err);
         if (r >= 0)
                 r = cutoff_enter(roster, node, "unfencing", err); /* for its addresses; it is not saved */
@@ -246,6 +265,9 @@ static int unfence_unrecorded(Job *j, Roster *roster, const char *node, struct s
                                 e < 0 ? why.text : "");
                 r = job_check_stop(j, err);
         }
+        if (r >= 0 && is_own && is_shut_out(j, roster, node, &storages, &refusal))
+                return error_set(err, -EBUSY, "%.800s: check the storage and this node's hook, and unfence it again",
+                                 refusal.text);
         return r;
 }
 
@@ -284,7 +306,24 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
         return r;
 }
 
-/* If no unfenced node is left, a fenced one may let itself in. Its guests must be gone, so it has to reboot first. */
+/* This node's guests must be gone, so it has to reboot first. The entry is what shows that it has. */
+static int rescue(Job *j, Roster *roster, struct storaged_error *err)
+{
+        const char *self = job_get_core(j)->node;
+        int r = fenced_has(roster->fenced, self) ? 0 : set_state(j, roster, self, "unfencing", err);
+
+        if (r < 0)
+                return r;
+        if (check_rebooted(roster, self, NULL) < 0)
+                return error_set(err, -EBUSY,
+                                 "node '%s' may still have writes pending: reboot it first, and repeat this command",
+                                 self);
+        if (json_object_object_length(json_get(json_get(roster->fenced, self), "storages")) == 0)
+                r = unfence_unrecorded(j, roster, self, err);
+        return r < 0 ? r : unfence(j, roster, self, true, err);
+}
+
+/* If no unfenced node is left, a fenced one may let itself in. */
 static int run_while_fenced(Job *j, Roster *roster, const FenceNode *f, struct storaged_error *err)
 {
         AUTO(freep) RescueFacts *members = calloc(roster->nodes.n + 1, sizeof(*members));
@@ -296,7 +335,8 @@ static int run_while_fenced(Job *j, Roster *roster, const FenceNode *f, struct s
         if (!members || strlist_split(&dead, f->dead_nodes, ",; ") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         for (size_t i = 0; i < n; i++)
-                members[i] = (RescueFacts) { .is_fenced = fenced_has(roster->fenced, roster->nodes.items[i]),
+                members[i] = (RescueFacts) { .is_fenced = str_eq(roster->nodes.items[i], c->node) ||
+                                                          fenced_has(roster->fenced, roster->nodes.items[i]),
                                              .is_online = roster_is_online(c, roster->nodes.items[i]),
                                              .is_named = strlist_has(&dead, roster->nodes.items[i]) };
         obstacle = fencing_find_rescue_obstacle(members, n);
@@ -308,9 +348,30 @@ static int run_while_fenced(Job *j, Roster *roster, const FenceNode *f, struct s
                                  "lost, power them all off, and run `pvesm unfence %s --force%s%s`",
                                  c->node, c->node, obstacle < n ? " --dead-node " : "",
                                  obstacle < n ? roster->nodes.items[obstacle] : "");
-        if (check_rebooted(roster, c->node, NULL) < 0)
-                return error_set(err, -EBUSY, "node '%s' may still have writes pending: reboot it first", c->node);
-        return unfence(j, roster, c->node, true, err);
+        return rescue(j, roster, err);
+}
+
+/* A node that was offline when it was fenced has no record of that. Only the storages can tell. */
+static int run_while_alone(Job *j, Roster *roster, const FenceNode *f, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = list_storages(j, f->node, &storages, err);
+
+        if (r < 0)
+                return r;
+        if (is_shut_out(j, roster, f->node, &storages, &why))
+                return run_while_fenced(j, roster, f, err);
+        job_log(j, "no storage is known to refuse node %s; nothing was changed", f->node);
+        return job_check_stop(j, err);
+}
+
+static bool is_alone(const Core *c, const Roster *roster)
+{
+        for (size_t i = 0; i < roster->nodes.n; i++)
+                if (!str_eq(roster->nodes.items[i], c->node) && roster_is_online(c, roster->nodes.items[i]))
+                        return false;
+        return roster->is_cluster;
 }
 
 /* --- the task */
@@ -340,6 +401,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 return r;
         if (fenced_has(roster.fenced, c->node))
                 return run_while_fenced(j, &roster, f, err);
+        if (str_eq(f->node, c->node) && f->work == FENCE_NODE_UNDO_FORCED && is_alone(c, &roster))
+                return run_while_alone(j, &roster, f, err);
         if (str_eq(f->node, c->node))
                 return error_set(err, -EINVAL, "node '%s' is this node: run this on another one", c->node);
         if (!strlist_has(&roster.nodes, f->node) && !removed_find(&roster.removed, f->node) &&
