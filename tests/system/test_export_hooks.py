@@ -52,6 +52,9 @@ class Hooks(unittest.TestCase):
                 ("/srv/tank/vm 192.168.0.1(rw)", False, "no entry of /srv/tank/vm is for 10.0.0.3"),
                 ("/srv/tank/vm 192.168.0.1(rw) @backup(ro)", False, "no entry of"),
                 ("/srv/tank 10.0.0.0/24(rw)\n/srv/tank/vm 10.0.0.99(ro)", False, "no entry of"),
+                ("/srv/tank/vm/images *(rw)\n/srv/tank/vm *(rw,crossmnt)", False, "as client * of /srv/tank/vm/images"),
+                ("/srv/tank/vm/private/100 *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/private/100"),
+                ("/srv/tank/vm/images *(ro)\n/srv/tank/vm/homes *(rw)\n/srv/tank/vm *(rw)", True, "no write access"),
                 ("/srv *(rw,crossmnt)\n/srv/tank/dir 10.0.0.0/24(rw)", False, "as client * of /srv")):
             with self.subTest(exports):
                 result = self.knfsd(exports, exports.splitlines()[-1].split()[0])
@@ -75,6 +78,7 @@ class Hooks(unittest.TestCase):
             self.assertEqual(hook(verb, "10.1.0.3,10.0.0.3").rc, 0)
         fenced = conf.read_text()
         for other, access, is_open in ((path, "", True), (os.path.dirname(path), "", True), (path, "Access_Type = RO;", False),
+                                       (path + "/images/100", "", True),
                                        (path, "Access_Type = None; CLIENT { Clients = 10.5.0.1, @all; Access_Type = RW; }", True)):
             conf.write_text(fenced + f"EXPORT {{ Export_Id = 9; Path = {other}; Pseudo = /other; {access} FSAL {{ Name = VFS; }} }}\n")
             self.assertEqual("through the export of" in hook("check-export", "10.1.0.3,10.0.0.3").err, is_open, (other, access))
