@@ -62,6 +62,20 @@ static int add_layer(json_object *places, const char *role, const char *name, js
         return place_describe(places, name, layer);
 }
 
+/* If the volume itself is a symbolic link, its target is a layer. A link elsewhere has been resolved to the volume. */
+static int follow_link(json_object *places, const char *volid, json_object *layers)
+{
+        struct stat st;
+        AUTO(freep) char *path = NULL, *real = NULL;
+        int r = place_name(places, volid, &path);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        if (lstat(path, &st) < 0 || !S_ISLNK(st.st_mode) || !(real = realpath(path, NULL)))
+                return 0;
+        return add_layer(places, "file", real, layers);
+}
+
 static int add_chain(json_object *places, json_object *disk, json_object *layers)
 {
         const char *volid = json_get_string(disk, "volume"), *given = json_get_string(disk, "path");
@@ -71,6 +85,10 @@ static int add_chain(json_object *places, json_object *disk, json_object *layers
 
         if (r < 0 || !path)
                 return r == -ENOMEM ? r : 0;
+        if (volid && json_get_bool(disk, "link", false))
+                r = follow_link(places, volid, layers);
+        if (!json_get_bool(disk, "header", true))
+                return r;
         for (unsigned i = 0; r >= 0 && i < DEPTH_MAX && read_header(path, info.backing_format, &info) >= 0; i++) {
                 AUTO(freep) char *image = TAKE(path), *data = info.data_file[0] ? resolve(image, info.data_file) : NULL;
 

@@ -8,6 +8,8 @@
 
 #define GUEST_WORD_ENDS " \t:/,;=@'\"" /* what may stand beside the name of a volume in a configuration */
 #define GUEST_ATTACHED_TWICE "it is attached twice, and a mirror would switch only one path: stop the guest first"
+#define GUEST_LINKED "it is a symbolic link: give the guest the file itself"
+#define GUEST_SAVED "its saved state refers to the volume: start the guest first"
 
 enum guest_owner {
         GUEST_QEMU,

@@ -185,6 +185,34 @@ class OneNode(DaemonTest):
         write_conf(self.d, 102, f"scsi0: {self.tmp}/top.qcow2\n")
         self.assertEqual([(b.get("guest"), b["code"]) for b in self.plan(to="one")["blocked"]], [("102", "backing")])
 
+    def test_a_link_stays_and_blocks_only_if_a_guest_needs_it(self):
+        self.d.put("/storage/one", content="images,iso")
+        data, isos = self.put_file("old:iso/tools-1.iso"), pathlib.Path(self.old, "template/iso")
+        (isos / "tools.iso").symlink_to("tools-1.iso")
+        self.cli_refused(self.d.pvesm("move", "old:iso/tools.iso", "one", check=False), text="is a symbolic link")
+        write_conf(self.d, 100, "ide2: old:iso/tools.iso,media=cdrom\n")
+        self.assertEqual([b["code"] for b in self.plan(to="one")["blocked"]], ["link", "in-use"])
+        write_conf(self.d, 100, "ide2: old:iso/tools-1.iso,media=cdrom\n")
+        self.assertEqual(self.d.done(drain(self.d)), {"moved": 1})
+        self.assertEqual(pathlib.Path(self.d.path("one:iso/tools-1.iso")).read_bytes(), data)
+
+    def test_a_file_that_a_guest_has_through_a_link_stays(self):
+        volume, link = fill(self.d, 100), pathlib.Path(self.targets[1], "images/101/vm-101-disk-0.raw")
+        link.parent.mkdir(parents=True)
+        link.symlink_to(self.d.path(volume))
+        write_conf(self.d, 101, "scsi0: two:101/vm-101-disk-0.raw\n")
+        self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text="needed by guest 101 (scsi0)")
+        self.cli_refused(self.d.pvesm("drain", "two", "--to", "one", check=False), text="nothing was changed")
+        self.assertTrue(link.exists())
+
+    def test_a_latin1_name_that_a_guest_has_blocks_the_drain(self):
+        self.d.put("/storage/one", content="images,iso")
+        self.put_file("old:iso/caf\u00e9.iso")
+        write_conf(self.d, 100, "ide2: old:iso/caf\u00e9.iso,media=cdrom\n")
+        pathlib.Path(self.old, os.fsdecode(b"template/iso/m\xfcll.iso")).write_bytes(bytes(512))
+        pathlib.Path(write_conf(self.d, 101, "")).write_bytes(b"ide2: old:iso/m\xfcll.iso,media=cdrom\n")
+        self.assertEqual([(b.get("guest"), b["code"]) for b in self.plan(to="one")["blocked"]], [("101", "unlisted")])
+
     def test_another_name_of_the_same_directory_is_no_target(self):
         fill(self.d, 100)
         self.put_file("old:iso/a.iso")

@@ -121,6 +121,27 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.virsh("start", "web")
         self.domain_runs_on(volid)
 
+    def test_a_disk_is_not_rolled_back_under_saved_memory(self):
+        volid = self.disk("one", "qcow2")
+        self.d.pvesm("snapshot", volid, "before")
+        self.boot(volid)
+        self.virsh("managedsave", "web")
+        self.assertIn("saved memory", self.refusal("rollback", volid, "before"))
+        self.virsh("managedsave-remove", "web")
+        self.d.pvesm("rollback", volid, "before")
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
+
+    def test_a_disk_that_is_named_by_a_link_elsewhere_moves(self):
+        self.boot(self.volid)
+        self.virsh("destroy", "web")
+        os.symlink(self.d.path(self.volid), self.tmp + "/web.img")
+        pathlib.Path(self.tmp, "web.xml").write_text(self.stored().replace(self.d.path(self.volid), self.tmp + "/web.img"))
+        self.virsh("define", self.tmp + "/web.xml")
+        volid = self.move(self.volid, "two", delete=1)
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
+
     def test_uefi_variables_follow(self):
         nvram = self.d.alloc("one", size="128")
         variables = b"ENROLLED".ljust(128 * 1024, b"\0")

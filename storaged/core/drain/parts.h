@@ -53,7 +53,8 @@ int drain_reopen(Job *j, const Drain *d, struct storaged_error *err);
 int drain_plan(Job *j, const Drain *d, json_object **ret, struct storaged_error *err);
 
 /* --- stranded.c: appends blocked items for what guests need from the storage on that node, and no move would take */
-int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *blocked, struct storaged_error *err);
+int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *listed, json_object *blocked,
+                        struct storaged_error *err);
 
 /* --- moves.c: tries each move once. One that fails only sets d->failure. */
 int drain_run_moves(Job *j, Drain *d, json_object *moves, struct storaged_error *err);

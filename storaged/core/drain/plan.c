@@ -101,7 +101,7 @@ static int list_node(Job *j, const Plan *p, const char *node, json_object *items
         int r = drain_list(j, p->drain, node, &rows, &why);
 
         if (r >= 0)
-                r = drain_find_stranded(j, p->drain, node, p->blocked, &why);
+                r = drain_find_stranded(j, p->drain, node, rows, p->blocked, &why);
         if (r < 0) {
                 AUTO_JSON *all = json_object_new_object();
 
@@ -296,6 +296,8 @@ static int refuse(const Plan *p, json_object *item, const Choice *choice)
         const char *code = json_get_string(choice->refusal, "code"),
                    *remedy = json_get_string(choice->refusal, "remedy");
 
+        if (str_eq(code, "link"))
+                return 0; /* it holds no data. If a guest needs it, drain_find_stranded() has said so */
         if (str_eq(code, "moved") && p->drain->is_begun)
                 return json_push(p->old, json_object_get(item));
         if (str_eq(code, "moved"))

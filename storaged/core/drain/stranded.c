@@ -24,8 +24,17 @@ static bool is_foreign_base(const StorageConfig *s, const Guest *g, const Need *
         return true;
 }
 
+/* A configuration in Latin-1 is read as UTF-8, but a file with such a name is not listed. */
+static bool may_be_misspelled(const char *volid, json_object *listed)
+{
+        for (const char *p = volid_get_file_name(volid); *p; p++)
+                if ((unsigned char) *p >= 0x80)
+                        return !json_find_row(listed, "volid", volid);
+        return false;
+}
+
 /* A volume that the storage would list and does not is gone; the files of a chain go with their volume. */
-static bool is_unlisted(Core *c, const StorageConfig *s, const char *volid)
+static bool is_unlisted(Core *c, const StorageConfig *s, json_object *listed, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const char *file = volid_get_file_name(volid);
@@ -34,19 +43,19 @@ static bool is_unlisted(Core *c, const StorageConfig *s, const char *volid)
 
         if (!is_on(s, volid) || str_skip(file, "snap-") || str_skip(file, "snap_"))
                 return false;
-        if (volume_info(c, volid, &name, &ignored) < 0)
+        if (volume_info(c, volid, &name, &ignored) < 0 || may_be_misspelled(volid, listed))
                 return true;
         content = content_from_string(json_get_string(name, "vtype") ?: "");
         return !(s->contents & (content & IMAGES ? IMAGES : content));
 }
 
 /* `top` (or NULL): the storage's directory. With aliases, another storage has the file, too. */
-static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const Need *n)
+static bool is_stranded(Core *c, const StorageConfig *s, const char *top, json_object *listed, const Need *n)
 {
         const char *rest = top && n->path ? str_skip(n->path, top) : NULL;
 
         if (n->volid)
-                return n->aliases.n == 0 && is_unlisted(c, s, n->volid);
+                return n->aliases.n == 0 && is_unlisted(c, s, listed, n->volid);
         return rest && (rest[0] == '/' || rest[0] == '\0');
 }
 
@@ -63,7 +72,8 @@ static int block(json_object *blocked, const Guest *g, const char *code, const c
         return json_add_string(item, "remedy", remedy);
 }
 
-static int check_guest(Core *c, const StorageConfig *s, const char *top, const Guest *g, json_object *blocked)
+static int check_guest(Core *c, const StorageConfig *s, const char *top, json_object *listed, const Guest *g,
+                       json_object *blocked)
 {
         char reason[STORAGED_ERROR_TEXT];
         int r = 0;
@@ -81,7 +91,13 @@ static int check_guest(Core *c, const StorageConfig *s, const char *top, const G
                                         n->volid);
                         r = block(blocked, g, "backing", reason, "detach that disk with `qemu-img rebase -b ''`");
                 }
-                if (r < 0 || !is_stranded(c, s, top, n))
+                if (r >= 0 && is_on(s, n->volid) && str_eq(n->pinned, GUEST_LINKED)) {
+                        (void) snprintf(reason, sizeof(reason), "guest %s has '%s' (%s), which is a symbolic link",
+                                        g->id, n->volid, n->slot);
+                        r = block(blocked, g, "link", reason,
+                                  "give the guest the file itself, or a link on another storage");
+                }
+                if (r < 0 || !is_stranded(c, s, top, listed, n))
                         continue;
                 (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
                                 n->path ?: n->volid, n->slot);
@@ -90,7 +106,8 @@ static int check_guest(Core *c, const StorageConfig *s, const char *top, const G
         return r;
 }
 
-int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *blocked, struct storaged_error *err)
+int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *listed, json_object *blocked,
+                        struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         const StorageConfig *s = config_find(c->config, d->storage);
@@ -108,6 +125,6 @@ int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *b
                 r = paths_of_storage(&c->paths, storage_config_get(s, "path"), &top);
         INVENTORY_EACH (g, v)
                 if (r >= 0)
-                        r = check_guest(c, s, top, g, blocked);
+                        r = check_guest(c, s, top, listed, g, blocked);
         return r < 0 ? error_set(err, r, "out of memory") : 0;
 }

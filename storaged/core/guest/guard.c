@@ -132,6 +132,8 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
         switch (intent) {
         case GUARD_REWRITE:
                 why = is_layer(n) ? why_it_must_stay(n) : NULL;
+                if (!n->is_readonly && str_eq(g->pinned, GUEST_SAVED)) /* that memory has caches of the disk */
+                        why = "its saved memory would no longer match the disk: run `virsh managedsave-remove` first";
                 return why ? refuse(g, n, volid, why, err) : GUARD_PASS;
         case GUARD_FREE:
                 /* The id of a linked clone outlives it in its line. While it exists, its storage keeps the template. */

@@ -292,10 +292,53 @@ static int add_silent_nodes(Job *j, const Asking *a, Inventory *v, struct storag
         return r;
 }
 
+static bool is_known_to_old_node(const Guest *told, const Need *n)
+{
+        if (n->volid)
+                return guest_find_need(told, n->volid) != NULL;
+        return n->is_drive && n->role != NEED_DIRECTORY;
+}
+
+int inventory_add_untold_needs(Guest *told, Guest *conf)
+{
+        int r = 0;
+
+        mark_unasked(conf);
+        if (!told->state_storage)
+                told->state_storage = TAKE(conf->state_storage);
+        GUEST_EACH_NEED (n, conf) {
+                if (r < 0 || is_known_to_old_node(told, n))
+                        continue;
+                free(TAKE(n->pinned));
+                r = str_printf(&n->pinned, "storaged on that node is too old to change that reference: upgrade it")
+                            ?: guest_add_need(told, n);
+        }
+        return r;
+}
+
+/* A node of 0.2.0 neither reports nor switches the rest of a configuration, such as a hook script. */
+static int complete_old_guests(Job *j, const StrList *nodes, Inventory *v, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < nodes->n; i++) {
+                AUTO(inventory_deinit) Inventory confs = { 0 };
+
+                r = job_read_configs(j, nodes->items[i], &confs, err);
+                INVENTORY_EACH (told, v)
+                        INVENTORY_EACH (conf, &confs)
+                                if (r >= 0 && told->vmid == conf->vmid && str_eq(told->node, conf->node) &&
+                                    inventory_add_untold_needs(told, conf) < 0)
+                                        r = error_set(err, -ENOMEM, "out of memory");
+        }
+        return r;
+}
+
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
         AUTO(asking_deinit) Asking a = { .query = q };
         AUTO(inventory_deinit) Inventory others = { 0 };
+        AUTO(strlist_deinit) StrList old = STRLIST_INIT;
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
         const Core *c = job_get_core(j);
         int r = 0;
@@ -317,7 +360,11 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 r = ask_nodes(j, &a, path.data, ret, err);
         if (r < 0 || q->part == INVENTORY_BEFORE_LOCK)
                 return r;
-        r = ask_old_nodes(j, &a, &others, err) ?: add_silent_nodes(j, &a, &others, err);
+        for (size_t i = 0; q->with_layers && i < a.nodes.n; i++)
+                if (strlist_adds(&old, a.nodes.items[i]) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        r = ask_old_nodes(j, &a, &others, err) ?: complete_old_guests(j, &old, &others, err)
+                ?: add_silent_nodes(j, &a, &others, err);
         if (r >= 0 && others.guests.n > 0) /* neither kind of node has told what lies below its disks */
                 r = job_add_foreign_layers(j, q, &others, err);
         INVENTORY_EACH (g, &others)

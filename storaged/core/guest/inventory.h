@@ -52,6 +52,8 @@ void inventory_deinit(Inventory *v);
 /* Takes over what `g` owns, and zeroes it, unless it fails. */
 int inventory_add(Inventory *v, Guest *g);
 int inventory_add_json(Inventory *v, json_object *guests);
+/* Moves the needs that a node of 0.2.0 has not told from the guest's configuration to it, pinned. 0 or -ENOMEM. */
+int inventory_add_untold_needs(Guest *told, Guest *conf);
 
 /* These append to *ret, which has what was read until then after an error. */
 

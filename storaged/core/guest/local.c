@@ -389,11 +389,21 @@ static bool may_have_layers(const Core *c, const Local *l, const Need *n, const 
         return str_ends_with(name, ".qcow2") || str_ends_with(name, ".vmdk");
 }
 
+/* Only a move looks for links. What a process has open is known by its real path. */
+static bool may_be_link(const Core *c, const Local *l, const Need *n, const char *storage)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+
+        return l->query->depth == INVENTORY_ALL && s && storage_config_get(s, "path") &&
+               (l->is_foreign ? s->is_shared : !n->is_attached || n->is_configured);
+}
+
 /* A disk, by index, because adding a layer moves the others. */
 typedef struct Image {
         Guest *guest;
         size_t index;
         char storage[STORAGE_ID_MAX];
+        bool has_header, may_be_link;
 } Image;
 
 typedef VEC(Image) Images;
@@ -411,9 +421,13 @@ static int by_storage(const void *a, const void *b)
 static int add_layer(const Image *image, json_object *row)
 {
         AUTO(need_deinit) Need layer = { 0 };
-        const Need *disk = &image->guest->needs.items[image->index];
+        Need *disk = &image->guest->needs.items[image->index];
         int r = need_from_json(row, &layer);
 
+        if (r >= 0 && layer.role == NEED_FILE) {
+                free(TAKE(disk->pinned));
+                r = str_printf(&disk->pinned, "%s", GUEST_LINKED);
+        }
         GUEST_EACH_NEED (known, image->guest)
                 if (known->role == layer.role &&
                     (layer.volid ? need_is_on(known, layer.volid) : str_eq(known->path, layer.path)))
@@ -439,6 +453,9 @@ static int read_headers(Job *j, const Local *l, const Image *images, size_t n, s
                 if (disk && l->is_foreign)
                         json_object_object_del(disk, "path"); /* it may mean nothing here */
                 r = disk ? json_push(disks, disk) : -ENOMEM;
+                if (r >= 0)
+                        r = json_add_bool01(disk, "header", images[i].has_header)
+                                    ?: json_add_bool01(disk, "link", images[i].may_be_link);
         }
         if (r >= 0)
                 r = job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
@@ -469,7 +486,9 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
 
                         if (n->volid)
                                 (void) volid_split(n->volid, image.storage, &volname, NULL);
-                        if (r >= 0 && l->query->with_layers && may_have_layers(job_get_core(j), l, n, image.storage))
+                        image.has_header = may_have_layers(job_get_core(j), l, n, image.storage);
+                        image.may_be_link = may_be_link(job_get_core(j), l, n, image.storage);
+                        if (r >= 0 && l->query->with_layers && (image.has_header || image.may_be_link))
                                 r = VEC_PUSH(&images, image);
                 }
         if (images.n > 0)

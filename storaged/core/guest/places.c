@@ -200,6 +200,19 @@ int job_is_also_on(Job *j, const char *volid, const char *storage, struct storag
         return job_volume(j, &call, NULL, &ignored) >= 0 ? 1 : job_check_stop(j, err);
 }
 
+int job_is_link(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO_JSON *args = guest_places_for(job_get_core(j), volid), *chains = NULL;
+        json_object *disk = json_push_object(json_ensure(args, "disks", json_object_new_array));
+        int r;
+
+        if (json_add_string(disk, "volume", volid) < 0 || json_add_bool01(disk, "link", true) < 0 ||
+            json_add_bool01(disk, "header", false) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_agent(j, AGENT_QEMU, "layers", NULL, args, &chains, err);
+        return r < 0 ? r : json_count_rows(json_get_row(chains, 0)) > 0;
+}
+
 /* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
 static int locate_run(Job *j, void *name, json_object **ret, struct storaged_error *err)
 {

@@ -16,5 +16,7 @@ int job_guest_locate_all(Job *j, json_object *places, json_object *names, bool w
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err);
 /* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);
+/* 1 if the volume is a symbolic link, else 0. */
+int job_is_link(Job *j, const char *volid, struct storaged_error *err);
 /* Replies with the id of the volume that has this file name of QEMU, or with null. */
 void guest_locate(Core *c, const char *name, reply_fn fn, void *userdata);

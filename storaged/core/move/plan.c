@@ -82,6 +82,12 @@ static bool check_mark(Plan *p)
         return true;
 }
 
+static bool check_link(Plan *p)
+{
+        return !json_get(p->source, "is_link") ||
+               refuse(p, "link", "make the same link on the other storage with `ln -s`", "it is a symbolic link");
+}
+
 static bool check_backing(Plan *p)
 {
         const char *parent = json_get_string(p->stat, "parent"), *overlay = json_get_string(p->source, "overlay");
@@ -370,7 +376,8 @@ static bool check_rights(Plan *p)
 
 static void decide(Plan *p)
 {
-        if (!check_mark(p) || !check_storage(p) || !check_rights(p) || !check_backing(p) || !choose_format(p))
+        if (!check_mark(p) || !check_link(p) || !check_storage(p) || !check_rights(p) || !check_backing(p) ||
+            !choose_format(p))
                 return;
         choose_link(p);
         choose_snapshots(p);

@@ -4,6 +4,7 @@
 
 #include "core/guest/guest.h"
 #include "core/guest/overlays.h"
+#include "core/guest/places.h"
 
 bool source_is_image(json_object *source)
 {
@@ -113,6 +114,16 @@ static int read_base(Job *j, const char *volid, json_object *source, struct stor
         return move_check_memory(json_add_string(source, "base", to), err);
 }
 
+/* A storage lists a link to an ISO image or the like as a file that takes no space. */
+static int read_link(Job *j, const char *volid, json_object *source, struct storaged_error *err)
+{
+        int r = source_is_image(source) || json_get_uint(json_get(source, "row"), "used", 0) > 0
+                        ? 0
+                        : job_is_link(j, volid, err);
+
+        return r <= 0 ? r : move_check_memory(json_add_bool01(source, "is_link", true), err);
+}
+
 int source_read(Job *j, const Inventory *guests, const char *volid, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *source = NULL, *name = NULL, *row = NULL, *mark = NULL;
@@ -136,7 +147,7 @@ int source_read(Job *j, const Inventory *guests, const char *volid, json_object 
         if (r >= 0 && !json_get(source, "mark"))
                 r = read_use(guests ?: &own, volid, source, err);
         if (r >= 0)
-                r = read_base(j, volid, source, err);
+                r = read_base(j, volid, source, err) ?: read_link(j, volid, source, err);
         if (r >= 0)
                 *ret = TAKE(source);
         return r;

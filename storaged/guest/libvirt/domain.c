@@ -53,7 +53,7 @@ static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
 static const char *why_domain_is_pinned(virDomain *domain)
 {
         if (virDomainHasManagedSaveImage(domain, 0) > 0)
-                return "its saved state refers to the volume: start the guest first";
+                return GUEST_SAVED;
         return virDomainSnapshotNum(domain, 0) > 0 ? "libvirt's snapshots refer to the volume: delete them first"
                                                    : NULL;
 }

@@ -168,10 +168,29 @@ static void the_answer_of_an_older_node_is_understood(void **state)
         assert_int_equal(guard_judge(&g, "st:d", GUARD_FREE, NULL, NULL), GUARD_WARN);
 }
 
+static void an_old_node_keeps_what_it_cannot_switch(void **state)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(guest_deinit) Guest told = make_guest("scsi0: " VOLID "\n", STOPPED);
+        AUTO(guest_deinit)
+        Guest conf = make_guest("scsi0: " VOLID "\nhookscript: st:snippets/hook.pl\nvmstatestorage: st\n"
+                                "args: -hdb /srv/images/100/vm-100-disk-9.raw\n",
+                                STOPPED);
+
+        (void) state;
+        assert_int_equal(inventory_add_untold_needs(&told, &conf), 0);
+        assert_int_equal(guard_judge(&told, VOLID, GUARD_MOVE, NULL, &err), GUARD_SWITCH);
+        assert_int_equal(guard_judge(&told, "st:100/vm-100-disk-9.raw", GUARD_MOVE, NULL, &err), GUARD_REFUSE);
+        assert_int_equal(guard_judge(&told, "st:snippets/hook.pl", GUARD_MOVE, NULL, &err), GUARD_REFUSE);
+        assert_non_null(strstr(err.text, "upgrade it"));
+        assert_string_equal(told.state_storage, "st");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(every_kind_of_reference_is_read),
+                cmocka_unit_test(an_old_node_keeps_what_it_cannot_switch),
                 cmocka_unit_test(a_mapping_has_a_path_for_each_node),
                 cmocka_unit_test(verdicts),
                 cmocka_unit_test(a_template_moves_before_its_clones_and_outlasts_them),
