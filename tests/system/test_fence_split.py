@@ -179,6 +179,16 @@ class LoweredVotes(Split):
         wait_until(lambda: self.n3.quorate() and self.n3.is_writable(), "n3 has a quorum of its own", 60)
         self.denied("this side has no majority", "activate", volume, "--force", on=self.n3)
 
+    def test_the_advice_names_all_lost_nodes(self):
+        self.hook()
+        self.n1.d.pvesm("fence", "n3")
+        self.n3.wait_unlocked()
+        self.n3.stop_network()
+        wait_until(lambda: not self.n3.quorate(), "n3 has no quorum", 60)
+        run(*self.n3.in_network(), "corosync-quorumtool", "-e", "1", check=False)
+        wait_until(lambda: self.n3.quorate() and self.n3.is_writable(), "n3 has a quorum of its own", 60)
+        self.denied("--force --dead-node n1,n2`", "unfence", "n3", "--force", "--dead-node", "n1", on=self.n3)
+
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 class Options(ClusterTest):

@@ -323,6 +323,21 @@ static int rescue(Job *j, Roster *roster, struct storaged_error *err)
         return r < 0 ? r : unfence(j, roster, self, true, err);
 }
 
+static int advise_rescue(const Core *c, const Roster *roster, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf dead = STRBUF_INIT;
+
+        for (size_t i = 0; i < roster->nodes.n; i++)
+                if (!str_eq(roster->nodes.items[i], c->node) && !fenced_has(roster->fenced, roster->nodes.items[i]))
+                        strbuf_addf(&dead, "%s%s", dead.len > 0 ? "," : " --dead-node ", roster->nodes.items[i]);
+        if (strbuf_error(&dead) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return error_set(err, -EBUSY,
+                         "node '%s' is fenced itself, and no unfenced node is online: start one. If they are lost, "
+                         "power them all off, and run `pvesm unfence %s --force%s`",
+                         c->node, c->node, dead.data ?: "");
+}
+
 /* If no unfenced node is left, a fenced one may let itself in. */
 static int run_while_fenced(Job *j, Roster *roster, const FenceNode *f, struct storaged_error *err)
 {
@@ -343,11 +358,7 @@ static int run_while_fenced(Job *j, Roster *roster, const FenceNode *f, struct s
         if (!roster->is_cluster || (obstacle < n && members[obstacle].is_online))
                 return error_set(err, -EBUSY, "node '%s' is fenced itself: run this on another node", c->node);
         if (obstacle < n || !is_own)
-                return error_set(err, -EBUSY,
-                                 "node '%s' is fenced itself, and no unfenced node is online: start one. If they are "
-                                 "lost, power them all off, and run `pvesm unfence %s --force%s%s`",
-                                 c->node, c->node, obstacle < n ? " --dead-node " : "",
-                                 obstacle < n ? roster->nodes.items[obstacle] : "");
+                return advise_rescue(c, roster, err);
         return rescue(j, roster, err);
 }
 
