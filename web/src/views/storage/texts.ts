@@ -146,11 +146,11 @@ export const t = catalogue({
     '该卷将被重命名并永久变为只读。',
     'Том отримає нову назву й назавжди стане доступним лише для читання.',
   ],
-  configUnchanged: [
-    "The guest's configuration is not updated.",
-    'Die Konfiguration des Gasts wird nicht angepasst.',
-    '客户机配置不会随之更新。',
-    'Конфігурацію машини не буде оновлено.',
+  configFollows: [
+    "The guest's configuration gets the new name.",
+    'Die Konfiguration des Gasts erhält den neuen Namen.',
+    '客户机配置将改用新名称。',
+    'Конфігурація машини отримає нову назву.',
   ],
   removeWarning: [
     'Its data ({size}) and any snapshots are destroyed. This cannot be undone.',

@@ -92,7 +92,7 @@ export const MakeTemplate = (props: DialogProps) => (
     command={command(props.site, 'template', props.volume.volid)}
   >
     <p>
-      {t('templateWarning')} {t('configUnchanged')}
+      {t('templateWarning')} {t('configFollows')}
     </p>
   </Dialog>
 );
@@ -120,7 +120,7 @@ export function Rename(props: DialogProps) {
         onChange={setName}
         isRequired={vmid === String(props.volume.vmid ?? '')}
         placeholder={t('nextFreeName')}
-        help={t('configUnchanged')}
+        help={t('configFollows')}
       />
     </Dialog>
   );
