@@ -6,8 +6,11 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
+#include "common/layout.h"
+
 #define HOOKS "/etc/storaged/export-hooks"
 #define HOOK_MS 60000
+#define HOOK_USAGE 2 /* its exit status for arguments that it does not know */
 #define TRIAL "create a directory on the export"
 
 const struct storaged_action nfs_fencing_actions[] = {
@@ -38,13 +41,19 @@ static int find_hook(const FencingCall *f, const char *storage, char **ret, STOR
                          storage);
 }
 
-/* `ret_line`: the first line of its output. */
-static int run_hook(const Link *l, const FencingCall *f, const char *hook, const char *verb, char ret_line[static 256],
-                    STORAGED_ERR)
+/* `dirs`: two further arguments, or NULL. `ret_line`: the first line of its output. */
+static int run_hook(const Link *l, const FencingCall *f, const char *hook, const char *verb, char *const *dirs,
+                    char ret_line[static 256], STORAGED_ERR)
 {
-        const char *argv[] = {
-                hook, verb, fencing_get(f, "member"), fencing_get(f, "addresses"), l->export_path, l->server->name, NULL
-        };
+        const char *argv[] = { hook,
+                               verb,
+                               fencing_get(f, "member"),
+                               fencing_get(f, "addresses"),
+                               l->export_path,
+                               l->server->name,
+                               dirs ? dirs[0] : NULL,
+                               dirs ? dirs[1] : NULL,
+                               NULL };
         struct storaged_proc proc = { sizeof(proc), argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = HOOK_MS };
         struct storaged_proc_result result = { .size = sizeof(result) };
         int r = f->host->proc_run(f->host->handle, &proc, &result, err);
@@ -57,10 +66,30 @@ static int run_hook(const Link *l, const FencingCall *f, const char *hook, const
         if (result.status == EX_TEMPFAIL && str_eq(verb, "expire-client"))
                 return error_set(err, -EAGAIN, "%s", result.last_error);
         if (result.status != 0)
-                return error_set(err, -EIO, "%s %s failed with status %d: %s", hook, verb, result.status,
-                                 result.last_error);
+                return error_set(err, dirs && result.status == HOOK_USAGE ? -E2BIG : -EIO,
+                                 "%s %s failed with status %d: %s", hook, verb, result.status, result.last_error);
         (void) str_show(out ? out : "", out ? strcspn(out, "\n") : 0, ret_line, 256);
         return 0;
+}
+
+/* The directories for disks may be exports of their own. Hooks that are older than these arguments may refuse them. */
+static int check_export(const Link *l, const FileStore *fs, const FencingCall *f, const char *hook,
+                        char ret_line[static 256], STORAGED_ERR)
+{
+        AUTO(freep) char *images = NULL, *rootdirs = NULL;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        /* With "./", no name looks like an option. */
+        if (str_printf(&images, "./%s", layout_dir(fs, STORAGED_CONTENT_IMAGES)) < 0 ||
+            str_printf(&rootdirs, "./%s", layout_dir(fs, STORAGED_CONTENT_ROOTDIR)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (str_eq(images, "./images") && str_eq(rootdirs, "./private"))
+                return run_hook(l, f, hook, "check-export", NULL, ret_line, err);
+        r = run_hook(l, f, hook, "check-export", (char *[]) { images, rootdirs }, ret_line, &why);
+        if (r == -E2BIG)
+                return run_hook(l, f, hook, "check-export", NULL, ret_line, err);
+        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
 static int begin_mkdir(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
@@ -103,7 +132,7 @@ static int try_write(Link *l, const FencingCall *f, STORAGED_ERR)
         return fencing_answer(f, false, TRIAL, "accepted");
 }
 
-int nfs_fencing_act(Link *l, const char *storage, const FencingCall *f, STORAGED_ERR)
+int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         AUTO(freep) char *hook = NULL;
@@ -112,19 +141,19 @@ int nfs_fencing_act(Link *l, const char *storage, const FencingCall *f, STORAGED
 
         if (str_eq(f->action, "fence-try"))
                 return try_write(l, f, err);
-        r = find_hook(f, storage, &hook, err);
+        r = find_hook(f, fs->storage, &hook, err);
         if (r >= 0)
                 r = fencing_get_addresses(f, "addresses", &addresses, err);
         if (r < 0)
                 return r;
         if (str_eq(f->action, "unfence"))
-                return run_hook(l, f, hook, "unfence-export", line, err);
+                return run_hook(l, f, hook, "unfence-export", NULL, line, err);
         if (str_eq(f->action, "fence-unlock"))
-                return run_hook(l, f, hook, "expire-client", line, err);
+                return run_hook(l, f, hook, "expire-client", NULL, line, err);
         if (str_eq(f->action, "fence"))
-                r = run_hook(l, f, hook, "fence-export", line, err);
+                r = run_hook(l, f, hook, "fence-export", NULL, line, err);
         if (r >= 0)
-                r = run_hook(l, f, hook, "check-export", line, err);
+                r = check_export(l, fs, f, hook, line, err);
         if (r >= 0 && !line[0])
                 return error_set(err, -EIO, "%s check-export printed no proof", hook);
         return r < 0 ? r : fencing_answer(f, true, "export hook", "%s", line);

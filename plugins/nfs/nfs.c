@@ -518,7 +518,7 @@ static int nfs_act(const struct storaged_host *host, void *self, const char *act
 {
         Nfs *n = self;
 
-        return nfs_fencing_act(&n->link, n->fs.storage, &(FencingCall) { host, action, args, fn, userdata }, err);
+        return nfs_fencing_act(&n->link, &n->fs, &(FencingCall) { host, action, args, fn, userdata }, err);
 }
 
 /* --- scan */

@@ -4,6 +4,7 @@
 
 The kernel's server can't run here, so exportfs is a script that writes its table. lab_fence.py has the real one.
 """
+import itertools
 import json
 import os
 import sys
@@ -17,7 +18,8 @@ from harness import REPO, main, needs_program, run
 KNFSD = """set -e; cd "$1"; shift
 cp /etc/ld.so.cache etc; mount --bind etc /etc; mount -t tmpfs none /var/lib; mkdir /var/lib/nfs
 for d in /srv /srv/tank /srv/tank/vm; do mkdir -p $d; mount -t tmpfs none $d; done; mkdir /srv/tank/dir
-PATH=$PWD:$PATH; exportfs -r; "$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT"
+mkdir /srv/tank/vm/images; ln -s ../pool/7 /srv/tank/vm/images/7
+PATH=$PWD:$PATH; exportfs -r; "$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT" nas $FOLDERS
 cat /etc/exports.d/*
 """
 EXPORTFS = r"""#!/bin/sh
@@ -31,13 +33,14 @@ class Hooks(unittest.TestCase):
     def setUp(self):
         self.tmp = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def knfsd(self, exports, export):
+    def knfsd(self, exports, export, folders=""):
         top = Path(tempfile.mkdtemp(dir=self.tmp))
         (top / "etc").mkdir()
         (top / "etc/exports").write_text(exports + "\n")
         (top / "exportfs").write_text(EXPORTFS)
         (top / "exportfs").chmod(0o755)
-        r = run("env", f"EXPORT={export}", "unshare", "-m", "sh", "-c", KNFSD, "sh", str(top), f"{REPO}/dist/storaged-export-knfsd", check=False)
+        r = run("env", f"EXPORT={export}", f"FOLDERS={folders}", "unshare", "-m", "sh", "-c", KNFSD, "sh", str(top),
+                f"{REPO}/dist/storaged-export-knfsd", check=False)
         return r.rc == 0, r.out + r.err
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
@@ -54,12 +57,16 @@ class Hooks(unittest.TestCase):
                 ("/srv/tank 10.0.0.0/24(rw)\n/srv/tank/vm 10.0.0.99(ro)", False, "no entry of"),
                 ("/srv/tank/vm/images *(rw)\n/srv/tank/vm *(rw,crossmnt)", False, "as client * of /srv/tank/vm/images"),
                 ("/srv/tank/vm/private/100 *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/private/100"),
+                ("/srv/tank/vm/pool *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/pool"),
                 ("/srv/tank/vm/images *(ro)\n/srv/tank/vm/homes *(rw)\n/srv/tank/vm *(rw)", True, "no write access"),
                 ("/srv *(rw,crossmnt)\n/srv/tank/dir 10.0.0.0/24(rw)", False, "as client * of /srv")):
             with self.subTest(exports):
                 result = self.knfsd(exports, exports.splitlines()[-1].split()[0])
                 self.assertEqual(result[0], is_fenced, result[1])
                 self.assertIn(text, result[1])
+        for child in ("-a", "-a/vms", "-a/vms/100"):
+            result = self.knfsd(f"/srv/tank/vm/{child} *(rw)\n/srv/tank/vm *(rw)", "/srv/tank/vm", "./-a/vms ./private")
+            self.assertIn(f"as client * of /srv/tank/vm/{child}\n", result[1])
 
     @needs_program("ganesha.nfsd")
     def test_ganesha(self):
@@ -67,21 +74,31 @@ class Hooks(unittest.TestCase):
         self.addCleanup(run, *server, "stop", "--dir", str(self.tmp))
         path = json.loads(run(*server, "start", "--dir", str(self.tmp), "--clients", "10.0.0.0/24").out)["exports"]["/x"]
         conf = self.tmp / "ganesha.conf"
-        before = conf.read_text()
+        before, numbers = conf.read_text(), itertools.count(9)
 
-        def hook(verb, address):
-            return run(f"{REPO}/dist/storaged-export-ganesha", "--pid-file", f"{self.tmp}/ganesha.pid", verb, "n3", address, "/x", check=False)
+        def hook(verb, address, export="/x"):
+            return run(f"{REPO}/dist/storaged-export-ganesha", "--pid-file", f"{self.tmp}/ganesha.pid", verb, "n3", address, export, check=False)
+
+        def export(directory, access=""):
+            number = next(numbers)  # a reload can't change the path of an export
+            return f"EXPORT {{ Export_Id = {number}; Path = {directory}; Pseudo = /e{number}; {access} FSAL {{ Name = VFS; }} }}\n"
 
         for verb in ("fence-export", "check-export"):
             self.assertIn("admits none of 10.1.0.3", hook(verb, "10.1.0.3").err)
         for verb in ("fence-export", "fence-export", "check-export"):
             self.assertEqual(hook(verb, "10.1.0.3,10.0.0.3").rc, 0)
         fenced = conf.read_text()
+        for name in ("images/100", "pool", "homes"):
+            Path(path, name).mkdir(parents=True)
+        Path(path, "images/7").symlink_to("../pool/7")
         for other, access, is_open in ((path, "", True), (os.path.dirname(path), "", True), (path, "Access_Type = RO;", False),
-                                       (path + "/images/100", "", True),
+                                       (path + "/images/100", "", True), (path + "/pool", "", True), (path + "/homes", "", False),
                                        (path, "Access_Type = None; CLIENT { Clients = 10.5.0.1, @all; Access_Type = RW; }", True)):
-            conf.write_text(fenced + f"EXPORT {{ Export_Id = 9; Path = {other}; Pseudo = /other; {access} FSAL {{ Name = VFS; }} }}\n")
+            conf.write_text(fenced + export(other, access))
             self.assertEqual("through the export of" in hook("check-export", "10.1.0.3,10.0.0.3").err, is_open, (other, access))
+        conf.write_text(before + export(path))
+        second = conf.read_text().rpartition("Pseudo = ")[2].partition(";")[0]
+        self.assertEqual([hook("fence-export", "10.0.0.3", name).rc for name in ("/x", second, "/x")], [1, 0, 0])
         conf.write_text(fenced)
         self.assertEqual((hook("unfence-export", "10.1.0.3,10.0.0.3").rc, conf.read_text()), (0, before))
 

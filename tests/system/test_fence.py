@@ -67,6 +67,17 @@ class Fence(FenceCase):
         self.hook()
         self.assertRegex(self.n1.d.pvesm("fence", "n3").out, "sx: fenced by export hook: .*; n1 reads")
 
+    def test_disks_in_an_export_of_their_own(self):
+        os.makedirs(self.server + "/x/x/fast/vms")
+        with Path(self.server, "ganesha.conf").open("a", encoding="utf-8") as conf:
+            conf.write(f"EXPORT {{ Export_Id = 9; Path = {self.server}/x/x/fast; Pseudo = /x/fast; FSAL {{ Name = VFS; }} }}\n")
+        self.hook()
+        self.n1.d.pvesm("fence", "n3")
+        self.n1.d.pvesm("set", "sx", "--content-dirs", "images=fast/vms")
+        self.denied(f"through the export of {self.server}/x/x/fast", "fence", "n3")
+        self.hook("[ $# = 5 ] || exit 2; echo done")  # as the hooks of 0.2.0 do
+        self.assertIn("sx: fenced by export hook: done", self.n1.d.pvesm("fence", "n3").out)
+
     def test_without_proof_it_is_not_fenced(self):
         for name, text in (("n1", "is this node"), ("n9", "no such node"), ("n 3", "invalid node name")):
             self.denied(text, "fence", name)
