@@ -68,7 +68,10 @@ static int scan(const char *root, json_object *args, json_object **ret, struct s
         return 0;
 }
 
-/* What place_describe() says for each of the "names", which may also be volume ids if "ids" is set. */
+/*
+ * What place_describe() says for each of the "names", which may also be volume ids if "ids" is set.
+ * With "subject", what place_find_indirect() says.
+ */
 static int locate(json_object *args, json_object **ret)
 {
         json_object *places = json_get(args, "places"), *names = json_get(args, "names");
@@ -79,6 +82,10 @@ static int locate(json_object *args, json_object **ret)
                 json_object *row = json_push_object(*ret);
                 AUTO(freep) char *of_id = NULL;
 
+                if (json_get(args, "subject")) {
+                        r = place_find_indirect(places, json_get_string(args, "subject") ?: "", name, row);
+                        continue;
+                }
                 if (json_get_bool(args, "ids", false) && name[0] != '/')
                         r = place_name(places, name, &of_id);
                 r = r == -ENOENT ? 0 : r ?: place_describe(places, of_id ?: name, row);

@@ -215,6 +215,55 @@ int place_is_same(json_object *places, const char *volid, const char *other)
         return str_eq(a, b) || (a[0] == '/' && b[0] == '/' && is_same_directory(a, b));
 }
 
+/* The file of that name is looked for first, so that the other path, which may hang, is rarely touched. */
+static bool is_same_entry(const char *own, const char *other)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+        AUTO(freep) char *a = strdup(own), *b = strdup(other);
+
+        return a && b && own[0] == '/' && str_eq(strrchr(own, '/'), strrchr(other, '/')) &&
+               lookup_path(own, &found) >= 0 && is_same_directory(a, b);
+}
+
+/* The id that the file would have in that place; images lie one directory deeper. */
+static int guess_id(json_object *place, const char *path, char **ret)
+{
+        const char *prefix = json_get_string(place, "prefix"), *name = strrchr(path, '/');
+
+        if (!prefix && name > path)
+                name = memrchr(path, '/', (size_t) (name - path));
+        return str_printf(ret, "%s:%s%s", json_get_string(place, "storage"), prefix ?: "", name + 1);
+}
+
+static int add_if_same(json_object *places, const char *volid, const char *path, json_object *row)
+{
+        AUTO(freep) char *own = NULL;
+        int r = json_is_utf8(volid, strlen(volid)) ? place_name(places, volid, &own) : -ENOENT;
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        return is_same_entry(own, path) ? json_add_string(row, "volume", volid) : 0;
+}
+
+int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row)
+{
+        AUTO(freep) char *path = name[0] == '/' ? resolve(name) : NULL;
+        int r = name[0] == '/' ? 0 : place_name(places, name, &path);
+
+        if (r < 0 || !path || path[0] != '/' || (str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/")))
+                return r == -ENOENT ? 0 : r;
+        if (strchr(subject, ':'))
+                return add_if_same(places, subject, path, row);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(places); i++) {
+                json_object *place = json_get_row(places, i);
+                AUTO(freep) char *volid = NULL;
+
+                if (str_eq(json_get_string(place, "storage"), subject))
+                        r = guess_id(place, path, &volid) ?: add_if_same(places, volid, path, row);
+        }
+        return r;
+}
+
 int place_describe(json_object *places, const char *name, json_object *disk)
 {
         AUTO_JSON *volids = json_object_new_array(), *file = NULL;

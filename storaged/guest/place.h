@@ -17,3 +17,8 @@ int place_name(json_object *places, const char *volid, char **ret);
 int place_is_same(json_object *places, const char *volid, const char *other);
 /* Sets "path", "volume" and "aliases" of a disk, and "format" if the name has one. */
 int place_describe(json_object *places, const char *name, json_object *disk);
+/*
+ * Sets "volume" if the path or volume id `name` leads to `subject`, a volume or a storage, by a way that names don't
+ * show: a second mount, or a linked directory.
+ */
+int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row);

@@ -205,6 +205,31 @@ class OneNode(DaemonTest):
         self.cli_refused(self.d.pvesm("drain", "two", "--to", "one", check=False), text="nothing was changed")
         self.assertTrue(link.exists())
 
+    @needs_root()
+    def test_a_file_that_a_guest_has_by_a_second_way_stays(self):
+        volume, mounted, linked = fill(self.d, 100), self.tmp + "/mounted", self.tmp + "/linked"
+        os.mkdir(mounted)
+        run("mount", "--bind", self.old, mounted)
+        self.addCleanup(run, "umount", mounted)
+        os.symlink(self.old, linked)
+        self.d.add_dir("mounted", mounted)
+        self.d.add_dir("linked", linked)
+        os.makedirs(self.targets[1] + "/images", exist_ok=True)
+        os.symlink(self.old + "/images/100", self.targets[1] + "/images/100")
+        name = volume.removeprefix("old:")
+        for storage in ("two", "mounted", "linked"):
+            conf = pathlib.Path(write_conf(self.d, 100, f"scsi0: {storage}:{name}\n"))
+            self.assertEqual([b["code"] for b in self.plan(to="one")["blocked"]], ["in-use"], storage)
+            self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text=f"has it as '{storage}:{name}'")
+        self.d.pvesm("remove", "mounted")
+        write_conf(self.d, 101, f"scsi0: {mounted}/images/{name}\n")
+        conf.unlink()
+        self.assertEqual([b["code"] for b in self.plan(to="one")["blocked"]], ["in-use"])
+        self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text="the storage's own path")
+        write_conf(self.d, 101, f"scsi0: linked:{name}\n")
+        self.d.pvesm("move", "linked:" + name, "one", "--delete", "1")
+        self.assertEqual((self.d.volids("old"), self.d.volids("one")), ([], ["one:" + name]))
+
     def test_a_latin1_name_that_a_guest_has_blocks_the_drain(self):
         self.d.put("/storage/one", content="images,iso")
         self.put_file("old:iso/caf\u00e9.iso")

@@ -522,6 +522,66 @@ int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
+/* --- a second way to the storage, such as a bind mount or a linked directory */
+
+static bool is_on_storage(const char *volid, const char *storage)
+{
+        return volid && (str_skip(volid, storage) ?: "")[0] == ':';
+}
+
+static const char *name_if_elsewhere(const InventoryQuery *q, const Need *n)
+{
+        if (!n->volid)
+                return n->path && n->path[0] == '/' ? n->path : NULL;
+        if (!q->volid)
+                return is_on_storage(n->volid, q->storage) ? NULL : n->volid;
+        if (need_is_on(n, q->volid) || !str_eq(volid_get_file_name(n->volid), volid_get_file_name(q->volid)))
+                return NULL;
+        return n->volid;
+}
+
+/* A guest that is known to have the volume also has it open by the real path: that is no second way. */
+static int pin_indirect(const Guest *g, Need *n, const char *volid)
+{
+        const Need *known = volid ? guest_find_need(g, volid) : NULL;
+
+        if (!volid || need_is_on(n, volid) || (known && n->is_attached && !n->is_configured))
+                return 0;
+        free(TAKE(n->pinned));
+        if (str_printf(&n->pinned, "it has it as '%s', through another mount or a link: %s", n->volid ?: n->path,
+                       n->volid ? "use that id" : "give it the storage's own path") < 0)
+                return -ENOMEM;
+        if (!n->volid)
+                return str_printf(&n->volid, "%s", volid);
+        return (n->aliases.n > 0 ? 0 : strlist_adds(&n->aliases, n->volid)) ?: strlist_adds(&n->aliases, volid);
+}
+
+static int add_indirect(Job *j, Local *l, struct storaged_error *err)
+{
+        const InventoryQuery *q = l->query;
+        AUTO_JSON *args = json_object_new_object(), *names = json_object_new_array(), *found = NULL;
+        size_t next = 0;
+        int r = 0;
+
+        if (q->depth != INVENTORY_ALL || !(q->volid ?: q->storage))
+                return 0;
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && name_if_elsewhere(q, n))
+                                r = json_push(names, json_object_new_string(name_if_elsewhere(q, n)));
+        if (r < 0 || json_count_rows(names) == 0)
+                return r;
+        r = json_copy_members(args, l->args, (const char *const[]) { "places", NULL })
+                    ?: json_add_string(args, "subject", q->volid ?: q->storage);
+        if (r >= 0)
+                r = job_guest_locate_all(j, args, names, true, &found, err);
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && name_if_elsewhere(q, n))
+                                r = pin_indirect(g, n, json_get_string(json_get_row(found, next++), "volume"));
+        return r;
+}
+
 /* --- all together */
 
 static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
@@ -544,7 +604,7 @@ static int add_others(Job *j, Local *l, struct storaged_error *err)
 
 static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
         add_domains, choose_volumes, /* before the configurations, whose word counts */
-        add_confs,   add_layers,     add_others,
+        add_confs,   add_layers,     add_indirect, add_others,
 };
 
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)

@@ -114,7 +114,7 @@ static int locate_batch(Job *j, json_object *places, json_object *names, bool wi
 {
         AUTO_JSON *args = json_object_new_object();
 
-        if (!places || json_copy_members(args, places, (const char *const[]) { "places", NULL }) < 0 ||
+        if (!places || json_copy_members(args, places, (const char *const[]) { "places", "subject", NULL }) < 0 ||
             json_add(args, "names", json_object_get(names)) < 0 || json_add_bool01(args, "ids", with_ids) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_agent(j, AGENT_QEMU, "locate", NULL, args, ret, err);
