@@ -117,10 +117,12 @@ int newfile_name(FileStore *fs, uint32_t vmid, uint32_t format, const char *pref
 int newfile_prepare(FileStore *fs, Tree *tree, NewFile *f, struct storaged_error *err)
 {
         char dir[TREE_PATH_MAX];
+        TreeAttr attr;
         int r = layout_image_path(fs, f->vmid, NULL, dir, err);
 
         if (r < 0)
                 return r;
+        f->has_made_dir = fs->control->ops->stat(fs->control, dir, &attr) == -ENOENT;
         r = tree_mkdir_p(fs->control, dir, STORE_DIR_MODE);
         if (r < 0)
                 return store_fail(fs, err, r, "create the directory", dir);
@@ -133,7 +135,7 @@ int newfile_prepare(FileStore *fs, Tree *tree, NewFile *f, struct storaged_error
 
 void newfile_dropp(NewFile *f)
 {
-        char *slash = f->tmp.tree ? strrchr(f->tmp.rel, '/') : NULL;
+        char *slash = f->tmp.tree && f->has_made_dir ? strrchr(f->tmp.rel, '/') : NULL;
 
         store_tmp_dropp(&f->tmp);
         if (!slash)

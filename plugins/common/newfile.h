@@ -8,6 +8,7 @@ typedef struct NewFile {
         uint32_t vmid;
         uint32_t format;          /* one bit */
         bool is_picked;           /* chosen by us, not by the caller */
+        bool has_made_dir;        /* the guest had no directory before */
         char file[TREE_NAME_MAX]; /* vm-100-disk-0.raw */
         char rel[TREE_PATH_MAX];  /* images/100/vm-100-disk-0.raw */
         StoreTmp tmp;
@@ -15,7 +16,7 @@ typedef struct NewFile {
 
 #define NEWFILE_INIT (NewFile){ 0 }
 
-/* Unless it was published, removes the temporary, and the guest's directory if that is empty then. */
+/* Unless it was published, removes the temporary, and the guest's directory if that is new and empty. */
 void newfile_dropp(NewFile *f);
 
 /*

@@ -60,7 +60,7 @@ class Images(DaemonTest):
             r = self.d.pvesm("import", f"st:100/vm-100-disk-0.{fmt}", fmt + "+size", stream, "--with-snapshots", "1",
                              check=False)
             self.cli_refused(r, text="other file")
-            self.assertEqual(os.listdir(self.path + "/images"), [])
+            self.assertEqual(os.listdir(self.guest), [])
             self.untouched("import")
         self.each(check)
 
