@@ -500,7 +500,7 @@ static int take_again(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         int r = lun_journal_read(job_get_core(j), l->wwid, &l->journal, err);
 
         (void) ret;
-        if (r < 0 || !waits_for_array(l->journal))
+        if (r < 0 || !waits_for_array(l->journal) || !is_flushed(l))
                 return r == -ENOENT ? 0 : r;
         job_log(j, "LUN %s is being removed and waits to be unmapped: removing it from the nodes again", l->wwid);
         for (int step = BLOCK; r >= 0 && step < UNMAP; step++) {
