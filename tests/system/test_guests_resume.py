@@ -40,7 +40,7 @@ class Resume(DaemonTest):
         self.assertEqual(self.report(), [(name, "storage 'one' is full") for name in order] + rest)
 
         self.d.kill()  # nothing has to be remembered
-        self.start_daemon().settled("one", "active")
+        self.start_daemon().settled("one", "degraded")
         os.unlink(filler)
         times = []
         for name in order:

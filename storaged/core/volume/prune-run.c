@@ -125,10 +125,11 @@ static void on_listed(void *userdata, const Reply *reply, const struct storaged_
         if (text && json_scan_begin(&s, (Slice) { text, reply->raw ? reply->raw_len : strlen(text) }, '['))
                 while ((r = json_scan_parse_next(&s, &row)) > 0 && (r = add_candidate(call->place, row)) >= 0)
                         ;
-        if (err || r >= 0)
+        if (err || r >= 0 || !call->job)
                 job_call_done(call, NULL, err);
         else
-                job_call_fail(call, r == -EINVAL ? -EPROTO : r, "can't read the list of backups: %s", strerror(-r));
+                job_call_fail(call, r == -ENOMEM ? r : -EPROTO, "storage '%s': can't read its list of backups",
+                              ((const Prune *) call->place)->storage);
 }
 
 static int find_candidates(Job *j, Prune *p, struct storaged_error *err)

@@ -180,6 +180,8 @@ static void play_on_end(void *userdata, const Reply *reply, const struct storage
                 (void) snprintf(play->upid, sizeof(play->upid), "%s", json_object_get_string(reply->data));
         json_object_put(play->result);
         play->result = err ? NULL : json_object_get(reply->data);
+        if (!err && !reply->data && reply->raw)
+                assert_true(json_parse(reply->raw, reply->raw_len, &play->result) >= 0);
 }
 
 /*

@@ -169,6 +169,8 @@ static void list_passes_over_what_is_no_volume(void **state)
         put_file("template/iso/good.iso", "x", 1);
         put_file("template/iso/bad.txt", "x", 1);
         assert_int_equal(symlink("/etc/passwd", file_at("template/iso/evil.iso")), 0);
+        if (geteuid() == 0) /* only root's links to ISO images are followed */
+                assert_int_equal(lchown(file_at("template/iso/evil.iso"), 1, 1), 0);
         assert_int_equal(list_all().n, 2);
 }
 
