@@ -409,6 +409,23 @@ class TwoNodes(ClusterTest):
         d.done(drain(d))
         self.assertEqual(([checksums(t) for t in targets], checksums(*disks)), (sums, []))
 
+    def test_a_second_way_of_another_nodes_guest_is_seen(self):
+        for n in self.nodes:
+            n.start()
+        wait_connected(self.nodes)
+        wait_until(lambda: all(n.quorate() for n in self.nodes), "quorum")
+        d = self.nodes[0].d
+        d.add_dir("one", shared=1)
+        os.symlink(d.add_dir("old", shared=1), self.tmp + "/linked")
+        d.add_dir("linked", self.tmp + "/linked", shared=1)
+        wait_known(self.nodes, "linked")
+        volume = fill(d, 100)
+        conf = write_conf(self.shared, 100, "scsi0: linked:100/vm-100-disk-0.raw\n", "n2")
+        self.assertIn("through another mount or a link", d.pvesm("move", volume, "one", "--delete", "1", check=False).err)
+        write_conf(self.shared, 100, "scsi0: linked:100/vm-100-disk-0.raw\n", "gone")
+        os.unlink(conf)
+        self.assertIn("belongs to guest 100", d.pvesm("move", volume, "one", "--delete", "1", check=False).err)
+
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
 class ThreeNodes(ClusterfsTest):

@@ -511,17 +511,6 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
         return r;
 }
 
-int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
-{
-        AUTO_JSON *args = guest_places_for(job_get_core(j), q->volid);
-        Local l = {
-                .query = q, .args = args, .is_foreign = true, .found = *v
-        }; /* no guest is added, so it is borrowed */
-        int r = args ? add_layers(j, &l, err) : -ENOMEM;
-
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
-}
-
 /* --- a second way to the storage, such as a bind mount or a linked directory */
 
 static bool is_on_storage(const char *volid, const char *storage)
@@ -529,8 +518,22 @@ static bool is_on_storage(const char *volid, const char *storage)
         return volid && (str_skip(volid, storage) ?: "")[0] == ':';
 }
 
-static const char *name_if_elsewhere(const InventoryQuery *q, const Need *n)
+static bool is_shared(const Core *c, const char *volid)
 {
+        char id[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s =
+                volid && volid_split(volid, id, &volname, NULL) >= 0 ? config_find(c->config, id) : NULL;
+
+        return s && s->is_shared;
+}
+
+static const char *name_if_elsewhere(const Core *c, const Local *l, const Need *n)
+{
+        const InventoryQuery *q = l->query;
+
+        if (l->is_foreign && !is_shared(c, n->volid)) /* it means something else here */
+                return NULL;
         if (!n->volid)
                 return n->path && n->path[0] == '/' ? n->path : NULL;
         if (!q->volid)
@@ -559,6 +562,7 @@ static int pin_indirect(const Guest *g, Need *n, const char *volid)
 static int add_indirect(Job *j, Local *l, struct storaged_error *err)
 {
         const InventoryQuery *q = l->query;
+        const Core *c = job_get_core(j);
         AUTO_JSON *args = json_object_new_object(), *names = json_object_new_array(), *found = NULL;
         size_t next = 0;
         int r = 0;
@@ -567,8 +571,8 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
                 return 0;
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_NEED (n, g)
-                        if (r >= 0 && name_if_elsewhere(q, n))
-                                r = json_push(names, json_object_new_string(name_if_elsewhere(q, n)));
+                        if (r >= 0 && name_if_elsewhere(c, l, n))
+                                r = json_push(names, json_object_new_string(name_if_elsewhere(c, l, n)));
         if (r < 0 || json_count_rows(names) == 0)
                 return r;
         r = json_copy_members(args, l->args, (const char *const[]) { "places", NULL })
@@ -577,12 +581,23 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
                 r = job_guest_locate_all(j, args, names, true, &found, err);
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_NEED (n, g)
-                        if (r >= 0 && name_if_elsewhere(q, n))
+                        if (r >= 0 && name_if_elsewhere(c, l, n))
                                 r = pin_indirect(g, n, json_get_string(json_get_row(found, next++), "volume"));
         return r;
 }
 
 /* --- all together */
+
+int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
+{
+        AUTO_JSON *args = guest_places_for(job_get_core(j), q->volid);
+        Local l = {
+                .query = q, .args = args, .is_foreign = true, .found = *v
+        }; /* no guest is added, so it is borrowed */
+        int r = args ? (add_layers(j, &l, err) ?: add_indirect(j, &l, err)) : -ENOMEM;
+
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}
 
 static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
 {
