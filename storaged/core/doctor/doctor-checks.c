@@ -246,8 +246,6 @@ const DoctorCheck doctor_checks[] = {
         { "storages", check_storages },
         { "plugins", check_plugins },
         { "LUNs", check_luns },
-        { "volume groups", check_lookalikes },
-        { "open volumes", check_open_volumes },
         { "reservations", check_reservations },
         { "guests", check_guests },
         { "Proxmox VE", check_pve },

@@ -74,10 +74,6 @@ void doctor_examine(Doctor *d);
 /* Of the rows of all nodes, removes those that repeat an alarm. */
 void doctor_drop_repeated_alarms(Doctor *d);
 
-/* doctor-vg.c */
-void check_lookalikes(Doctor *d);
-void check_open_volumes(Doctor *d);
-
 /* doctor-pve.c */
 void check_pve(Doctor *d);
 

@@ -2,9 +2,11 @@
 #include "core/doctor/problem-views.h"
 
 #include "core/doctor/problem-checks.h"
+#include "core/monitor/group-problems.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/problems.h"
 #include "core/nodes/gather.h"
+#include "core/storage/group.h"
 #include "core/storage/status.h"
 #include "core/volume/volume.h"
 #include "wire/catalog.h"
@@ -28,6 +30,15 @@ static void refresh_status(Job *j, const char *storage, bool is_patient)
         (void) job_call_wait(call, NULL, NULL, NULL, &err);
 }
 
+/* Any LUN may have a copy of a volume group. `storage` NULL: any storage. */
+static bool has_group(const Core *c, const char *storage)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (group_get_name(c->config->storages[i]) && (!storage || str_eq(c->config->storages[i]->id, storage)))
+                        return true;
+        return false;
+}
+
 void job_problems_refresh(Job *j, const char *storage)
 {
         const Core *c = job_get_core(j);
@@ -35,10 +46,12 @@ void job_problems_refresh(Job *j, const char *storage)
         if (!c->monitor)
                 return;
         refresh_status(j, storage, true);
-        if (storage ? storage_watch_get_luns(c, storage) != NULL : lun_watch_is_following(c->monitor))
+        if (has_group(c, storage) ||
+            (storage ? storage_watch_get_luns(c, storage) != NULL : lun_watch_is_following(c->monitor)))
                 job_lun_watch_read(j);
         if (!storage || c->monitor->holders.found.n > 0)
                 job_dead_holders_read(j);
+        job_open_volumes_read(j, storage);
 }
 
 /* --- of this node, and of all */

@@ -6,6 +6,7 @@
 #include "core/monitor/inspection.h"
 
 #include "base/clock.h"
+#include "core/monitor/group-problems.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/reason.h"
 #include "core/monitor/timer.h"
@@ -186,6 +187,7 @@ static int inspect_all(Job *j, void *data, json_object **ret, struct storaged_er
         for (size_t i = 0; i < due.n && !m->core->is_stopping; i++)
                 if (inspect_health(j, m, due.items[i]))
                         inspect_volumes(j, m, due.items[i]);
+        job_open_volumes_read(j, NULL);
         return 0;
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The problems of a storage: whatever keeps a guest on this node from using it, or soon will. */
+#include "core/monitor/group-problems.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/problems.h"
 #include "core/monitor/reason.h"
@@ -183,8 +184,10 @@ void problems_of_storage(Problems *list, const StorageConfig *s)
                 check_space(list, s, w);
                 check_health(list, s, w);
         }
-        if (w)
+        if (w) {
                 check_holders(list, s);
+                problems_of_group(list, s);
+        }
 }
 
 void problems_of_storages(Problems *list)

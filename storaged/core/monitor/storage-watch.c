@@ -27,6 +27,8 @@ static void watched_remove(StorageWatch *table, WatchedStorage *w)
         strmap_remove(&table->by_id, &w->by_id);
         free(w->health);
         json_object_put(w->luns);
+        json_object_put(w->lookalikes);
+        json_object_put(w->open_twice);
         free(w);
 }
 
@@ -50,6 +52,7 @@ void storage_watch_deinit(StorageWatch *table)
         }
         strmap_deinit(&table->by_id);
         table->timer = sd_event_source_disable_unref(table->timer);
+        table->openers_timer = sd_event_source_disable_unref(table->openers_timer);
 }
 
 static void publish_definition(Monitor *m, const char *id, const char *action)
@@ -138,6 +141,33 @@ static void add_troubled_maps(const Monitor *m, json_object *to)
         }
 }
 
+/* True if there are any. */
+static bool take_lookalikes(Monitor *m, json_object *luns)
+{
+        AUTO_JSON *by_storage = json_object_new_object();
+        json_object *lun, *of, *row;
+        WatchedStorage *w;
+
+        if (!by_storage)
+                return false;
+        for (size_t i = 0; (lun = json_get_row(luns, i)); i++)
+                for (size_t k = 0; (of = json_get_row(json_get(lun, "lookalike_of"), k)); k++) {
+                        row = json_push_object(
+                                json_ensure(by_storage, json_get_string(of, "storage"), json_object_new_array));
+                        if (json_add_string(row, "wwid", json_get_string(lun, "wwid")) < 0 ||
+                            json_add_string(row, "kind", json_get_string(of, "kind")) < 0)
+                                return true;
+                }
+        LIST_FOREACH (w, &m->storages.items, entry) {
+                if (json_object_equal(w->lookalikes, json_get(by_storage, w->id)))
+                        continue;
+                json_object_put(w->lookalikes);
+                w->lookalikes = json_object_get(json_get(by_storage, w->id));
+                storage_watch_announce(m, w->id);
+        }
+        return json_object_object_length(by_storage) > 0;
+}
+
 void storage_watch_take_luns(Monitor *m)
 {
         AUTO_JSON *by_storage = json_object_new_object();
@@ -163,7 +193,7 @@ void storage_watch_take_luns(Monitor *m)
                 w->luns = json_object_get(json_get(by_storage, w->id));
                 storage_watch_announce(m, w->id);
         }
-        m->luns.is_used = json_object_object_length(by_storage) > 0;
+        m->luns.is_used = take_lookalikes(m, luns) || json_object_object_length(by_storage) > 0;
 }
 
 json_object *storage_watch_get_luns(const Core *c, const char *id)
@@ -206,6 +236,7 @@ static void take_definition(Monitor *m, const StorageConfig *s)
                 w->minute = (SeriesPoint) { 0 };
                 w->forecast = (Forecast) { 0 };
                 json_object_put(TAKE(w->luns));
+                json_object_put(TAKE(w->open_twice));
         }
         w->definition = definition;
         w->location = location_of(s);

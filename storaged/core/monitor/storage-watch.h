@@ -12,8 +12,11 @@ typedef struct WatchedStorage {
         StrMapEntry by_id;
         uint64_t definition, location, state; /* fingerprints */
         uint64_t published_used, published_total, published_usec;
-        bool is_touched;   /* a volume has changed, so the status is to be refreshed */
-        json_object *luns; /* that it is on, as its status shows them; or NULL */
+        bool is_touched;         /* a volume has changed, so the status is to be refreshed */
+        json_object *luns;       /* that it is on, as its status shows them; or NULL */
+        json_object *lookalikes; /* [{wwid, kind}]: LUNs with a copy or a namesake of its volume group; or NULL */
+        json_object *open_twice; /* [{volume, node}]: open here and on that node; or NULL */
+        bool are_openers_known;
 
         SeriesPoint minute; /* samples that are not in the history yet */
         Forecast forecast;
@@ -29,7 +32,7 @@ typedef struct WatchedStorage {
 typedef struct StorageWatch {
         LIST_HEAD(, WatchedStorage) items;
         StrMap by_id;
-        sd_event_source *timer;
+        sd_event_source *timer, *openers_timer;
 } StorageWatch;
 
 void storage_watch_deinit(StorageWatch *w);
