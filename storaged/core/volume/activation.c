@@ -471,6 +471,24 @@ static void on_others_asked(void *userdata, const Reply *reply, const struct sto
                 store_entry(userdata);
 }
 
+static void on_others_asked_again(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) reply;
+        if (err)
+                activation_fail(userdata, err);
+        else
+                enter_again(userdata);
+}
+
+/* A lease outlives its guest and a reboot, and meanwhile someone may have started the guest elsewhere by hand. */
+static bool must_ask_others_again(const Activation *a)
+{
+        const Core *c = a->job->core;
+
+        return !lease_is_shared(&a->lease) && a->ticket.state == TICKET_NONE &&
+               unleased_can_be_active(c, config_find(c->config, a->job->storage));
+}
+
 static bool must_ask_others(const Activation *a)
 {
         const Core *c = a->job->core;
@@ -513,6 +531,8 @@ static void activate(Activation *a)
                 activation_call_plugin(a, "shared", activation_finish);
         } else if (is_forced && lease_is_held(&a->lease) && (!is_mine || lease_is_shared(&a->lease))) {
                 takeover_begin(a);
+        } else if (is_mine && must_ask_others_again(a)) {
+                unleased_check(a->job, a->fenced, true, on_others_asked_again, a);
         } else if (is_mine) {
                 enter_again(a);
         } else if (enter(a, mode, &err) < 0) {

@@ -7,7 +7,7 @@
 /* Whether only leases keep two nodes from activating a volume of the storage. */
 bool unleased_can_be_active(const Core *c, const StorageConfig *s);
 /*
- * Before the first lease, under the storage's lock: has the other nodes deactivate the volume, and answers -EBUSY if
+ * Before an activation, under the storage's lock: has the other nodes deactivate the volume, and answers -EBUSY if
  * one has it open or can't tell. `fenced` (core/nodes/fenced.h, or NULL): those are not asked. With `is_forced` only a
  * node that has it open counts.
  */
