@@ -12,9 +12,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/sysmacros.h>
 
-#include "common-lvm/disk.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/store.h"
 
@@ -87,24 +85,6 @@ static bool is_current(const Lvm *l, const char *name, const DmDevice *d)
                 return false;
         owner = vg_find_uuid(&l->state, uuid);
         return owner == lv;
-}
-
-/* False: it was activated from a copy of a LUN, as the host's LVM may do at boot; then it has the right UUIDs, too. */
-static bool is_on_own_luns(const Lvm *l, const DmDevice *d)
-{
-        AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
-
-        if (disk_list_luns(makedev(d->major, d->minor), &luns) < 0)
-                return false;
-        for (size_t i = 0; i < luns.n; i++) {
-                bool is_own = false;
-
-                for (const VgPv *pv = l->state.pvs; pv < l->state.pvs + l->state.n_pvs; pv++)
-                        is_own |= !pv->lun[0] || str_eq(pv->lun, luns.items[i]);
-                if (!is_own)
-                        return false;
-        }
-        return true;
 }
 
 int lvm_forget(Lvm *l, const char *name, struct storaged_error *err)
@@ -185,7 +165,7 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
                 r = lvm_remove_lost(l, name, &before, err);
                 before.exists = false;
         }
-        if (r == 0 && before.exists && !is_on_own_luns(l, &before))
+        if (r == 0 && before.exists && !vg_is_beneath(&l->state, &before))
                 r = refuse_open_copy(l, name, &before, err);
         if (r < 0)
                 return r;
@@ -249,7 +229,8 @@ int lvm_hold(Lvm *l, const char *name, uint32_t mode, enum LvmHold *ret, struct 
                 r = dm_lookup(l->vg, name, &d, err);
         if (r < 0)
                 return r;
-        if (d.exists && is_current(l, name, &d) && d.bytes == lv->bytes && !d.is_error && is_on_own_luns(l, &d)) {
+        if (d.exists && is_current(l, name, &d) && d.bytes == lv->bytes && !d.is_error &&
+            vg_is_beneath(&l->state, &d)) {
                 *ret = LVM_HELD_BEFORE;
                 return 0;
         }

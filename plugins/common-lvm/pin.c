@@ -2,7 +2,7 @@
 /*
  * The record of a shared storage is in the cluster directory. Each node has a copy, which adds its names for the
  * devices, and which counts while the cluster's can't be read. Other storages have only that copy: a group such as
- * `pve` is a different one on each node. The daemon removes the files with the storage (core/san/vg-records.c).
+ * `pve` is a different one on each node. The daemon removes the files with the storage (core/storage/group.c).
  */
 #include "common-lvm/pin.h"
 
@@ -11,6 +11,7 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "common/text.h"
 
@@ -22,7 +23,7 @@ static char *locate(const VgPin *p, const char *dir, const char *storage)
         return path;
 }
 
-/* *ret stays empty without a record, or with that of an earlier storage on another group. */
+/* *ret stays empty without a record, or with that of an earlier storage on another group. `vg` NULL: any. */
 static int read_record(const char *path, const char *vg, VgRecord *ret)
 {
         AUTO(freep) char *text = NULL;
@@ -30,7 +31,7 @@ static int read_record(const char *path, const char *vg, VgRecord *ret)
 
         if (r >= 0 && text)
                 r = vg_record_parse(text, strlen(text), ret);
-        if (r >= 0 && !str_eq(ret->name, vg))
+        if (r >= 0 && vg && !str_eq(ret->name, vg))
                 vg_record_deinit(ret);
         return r;
 }
@@ -42,7 +43,8 @@ static int read_in(const VgPin *p, const char *dir, const char *vg, VgRecord *re
         return read_record(path, vg, ret);
 }
 
-static void read_any(const VgPin *p, const char *vg, VgRecord *ret)
+/* `uuid` NULL: of any group with that name. */
+static void read_any(const VgPin *p, const char *vg, const char *uuid, VgRecord *ret)
 {
         AUTO(freep) char *dir = locate(p, VG_RECORDS_LOCAL, "");
         struct dirent **names = NULL;
@@ -54,11 +56,28 @@ static void read_any(const VgPin *p, const char *vg, VgRecord *ret)
                 if (!vg_record_exists(ret) && str_ends_with(names[i]->d_name, VG_RECORD_SUFFIX) &&
                     str_printf(&path, "%s%s", dir, names[i]->d_name) >= 0)
                         (void) read_record(path, vg, ret); /* its storage reports a damaged one */
+                if (uuid && !str_eq(ret->uuid, uuid))
+                        vg_record_deinit(ret);
                 free(names[i]);
         }
         free(names);
 }
 
+void pin_read_sibling(const VgPin *p, const char *vg, const char *uuid, VgRecord *ret)
+{
+        if (p->host)
+                read_any(p, vg, uuid, ret);
+}
+
+void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret)
+{
+        AUTO(freep)
+        char *path = p->host && p->storage && uuid[0] && !strchr(uuid, '/') ? locate(p, VG_RECORDS_FORMER, uuid) : NULL;
+
+        (void) read_record(path, NULL, ret); /* it only serves as a warning */
+}
+
+/* -ESTALE: the cluster's record is from a backup. Clocks may be wrong, so we don't pick the newer one ourselves. */
 static int read_both(const VgPin *p, const char *vg, VgRecord *ret, bool *ret_is_saved)
 {
         AUTO(vg_record_deinit) VgRecord shared = { 0 };
@@ -68,12 +87,27 @@ static int read_both(const VgPin *p, const char *vg, VgRecord *ret, bool *ret_is
         *ret_is_saved = p->is_shared ? vg_record_equal(&shared, ret) : true;
         if (!vg_record_exists(&shared))
                 return r < 0 ? r : vg_record_exists(ret) ? 0 : r_shared;
+        if (vg_record_supersedes(ret, &shared))
+                return -ESTALE;
+        ret->chosen_usec = shared.chosen_usec;
         if (!*ret_is_saved) {
                 vg_record_deinit(ret);
                 *ret = shared;
                 shared = (VgRecord) { 0 };
         }
         return 0;
+}
+
+static int refuse_restored(const VgPin *p, const VgRecord *local, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        vg_record_list_luns(local, &b);
+        return error_set(err, -ENOTUNIQ,
+                         "storage \"%s\": the cluster's record of its volume group is older than this node's, as after "
+                         "a restore of /etc/pve; this node last used %.400s. Choose with `pvesm vg accept %s --wwid "
+                         "WWID,...` on this node",
+                         p->storage, b.data ?: "other LUNs", local->name);
 }
 
 int pin_load(VgPin *p, const char *vg, struct storaged_error *err)
@@ -85,7 +119,9 @@ int pin_load(VgPin *p, const char *vg, struct storaged_error *err)
         if (p->host && p->storage)
                 r = read_both(p, vg, &found, &is_saved);
         else if (p->host)
-                read_any(p, vg, &found);
+                read_any(p, vg, NULL, &found);
+        if (r == -ESTALE)
+                return refuse_restored(p, &found, err);
         if (r == -EBADMSG)
                 return error_set(err, r,
                                  "storage \"%s\": the record of its volume group is damaged; check the group's LUNs "
@@ -98,6 +134,7 @@ int pin_load(VgPin *p, const char *vg, struct storaged_error *err)
                 return 0;
         if (vg_record_equal(&found, &p->record)) {
                 p->is_saved &= is_saved;
+                p->record.chosen_usec = found.chosen_usec;
                 return 0;
         }
         vg_record_deinit(&p->record);
@@ -136,6 +173,15 @@ static int save(VgPin *p, bool with_cluster, struct storaged_error *err)
 
 int pin_save(VgPin *p, struct storaged_error *err)
 {
+        static const char *const dirs[] = { VG_RECORDS_LOCAL, VG_RECORDS_CLUSTER };
+
+        for (size_t i = 0; i < (p->is_shared ? 2 : 1); i++) { /* later than both, even if our clock is behind */
+                AUTO(vg_record_deinit) VgRecord old = { 0 };
+
+                (void) read_in(p, dirs[i], p->record.name, &old);
+                if (old.chosen_usec >= p->record.chosen_usec)
+                        p->record.chosen_usec = old.chosen_usec + 1;
+        }
         return save(p, p->is_shared, err);
 }
 
@@ -155,6 +201,14 @@ static void save_change(VgPin *p, const VgRecord *before)
                 p->host->log(p->host->handle, STORAGED_LOG_WARNING, "%s", err.text);
 }
 
+static uint64_t get_wall_usec(void)
+{
+        struct timespec now = { 0 };
+
+        (void) clock_gettime(CLOCK_REALTIME, &now);
+        return (uint64_t) now.tv_sec * 1000000 + (uint64_t) now.tv_nsec / 1000;
+}
+
 void pin_follow(VgPin *p, VgRecord *now)
 {
         AUTO(vg_record_deinit) VgRecord before = p->record;
@@ -166,6 +220,7 @@ void pin_follow(VgPin *p, VgRecord *now)
                         memcpy(pv->lun, known->lun, sizeof(pv->lun));
                 p->is_saved &= known && str_eq(known->device, pv->device);
         }
+        now->chosen_usec = vg_record_exists(&before) ? before.chosen_usec : get_wall_usec();
         if (vg_record_equal(&before, now))
                 now->seqno = before.seqno;
         else

@@ -19,5 +19,9 @@ typedef struct VgPin {
 int pin_load(VgPin *p, const char *vg, STORAGED_ERR);
 /* Takes over `now`, a complete group that the record admits. Saves what has changed; a failure is only logged. */
 void pin_follow(VgPin *p, VgRecord *now);
+/* The record that another storage of this node has for a group of that name and UUID; else *ret stays empty. */
+void pin_read_sibling(const VgPin *p, const char *vg, const char *uuid, VgRecord *ret);
+/* The same for a storage that was removed, whatever the group was called then. */
+void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret);
 /* Writes the record in memory, whatever the files contain. */
 int pin_save(VgPin *p, STORAGED_ERR);

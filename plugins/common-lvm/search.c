@@ -118,12 +118,67 @@ static void prefer_hosts(const LvmCmd *c, Survey *s)
                         one->is_preferred |= str_eq(place_of(one), place_of(listed));
 }
 
+/* Another storage on the same group has recorded its LUNs already. Returns a copy that was dropped, or NULL. */
+static const Seen *drop_known_copies(const LvmCmd *c, Survey *s, const char *vg)
+{
+        const Seen *dropped = NULL;
+
+        SURVEY_EACH (one, s) {
+                AUTO(vg_record_deinit) VgRecord sibling = { 0 };
+
+                if (one->is_candidate)
+                        pin_read_sibling(&c->pin, vg, one->pv.vg_uuid, &sibling);
+                if (vg_record_exists(&sibling) && vg_record_judge(&sibling, &one->pv) == VG_KIN_COPY) {
+                        one->is_candidate = false;
+                        dropped = one;
+                }
+        }
+        return dropped;
+}
+
+static bool has_candidate(const Survey *s)
+{
+        SURVEY_EACH (one, s)
+                if (one->is_candidate)
+                        return true;
+        return false;
+}
+
+/* The record of a removed storage may be outdated, so it never chooses; it only objects. */
+static int check_former(const LvmCmd *c, const Survey *s, const char *vg, struct storaged_error *err)
+{
+        SURVEY_EACH (one, s) {
+                AUTO(vg_record_deinit) VgRecord former = { 0 }, sibling = { 0 };
+
+                if (!one->is_candidate)
+                        continue;
+                pin_read_former(&c->pin, one->pv.vg_uuid, &former);
+                pin_read_sibling(&c->pin, vg, one->pv.vg_uuid, &sibling);
+                if (vg_record_exists(&former) && !vg_record_exists(&sibling) &&
+                    vg_record_judge(&former, &one->pv) == VG_KIN_COPY)
+                        return error_set_param(
+                                err, -ENOTUNIQ, "vgname",
+                                "%s: %s has a copy of volume group \"%s\", which was on %s before. Only if the copy "
+                                "replaces it for good, run `pvesm vg accept %s`; add a new storage with --disable 1 "
+                                "for that",
+                                c->what, place_of(one), vg, vg_record_find(&former, one->pv.pv_uuid)->lun, vg);
+        }
+        return 0;
+}
+
 static int choose_by_name(const LvmCmd *c, Survey *s, const char *vg, struct storaged_error *err)
 {
         const Seen *one, *rival = NULL;
 
         SURVEY_EACH (each, s)
                 each->is_candidate = str_eq(each->pv.vg, vg);
+        one = drop_known_copies(c, s, vg);
+        if (one && !has_candidate(s))
+                return error_set_param(
+                        err, -ENOENT, "vgname",
+                        "%s: this node sees only a copy of volume group \"%s\", on %s; another storage "
+                        "uses the original. Only if the copy replaces it for good, run `pvesm vg accept %s`",
+                        c->what, vg, place_of(one), vg);
         prefer_wanted(s, c->pin.wanted);
         one = settle(s, &rival);
         if (one && !c->pin.wanted) {
@@ -131,7 +186,7 @@ static int choose_by_name(const LvmCmd *c, Survey *s, const char *vg, struct sto
                 one = settle(s, &rival);
         }
         if (!one)
-                return 0;
+                return c->pin.wanted ? 0 : check_former(c, s, vg, err);
         return error_set_param(err, -ENOTUNIQ, "vgname",
                                "%s: %s and %s have %s \"%s\"; unmap the wrong one, or choose with `pvesm vg accept %s "
                                "--wwid WWID`",

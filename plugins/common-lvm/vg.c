@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 
 #include <storaged/cleanup.h>
 
@@ -239,6 +240,54 @@ static int refuse_other(const LvmCmd *c, const VgRecord *found, struct storaged_
                                found->name, b.data ?: "its LUNs");
 }
 
+bool vg_is_beneath(const Vg *v, const DmDevice *d)
+{
+        AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
+
+        if (disk_list_luns(makedev(d->major, d->minor), &luns) < 0)
+                return false;
+        for (size_t i = 0; i < luns.n; i++) {
+                bool is_own = false;
+
+                for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++)
+                        is_own |= !pv->lun[0] || str_eq(pv->lun, luns.items[i]);
+                if (!is_own)
+                        return false;
+        }
+        return true;
+}
+
+typedef struct Witness {
+        const Vg *vg;
+        char lv[128];
+} Witness;
+
+static int find_stray(void *userdata, const char *lv, const DmDevice *d)
+{
+        Witness *w = userdata;
+
+        if (d->n_open == 0 || vg_is_beneath(w->vg, d))
+                return 0;
+        (void) snprintf(w->lv, sizeof(w->lv), "%s", lv);
+        return 1;
+}
+
+/* Without a record, only the volumes that are in use can show that we have found a copy. */
+static int check_open_volumes(const Vg *v, LvmCmd *c, const char *name, struct storaged_error *err)
+{
+        Witness w = { v };
+        int r = dm_is_present() ? dm_each(name, v->uuid, find_stray, &w, err) : 0;
+
+        if (r <= 0)
+                return r;
+        lvm_cmd_deinit(c); /* the next attempt must search again, as the other LUN may be back */
+        return error_set_param(
+                err, -ENOTUNIQ, "vgname",
+                "%s: volume %s is open on a LUN that is not among those with volume group \"%s\" now, so "
+                "one of them has a copy; bring that LUN back, or stop the volume's guest",
+                c->what, w.lv, name);
+}
+
 static int read_new(Vg *next, LvmCmd *c, const char *name, const char *options, struct storaged_error *err)
 {
         AUTO(vg_record_deinit) VgRecord found = { 0 };
@@ -256,9 +305,10 @@ static int read_new(Vg *next, LvmCmd *c, const char *name, const char *options, 
                                  strerror(-r));
         if (vg_record_exists(&c->pin.record) && !vg_record_admits(&c->pin.record, &found))
                 return refuse_other(c, &found, err);
-        if (next->n_missing == 0)
+        r = c->pin.storage && !vg_record_exists(&c->pin.record) ? check_open_volumes(next, c, name, err) : 0;
+        if (r == 0 && next->n_missing == 0)
                 pin_follow(&c->pin, &found);
-        return 0;
+        return r;
 }
 
 static int find_and_read(Vg *next, LvmCmd *c, const char *name, struct storaged_error *err)

@@ -10,6 +10,7 @@
 #include <storaged/error.h>
 
 #include "common-lvm/cmd.h"
+#include "common-lvm/dm.h"
 #include "common-lvm/mda.h"
 
 #define VG_UUID_BYTES 39 /* including dashes and the NUL */
@@ -69,3 +70,5 @@ static inline bool vg_is_shared(const Vg *v)
                (v->lock_type[0] == 'd' || v->lock_type[0] == 's' || v->lock_type[0] == 'i');
 }
 bool vg_has_tag(const char *tags, const char *tag);
+/* False: the volume was activated from a copy of a LUN, as the host's LVM may do at boot. */
+bool vg_is_beneath(const Vg *v, const DmDevice *d);

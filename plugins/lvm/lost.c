@@ -55,10 +55,10 @@ void lost_explain(Lvm *l, const char *why, char *ret, size_t size)
         Count c = count(l);
 
         if (c.n_lost > 0)
-                (void) snprintf(ret, size, "%zu of its volumes on this node were cut off, such as %s: %.120s", c.n_lost,
+                (void) snprintf(ret, size, "%zu of its volumes on this node were cut off, such as %s: %.400s", c.n_lost,
                                 c.first, why);
         else if (c.n_active > 0)
-                (void) snprintf(ret, size, "%zu of its volumes are active on this node, which can't reach them: %.120s",
+                (void) snprintf(ret, size, "%zu of its volumes are active on this node, which can't reach them: %.400s",
                                 c.n_active, why);
         else
                 (void) snprintf(ret, size, "%.500s", why);

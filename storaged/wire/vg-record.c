@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* {"version": 1, "vg", "uuid", "locks", "seqno", "pvs": [{"uuid", "lun"?, "device"?}]} */
+/* {"version": 1, "vg", "uuid", "locks", "seqno", "chosen"?, "pvs": [{"uuid", "lun"?, "device"?}]} */
 #include "wire/vg-record.h"
 
 #include <errno.h>
@@ -70,6 +70,7 @@ int vg_record_parse(const char *text, size_t len, VgRecord *ret)
         (void) snprintf(record.uuid, sizeof(record.uuid), "%s", uuid);
         record.has_locks = json_get_bool(o, "locks", false);
         record.seqno = json_get_uint(o, "seqno", 0);
+        record.chosen_usec = json_get_uint(o, "chosen", 0);
         for (size_t i = 0; r >= 0 && i < json_count_rows(pvs); i++)
                 r = parse_pv(json_get_row(pvs, i), &record);
         if (r < 0)
@@ -89,6 +90,7 @@ char *vg_record_format(const VgRecord *r, bool with_devices)
         jsonw_add_string(&b, "uuid", r->uuid);
         jsonw_add_uint(&b, "locks", r->has_locks);
         jsonw_add_uint(&b, "seqno", r->seqno);
+        jsonw_add_uint(&b, "chosen", r->chosen_usec);
         jsonw_key(&b, "pvs");
         jsonw_array_begin(&b);
         for (const VgRecordPv *pv = r->pvs; pv < r->pvs + r->n_pvs; pv++) {
@@ -149,6 +151,11 @@ bool vg_record_admits(const VgRecord *r, const VgRecord *now)
                 has_own |= kin == VG_KIN_OWN;
         }
         return has_own || now->seqno > r->seqno;
+}
+
+bool vg_record_supersedes(const VgRecord *r, const VgRecord *other)
+{
+        return vg_record_exists(other) && r->chosen_usec > other->chosen_usec && !vg_record_admits(r, other);
 }
 
 void vg_record_list_luns(const VgRecord *r, StrBuf *b)

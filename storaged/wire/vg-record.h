@@ -14,6 +14,7 @@
 /* Below the root directory; each has a file for each storage. Only shared storages have one in the cluster. */
 #define VG_RECORDS_CLUSTER "/etc/pve/priv/storaged/vgs"
 #define VG_RECORDS_LOCAL "/var/lib/storaged/vgs"
+#define VG_RECORDS_FORMER "/var/lib/storaged/former-vgs" /* by UUID: of storages that were removed */
 #define VG_RECORD_SUFFIX ".json"
 #define VG_RECORD_BYTES_MAX (1u << 20)
 #define VG_RECORD_UUID_SIZE 40
@@ -28,7 +29,8 @@ typedef struct VgRecord {
         char name[128];
         char uuid[VG_RECORD_UUID_SIZE]; /* "": there is no record */
         bool has_locks;
-        uint64_t seqno; /* of the group's metadata when the record last changed */
+        uint64_t seqno;       /* of the group's metadata when the record last changed */
+        uint64_t chosen_usec; /* CLOCK_REALTIME: when the group was first recorded, or accepted; 0: not known */
         VgRecordPv *pvs;
         size_t n_pvs;
 } VgRecord;
@@ -59,10 +61,12 @@ const VgRecordPv *vg_record_find(const VgRecord *r, const char *pv_uuid);
 int vg_record_parse(const char *text, size_t len, VgRecord *ret);
 /* The caller frees it; NULL: out of memory. */
 char *vg_record_format(const VgRecord *r, bool with_devices);
-/* Ignores devices and the sequence number. */
+/* Ignores devices, the sequence number and the time. */
 bool vg_record_equal(const VgRecord *a, const VgRecord *b);
 enum vg_kin vg_record_judge(const VgRecord *r, const VgFound *pv);
 /* Whether `now`, the group as LVM reports it, is the recorded one, or what vgextend and vgreduce have made of it. */
 bool vg_record_admits(const VgRecord *r, const VgRecord *now);
+/* Whether `other` is an earlier choice of another group or other LUNs, as in a backup. */
+bool vg_record_supersedes(const VgRecord *r, const VgRecord *other);
 /* Appends its LUNs, or for disks without a WWID their devices, separated by commas. */
 void vg_record_list_luns(const VgRecord *r, StrBuf *b);

@@ -28,13 +28,21 @@ class Identity(LvmWords, LabCase):
     def findings(self, n, code):
         return [row for row in json.loads(self.on(n, "pvesm doctor --output-format json", timeout=120)[1]) if row["code"] == code]
 
+    def shows(self, n, code):
+        """In the storage's health and status, with the alarm that it raises."""
+        health = json.loads(self.on(n, "pvesm health ibm --output-format json", timeout=120)[1])
+        status, = json.loads(self.must(n, "pvesm status --storage ibm --output-format json", timeout=120))
+        alarms = [row["alarm"] for row in status.get("problems", []) if row["code"] == code]
+        self.assertEqual(alarms, [f"health-check:ibm:{code}" for row in health if row["code"] == code])
+        return bool(alarms)
+
     def lun(self, number):
         return json.loads(self.must(1, f"pvesm lun show {san.wwid(number)} --fresh 1 --output-format json", timeout=120))
 
-    def hold_open(self, n, volume):
+    def hold_open(self, n, volume, lun=None):
         """As a guest that was started without storaged; gives its process id."""
         path = "/dev/" + volume.replace(":", "/")
-        self.must(n, f"test -e {path} || lvchange -ay {path}")
+        self.must(n, f"lvchange -ay --devices {san.device(lun)} {path}" if lun else f"test -e {path} || lvchange -ay {path}")
         pid = self.must(n, f"exec 3<> {path}; setsid sleep 1000 > /dev/null 2>&1 < /dev/null & echo $!")
         self.addCleanup(self.on, n, f"kill {pid}")
         return pid
@@ -71,19 +79,25 @@ class Identity(LvmWords, LabCase):
         holders = json.loads(self.must(1, f"pvesm holders {USED} --output-format json"))
         self.assertEqual([row["node"] for row in holders if row["what"] == "lease"], ["n2"])
         self.refused(1, f"pvesm activate {USED}", "n2")
-        self.must(2, f"pvesm activate {USED}", timeout=120)
         self.assertEqual(self.findings(2, "VOLUME_OPEN_TWICE"), [])
         self.assertRegex(self.must(1, "pvesm vg show ibm", timeout=120), r"n1 +vm-10.-disk-1, vm-10.-disk-1\nn2 +vm-100-disk-1 \(open\)")
+        self.must(2, f"pvesm activate {USED}", timeout=120)
         self.hold_open(1, USED)
         for n in NODES:
             self.assertEqual([(row["severity"], row["object"]) for row in self.findings(n, "VOLUME_OPEN_TWICE")], [("error", USED)])
+        self.assertTrue(self.shows(1, "VOLUME_OPEN_TWICE"))
         self.doCleanups()
+        wait_until(lambda: not self.state(1)[1], "the storage is well again, unasked", 60, 0.5)
         self.must(2, f"pvesm deactivate {USED}", timeout=120)
         self.must(1, "vgchange -an ibm")
 
         pid = self.hold_open(2, IDLE)  # after the storage was added, so it has no lease
         self.tell("during", self.refused(1, f"pvesm activate {IDLE}", "n2", f"process {pid}"))
         self.refused(1, f"pvesm activate {IDLE} --force 1", f"process {pid}")
+        self.doCleanups()
+        self.must(1, f"pvesm activate {IDLE}", timeout=120)
+        pid = self.hold_open(2, IDLE)  # node 1 has the lease, but no guest
+        self.refused(1, f"pvesm activate {IDLE}", "n2", f"process {pid}")
         self.doCleanups()
         self.assertEqual(self.day(1, "monday"), "monday")
         self.assertEqual(self.active(2), [])
@@ -104,6 +118,14 @@ class Identity(LvmWords, LabCase):
         self.assertRegex(self.must(1, "pvesm lun list", timeout=120), san.wwid(SNAPSHOT) + " .* copy of VG ibm")
         row, = self.findings(2, "VG_COPY")
         self.assertIn(san.wwid(SNAPSHOT), row["summary"])
+        self.assertTrue(self.shows(2, "VG_COPY"))
+
+        self.hold_open(2, IDLE, OURS)  # without a record, an open volume shows which LUN is the original
+        self.must(1, "pvesm remove ibm", timeout=120)
+        self.refused(2, f"pvesm add lvm ibm --vgname ibm --shared 1 --base san:{san.wwid(SNAPSHOT)}", "is open on a LUN")
+        self.doCleanups()
+        self.must(1, f"pvesm add lvm ibm --vgname ibm --shared 1 --disable 1 && pvesm vg accept ibm --wwid {san.wwid(OURS)} && "
+                     "pvesm set ibm --disable 0", timeout=120)
 
         self.must(2, f"pvesm activate {IDLE}", timeout=120)
         self.refused(1, f"pvesm vg accept ibm --wwid {san.wwid(SNAPSHOT)}", "active volumes", san.wwid(OURS))
@@ -127,6 +149,7 @@ class Identity(LvmWords, LabCase):
         self.assertEqual(self.day(1), "friday")
         self.assertEqual(self.lun(GUESTS)["storages"], [])
         self.assertIn(san.wwid(GUESTS), self.findings(2, "VG_NAMESAKE")[0]["summary"])
+        self.assertTrue(self.shows(2, "VG_NAMESAKE"))
         self.assertEqual(json.loads(self.must(2, "pvesm vg show ibm --output-format json", timeout=120))["pvs"], [san.device(OURS)])
 
         self.must(2, "cp /etc/lvm/lvm.conf /run/lvm.conf && sed -i -e /global_filter/d -e /use_devicesfile/d /etc/lvm/lvm.conf")

@@ -6,6 +6,7 @@ import contextlib
 import glob
 import json
 import os
+import pathlib
 import subprocess
 import sys
 
@@ -182,6 +183,41 @@ class OneNode(Disks, DaemonTest):
         self.d.pvesm("vg", "accept", "ibm", "--wwid", copy)
         self.assertEqual(self.guests(self.d), [100, 101])
         self.assertEqual(self.recorded(), [self.file_of(copy)])
+
+    def test_a_second_storage_on_the_group_does_not_take_the_snapshot(self):
+        self.add("--shared", 1)
+        self.snapshot(self.lun)
+        self.volume("vm-101-disk-0", self.lun)
+        add = ("add", "lvm", "too", "--vgname", "ibm", "--shared", 1)
+        with self.away(self.lun):
+            self.assertIn("only a copy", self.d.pvesm(*add, check=False).err)
+        self.d.pvesm(*add)
+        self.assertIn("too:vm-101-disk-0", self.d.pvesm("list", "too").out)
+
+    def test_a_storage_that_is_added_again_does_not_take_the_snapshot(self):
+        self.add("--shared", 1)
+        copy = self.snapshot(self.lun)
+        self.volume("vm-101-disk-0", self.lun)
+        with self.away(self.lun):
+            self.d.pvesm("remove", "ibm")
+            said = self.d.pvesm("add", "lvm", "again", "--vgname", "ibm", check=False).err
+            self.assertRegex(said, f"{self.file_of(copy)} has a copy .*{self.file_of(self.lun)} before")
+            self.add("--disable", 1)
+            self.d.pvesm("vg", "accept", "ibm")
+            self.d.pvesm("set", "ibm", "--disable", 0)
+            self.assertEqual(self.guests(self.d), [100])
+
+    def test_a_restored_record_does_not_lead_back_to_the_old_lun(self):
+        self.add("--shared", 1)
+        shared = pathlib.Path(self.d.root + "/etc/pve/priv/storaged/vgs/ibm.json")
+        backup, new = shared.read_bytes(), self.snapshot(self.lun)
+        self.d.pvesm("vg", "accept", "ibm", "--wwid", new)
+        self.volume("vm-101-disk-0", new)
+        shared.write_bytes(backup)
+        self.restart()
+        self.inactive(self.d, "restore", self.file_of(new), "pvesm vg accept ibm")
+        self.d.pvesm("vg", "accept", "ibm", "--wwid", new)
+        self.assertEqual(self.guests(self.d), [100, 101])
 
     def test_accept_a_new_group_on_the_same_lun(self):
         self.add()

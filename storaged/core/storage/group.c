@@ -2,6 +2,8 @@
 #include "core/storage/group.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -53,10 +55,35 @@ static int remove_in(const Core *c, const char *dir, const char *storage)
         return r > 0 ? fs_unlink(path) : r;
 }
 
+/* The storage may be added again while only a snapshot of its LUN is there. */
+static int keep_former(const Core *c, const char *storage)
+{
+        AUTO(vg_record_deinit) VgRecord record = { 0 };
+        AUTO(freep) char *from = NULL;
+        AUTO(freep) char *dir = NULL;
+        AUTO(freep) char *to = NULL;
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+
+        if (locate(c, VG_RECORDS_LOCAL, storage, &from) < 0 ||
+            fs_read_file(from, VG_RECORD_BYTES_MAX, &text, &len) < 0 || vg_record_parse(text, len, &record) < 0 ||
+            strchr(record.uuid, '/'))
+                return 0;
+        if (str_printf(&dir, "%s" VG_RECORDS_FORMER, c->paths.root) < 0 ||
+            locate(c, VG_RECORDS_FORMER, record.uuid, &to) < 0)
+                return -ENOMEM;
+        (void) mkdir(dir, 0700); /* if this fails, so does the rest */
+        return rename(from, to) < 0 ? -errno : 0;
+}
+
 static int remove_records(Core *c, void *storage, struct storaged_error *err)
 {
-        int r = remove_in(c, VG_RECORDS_LOCAL, storage);
+        int r = keep_former(c, storage);
 
+        if (r < 0)
+                log_warning("storage '%s': can't keep the record of its volume group: %s", (const char *) storage,
+                            fs_strerror(r));
+        r = remove_in(c, VG_RECORDS_LOCAL, storage);
         if (r >= 0)
                 r = remove_in(c, VG_RECORDS_CLUSTER, storage);
         return r < 0 ? error_set(err, r, "storage '%s': can't remove the record of its volume group: %s",

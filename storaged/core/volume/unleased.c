@@ -193,6 +193,35 @@ static int give_leases(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
+static bool is_recorded(const VgRecord *record, const char *lun)
+{
+        for (const VgRecordPv *pv = record->pvs; pv < record->pvs + record->n_pvs; pv++)
+                if (!pv->lun[0] || str_eq(pv->lun, lun) || wwid_is_same(pv->lun, lun))
+                        return true;
+        return !vg_record_exists(record);
+}
+
+/* This node may have seen only a copy of the group. */
+static void warn_of_other_lun(const Core *c, Defining *d, const NodeAnswer *node)
+{
+        AUTO(vg_record_deinit) VgRecord record = { 0 };
+        json_object *row, *lun;
+
+        group_read_record(c, d->storage, &record);
+        for (size_t i = 0; (row = json_get_row(json_get(node->data, "active"), i)); i++)
+                for (size_t k = 0; (lun = json_get_row(json_get(row, "luns"), k)); k++)
+                        if (json_get_uint(row, "open", 0) > 0 &&
+                            !is_recorded(&record, json_object_get_string(lun) ?: "")) {
+                                warn(d,
+                                     "node '%s' uses volume %s on LUN %s, but storage '%s' is on other LUNs, perhaps "
+                                     "a snapshot: before you start a guest, choose with `pvesm vg accept %s --wwid "
+                                     "WWID`",
+                                     node->node, json_get_string(row, "lv"), json_object_get_string(lun), d->id,
+                                     record.name);
+                                return;
+                        }
+}
+
 /* The leases are written from here, so the other nodes needn't know the storage yet, and may be of 0.2.0. */
 static int adopt(Job *j, Adoption *a, struct storaged_error *err)
 {
@@ -206,6 +235,7 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
         r = job_group_ask_active(j, group_get_name(s), (const char *const *) nodes.items, &a->first, err);
         for (const NodeAnswer *one = a->first.items; r >= 0 && one < a->first.items + a->first.n; one++) {
                 is_any_active |= json_count_rows(json_get(one->data, "active")) > 0;
+                warn_of_other_lun(job_get_core(j), a->defining, one);
                 if (!one->data)
                         warn(a->defining, "the volumes that node '%s' uses get no leases: %.600s", one->node,
                              one->err.text);
