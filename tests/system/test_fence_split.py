@@ -151,8 +151,30 @@ class TwoNodes(Split):
         self.hook()
         self.n1.d.pvesm("fence", "n2")
         Path(self.n1.pve, "priv/storaged/fencing/state.json").unlink()
+        self.hook("exit 1")
+        self.denied("still refuse node 'n2'", "unfence", "n2", "--force")
+        self.hook()
         self.assertIn("sx: no fence is left", self.n1.d.pvesm("unfence", "n2", "--force").out)
         self.assertEqual(self.writers(), ["n1", "n2"])
+
+    def test_unfence_after_a_rescue_was_refused(self):
+        n1, n2 = self.nodes
+        self.hook()
+        self.split(n1, n2)
+        for n in self.nodes:
+            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
+        n1.d.pvesm("fence", "n2")
+        self.denied("reboot it first", "unfence", "n2", "--force", "--dead-node", "n1", on=n2)
+        for i in range(100):  # the side with more changes wins
+            Path(n2.pve, "notes").write_text(str(i))
+        self.split(n1, n2, isolated="off")
+        wait_until(Path(n1.pve, "notes").exists, "n1 takes the files of n2", 60)
+        self.reboot(n2)
+        self.hook("exit 1")
+        self.denied("sx: NOT UNFENCED", "unfence", "n2")
+        self.hook()
+        n1.d.pvesm("unfence", "n2")
+        self.assertEqual((self.writers(), self.node_state("n2")["state"]), (["n1", "n2"], "unfenced"))
 
 
 class FormerMember(FenceCase):

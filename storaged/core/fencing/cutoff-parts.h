@@ -15,6 +15,8 @@ typedef struct Cutoff {
 int cutoff_enter(Roster *r, const char *node, const char *state, struct storaged_error *err);
 /* -ESHUTDOWN if the storage refuses this side of the cluster, which may then be fenced itself. */
 int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err);
+/* Whether the storage refuses the node's own trial write. Negative: there is no answer. */
+int cutoff_is_refused(const Cutoff *x);
 /* Cuts the node off one storage, and saves the result in its row, also after a failure. */
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err);
 /* Makes the lock manager or the server release what the node holds. `groups`: see the action fence-unlock. */

@@ -244,6 +244,17 @@ int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
         return job_check_stop(x->job, err);
 }
 
+int cutoff_is_refused(const Cutoff *x)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        CutoffProof trial;
+        int r = roster_is_online(job_get_core(x->job), x->node)
+                        ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
+                        : -EHOSTDOWN;
+
+        return r < 0 ? r : r == CUTOFF_E_REFUSED && !is_read_only(x, &trial);
+}
+
 /* The node that was cut off need not answer, but if it does, it must not contradict the storage. */
 static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_error *err)
 {

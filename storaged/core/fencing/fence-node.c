@@ -243,37 +243,62 @@ static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret,
         return r < 0 ? r : set_state(j, roster, node, "unfencing", err);
 }
 
-/* When a split heals, the record of one side is dropped, but its fences stay. */
+/* The storages of a fenced node that its entry says nothing about. */
+static int list_unrecorded(Job *j, Roster *roster, const char *node, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
+        int r = list_storages(j, node, &all, err);
+
+        for (size_t i = 0; r >= 0 && i < all.n; i++)
+                if (!fenced_get_row(roster->fenced, node, all.items[i]) && strlist_adds(ret, all.items[i]) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return r < 0 || str_eq(node, job_get_core(j)->node) ? r : check_not_shut_out(j, roster, node, ret, err);
+}
+
+/*
+ * When a split heals, the record of one side is dropped, but its fences stay. Returns false if one is left. There may
+ * never have been one, so after a failure the node's own trial decides.
+ */
+static bool revert_unrecorded(const Cutoff *x, bool is_forced)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = cutoff_revert_unrecorded(x, &why), refused = r < 0 ? cutoff_is_refused(x) : 0;
+        bool is_left = refused > 0 || (refused < 0 && r != -EOPNOTSUPP && !is_forced);
+
+        if (r >= 0)
+                job_log(x->job, "%s: no fence is left", x->storage);
+        else if (is_left || r != -EOPNOTSUPP)
+                job_log(x->job, "%s: %s: %s", x->storage,
+                        is_left ? "NOT UNFENCED" : "can't remove a fence that may be left", why.text);
+        return !is_left;
+}
+
 static int unfence_unrecorded(Job *j, Roster *roster, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         struct storaged_error refusal = STORAGED_ERROR_INIT;
-        bool is_own = str_eq(node, job_get_core(j)->node);
-        int r = list_storages(j, node, &storages, err);
+        size_t n_left = 0;
+        int r = list_unrecorded(j, roster, node, &storages, err);
 
-        if (r >= 0 && !is_own)
-                r = check_not_shut_out(j, roster, node, &storages, err);
         if (r >= 0)
                 r = cutoff_enter(roster, node, "unfencing", err); /* for its addresses; it is not saved */
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
-                int e = cutoff_revert_unrecorded(&(Cutoff) { j, roster, node, storages.items[i], 0 }, &why);
-
-                if (e != -EOPNOTSUPP)
-                        job_log(j, "%s: %s%s", storages.items[i],
-                                e < 0 ? "can't remove a fence that may be left: " : "no fence is left",
-                                e < 0 ? why.text : "");
+                n_left += !revert_unrecorded(&(Cutoff) { j, roster, node, storages.items[i], 0 }, true);
                 r = job_check_stop(j, err);
         }
-        if (r >= 0 && is_own && is_shut_out(j, roster, node, &storages, &refusal))
+        if (r >= 0 && str_eq(node, job_get_core(j)->node) && is_shut_out(j, roster, node, &storages, &refusal))
                 return error_set(err, -EBUSY, "%.800s: check the storage and this node's hook, and unfence it again",
                                  refusal.text);
+        if (r >= 0 && n_left > 0)
+                return error_set(err, -EBUSY,
+                                 "%zu of %zu storages still refuse node '%s': remove the cause and unfence it again",
+                                 n_left, storages.n, node);
         return r;
 }
 
 static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, others = STRLIST_INIT;
         size_t n_left = 0;
         int r;
 
@@ -282,6 +307,8 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
                 return is_forced ? unfence_unrecorded(j, roster, node, err) : 0;
         }
         r = is_forced ? 0 : check_rebooted(roster, node, err);
+        if (r >= 0 && fenced_has(roster->fenced, node))
+                r = list_unrecorded(j, roster, node, &others, err);
         if (r >= 0)
                 r = begin_unfence(j, roster, node, &storages, err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
@@ -293,6 +320,10 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
                 n_left += is_left;
                 r = job_check_stop(j, err);
         }
+        for (size_t i = 0; r >= 0 && i < others.n; i++) {
+                n_left += !revert_unrecorded(&(Cutoff) { j, roster, node, others.items[i], 0 }, is_forced);
+                r = job_check_stop(j, err);
+        }
         if (r < 0)
                 return r;
         if (n_left == 0)
@@ -302,7 +333,7 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
                 return error_set(err, -EBUSY,
                                  "node '%s' stays fenced, because %zu of %zu storages failed: remove the cause "
                                  "and unfence it again",
-                                 node, n_left, storages.n);
+                                 node, n_left, storages.n + others.n);
         return r;
 }
 
