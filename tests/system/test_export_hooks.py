@@ -4,6 +4,7 @@
 
 The kernel's server can't run here, so exportfs is a script that writes its table. lab_fence.py has the real one.
 """
+import ast
 import itertools
 import json
 import os
@@ -19,6 +20,7 @@ KNFSD = """set -e; cd "$1"; shift
 cp /etc/ld.so.cache etc; mount --bind etc /etc; mount -t tmpfs none /var/lib; mkdir /var/lib/nfs
 for d in /srv /srv/tank /srv/tank/vm; do mkdir -p $d; mount -t tmpfs none $d; done; mkdir /srv/tank/dir
 mkdir /srv/tank/vm/images; ln -s ../pool/7 /srv/tank/vm/images/7
+mkdir /srv/tank/vm/images/8; ln -s ../../ssd/8.raw /srv/tank/vm/images/8/vm-8-disk-0.raw
 PATH=$PWD:$PATH; exportfs -r; "$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT" nas $FOLDERS
 cat /etc/exports.d/*
 """
@@ -58,6 +60,7 @@ class Hooks(unittest.TestCase):
                 ("/srv/tank/vm/images *(rw)\n/srv/tank/vm *(rw,crossmnt)", False, "as client * of /srv/tank/vm/images"),
                 ("/srv/tank/vm/private/100 *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/private/100"),
                 ("/srv/tank/vm/pool *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/pool"),
+                ("/srv/tank/vm/ssd *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/ssd"),
                 ("/srv/tank/vm/images *(ro)\n/srv/tank/vm/homes *(rw)\n/srv/tank/vm *(rw)", True, "no write access"),
                 ("/srv *(rw,crossmnt)\n/srv/tank/dir 10.0.0.0/24(rw)", False, "as client * of /srv")):
             with self.subTest(exports):
@@ -67,6 +70,14 @@ class Hooks(unittest.TestCase):
         for child in ("-a", "-a/vms", "-a/vms/100"):
             result = self.knfsd(f"/srv/tank/vm/{child} *(rw)\n/srv/tank/vm *(rw)", "/srv/tank/vm", "./-a/vms ./private")
             self.assertIn(f"as client * of /srv/tank/vm/{child}\n", result[1])
+
+    def test_they_load_in_python_3_9(self):
+        for path in Path(REPO, "dist").glob("storaged-export-*"):
+            text = path.read_text()
+            nodes = ast.walk(ast.parse(text, feature_version=(3, 9)))
+            types = [ast.unparse(t) for node in nodes for key in ("annotation", "returns") if (t := getattr(node, key, None))]
+            if "from __future__ import annotations" not in text:
+                self.assertEqual([t for t in types if "|" in t], [], path.name)
 
     @needs_program("ganesha.nfsd")
     def test_ganesha(self):
@@ -88,11 +99,13 @@ class Hooks(unittest.TestCase):
         for verb in ("fence-export", "fence-export", "check-export"):
             self.assertEqual(hook(verb, "10.1.0.3,10.0.0.3").rc, 0)
         fenced = conf.read_text()
-        for name in ("images/100", "pool", "homes"):
+        for name in ("images/100", "pool", "ssd", "homes"):
             Path(path, name).mkdir(parents=True)
         Path(path, "images/7").symlink_to("../pool/7")
+        Path(path, "images/100/vm-100-disk-0.raw").symlink_to("../../ssd/100.raw")
         for other, access, is_open in ((path, "", True), (os.path.dirname(path), "", True), (path, "Access_Type = RO;", False),
                                        (path + "/images/100", "", True), (path + "/pool", "", True), (path + "/homes", "", False),
+                                       (path + "/ssd", "", True),
                                        (path, "Access_Type = None; CLIENT { Clients = 10.5.0.1, @all; Access_Type = RW; }", True)):
             conf.write_text(fenced + export(other, access))
             self.assertEqual("through the export of" in hook("check-export", "10.1.0.3,10.0.0.3").err, is_open, (other, access))
