@@ -245,13 +245,10 @@ static int add_if_same(json_object *places, const char *volid, const char *path,
         return is_same_entry(own, path) ? json_add_string(row, "volume", volid) : 0;
 }
 
-int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row)
+static int add_if_subject(json_object *places, const char *subject, const char *path, json_object *row)
 {
-        AUTO(freep) char *path = name[0] == '/' ? resolve(name) : NULL;
-        int r = name[0] == '/' ? 0 : place_name(places, name, &path);
+        int r = 0;
 
-        if (r < 0 || !path || path[0] != '/' || (str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/")))
-                return r == -ENOENT ? 0 : r;
         if (strchr(subject, ':'))
                 return add_if_same(places, subject, path, row);
         for (size_t i = 0; r >= 0 && i < json_count_rows(places); i++) {
@@ -262,6 +259,20 @@ int place_find_indirect(json_object *places, const char *subject, const char *na
                         r = guess_id(place, path, &volid) ?: add_if_same(places, volid, path, row);
         }
         return r;
+}
+
+int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row)
+{
+        AUTO(freep) char *path = name[0] == '/' ? resolve(name) : NULL;
+        int r = name[0] == '/' ? 0 : place_name(places, name, &path);
+
+        if (r < 0 || !path || path[0] != '/' || (str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/")))
+                return r == -ENOENT ? 0 : r;
+        r = add_if_subject(places, subject, path, row);
+        if (r < 0 || json_get(row, "volume") || path[length_of_name(path)] == '\0')
+                return r;
+        path[length_of_name(path)] = '\0';
+        return add_if_subject(places, subject, path, row);
 }
 
 int place_describe(json_object *places, const char *name, json_object *disk)

@@ -44,6 +44,7 @@ static const Key keys[] = {
         { "virtio", true, SYNTAX_DRIVE, NEED_DISK },
         { "sata", true, SYNTAX_DRIVE, NEED_DISK },
         { "ide", true, SYNTAX_DRIVE, NEED_DISK },
+        { "cdrom", false, SYNTAX_DRIVE, NEED_MEDIUM }, /* another name for ide2 */
         { "efidisk0", false, SYNTAX_DRIVE, NEED_EFI },
         { "tpmstate0", false, SYNTAX_DRIVE, NEED_TPM },
         { "mp", true, SYNTAX_DRIVE, NEED_DISK },
@@ -308,7 +309,7 @@ static int read_volume(const Entry *e, const Key *key, Guest *g)
         if (!text[0] || str_eq(text, "none"))
                 return 0;
         is_id = volume.len > 0 && is_volid(volume, text);
-        n.is_cdrom = is_word(option_of(e->value, "media="), "cdrom");
+        n.is_cdrom = key->role == NEED_MEDIUM || is_word(option_of(e->value, "media="), "cdrom");
         n.is_readonly = n.is_cdrom || is_word(option_of(e->value, "ro="), "1");
         n.is_everywhere = is_word(option_of(e->value, "shared="), "1");
         if (!is_id && text[0] != '/' && !str_eq(text, "cdrom"))

@@ -207,10 +207,7 @@ class OneNode(DaemonTest):
 
     @needs_root()
     def test_a_file_that_a_guest_has_by_a_second_way_stays(self):
-        volume, mounted, linked = fill(self.d, 100), self.tmp + "/mounted", self.tmp + "/linked"
-        os.mkdir(mounted)
-        run("mount", "--bind", self.old, mounted)
-        self.addCleanup(run, "umount", mounted)
+        volume, mounted, linked = fill(self.d, 100), self.mount_again(), self.tmp + "/linked"
         os.symlink(self.old, linked)
         self.d.add_dir("mounted", mounted)
         self.d.add_dir("linked", linked)
@@ -229,6 +226,43 @@ class OneNode(DaemonTest):
         write_conf(self.d, 101, f"scsi0: linked:{name}\n")
         self.d.pvesm("move", "linked:" + name, "one", "--delete", "1")
         self.assertEqual((self.d.volids("old"), self.d.volids("one")), ([], ["one:" + name]))
+
+    def mount_again(self):
+        mounted = self.tmp + "/mounted"
+        os.mkdir(mounted)
+        run("mount", "--bind", self.old, mounted)
+        self.addCleanup(run, "umount", mounted)
+        return mounted
+
+    @needs_root()
+    def test_a_file_that_an_image_has_by_a_second_way_stays(self):
+        volume, overlay = fill(self.d, 100), self.d.path(self.d.alloc("two", 101, format="qcow2"))
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.d.path(volume).replace(self.old, self.mount_again()), overlay)
+        self.assertEqual(len(self.plan(to="one")["blocked"]), 1)
+        self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text=overlay + " is built on it")
+        write_conf(self.d, 101, "scsi0: two:101/vm-101-disk-0.qcow2\n")
+        self.cli_refused(self.d.pvesm("free", volume, check=False), text="backing file of scsi0")
+        run("qemu-img", "check", overlay)
+
+    @needs_root()
+    def test_a_directory_whose_inside_a_guest_has_by_a_second_way_stays(self):
+        for storage in ("old", "one"):
+            self.d.put("/storage/" + storage, content="images,rootdir")
+        volume = self.d.alloc("old", 100, size=0, format="subvol")
+        inside = self.d.path(volume).replace(self.old, self.mount_again()) + "/data"
+        os.mkdir(inside)
+        write_conf(self.d, 101, f"mp0: {inside},mp=/data\n")
+        self.assertEqual([b["code"] for b in self.plan(to="one")["blocked"]], ["in-use"])
+        self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text="needed by guest 101 (mp0)")
+        freed = self.d.pvesm("free", volume)
+        self.assertIn("guest 101 on node n1 still has", freed.out + freed.err)
+
+    def test_the_key_cdrom_follows_its_image(self):
+        self.d.put("/storage/one", content="images,iso")
+        self.put_file("old:iso/a.iso")
+        confs = [pathlib.Path(write_conf(self.d, vmid, "cdrom: old:iso/a.iso\n")) for vmid in (100, 101)]
+        self.d.done(drain(self.d))
+        self.assertEqual([conf.read_text() for conf in confs], ["cdrom: one:iso/a.iso\n"] * 2)
 
     def test_a_latin1_name_that_a_guest_has_blocks_the_drain(self):
         self.d.put("/storage/one", content="images,iso")

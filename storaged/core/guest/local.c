@@ -567,7 +567,7 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
         size_t next = 0;
         int r = 0;
 
-        if (q->depth != INVENTORY_ALL || !(q->volid ?: q->storage))
+        if ((q->depth != INVENTORY_ALL && !q->with_layers) || !(q->volid ?: q->storage))
                 return 0;
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_NEED (n, g)

@@ -8,6 +8,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
 #include "core/storage/storage.h"
+#include "wire/guestconf.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -37,8 +38,30 @@ static int add_overlay(Inventory *v, json_object *row, json_object *location)
         return r;
 }
 
-static int read_directory(Job *j, json_object *places, const char *dir, uint64_t timeout_usec, Inventory *v,
-                          struct storaged_error *err)
+/* An image may name its backing file through a second mount of the storage. */
+static int add_indirect(Job *j, json_object *places, const char *storage, json_object *rows, json_object *paths,
+                        Inventory *v, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object(), *located = NULL;
+        int r = json_copy_members(args, places, (const char *const[]) { "places", NULL })
+                        ?: json_add_string(args, "subject", storage);
+
+        if (r >= 0)
+                r = job_guest_locate_all(j, args, paths, false, &located, err);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+                const char *volid = json_get_string(json_get_row(located, i), "volume");
+
+                if (!volid || guestconf_disk_is(json_get_row(rows, i), volid))
+                        continue;
+                json_object_object_del(json_get_row(rows, i), "aliases");
+                r = add_overlay(v, json_get_row(rows, i), json_get_row(located, i));
+        }
+        return r;
+}
+
+/* `storage` is the one whose volumes the images in `dir` may be built on. */
+static int read_directory(Job *j, json_object *places, const char *storage, const char *dir, uint64_t timeout_usec,
+                          Inventory *v, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object(), *paths = json_object_new_array(), *rows = NULL, *located = NULL;
         int r = json_add_string(args, "dir", dir) ?: job_agent_within(j, timeout_usec, "overlays", args, &rows, err);
@@ -50,6 +73,8 @@ static int read_directory(Job *j, json_object *places, const char *dir, uint64_t
                 r = job_guest_locate_all(j, places, paths, false, &located, err);
         for (size_t i = 0; r >= 0 && i < n; i++)
                 r = add_overlay(v, json_get_row(rows, i), json_get_row(located, i));
+        if (r >= 0 && n > 0)
+                r = add_indirect(j, places, storage, rows, paths, v, err);
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
@@ -75,7 +100,7 @@ int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged
 
                 if (!s || (!is_own && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE))
                         continue;
-                r = read_directory(j, places, json_get_string(place, "dir"),
+                r = read_directory(j, places, storage, json_get_string(place, "dir"),
                                    is_own ? OWN_TIMEOUT_USEC : OTHER_TIMEOUT_USEC, v, err);
                 if (r < 0 && r != -ENOMEM && !is_own && (r = job_check_stop(j, err)) >= 0)
                         log_warning("can't look for overlays on storage '%s': %s", json_get_string(place, "storage"),
@@ -100,7 +125,7 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
                         continue; /* the operation itself reports that */
                 if (str_printf(&dir, "%s/%.*s", json_get_string(place, "dir"), (int) strcspn(name, "/"), name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-                return read_directory(j, places, dir, OTHER_TIMEOUT_USEC, v, err);
+                return read_directory(j, places, s->id, dir, OTHER_TIMEOUT_USEC, v, err);
         }
         return places ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
