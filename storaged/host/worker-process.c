@@ -254,6 +254,16 @@ int worker_pool_new(WorkerPool **ret, sd_event *event, const char *worker_path, 
         return 0;
 }
 
+static void process_wait_until(const Process *p, uint64_t until)
+{
+        AUTO(closep) int fd = (int) syscall(SYS_pidfd_open, p->pid, 0);
+        struct pollfd end = { .fd = fd, .events = POLLIN };
+        uint64_t now = now_usec();
+
+        if (fd >= 0 && now < until)
+                (void) poll(&end, 1, (int) ((until - now) / USEC_PER_MSEC));
+}
+
 /*
  * Idle workers see that their socket was closed and disconnect from their servers. A Ceph client that dies without this
  * leaves watches and capabilities behind, which block others for half a minute.
@@ -262,29 +272,29 @@ static void pool_wait_for_ends(const WorkerPool *p)
 {
         uint64_t until = now_usec() + END_GRACE_USEC;
 
-        for (const Process *i = p->processes; i; i = i->next) {
-                AUTO(closep) int fd = i->is_killed ? -EBADF : (int) syscall(SYS_pidfd_open, i->pid, 0);
-                struct pollfd end = { .fd = fd, .events = POLLIN };
-                uint64_t now = now_usec();
-
-                if (fd >= 0 && now < until)
-                        (void) poll(&end, 1, (int) ((until - now) / USEC_PER_MSEC));
-        }
+        for (const Process *i = p->processes; i; i = i->next)
+                if (!i->is_killed)
+                        process_wait_until(i, until);
 }
 
 WorkerPool *worker_pool_free(WorkerPool *p)
 {
+        uint64_t until;
+
         if (!p)
                 return NULL;
         pool_wait_for_ends(p);
         /* The owners have freed their workers. The remaining processes get no further grace period. */
+        for (const Process *i = p->processes; i; i = i->next)
+                (void) kill(-i->pid, SIGKILL);
+        until = now_usec() + KILL_GRACE_USEC; /* one may hang in the kernel without having been abandoned yet */
         while (p->processes) {
                 Process *process = p->processes;
 
                 process->worker = NULL;
-                (void) kill(-process->pid, SIGKILL);
                 if (!process->is_abandoned)
-                        (void) waitpid(process->pid, NULL, 0);
+                        process_wait_until(process, until);
+                (void) waitpid(process->pid, NULL, WNOHANG);
                 process_free(process);
         }
         while (p->powers) {

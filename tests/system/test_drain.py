@@ -18,6 +18,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
 from clusterfs import ClusterfsTest, clusterfs_is_possible
+from hangfs import HangFs
 from harness import DaemonTest, KiB, is_stopped, main, needs_program, needs_root, qemu_reads, qemu_write, run, tmpfs, wait_until
 from qemuguest import QemuGuest, counts, damage, write_conf
 
@@ -256,6 +257,16 @@ class OneNode(DaemonTest):
         self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text="needed by guest 101 (mp0)")
         freed = self.d.pvesm("free", volume)
         self.assertIn("guest 101 on node n1 still has", freed.out + freed.err)
+
+    @needs_root()
+    def test_a_path_on_a_dead_mount_holds_up_neither_a_plan_nor_the_exit(self):
+        fill(self.d, 100)
+        with contextlib.closing(HangFs(self.tmp + "/dead")) as dead:
+            write_conf(self.d, 101, f"scsi0: {dead.path}/vm/disk.raw\n")
+            dead.hang()
+            self.assertEqual(len(self.plan(to="one")["moves"]), 1)
+            self.d.process.terminate()
+            self.assertEqual(self.d.process.wait(30), 0)
 
     def test_the_key_cdrom_follows_its_image(self):
         self.d.put("/storage/one", content="images,iso")
