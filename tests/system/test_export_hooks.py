@@ -21,6 +21,8 @@ cp /etc/ld.so.cache etc; mount --bind etc /etc; mount -t tmpfs none /var/lib; mk
 for d in /srv /srv/tank /srv/tank/vm; do mkdir -p $d; mount -t tmpfs none $d; done; mkdir /srv/tank/dir
 mkdir /srv/tank/vm/images; ln -s ../pool/7 /srv/tank/vm/images/7
 mkdir /srv/tank/vm/images/8; ln -s ../../ssd/8.raw /srv/tank/vm/images/8/vm-8-disk-0.raw
+mkdir /srv/tank/vm/nvme; touch /srv/tank/vm/nvme/8.raw; ln -s /mnt/pve/nas/nvme/8.raw /srv/tank/vm/images/8/vm-8-disk-1.raw
+for d in images/9 homes; do mkdir /srv/tank/vm/$d; mount -t tmpfs none /srv/tank/vm/$d; done
 PATH=$PWD:$PATH; exportfs -r; "$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT" nas $FOLDERS
 cat /etc/exports.d/*
 """
@@ -61,6 +63,11 @@ class Hooks(unittest.TestCase):
                 ("/srv/tank/vm/private/100 *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/private/100"),
                 ("/srv/tank/vm/pool *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/pool"),
                 ("/srv/tank/vm/ssd *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/ssd"),
+                ("/srv/tank/vm/nvme *(rw)\n/srv/tank/vm *(rw)", False, "as client * of /srv/tank/vm/nvme"),
+                (parent + "/srv/tank/vm *(rw)", False, "to /srv/tank/vm/images/9 as client 10.0.0.0/24 of /srv/tank\n"),
+                (parent + "/srv/tank/vm *(rw,crossmnt)", True, "no write access"),
+                (parent + "/srv/tank/vm/images/9 *(ro)\n/srv/tank/vm *(rw)", True, "no write access"),
+                ("/srv/tank/vm 10.0.0.3(rw) 10.0.0.0/24(rw,crossmnt)", False, "to /srv/tank/vm/images/9 as client 10.0.0.0/24"),
                 ("/srv/tank/vm/images *(ro)\n/srv/tank/vm/homes *(rw)\n/srv/tank/vm *(rw)", True, "no write access"),
                 ("/srv *(rw,crossmnt)\n/srv/tank/dir 10.0.0.0/24(rw)", False, "as client * of /srv")):
             with self.subTest(exports):
@@ -99,13 +106,14 @@ class Hooks(unittest.TestCase):
         for verb in ("fence-export", "fence-export", "check-export"):
             self.assertEqual(hook(verb, "10.1.0.3,10.0.0.3").rc, 0)
         fenced = conf.read_text()
-        for name in ("images/100", "pool", "ssd", "homes"):
+        for name in ("images/100", "pool", "ssd", "nvme/101", "homes"):
             Path(path, name).mkdir(parents=True)
         Path(path, "images/7").symlink_to("../pool/7")
         Path(path, "images/100/vm-100-disk-0.raw").symlink_to("../../ssd/100.raw")
+        Path(path, "images/101").symlink_to("/mnt/pve/nas/nvme/101")
         for other, access, is_open in ((path, "", True), (os.path.dirname(path), "", True), (path, "Access_Type = RO;", False),
                                        (path + "/images/100", "", True), (path + "/pool", "", True), (path + "/homes", "", False),
-                                       (path + "/ssd", "", True),
+                                       (path + "/ssd", "", True), (path + "/nvme", "", True),
                                        (path, "Access_Type = None; CLIENT { Clients = 10.5.0.1, @all; Access_Type = RW; }", True)):
             conf.write_text(fenced + export(other, access))
             self.assertEqual("through the export of" in hook("check-export", "10.1.0.3,10.0.0.3").err, is_open, (other, access))
