@@ -10,6 +10,7 @@
 
 #include "base/fs.h"
 #include "guest/lookup.h"
+#include "wire/guest.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 #include "wire/volname.h"
@@ -245,12 +246,23 @@ static int add_if_same(json_object *places, const char *volid, const char *path,
         return is_same_entry(own, path) ? json_add_string(row, "volume", volid) : 0;
 }
 
+/* The files of a volume's chain lie beside it. */
+static int add_if_part_of(json_object *places, const char *volid, const char *path, json_object *row)
+{
+        const char *name = strrchr(path, '/') + 1, *own = volid_get_file_name(volid);
+        AUTO(freep) char *part = NULL;
+
+        if (!file_is_snapshot_of(name, own))
+                return add_if_same(places, volid, path, row);
+        return str_printf(&part, "%.*s%s", (int) (own - volid), volid, name) ?: add_if_same(places, part, path, row);
+}
+
 static int add_if_subject(json_object *places, const char *subject, const char *path, json_object *row)
 {
         int r = 0;
 
         if (strchr(subject, ':'))
-                return add_if_same(places, subject, path, row);
+                return add_if_part_of(places, subject, path, row);
         for (size_t i = 0; r >= 0 && i < json_count_rows(places); i++) {
                 json_object *place = json_get_row(places, i);
                 AUTO(freep) char *volid = NULL;

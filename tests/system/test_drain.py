@@ -246,6 +246,20 @@ class OneNode(DaemonTest):
         run("qemu-img", "check", overlay)
 
     @needs_root()
+    def test_a_chain_whose_snapshot_a_guest_has_by_a_second_way_stays(self):
+        self.d.add_dir("chain", self.old + "/chain", **{"snapshot-as-volume-chain": 1})
+        volume, overlay, mounted = self.d.alloc("chain", 100, format="qcow2"), self.tmp + "/overlay.qcow2", self.mount_again()
+        self.d.pvesm("snapshot", volume, "s1")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", mounted + "/chain/images/100/snap-s1-vm-100-disk-0.qcow2", overlay)
+        write_conf(self.d, 101, f"scsi0: {overlay}\n")
+        for is_storage in (False, True):
+            if is_storage:
+                self.d.add_dir("mounted", mounted + "/chain")
+            for command in (("move", volume, "one", "--delete", "1"), ("free", volume)):
+                self.cli_refused(self.d.pvesm(*command, check=False), text="guest 101")
+        run("qemu-img", "check", overlay)
+
+    @needs_root()
     def test_a_directory_whose_inside_a_guest_has_by_a_second_way_stays(self):
         for storage in ("old", "one"):
             self.d.put("/storage/" + storage, content="images,rootdir")

@@ -531,6 +531,7 @@ static bool is_shared(const Core *c, const char *volid)
 static const char *name_if_elsewhere(const Core *c, const Local *l, const Need *n)
 {
         const InventoryQuery *q = l->query;
+        const char *name, *own;
 
         if (l->is_foreign && !is_shared(c, n->volid)) /* it means something else here */
                 return NULL;
@@ -538,9 +539,11 @@ static const char *name_if_elsewhere(const Core *c, const Local *l, const Need *
                 return n->path && n->path[0] == '/' ? n->path : NULL;
         if (!q->volid)
                 return is_on_storage(n->volid, q->storage) ? NULL : n->volid;
-        if (need_is_on(n, q->volid) || !str_eq(volid_get_file_name(n->volid), volid_get_file_name(q->volid)))
+        if (need_is_on(n, q->volid) || need_is_on_snapshot_of(n, q->volid))
                 return NULL;
-        return n->volid;
+        name = volid_get_file_name(n->volid);
+        own = volid_get_file_name(q->volid);
+        return str_eq(name, own) || file_is_snapshot_of(name, own) ? n->volid : NULL;
 }
 
 /* A guest that is known to have the volume also has it open by the real path: that is no second way. */
