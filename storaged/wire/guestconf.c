@@ -319,6 +319,9 @@ static int read_volume(const Entry *e, const Key *key, Guest *g)
         else if (!is_id && str_eq(key->name, "mp") && !str_skip(text, "/dev/"))
                 n.role = NEED_DIRECTORY;
         *(is_id ? &n.volid : &n.path) = strdup(text);
+        /* A file outside the storages can have any name, and still have layers. */
+        if (!is_id && option_of(e->value, "format=").len > 0 && !(n.format = copy_text(option_of(e->value, "format="))))
+                return -ENOMEM;
         r = add_need(e, &n, g);
         return r >= 0 && is_id ? add_template(e, text, g) : r;
 }

@@ -191,7 +191,7 @@ int qemu_file_parse(const char *name, json_object **ret)
                 json_tokener_free(tokener);
                 r = parse_node(node, file);
         } else {
-                r = rbd ? parse_rbd(rbd, file) : json_add_text(file, "path", inner);
+                r = rbd ? parse_rbd(rbd, file) : json_add_text(file, "path", str_skip(inner, "file:") ?: inner);
         }
         if (r >= 0)
                 *ret = TAKE(file);
