@@ -62,6 +62,7 @@ static const Field need_fields[] = {
         { "written", FIELD_FLAG, offsetof(Need, is_written) },
         { "snapshot", FIELD_FLAG, offsetof(Need, is_in_snapshot) },
         { "shared", FIELD_FLAG, offsetof(Need, is_everywhere) },
+        { "fixed-chain", FIELD_FLAG, offsetof(Need, has_fixed_chain) },
         { "unmaps", FIELD_FLAG, offsetof(Need, can_unmap) },
         { "detect-zeroes", FIELD_FLAG, offsetof(Need, has_zero_detection) },
         { "readonly", FIELD_BOOL, offsetof(Need, is_readonly) },

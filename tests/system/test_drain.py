@@ -255,9 +255,32 @@ class OneNode(DaemonTest):
         for is_storage in (False, True):
             if is_storage:
                 self.d.add_dir("mounted", mounted + "/chain")
-            for command in (("move", volume, "one", "--delete", "1"), ("free", volume)):
+            for command in (("move", volume, "one", "--delete", "1"), ("free", volume), ("delsnapshot", volume, "s1")):
                 self.cli_refused(self.d.pvesm(*command, check=False), text="guest 101")
         run("qemu-img", "check", overlay)
+
+    def test_only_the_snapshot_that_an_overlay_names_stays(self):
+        self.d.add_dir("chain", **{"snapshot-as-volume-chain": 1})
+        volume = self.d.alloc("chain", 100, format="qcow2")
+        folder, overlay = os.path.dirname(self.d.path(volume)), self.tmp + "/overlay.qcow2"
+        write_conf(self.d, 100, f"scsi0: {volume}\n")
+        for name in ("s1", "s2", "s3"):
+            self.d.pvesm("snapshot", volume, name)
+        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", folder + "/snap-s2-vm-100-disk-0.qcow2", overlay)
+        write_conf(self.d, 101, f"scsi0: {overlay}\n")
+        self.cli_refused(self.d.pvesm("delsnapshot", volume, "s2", check=False), text="guest 101")
+        for name in ("s1", "s3"):
+            self.d.pvesm("delsnapshot", volume, name)
+        os.rename(overlay, folder + "/overlay")
+        self.cli_refused(self.d.pvesm("delsnapshot", volume, "s2", check=False), text="overlay is built on")
+        run("qemu-img", "check", folder + "/overlay")
+
+    def test_an_overlay_is_known_by_the_format_in_its_line(self):
+        volume, overlay = fill(self.d, 100), self.tmp + "/overlay.img"
+        write_conf(self.d, 101, f"scsi0: {overlay},format=qcow2\n")
+        for protocol in ("", "file:"):
+            run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", protocol + self.d.path(volume), overlay)
+            self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text="backing file of scsi0")
 
     @needs_root()
     def test_a_directory_whose_inside_a_guest_has_by_a_second_way_stays(self):

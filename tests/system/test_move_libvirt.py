@@ -48,6 +48,20 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.assertNotEqual(r.rc, 0, r)
         return r.err
 
+    def test_the_guest_sees_what_lies_below_a_snapshot_after_a_move(self):
+        self.d.add_dir("chain", **{"snapshot-as-volume-chain": 1})
+        volume, file = self.move(self.boot(self.volid), "chain", format="qcow2"), pathlib.Path(self.tmp, "web.xml")
+        self.virsh("destroy", "web")
+        self.d.pvesm("snapshot", volume, "s1")
+        self.virsh("start", "web")
+        live = self.virsh("dumpxml", "web")
+        self.assertIn("snap-s1-", live)
+        self.virsh("destroy", "web")
+        file.write_text(live)
+        self.virsh("define", str(file))
+        for verb, name in (("snapshot", "s2"), ("delsnapshot", "s1"), ("rollback", "s1")):
+            self.cli_refused(self.d.pvesm(verb, volume, name, check=False), text="<backingStore>")
+
     def test_a_stopped_guest_follows_a_rename_and_starts(self):
         self.boot(self.volid)
         self.assertIn("is in use by guest web (vda)", self.refusal("rename", self.volid, "--vmid", "300"))

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
+#include "core/guest/overlays.h"
 #include "core/guest/records.h"
 #include "core/guest/switch.h"
 #include "core/job/task.h"
@@ -90,12 +91,38 @@ static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *
         return r;
 }
 
+static bool changes_chain(const VolumeJob *request)
+{
+        const StorageConfig *s = config_find(request->core->config, request->storage);
+
+        return s && str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1") &&
+               str_ends_with(request->volname, ".qcow2") &&
+               (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
+                is_op(request, VOLUME_ROLLBACK));
+}
+
+static int check_chain(Job *j, Guarded *g, struct storaged_error *err)
+{
+        const char *name = volid_get_file_name(g->volid);
+        AUTO(freep) char *deleted = NULL;
+
+        if (!is_op(g->request, VOLUME_DELETE_SNAPSHOT))
+                return guard_check_chain(&g->guests, g->volid, NULL, err);
+        if (str_printf(&deleted, "%.*ssnap-%s-%s", (int) (name - g->volid), g->volid,
+                       json_get_string(g->request->args, "snapshot") ?: "", name) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_find_overlays_beside(j, g->volid, &g->guests, err)
+                       ?: guard_check_chain(&g->guests, g->volid, deleted, err);
+}
+
 static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory again = { 0 };
         bool follows = json_get_bool(g->request->args, "update-guest", true);
         int r = job_guard_under_lock(j, &g->query, intent, &g->guests, err);
 
+        if (r >= 0 && changes_chain(g->request))
+                r = check_chain(j, g, err);
         INVENTORY_EACH (guest, &g->guests) {
                 const Need *n = NULL;
                 enum guard_verdict verdict = r < 0 ? GUARD_PASS : guard_judge(guest, g->volid, intent, &n, err);
@@ -353,6 +380,7 @@ static Guarded *guarded_new(VolumeJob *request)
         }
         g->request = request;
         g->query = guard_get_query(g->volid, intent_of(request));
+        g->query.with_layers |= is_op(request, VOLUME_DELETE_SNAPSHOT) && changes_chain(request);
         g->query.part = INVENTORY_BEFORE_LOCK;
         g->followers = json_object_new_array();
         return g;

@@ -175,6 +175,14 @@ enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_int
         return verdict;
 }
 
+static int refuse_overlay(const Need *overlay, const char *volid, struct storaged_error *err)
+{
+        return error_set(err, -EBUSY,
+                         "the image %s is built on volume '%s': detach it with `qemu-img rebase` or `qemu-img "
+                         "convert`, or remove it first",
+                         overlay->slot, volid);
+}
+
 int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err)
 {
         const Need *overlay = intent > GUARD_CHANGE && intent != GUARD_MOVE ? overlays_get(v, volid) : NULL;
@@ -192,12 +200,38 @@ int guard_check(const Inventory *v, const char *volid, enum guard_intent intent,
         INVENTORY_EACH (g, v)
                 if (g->owner == GUEST_NONE && !is_mirrored && guard_judge(g, volid, intent, NULL, err) == GUARD_REFUSE)
                         return -EBUSY;
-        if (overlay)
-                return error_set(err, -EBUSY,
-                                 "the image %s is built on volume '%s': detach it with `qemu-img rebase` or `qemu-img "
-                                 "convert`, or remove it first",
-                                 overlay->slot, volid);
-        return 0;
+        return overlay ? refuse_overlay(overlay, volid, err) : 0;
+}
+
+/* The storage relinks the files of its own chain, but not the image through which a disk enters that chain. */
+static bool enters_chain(const Guest *g, const Need *n, const char *volid)
+{
+        for (const Need *above = g->needs.items; above < n; above++)
+                if (str_eq(above->slot, n->slot) && (need_is_on(above, volid) || need_is_on_snapshot_of(above, volid)))
+                        return false;
+        return n->role == NEED_BACKING && !n->is_attached;
+}
+
+int guard_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err)
+{
+        const Need *overlay = deleted ? overlays_get(v, deleted) : NULL;
+
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g) {
+                        const char *why = NULL;
+
+                        if (n->has_fixed_chain && need_is_on(n, volid))
+                                why = "its definition would still list the old layers: remove the disk's "
+                                      "<backingStore> "
+                                      "with `virsh edit` first";
+                        else if (deleted && need_is_on(n, deleted) && enters_chain(g, n, volid))
+                                why = why_it_must_stay(n);
+                        if (why) {
+                                (void) refuse(g, n, volid, why, err);
+                                return -EBUSY;
+                        }
+                }
+        return overlay ? refuse_overlay(overlay, volid, err) : 0;
 }
 
 /* Only a move pays for a look at all storages: a script may free thousands of volumes. */

@@ -25,6 +25,8 @@ enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_int
                                struct storaged_error *err);
 /* Pure. -EBUSY if one of the guests refuses, or an overlay would break; the plan of a move reports those itself. */
 int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err);
+/* Pure. The same for a change of the volume's chain of snapshots. `deleted` (or NULL): the id of a file that goes. */
+int guard_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err);
 
 /* Reads as much of the inventory as the intent needs, and checks it. `node` (or NULL): asks only that one. */
 int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, struct storaged_error *err);

@@ -46,7 +46,7 @@ static xmlNode *xml_add(xmlNode *parent, const char *name)
         return xmlNewChild(parent, NULL, BAD_CAST name, NULL);
 }
 
-static void xml_remove(xmlNode *node)
+void xml_remove(xmlNode *node)
 {
         xmlUnlinkNode(node);
         xmlFreeNode(node);

@@ -77,6 +77,7 @@ static int describe_disk(virDomain *domain, const xmlNode *node, bool is_live, j
             json_add_string(disk, "format", xml_get(driver, "type")) < 0 ||
             json_add_bool01(disk, "unmaps", is_live && can_unmap(domain, driver)) < 0 ||
             json_add_bool01(disk, "detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")) < 0 ||
+            (!is_live && xml_child(node, "backingStore") && json_add_bool01(disk, "fixed-chain", true) < 0) ||
             (seen && json_add_uint(disk, "size", strtoull(seen, NULL, 10)) < 0) ||
             json_add_bool01(disk, "readonly", xml_child(node, "readonly")) < 0 ||
             json_add_bool01(disk, "shareable", xml_child(node, "shareable")) < 0 ||
@@ -216,6 +217,9 @@ static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *place
                 bool is_new = guestconf_disk_is(disk, to);
 
                 is_found |= is_new;
+                /* A pivot leaves an empty one, which would hide the data below a later snapshot from the guest. */
+                if (is_new && !xml_child(xml_child(node, "backingStore"), "source"))
+                        xml_remove(xml_child(node, "backingStore"));
                 /* The slice that a copy needed would hide any later growth of the volume. */
                 if (r >= 0 &&
                     (guestconf_disk_is(disk, from) || (is_new && xml_child(xml_child(node, "source"), "slices")))) {
