@@ -8,7 +8,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from harness import main
+from harness import main, wait_until
 from recorded import DATA, FIRST, plant
 
 
@@ -21,6 +21,7 @@ class TwoNodes(ClusterTest):
             plant(node.root)
             shutil.copy(os.path.join(DATA, "iscsi.json"), os.path.join(node.root, "run/multipath-maps.json"))
         n1, n2 = self.start_all()
+        wait_until(lambda: n1.d.request("GET", "/nodes/n2/workers").status == 200, "n1 can ask n2")
         whole, summary = n1.d.get("/cluster/luns"), n1.d.get("/cluster/luns", summary=1)
         self.assertEqual([[list(row["nodes"]) for row in answer["luns"]] for answer in (whole, summary)], [[["n1", "n2"]] * 2] * 2)
         self.assertEqual(whole["luns"][0]["nodes"]["n2"], n2.d.get(f"/nodes/n2/luns/{FIRST}"))
