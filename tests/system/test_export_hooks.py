@@ -23,6 +23,7 @@ mkdir /srv/tank/vm/images; ln -s ../pool/7 /srv/tank/vm/images/7
 mkdir /srv/tank/vm/images/8; ln -s ../../ssd/8.raw /srv/tank/vm/images/8/vm-8-disk-0.raw
 mkdir /srv/tank/vm/nvme; touch /srv/tank/vm/nvme/8.raw; ln -s /mnt/pve/nas/nvme/8.raw /srv/tank/vm/images/8/vm-8-disk-1.raw
 for d in images/9 homes; do mkdir /srv/tank/vm/$d; mount -t tmpfs none /srv/tank/vm/$d; done
+for d in vm vm/images/9; do b=/srv/bound-${d##*/}; mkdir $b; ! grep -q $b /etc/exports || mount --bind /srv/tank/$d $b; done
 PATH=$PWD:$PATH; exportfs -r; "$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT" nas $FOLDERS
 cat /etc/exports.d/*
 """
@@ -69,6 +70,13 @@ class Hooks(unittest.TestCase):
                 (parent + "/srv/tank/vm/images/9 *(ro)\n/srv/tank/vm *(rw)", True, "no write access"),
                 ("/srv/tank/vm 10.0.0.3(rw) 10.0.0.0/24(rw,crossmnt)", False, "to /srv/tank/vm/images/9 as client 10.0.0.0/24"),
                 ("/srv/tank/vm/images *(ro)\n/srv/tank/vm/homes *(rw)\n/srv/tank/vm *(rw)", True, "no write access"),
+                ("/srv/tank/vm 10.0.0.3(rw)\n/srv/bound-vm *(rw)", False, "as client 10.0.0.3 of /srv/tank/vm\n"),
+                ("/srv/tank 10.0.0.3(rw,crossmnt)\n/srv/bound-vm *(rw)", False, "as client 10.0.0.3 of /srv/tank\n"),
+                ("/srv/bound-9 10.0.0.3(rw)\n/srv/tank/vm *(rw,crossmnt)", False, "as client 10.0.0.3 of /srv/bound-9\n"),
+                ("/srv/bound-9 *(rw)\n/srv/tank/vm/images/9 *(ro)\n/srv/tank/vm *(rw)", False, "as client * of /srv/bound-9\n"),
+                ("/srv/tank/vm 10.0.0.3(rw,fsid=7)\n/srv/bound-vm *(rw)", False, "as client 10.0.0.3 of /srv/tank/vm\n"),
+                ("/srv/tank/vm 10.0.0.3(rw)\n/srv/bound-vm 10.0.0.0/24(rw,fsid=7)", True, "no write access"),
+                ("/srv/tank/vm 10.0.0.0/24(rw)\n/srv/bound-vm 10.0.0.0/24(rw)", True, "no write access"),
                 ("/srv *(rw,crossmnt)\n/srv/tank/dir 10.0.0.0/24(rw)", False, "as client * of /srv")):
             with self.subTest(exports):
                 result = self.knfsd(exports, exports.splitlines()[-1].split()[0])
