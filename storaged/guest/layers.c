@@ -23,18 +23,29 @@ static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
         return got < 0 ? -errno : got;
 }
 
+static int add_name(void *userdata, const char *name)
+{
+        return strlist_adds(userdata, name);
+}
+
 /* Without a format, QEMU guesses it from the content. Devices are left alone: an open one can't be deactivated. */
-static int read_header(const char *path, const char *format, ImageInfo *ret)
+static int read_header(const char *path, const char *format, ImageInfo *ret, StrList *data_files)
 {
         AUTO(closep) int fd = -EBADF;
         struct stat st;
+        int r;
 
         if (str_eq(format, "raw") || path[0] != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
                 return -EINVAL;
         fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
         if (fd < 0)
                 return -errno;
-        return image_qcow2_read(read_at, &fd, ret) >= 0 ? 0 : image_vmdk_read(read_at, &fd, ret);
+        if (image_qcow2_read(read_at, &fd, ret) >= 0)
+                return ret->data_file[0] ? add_name(data_files, ret->data_file) : 0;
+        r = image_vmdk_read(read_at, &fd, ret);
+        if (r == -EBADMSG) /* a descriptor that was written by hand may lack the usual first line */
+                r = image_probe(read_at, &fd, ret);
+        return r >= 0 && ret->has_extents ? image_vmdk_extents(read_at, &fd, add_name, data_files) : r;
 }
 
 /* A name in a header is relative to the directory of its image, unless it has a protocol. */
@@ -89,11 +100,17 @@ static int add_chain(json_object *places, json_object *disk, json_object *layers
                 r = follow_link(places, volid, layers);
         if (!json_get_bool(disk, "header", true))
                 return r;
-        for (unsigned i = 0; r >= 0 && i < DEPTH_MAX && read_header(path, info.backing_format, &info) >= 0; i++) {
-                AUTO(freep) char *image = TAKE(path), *data = info.data_file[0] ? resolve(image, info.data_file) : NULL;
+        for (unsigned i = 0; r >= 0 && i < DEPTH_MAX; i++) {
+                AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
+                AUTO(freep) char *image = TAKE(path);
 
-                if (info.data_file[0])
+                if (read_header(image, info.backing_format, &info, &data_files) < 0)
+                        break;
+                for (size_t k = 0; r >= 0 && k < data_files.n; k++) {
+                        AUTO(freep) char *data = resolve(image, data_files.items[k]);
+
                         r = add_layer(places, "data-file", data, layers);
+                }
                 if (r < 0 || !info.backing[0])
                         break;
                 path = resolve(image, info.backing);
@@ -151,12 +168,13 @@ static int add_overlay(const char *image, const char *role, const char *name, js
 static int add_image(const char *path, json_object *rows)
 {
         ImageInfo info = { 0 };
-        int r = read_header(path, NULL, &info);
+        AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
+        int r = read_header(path, NULL, &info, &data_files);
 
         if (r < 0)
                 return r == -EIO || r == -ESTALE ? r : 0;
-        if (info.data_file[0])
-                r = add_overlay(path, "data-file", info.data_file, rows);
+        for (size_t i = 0; r >= 0 && i < data_files.n; i++)
+                r = add_overlay(path, "data-file", data_files.items[i], rows);
         if (r >= 0 && info.backing[0] && !is_storages_own(path, info.backing))
                 r = add_overlay(path, "backing", info.backing, rows);
         return r;

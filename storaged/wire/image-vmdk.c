@@ -18,6 +18,7 @@
 
 #define VMDK_SECTOR 512u
 #define VMDK_DESCRIPTOR_MAX (20u * VMDK_SECTOR)
+#define VMDK_EXTENT_LIST_MAX (1u << 20) /* QEMU reads no more */
 #define VMDK_PARENT "parentFileNameHint"
 #define VMDK_CAPACITY_MAX (INT64_MAX / VMDK_SECTOR)
 
@@ -138,4 +139,42 @@ int image_vmdk_read(ImageReadFn read, void *userdata, ImageInfo *ret)
                 return r;
         *ret = info;
         return 0;
+}
+
+/* The file that a line names as an extent, or NULL. QEMU takes any white space around the words. Modifies the line. */
+static const char *line_extent_file(char *line)
+{
+        char access[sizeof("NOACCESS")], *name = strchr(line, '"');
+
+        if (!name || sscanf(line, "%8s", access) != 1 ||
+            (strcmp(access, "RW") != 0 && strcmp(access, "RDONLY") != 0 && strcmp(access, "NOACCESS") != 0))
+                return NULL;
+        name++;
+        name[strcspn(name, "\"")] = '\0';
+        return name[0] && strlen(name) < IMAGE_BACKING_MAX ? name : NULL;
+}
+
+int image_vmdk_extents(ImageReadFn read, void *userdata, ImageExtentFn fn, void *fn_userdata)
+{
+        AUTO(freep) char *text = malloc(VMDK_EXTENT_LIST_MAX + 1);
+        uint8_t head[VMDK_SECTOR] = { 0 };
+        ssize_t n = text ? read(userdata, head, sizeof(head), 0) : -ENOMEM;
+        uint64_t sector = memcmp(head, "KDMV", 4) == 0 ? le64(head + 28) : 0;
+        char *save = NULL;
+        int r = 0;
+
+        if (sector > VMDK_CAPACITY_MAX)
+                return -EBADMSG;
+        if (n >= 0)
+                n = read(userdata, text, VMDK_EXTENT_LIST_MAX, sector * VMDK_SECTOR);
+        if (n < 0)
+                return (int) n;
+        text[n] = '\0';
+        for (char *line = strtok_r(text, "\r\n", &save); r >= 0 && line; line = strtok_r(NULL, "\r\n", &save)) {
+                const char *name = line_extent_file(line);
+
+                if (name)
+                        r = fn(fn_userdata, name);
+        }
+        return r;
 }

@@ -40,10 +40,13 @@ typedef struct ImageSnapshot {
 } ImageSnapshot;
 
 typedef int (*ImageSnapshotFn)(void *userdata, const ImageSnapshot *snapshot);
+typedef int (*ImageExtentFn)(void *userdata, const char *name);
 
 /* 0; -EBADMSG: not a valid image of that format; else the error of `read`. */
 int image_qcow2_read(ImageReadFn read, void *userdata, ImageInfo *ret);
 int image_vmdk_read(ImageReadFn read, void *userdata, ImageInfo *ret);
+/* For a VMDK with `has_extents`: passes the name of each extent's file to `fn`, as it is in the descriptor. */
+int image_vmdk_extents(ImageReadFn read, void *userdata, ImageExtentFn fn, void *fn_userdata);
 /* Passes each entry of the snapshot table to `fn`; -EBADMSG at the first invalid one. */
 int image_qcow2_snapshots(ImageReadFn read, void *userdata, ImageSnapshotFn fn, void *fn_userdata);
 /*

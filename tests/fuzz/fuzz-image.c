@@ -42,6 +42,14 @@ static int check_snapshot(void *userdata, const ImageSnapshot *s)
         return 0;
 }
 
+static int check_extent(void *userdata, const char *name)
+{
+        (void) userdata;
+        if (!name[0] || strlen(name) >= IMAGE_BACKING_MAX)
+                abort();
+        return 0;
+}
+
 static void check(int r, const ImageInfo *info)
 {
         if (r == 0 &&
@@ -59,5 +67,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         check(image_vmdk_read(read_input, &in, &info), &info);
         check(image_probe(read_input, &in, &info), &info);
         (void) image_qcow2_snapshots(read_input, &in, check_snapshot, NULL);
+        (void) image_vmdk_extents(read_input, &in, check_extent, NULL);
         return 0;
 }

@@ -275,6 +275,24 @@ class OneNode(DaemonTest):
         self.cli_refused(self.d.pvesm("delsnapshot", volume, "s2", check=False), text="overlay is built on")
         run("qemu-img", "check", folder + "/overlay")
 
+    def test_the_extents_of_a_vmdk_stay(self):
+        volumes, descriptor = [fill(self.d, vmid) for vmid in (100, 102)], self.tmp + "/disk.vmdk"
+        first, second = (self.d.path(v) for v in volumes)
+        write_conf(self.d, 101, f"scsi0: {descriptor}\n")
+        for title in ("# Disk DescriptorFile\n", ""):
+            with open(descriptor, "w", encoding="utf-8") as file:
+                file.write(f'{title}version=1\nCID=fffffffe\nparentCID=ffffffff\ncreateType="twoGbMaxExtentFlat"\n'
+                           f'RW 8 FLAT "{os.path.relpath(first, self.tmp)}" 0\n' + "# padding\n" * 2000 + f'RW 8 FLAT "{second}" 0\n')
+            for volume in volumes:
+                for command in (("move", volume, "one", "--delete", "1"), ("free", volume)):
+                    self.cli_refused(self.d.pvesm(*command, check=False), text="data file of scsi0")
+            run("qemu-img", "info", "-f", "vmdk", descriptor)
+        stray = os.path.dirname(second) + "/stray"
+        os.rename(descriptor, stray)
+        self.cli_refused(self.d.pvesm("move", volumes[1], "one", "--delete", "1", check=False), text="stray is built on")
+        os.unlink(stray)
+        self.d.pvesm("move", volumes[1], "one", "--delete", "1")
+
     def test_an_overlay_is_known_by_the_format_in_its_line(self):
         volume, overlay = fill(self.d, 100), self.tmp + "/overlay.img"
         write_conf(self.d, 101, f"scsi0: {overlay},format=qcow2\n")
