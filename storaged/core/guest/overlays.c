@@ -125,7 +125,7 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
                         continue; /* the operation itself reports that */
                 if (str_printf(&dir, "%s/%.*s", json_get_string(place, "dir"), (int) strcspn(name, "/"), name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-                return read_directory(j, places, s->id, dir, OTHER_TIMEOUT_USEC, v, err);
+                return read_directory(j, places, json_get_string(place, "storage"), dir, OTHER_TIMEOUT_USEC, v, err);
         }
         return places ? 0 : error_set(err, -ENOMEM, "out of memory");
 }
