@@ -10,11 +10,12 @@
 #include "wire/image.h"
 
 #define READ_MAX (20u * 1024)
+#define EXTENTS_READ_MAX (1u << 20) /* a whole descriptor, as far as QEMU reads it */
 #define READS_MAX (4u * IMAGE_SNAPSHOTS_MAX)
 
 typedef struct Input {
         const uint8_t *data;
-        size_t n;
+        size_t n, read_max;
         unsigned n_reads;
 } Input;
 
@@ -24,7 +25,7 @@ static ssize_t read_input(void *userdata, void *buf, size_t n, uint64_t offset)
 {
         Input *in = userdata;
 
-        if (n > READ_MAX || offset > INT64_MAX || ++in->n_reads > READS_MAX)
+        if (n > in->read_max || offset > INT64_MAX || ++in->n_reads > READS_MAX)
                 abort();
         if (offset >= in->n)
                 return 0;
@@ -60,13 +61,14 @@ static void check(int r, const ImageInfo *info)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-        Input in = { .data = data, .n = n };
+        Input in = { .data = data, .n = n, .read_max = READ_MAX };
         ImageInfo info;
 
         check(image_qcow2_read(read_input, &in, &info), &info);
         check(image_vmdk_read(read_input, &in, &info), &info);
         check(image_probe(read_input, &in, &info), &info);
         (void) image_qcow2_snapshots(read_input, &in, check_snapshot, NULL);
+        in.read_max = EXTENTS_READ_MAX;
         (void) image_vmdk_extents(read_input, &in, check_extent, NULL);
         return 0;
 }
