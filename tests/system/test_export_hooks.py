@@ -24,6 +24,10 @@ mkdir /srv/tank/vm/images/8; ln -s ../../ssd/8.raw /srv/tank/vm/images/8/vm-8-di
 mkdir /srv/tank/vm/nvme; touch /srv/tank/vm/nvme/8.raw; ln -s /mnt/pve/nas/nvme/8.raw /srv/tank/vm/images/8/vm-8-disk-1.raw
 for d in images/9 homes; do mkdir /srv/tank/vm/$d; mount -t tmpfs none /srv/tank/vm/$d; done
 for d in vm vm/images/9; do b=/srv/bound-${d##*/}; mkdir $b; ! grep -q $b /etc/exports || mount --bind /srv/tank/$d $b; done
+if grep -q '^# hung' /etc/exports; then
+    mkdir /srv/hung; exec 9<> /dev/fuse; mount -cin -t fuse -o fd=9,rootmode=40000,user_id=0,group_id=0 none /srv/hung
+    set -- timeout -s KILL 20 "$@"
+fi
 PATH=$PWD:$PATH; exportfs -r; "$@" fence-export n3 10.0.0.3,10.9.9.3 "$EXPORT"; "$@" check-export n3 10.0.0.3,10.9.9.3 "$EXPORT" nas $FOLDERS
 cat /etc/exports.d/*
 """
@@ -77,6 +81,7 @@ class Hooks(unittest.TestCase):
                 ("/srv/tank/vm 10.0.0.3(rw,fsid=7)\n/srv/bound-vm *(rw)", False, "as client 10.0.0.3 of /srv/tank/vm\n"),
                 ("/srv/tank/vm 10.0.0.3(rw)\n/srv/bound-vm 10.0.0.0/24(rw,fsid=7)", True, "no write access"),
                 ("/srv/tank/vm 10.0.0.0/24(rw)\n/srv/bound-vm 10.0.0.0/24(rw)", True, "no write access"),
+                ("# hung: a mount whose server never answers\n/srv *(ro,fsid=0)\n/srv/tank/vm *(rw)", True, "no write access"),
                 ("/srv *(rw,crossmnt)\n/srv/tank/dir 10.0.0.0/24(rw)", False, "as client * of /srv")):
             with self.subTest(exports):
                 result = self.knfsd(exports, exports.splitlines()[-1].split()[0])
