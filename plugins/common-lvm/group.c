@@ -7,14 +7,6 @@
 #include "common-lvm/disk.h"
 #include "wire/json-rows.h"
 
-#define P_VG                                   \
-        { .name = "vgname",                    \
-          .type = STORAGED_PROPERTY_STRING,    \
-          .flags = STORAGED_PROPERTY_REQUIRED, \
-          .format = "storage-vgname",          \
-          .max_length = 127,                   \
-          .description = "The volume group." }
-
 const struct storaged_property group_no_params[] = { { 0 } };
 const struct storaged_property group_active_params[] = { P_VG, { 0 } };
 const struct storaged_property group_accept_params[] = {

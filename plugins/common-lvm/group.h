@@ -3,6 +3,14 @@
 /* The actions that both types have: which volume group a storage uses, and what is active of it. */
 #include "common-lvm/store.h"
 
+#define P_VG                                   \
+        { .name = "vgname",                    \
+          .type = STORAGED_PROPERTY_STRING,    \
+          .flags = STORAGED_PROPERTY_REQUIRED, \
+          .format = "storage-vgname",          \
+          .max_length = 127,                   \
+          .description = "The volume group." }
+
 extern const struct storaged_property group_active_params[], group_accept_params[], group_no_params[];
 
 /* clang-format off */

@@ -460,13 +460,6 @@ static int reap(Act *a)
 
 static const struct storaged_property p_none[] = { { 0 } };
 
-#define P_VG                                   \
-        { .name = "vgname",                    \
-          .type = STORAGED_PROPERTY_STRING,    \
-          .flags = STORAGED_PROPERTY_REQUIRED, \
-          .format = "storage-vgname",          \
-          .max_length = 127,                   \
-          .description = "The volume group." }
 #define P_DEVICE_IF(required)               \
         { .name = "device",                 \
           .type = STORAGED_PROPERTY_STRING, \
