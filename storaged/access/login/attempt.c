@@ -70,7 +70,7 @@ static int check_user(Core *c, char *user, struct storaged_error *err)
         if (twins.code < 0)
                 return error_set(err, -EKEYREJECTED, "%s", twins.text);
         if (found)
-                (void) strcpy(user, found->record.id); /* its spelling in user.cfg */
+                (void) strcpy(user, found->record.id); /* its spelling in user.cfg, which differs only in case */
         obstacle = rights_get_obstacle(access_get_users(c), user, time(NULL));
         return obstacle ? error_set(err, -EKEYREJECTED, "the user %s", obstacle) : 0;
 }
