@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * setpriv(1) changes the user. qemu-img can't work on an inherited descriptor, and opening /dev/stdin checks the file's
+ * setpriv(1) changes the user. qemu-img can't work on an inherited descriptor, and opening it again checks the file's
  * permissions again, though not those of its directories. So that user's group may read the file while it runs.
  */
 #include "base/untrusted.h"

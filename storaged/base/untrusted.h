@@ -3,7 +3,7 @@
 /* Programs that parse a file from outside run as a user who owns nothing, and get the file as their standard input. */
 #include <storaged/plugin.h>
 
-#define UNTRUSTED_PATH "/dev/stdin" /* in argv, for a program that wants to open the file itself */
+#define UNTRUSTED_PATH "/proc/self/fd/0" /* in argv, for a program that wants to open the file itself */
 
 /*
  * Like the host's proc_run(), with `fd` read from its start. `out`: for stdout, or -1. With UNTRUSTED_PATH the file's
