@@ -30,21 +30,16 @@ LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(L
 LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
-CORE_ROOMS := job config nodes storage volume isolate guest san ceph doctor monitor move drain
-CORE_ROOMS += members
-CORE_ROOMS += fencing
-CORE_ROOMS += separate
-CORE_ROOMS += pve
-CORE_ROOMS += problem
-ROOMS := base wire host cluster core $(CORE_ROOMS:%=core/%) access access/login api
-MAINS := storaged/main.c storaged/host/worker-main.c
+CORE_ROOMS := $(patsubst storaged/core/%/,%,$(wildcard storaged/core/*/))
+ROOMS := base wire host host/worker cluster core $(CORE_ROOMS:%=core/%) access access/login api api/http api/routes
+MAINS := storaged/main.c storaged/host/worker/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c storaged/cluster/corosync-pulse.c)
 LIB_SRC := $(filter-out $(MAINS) $(NOT_BUILT),$(foreach r,$(ROOMS),$(wildcard storaged/$(r)/*.c)))
 LIB_OBJ := $(LIB_SRC:%.c=$(B)/obj/%.o)
-CLI_SRC := $(wildcard cli/*.c)
+CLI_SRC := $(wildcard cli/*.c cli/commands/*.c)
 CLI_OBJ := $(CLI_SRC:%.c=$(B)/obj/%.o)
 PLUGINS := $(patsubst plugins/%/plugin.mk,%,$(wildcard plugins/*/plugin.mk))
-PLUGIN_COMMON_SRC := $(wildcard plugins/common/*.c)
+PLUGIN_COMMON_SRC := $(wildcard plugins/common/*.c plugins/common-tree/*.c plugins/common-file/*.c)
 # Our plugins share these parts with the daemon (tools/check-layers); plugins/plugin.map keeps them inside the .so.
 PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/libnbd base/str base/textfile base/untrusted wire/backup-name wire/image-probe wire/image-qcow2 wire/image-vmdk wire/json wire/json-rows wire/vg-record wire/wwid)
 # What the storages of Ceph share: a connection, its limits, monitors' commands. Linked by them alone.
@@ -120,7 +115,7 @@ endef
 $(B)/storaged: $(B)/obj/storaged/main.o $(B)/libstoraged.a
 	$(link) $^ $(LIBS_STORAGED)
 
-$(B)/storaged-worker: $(B)/obj/storaged/host/worker-main.o $(B)/libstoraged.a
+$(B)/storaged-worker: $(B)/obj/storaged/host/worker/worker-main.o $(B)/libstoraged.a
 	$(link) $^ $(LIBS_WORKER)
 
 all: $(B)/storaged-login

@@ -1,5 +1,5 @@
 # The cluster file system: $(B)/clusterfs, its library for tests, its tests.
-CLUSTERFS_SRC := $(wildcard clusterfs/*.c)
+CLUSTERFS_SRC := $(wildcard clusterfs/*.c clusterfs/*/*.c)
 CLUSTERFS_LIB_SRC := $(filter-out clusterfs/main.c,$(CLUSTERFS_SRC))
 CLUSTERFS_LIB_OBJ := $(CLUSTERFS_LIB_SRC:%.c=$(B)/obj/%.o)
 LIBS_CLUSTERFS := -lfuse3 -lsqlite3 -lcpg -lquorum -lcmap -lcfg -lsystemd -lpthread $(LIBS_COMMON)

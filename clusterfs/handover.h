@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <systemd/sd-event.h>
 
-#include "clusterfs/engine.h"
+#include "clusterfs/engine/engine.h"
 
 typedef struct Handover {
         const char *path; /* of Corosync's file */

@@ -10,7 +10,7 @@
 
 #include "base/str.h"
 #include "base/vec.h"
-#include "clusterfs/engine.h"
+#include "clusterfs/engine/engine.h"
 
 /* Inode numbers that no change can reach. */
 #define STATUS_INO_FIRST UINT64_C(0x7fff000000000000)

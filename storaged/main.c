@@ -17,9 +17,9 @@
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-event.h>
 
-#include "api/drain.h"
+#include "api/http/shutdown.h"
 #include "api/route.h"
-#include "api/server.h"
+#include "api/http/server.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"

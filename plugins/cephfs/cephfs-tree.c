@@ -4,7 +4,7 @@
  * mount. Each call of libcephfs runs under the watch; callbacks are called outside of it.
  *
  * libcephfs would follow links below the session's root, so each path is checked for links first
- * (common/tree-remote.h).
+ * (common-tree/tree-remote.h).
  */
 #include "cephfs/cephfs.h"
 
@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "common/tree-remote.h"
+#include "common-tree/tree-remote.h"
 
 #define WANTED                                                                                       \
         (CEPH_STATX_MODE | CEPH_STATX_NLINK | CEPH_STATX_INO | CEPH_STATX_SIZE | CEPH_STATX_BLOCKS | \

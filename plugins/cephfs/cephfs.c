@@ -20,7 +20,7 @@
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
 #include "common-ceph/ceph-quota.h"
-#include "common/filestore.h"
+#include "common-file/filestore.h"
 
 typedef struct CephStore {
         FileStore files; /* must be first: the operations of the file store get a pointer to this struct */

@@ -5,8 +5,8 @@
 
 #include "cephfs/cephfs-nudge.h"
 #include "common-ceph/ceph-cluster.h"
-#include "common/mountpoint.h"
-#include "common/tree.h"
+#include "common-file/mountpoint.h"
+#include "common-tree/tree.h"
 
 /* --- cephfs-link.c: access without a mount, by a session of libcephfs with the metadata servers, under a watch */
 

@@ -7,7 +7,7 @@
 #include "common-lvm/cmd.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/vg.h"
-#include "common/filestore.h"
+#include "common-file/filestore.h"
 #include "common/stream-io.h"
 
 #define LVM_SIZE_TAG "storaged-size/" /* + the virtual size in bytes of the qcow2 image in the LV */

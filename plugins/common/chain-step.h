@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Decides whether a step may be taken on a chain that QEMU has open. The same for files and for LVs. */
-#include "common/chain.h"
-#include "common/holders.h"
+#include "common-file/chain.h"
+#include "common-file/holders.h"
 
 typedef struct LiveImage {
         char name[TREE_NAME_MAX]; /* a snapshot's, or STORAGED_CHAIN_TOP */

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/libnbd.h"
-#include "common/store.h"
+#include "common-file/store.h"
 
 #define EXTENT_MAX (1ull << 30)
 #define STATE_ZERO 2u /* base:allocation */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The guest's view of a qcow2 or vmdk image, served by qemu-nbd over a private socket. */
-#include "common/filestore.h"
+#include "common-file/filestore.h"
 
 struct nbd_handle;
 

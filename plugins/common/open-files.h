@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The files and block devices that other processes on this node have open, whether or not they lock them. */
-#include "common/holders.h"
+#include "common-file/holders.h"
 
 typedef struct OpenFile OpenFile;
 

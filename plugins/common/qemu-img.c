@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/untrusted.h"
-#include "common/store.h"
+#include "common-file/store.h"
 
 #define NEW_IMAGE_BYTES (1u << 20)
 #define QEMU_IMG_LEAKS 3 /* exit status: leaked clusters, which are harmless */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* qemu-img, the one program that changes qcow2 and vmdk images. */
-#include "common/filestore.h"
+#include "common-file/filestore.h"
 
 /*
  * Runs argv (argv[0] is "qemu-img", NULL-terminated). `action` and `rel`, the volume's file, are for the error message.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* A stream: the size as 64 bits, little-endian, then the data. */
-#include "common/filestore.h"
+#include "common-file/filestore.h"
 
 #define STREAM_CHUNK (1u << 20)
 #define STREAM_BLOCK (64u * 1024) /* unit in which zeroes are detected */

@@ -13,8 +13,8 @@
 
 #include <storaged/plugin.h>
 
-#include "common/filestore.h"
-#include "common/layout.h"
+#include "common-file/filestore.h"
+#include "common-file/layout.h"
 
 typedef struct Dir {
         FileStore store;   /* must be first: the operations of the file store get a pointer to this struct */

@@ -13,8 +13,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "common/export.h"
-#include "common/import.h"
+#include "common-file/export.h"
+#include "common-file/import.h"
 #include "common/nbd.h"
 #include "common/qemu-img.h"
 #include "common/stream-io.h"

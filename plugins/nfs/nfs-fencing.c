@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
-#include "common/layout.h"
+#include "common-file/layout.h"
 
 #define HOOKS "/etc/storaged/export-hooks"
 #define HOOK_MS 60000

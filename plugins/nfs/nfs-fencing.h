@@ -2,7 +2,7 @@
 #pragma once
 /* Fences nodes from an export, by a program that knows the server. */
 #include "common/fencing.h"
-#include "common/filestore.h"
+#include "common-file/filestore.h"
 #include "nfs/nfs-link.h"
 
 extern const struct storaged_action nfs_fencing_actions[];

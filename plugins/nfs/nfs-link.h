@@ -8,7 +8,7 @@
 
 #include <nfsc/libnfs.h>
 
-#include "common/tree.h"
+#include "common-tree/tree.h"
 #include "nfs/nfs-server.h"
 
 typedef struct LinkFile LinkFile;

@@ -3,7 +3,7 @@
 /* The kernel's mounts of exports: which they are, with which options, and how to make one. */
 #include <stdint.h>
 
-#include "common/mountpoint.h"
+#include "common-file/mountpoint.h"
 #include "nfs/nfs-link.h"
 
 /* The NFS version, 3 or 4; 0: not an NFS mount. */

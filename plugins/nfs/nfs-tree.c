@@ -5,7 +5,7 @@
  * are correct. libnfs 4.0.0 couldn't write over NFSv4 anyway.
  *
  * Links are never followed: libnfs would resolve them on the client, so each path is checked for links first
- * (common/tree-remote.h).
+ * (common-tree/tree-remote.h).
  */
 #include "nfs/nfs-link.h"
 
@@ -19,7 +19,7 @@
 #include <nfsc/libnfs-raw-nfs.h>
 
 #include "base/str.h"
-#include "common/tree-remote.h"
+#include "common-tree/tree-remote.h"
 #include "nfs/nfs-wait.h"
 
 typedef struct NfsTree {

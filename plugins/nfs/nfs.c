@@ -19,7 +19,7 @@
 #include <storaged/cleanup.h>
 #include <storaged/plugin.h>
 
-#include "common/filestore.h"
+#include "common-file/filestore.h"
 #include "nfs/nfs-fencing.h"
 #include "nfs/nfs-link.h"
 #include "nfs/nfs-mount.h"

@@ -6,7 +6,7 @@
 
 #include "access/access.h"
 #include "api/visible.h"
-#include "api/volume-api.h"
+#include "api/routes/volume-api.h"
 #include "core/doctor/affects.h"
 #include "core/guest/volume-details.h"
 #include "wire/json-rows.h"

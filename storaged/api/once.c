@@ -3,7 +3,7 @@
  * One request without sockets, for `storaged --once` and for tests. It takes the same way as the server's requests. The
  * caller has started the process, so it may do whatever the process may do.
  */
-#include "api/server.h"
+#include "api/http/server.h"
 
 #include <errno.h>
 #include <string.h>

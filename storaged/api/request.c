@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "access/file.h"
-#include "api/caller.h"
+#include "api/http/caller.h"
 #include "api/hidden.h"
-#include "api/upload.h"
+#include "api/http/upload.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config-file.h"
@@ -25,7 +25,7 @@
 #include "core/nodes/links.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/stream.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/command-name.h"
 #include "wire/json.h"
 #include "wire/volname.h"

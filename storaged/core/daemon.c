@@ -41,7 +41,7 @@
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/members/renewal.h"
-#include "core/members/entry.h"
+#include "core/members/bootstrap.h"
 #include "core/monitor/monitor.h"
 #include "core/move/move.h"
 #include "core/nodes/https-cert.h"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Ansible's modules for Proxmox VE. tests/system/test_clients.py runs this and sets the variables.
+# Ansible's modules for Proxmox VE. tests/system/api/test_clients.py runs this and sets the variables.
 - hosts: localhost
   gather_facts: false
   vars:

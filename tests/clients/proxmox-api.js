@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-// The life of a storage through npm's proxmox-api, which has no uploads. tests/system/test_clients.py runs this.
+// The life of a storage through npm's proxmox-api, which has no uploads. tests/system/api/test_clients.py runs this.
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";

@@ -21,7 +21,8 @@ from harness import DaemonTest, MiB, REPO, is_stopped, main, qemu_write, run, st
 def named_steps():
     """All fault points of the daemon and of the dir storage, as the sources name them."""
     found = set()
-    for path in glob.glob(f"{REPO}/storaged/**/*.c", recursive=True) + glob.glob(f"{REPO}/plugins/common/*.c"):
+    for path in glob.glob(f"{REPO}/storaged/**/*.c", recursive=True) + [path for folder in ("common", "common-file", "common-tree")
+                                                                          for path in glob.glob(f"{REPO}/plugins/{folder}/*.c")]:
         with open(path, encoding="utf-8") as f:
             text = f.read()
         found |= set(re.findall(r'\bfault_point\("([^"]+)"\)', text))

@@ -127,7 +127,7 @@ class Messages(ClusterTest):
             self.assertIn("n2", answer.message, repr(answer))
 
     def whole(self, kind):
-        """The marks of proofs may stay: they go a day later (plugins/common/mark.c)."""
+        """The marks of proofs may stay: they go a day later (plugins/common-file/mark.c)."""
         for n in self.nodes:
             if not n.d.is_running():
                 n.d.wait_dead()

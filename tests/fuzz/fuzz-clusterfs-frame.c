@@ -8,11 +8,11 @@
 #include <stdlib.h>
 
 #include "clusterfs/clusterlog.h"
-#include "clusterfs/frame.h"
-#include "clusterfs/op.h"
-#include "clusterfs/resync.h"
-#include "clusterfs/sync.h"
-#include "clusterfs/tree.h"
+#include "clusterfs/engine/frame.h"
+#include "clusterfs/store/op.h"
+#include "clusterfs/engine/resync.h"
+#include "clusterfs/engine/sync.h"
+#include "clusterfs/store/tree.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

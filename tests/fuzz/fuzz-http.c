@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "api/params.h"
-#include "api/refusal.h"
+#include "api/http/refusal.h"
 #include "api/route.h"
 #include "wire/http.h"
 #include "wire/json.h"

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Inside the node of nfs-kernel, which is NFS server and client: servers and mounts as administrators have them. Run by
-tests/system/lab_nfs_ways.py; prints a line for each case."""
+tests/lab/scenarios/lab_nfs_ways.py; prints a line for each case."""
 import ctypes
 import json
 import os

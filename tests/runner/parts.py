@@ -28,7 +28,7 @@ COMMANDS = {  # parts that are no file
 @dataclasses.dataclass(frozen=True)
 class Part:
     """A line of the table."""
-    name: str  # `system/test_move`, or `system/test_move:WORD,WORD` for some of its tests
+    name: str  # `system/move/test_move`, or `system/move/test_move:WORD,WORD` for some of its tests
     seconds: float = 1
     is_estimate: bool = True
     tier: str = ALWAYS  # or the number of a slice
@@ -53,7 +53,7 @@ class Part:
 
     @property
     def is_lab(self) -> bool:
-        return self.name.startswith("system/lab_")
+        return self.name.startswith("lab/")
 
     @property
     def is_sanitized(self) -> bool:
@@ -88,7 +88,7 @@ def listed() -> list[Part]:
 
 def unlisted(parts: list[Part]) -> list[Part]:
     """Test files that have no line for the whole file."""
-    patterns = ("unit/*/test-*.c", "fuzz/fuzz-*.c", "*/test_*.py", "system/lab_*.py")
+    patterns = ("unit/*/test-*.c", "fuzz/fuzz-*.c", "*/test_*.py", "system/*/test_*.py", "lab/scenarios/lab_*.py")
     names = {os.path.splitext(path)[0] for pattern in patterns for path in glob.glob(pattern, root_dir="tests")}
     return [Part(name) for name in sorted(names - {part.name for part in parts})]
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Reads storaged/api/answers/*.answers, a short notation for the JSON Schema of each answer.
+"""Reads storaged/api/routes/*.answers, a short notation for the JSON Schema of each answer.
 
     # A comment directly above a type describes it.
     Token = {

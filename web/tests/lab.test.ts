@@ -1,4 +1,4 @@
-// One story on three real nodes, by keyboard; each test builds on those before. See tests/system/lab_web.py.
+// One story on three real nodes, by keyboard; each test builds on those before. See tests/lab/scenarios/lab_web.py.
 import type { Page } from 'playwright-core';
 import { setting } from './control';
 import { checkAccessibility, checkView, control, expect, logIn, test } from './harness';

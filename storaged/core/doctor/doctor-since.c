@@ -3,9 +3,9 @@
 #include <time.h>
 
 #include "core/doctor/doctor.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json-rows.h"
-#include "wire/onset.h"
+#include "wire/first-seen.h"
 
 bool doctor_is_problem(json_object *row)
 {

@@ -9,7 +9,7 @@
 #include "core/storage/group.h"
 #include "core/storage/status.h"
 #include "core/volume/volume.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json-rows.h"
 
 static void on_status(void *call, const Reply *reply, const struct storaged_error *err)

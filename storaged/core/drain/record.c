@@ -7,7 +7,7 @@
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/drain/parts.h"
-#include "core/storage/closed.h"
+#include "core/storage/draining.h"
 #include "core/storage/definition.h"
 #include "core/volume/lease.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * The inventory (inventory.h) in the JSON of the API, as moves and separations keep it in their journals. The members
- * are described in api/answers/guests.answers.
+ * are described in api/routes/guests.answers.
  */
 #include "core/guest/inventory.h"
 

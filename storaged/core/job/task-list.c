@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "core/job/task-record.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json.h"
 
 /* A task's id is the guest's id, or the name of a volume that contains -ID-. */

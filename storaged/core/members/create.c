@@ -6,7 +6,7 @@
 #include "cluster/membership.h"
 #include "core/members/address.h"
 #include "core/members/command.h"
-#include "core/members/entry.h"
+#include "core/members/bootstrap.h"
 #include "core/members/files.h"
 #include "wire/join.h"
 

@@ -10,7 +10,7 @@
 #include "core/job/thread.h"
 #include "core/members/address.h"
 #include "core/members/command.h"
-#include "core/members/entry.h"
+#include "core/members/bootstrap.h"
 #include "core/members/files.h"
 #include "wire/join.h"
 

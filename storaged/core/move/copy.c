@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Copies what nobody writes to. The source's plugin exports each state as a stream, from the oldest snapshot to the
- * present; a worker of the target writes what has changed (host/call-copy.c), and the target's plugin takes the
+ * present; a worker of the target writes what has changed (host/worker/call-copy.c), and the target's plugin takes the
  * snapshot. So snapshots move between any two types. If one stream can carry the whole volume, it is imported instead.
  */
 #include "core/move/parts.h"

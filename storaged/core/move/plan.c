@@ -8,7 +8,7 @@
 #include "core/config/config.h"
 #include "core/guest/places.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/closed.h"
+#include "core/storage/draining.h"
 #include "core/storage/status.h"
 #include "host/args.h"
 #include "wire/volname.h"

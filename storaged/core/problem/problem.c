@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json.h"
 
 void problems_deinit(Problems *list)

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json-rows.h"
 
 const char *const lun_common_keys[] = { "wwid",      "size",         "vendor",     "product",  "serial",

@@ -9,7 +9,7 @@
 #include "core/san/setup.h"
 #include "core/san/vg.h"
 #include "core/storage/action.h"
-#include "core/storage/verdict.h"
+#include "core/storage/dry-run-result.h"
 #include "wire/json-rows.h"
 
 int setup_get_pairs(json_object *plan, Pairs *ret)

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "core/san/setup.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 

@@ -6,7 +6,7 @@
 #include "core/san/lun.h"
 #include "core/san/vg.h"
 #include "core/separate/parts.h"
-#include "core/storage/trial.h"
+#include "core/storage/dry-run.h"
 #include "wire/volname.h"
 
 #define DEFAULT_CONTENTS \

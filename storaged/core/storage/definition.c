@@ -19,7 +19,7 @@
 #include "core/config/secret.h"
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/closed.h"
+#include "core/storage/draining.h"
 #include "core/storage/group.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"

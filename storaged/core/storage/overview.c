@@ -8,7 +8,7 @@
 #include "core/config/config.h"
 #include "core/nodes/gather.h"
 #include "core/storage/status.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json.h"
 
 static int add_age(json_object *row, json_object *said, uint64_t more_usec)

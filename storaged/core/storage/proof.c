@@ -16,7 +16,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "core/storage/preflight.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json.h"
 
 #define SETTLE_USEC (2 * USEC_PER_SEC) /* time for connections and storages to come up */

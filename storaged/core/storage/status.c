@@ -14,7 +14,7 @@
 #include "core/problem/problem.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 

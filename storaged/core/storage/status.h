@@ -2,7 +2,7 @@
 #pragma once
 /* Status of this node's storages; never waits for one that hangs. */
 #include "core/core.h"
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 
 /* The CSI plugin looks for the last words, which are those of Proxmox VE. */
 #define STATUS_NO_STORAGE "storage '%s' does not exist" CATALOG_NO_STORAGE

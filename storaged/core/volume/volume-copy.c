@@ -15,7 +15,7 @@
 #include "core/job/job.h"
 #include "core/nodes/far-import.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/closed.h"
+#include "core/storage/draining.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 

@@ -17,7 +17,7 @@
 #include "cluster/lock.h"
 #include "core/job/task.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/closed.h"
+#include "core/storage/draining.h"
 #include "core/storage/group.h"
 #include "core/nodes/stream.h"
 #include "core/volume/activation.h"

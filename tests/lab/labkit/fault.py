@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """
 Faults as commands: each row of the table is one thing that happens to a SAN, a node, a network or a server, or what
-ends it. tests/system/lab_faults.py shows for each that it bites and that it heals.
+ends it. tests/lab/scenarios/lab_faults.py shows for each that it bites and that it heals.
 """
 from . import ceph, cluster, net, nfs, node, san
 from .state import LabError

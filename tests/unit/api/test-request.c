@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "api/server.h"
+#include "api/http/server.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "wire/json.h"

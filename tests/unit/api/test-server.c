@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The server on a real Unix socket and event loop, with correct, broken and slow clients. */
-#include "api/server.h"
+#include "api/http/server.h"
 
 #include <errno.h>
 #include <microhttpd.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The spool file of an upload: its content, and that it is always removed. */
-#include "api/upload.h"
+#include "api/http/upload.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clusterfs/corosync.h"
+#include "clusterfs/engine/corosync.h"
 
 #define OUT_MAX 100u /* then Corosync is busy */
 
@@ -511,7 +511,7 @@ void sim_deinit(void)
         }
 }
 
-/* --- clusterfs/corosync.h ------------------------------------------------------------------------------- */
+/* --- clusterfs/engine/corosync.h ------------------------------------------------------------------------------- */
 
 int corosync_new(sd_event *event, const char *group, const CorosyncEvents *events, Corosync **ret)
 {

@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "clusterfs/db-parts.h"
+#include "clusterfs/store/db-parts.h"
 
 static atomic_bool is_committing, has_met;
 static atomic_uint n_restarts;

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clusterfs/frame.h"
+#include "clusterfs/engine/frame.h"
 
 static uint8_t packet[FRAME_PACKET_MAX];
 

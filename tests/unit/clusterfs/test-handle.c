@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clusterfs/handle.h"
+#include "clusterfs/fuse/handle.h"
 #include "clusterfs/handover.h"
-#include "clusterfs/outbox.h"
+#include "clusterfs/engine/outbox.h"
 
 static Handle *open_text(const char *text)
 {

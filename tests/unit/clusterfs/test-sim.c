@@ -30,9 +30,9 @@
 #include "base/log.h"
 #include "base/str.h"
 #include "base/vec.h"
-#include "clusterfs/db.h"
-#include "clusterfs/engine.h"
-#include "clusterfs/frame.h"
+#include "clusterfs/store/db.h"
+#include "clusterfs/engine/engine.h"
+#include "clusterfs/engine/frame.h"
 #include "sim-corosync.h"
 
 #define FILES 12u

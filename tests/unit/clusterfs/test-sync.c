@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clusterfs/history.h"
-#include "clusterfs/resync.h"
-#include "clusterfs/sync.h"
+#include "clusterfs/store/history.h"
+#include "clusterfs/engine/resync.h"
+#include "clusterfs/engine/sync.h"
 
 static MemberState member(uint32_t id, uint64_t term, uint64_t quorate, uint64_t index, bool local)
 {

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clusterfs/op.h"
-#include "clusterfs/tree.h"
+#include "clusterfs/store/op.h"
+#include "clusterfs/store/tree.h"
 
 static uint64_t ino;
 

@@ -9,7 +9,7 @@
 
 #include "core/job/thread.h"
 #include "core/members/conf.h"
-#include "core/members/entry.h"
+#include "core/members/bootstrap.h"
 #include "core/members/files.h"
 #include "core/members/services.h"
 #include "tests/unit/core/play.h"

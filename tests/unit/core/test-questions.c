@@ -8,8 +8,8 @@
 #include <cmocka.h>
 
 #include "core/san/lun-cluster.h"
-#include "core/storage/trial.h"
-#include "core/guest/remains.h"
+#include "core/storage/dry-run.h"
+#include "core/guest/removal-preview.h"
 #include "core/volume/volume.h"
 #include "tests/unit/core/two-nodes.h"
 

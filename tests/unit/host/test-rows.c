@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "host/rows.h"
+#include "host/worker/rows.h"
 #include "wire/json.h"
 
 static void add(Rows *rows, const char *name, uint64_t bytes)

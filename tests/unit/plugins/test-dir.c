@@ -2,8 +2,8 @@
 /* The dir plugin: its storage as a whole, listing, alloc, free, resize, rename, notes, uploads. */
 #include "dir-fixture.h"
 
-#include "common/image-cache.h"
-#include "common/store.h"
+#include "common-file/image-cache.h"
+#include "common-file/store.h"
 
 static void alloc_raw_is_sparse_and_has_its_size(void **state)
 {

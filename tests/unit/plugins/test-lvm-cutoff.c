@@ -9,7 +9,7 @@
 
 #include "lvm/cutoff.c"
 
-/* What it stands on needs a kernel with device-mapper: tests/system/lab_lvm.py. */
+/* What it stands on needs a kernel with device-mapper: tests/lab/scenarios/lab_lvm.py. */
 int dm_each(const char *vg, const char *vg_uuid, DmFn fn, void *userdata, struct storaged_error *err)
 {
         (void) vg;

@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
-#include "common/tree.h"
+#include "common-tree/tree.h"
 #include "tests/unit/scratch.h"
 
 static char dir[SCRATCH_MAX];

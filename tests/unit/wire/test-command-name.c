@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "wire/catalog.h"
+#include "wire/message-codes.h"
 #include "wire/command-name.h"
 #include "wire/json.h"
 

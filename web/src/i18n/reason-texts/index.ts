@@ -1,4 +1,4 @@
-// The English sentences are in storaged/wire/catalog-list.c.
+// The English sentences are in storaged/wire/message-codes-list.c.
 import { advice } from './advice';
 import { cluster } from './cluster';
 import { input } from './input';

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Tasks, the cluster, and diagnosis. */
+#include "cli/run.h"
+#include "cli/commands/show-cluster.h"
+#include "cli/show.h"
+#include "cli/verbs.h"
+
+static const Param doctor_params[] = {
+        { .name = "all",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_LOCAL,
+          .text = "Check all nodes, and compare their clocks, versions and storages." },
+        P_NODE_END,
+};
+
+static const Param check_params[] = {
+        { .name = "file",
+          .flags = POS | PARAM_OPTIONAL | PARAM_LOCAL,
+          .complete = "file",
+          .text = "File to check, or - for standard input; default: the cluster's storage.cfg." },
+        P_END,
+};
+
+static const Param tasks_params[] = {
+        { .name = "errors", .type = PARAM_BOOLEAN, .text = "Only failed tasks." },
+        { .name = "limit", .type = PARAM_INTEGER, .text = "Maximum number of tasks." },
+        { .name = "since", .type = PARAM_INTEGER, .text = "Started at or after this Unix time." },
+        { .name = "source",
+          .hint = "active | all | archive",
+          .complete = "active all archive",
+          .text = "Running, all or finished tasks; default all." },
+        { .name = "start", .type = PARAM_INTEGER, .text = "Number of tasks to skip." },
+        { .name = "typefilter", .text = "Only tasks of this type." },
+        { .name = "until", .type = PARAM_INTEGER, .text = "Started at or before this Unix time." },
+        { .name = "userfilter", .text = "Only tasks of users whose name contains this." },
+        { .name = "vmid", .type = PARAM_INTEGER, .text = "Only tasks of this guest." },
+        P_NODE_END,
+};
+
+#define P_UPID { .name = "upid", .flags = POS, .complete = "task", .text = "Task id." }
+
+static const Param task_params[] = { P_UPID, P_NODE_END };
+
+static const Param task_log_params[] = {
+        P_UPID,
+        { .name = "limit", .type = PARAM_INTEGER, .text = "Maximum number of lines." },
+        { .name = "start", .type = PARAM_INTEGER, .text = "Number of lines to skip." },
+        P_NODE_END,
+};
+
+static const Param limit_params[] = {
+        P_UPID,
+        { .name = "bwlimit", .type = PARAM_INTEGER, .flags = POS, .text = "Limit in KiB/s; 0: none." },
+        P_NODE_END,
+};
+
+const Verb cluster_verbs[] = {
+        { .name = "config check",
+          .text = "Check a storage.cfg. The exit code is 0 if it is correct, 1 if there are warnings (storaged ignores "
+                  "what it can't use), and 2 if it can't be read.",
+          .params = check_params,
+          .flags = VERB_OFFLINE | VERB_DATA,
+          .method = "POST",
+          .path = NODE "/config/check",
+          .run = run_config_check },
+        { .name = "task list",
+          .text = "List tasks.",
+          .params = tasks_params,
+          .method = "GET",
+          .path = NODE "/tasks",
+          .show = show_tasks,
+          .run = run_tasks },
+        { .name = "task log",
+          .text = "Show the log of a task.",
+          .params = task_log_params,
+          .method = "GET",
+          .path = NODE "/tasks/{upid}/log",
+          .show = show_task_log },
+        { .name = "task status",
+          .text = "Show the state of a task.",
+          .params = task_params,
+          .method = "GET",
+          .path = NODE "/tasks/{upid}/status",
+          .show = show_object },
+        { .name = "task stop",
+          .text = "Stop a task.",
+          .params = task_params,
+          .method = "DELETE",
+          .path = NODE "/tasks/{upid}" },
+        { .name = "task limit",
+          .text = "Change the bandwidth limit of a running task.",
+          .params = limit_params,
+          .flags = VERB_EXACT,
+          .method = "PUT",
+          .path = NODE "/tasks/{upid}" },
+        { .name = "cluster locks",
+          .text = "List cluster locks and who waits for them.",
+          .params = no_params,
+          .method = "GET",
+          .path = "/cluster/locks",
+          .show = show_locks },
+        { .name = "cluster status",
+          .text = "Show quorum, nodes and storages. Storages are listed as each node sees them.",
+          .params = no_params,
+          .method = "GET",
+          .path = "/cluster/status",
+          .show = show_cluster,
+          .run = run_cluster_status },
+        { .name = "cluster upgrade-check",
+          .text = "Check whether this node may be upgraded now. The exit code is 1 if a node is not ready, or if a "
+                  "task or a migration is under way.",
+          .params = no_params,
+          .method = "GET",
+          .path = "/cluster/upgrade-check",
+          .show = show_upgrade_check,
+          .run = run_doctor },
+        { .name = "doctor",
+          .text = "Find problems and say what to do about them. The exit code is 1 if there are any.",
+          .params = doctor_params,
+          .method = "GET",
+          .path = NODE "/doctor",
+          .show = show_doctor,
+          .run = run_doctor },
+        { .name = "schema",
+          .text = "List all calls of the API and all storage types.",
+          .params = no_params,
+          .flags = VERB_OFFLINE,
+          .method = "GET",
+          .path = "/schema",
+          .show = show_schema },
+        { 0 },
+};

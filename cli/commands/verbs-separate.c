@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands that separate a node from the cluster. */
+#include <unistd.h>
+
+#include "cli/follow.h"
+#include "cli/run.h"
+#include "cli/commands/show-separate.h"
+#include "cli/verbs.h"
+#include "wire/json-rows.h"
+
+static int run_plan(Cli *c)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        int r = run_take_secrets(c);
+
+        if (r == 0)
+                r = cli_call_verb(c, &a);
+        if (r == 0)
+                r = cli_show(c, a.data);
+        return r == 0 && json_count_rows(json_get(a.data, "blockers")) > 0 ? CLI_FOUND : r;
+}
+
+static int get_status(Cli *c, bool is_quiet, Answer *ret)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        const char *node = args_get(&c->args, "member");
+        Request rq = { .method = "GET" };
+
+        strbuf_adds(&path, node ? "/cluster/separate/" : "/cluster/separate");
+        client_add_encoded(&path, node ? node : "", "");
+        if (strbuf_error(&path) < 0)
+                return cli_oom();
+        rq.path = path.data;
+        return is_quiet ? cli_try_call(c, &rq, ret, &err) : cli_request(c, &rq, ret);
+}
+
+static int run_status(Cli *c)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        int r = get_status(c, false, &a);
+
+        return r != 0 ? r : cli_show(c, a.data);
+}
+
+/* Shows the table also if the task has failed: that is when it matters. */
+static int run_proof(Cli *c)
+{
+        AUTO(answer_deinit) Answer task = ANSWER_INIT, status = ANSWER_INIT;
+        int r = run_take_secrets(c);
+
+        if (r == 0)
+                r = cli_call_verb(c, &task);
+        if (r != 0)
+                return r;
+        r = follow_answer(c, task.data, follow_log_file(c), NULL);
+        if (get_status(c, true, &status) == 0 && json_object_equal(json_get(status.data, "upid"), task.data))
+                (void) cli_show(c, status.data);
+        return r;
+}
+
+static int run_confirmed(Cli *c, const char *reason, const char *warning)
+{
+        char name[256];
+
+        if (args_get(&c->args, "confirm"))
+                return run_task(c);
+        if (!isatty(STDIN_FILENO))
+                return cli_param_error(c, "confirm", "%s: repeat its name with --confirm", reason);
+        (void) fprintf(stderr, "%s. Type its name to continue: ", warning);
+        if (!fgets(name, sizeof(name), stdin))
+                return cli_error("nothing was changed");
+        name[strcspn(name, "\n")] = '\0';
+        return args_set(&c->args, "confirm", name, NULL) < 0 ? cli_oom() : run_task(c);
+}
+
+static int run_isolate(Cli *c)
+{
+        return run_confirmed(c, "isolating a node can't be undone", "The node leaves the cluster for good");
+}
+
+static int run_release(Cli *c)
+{
+        return run_confirmed(c, "the node can write to the LUNs again unless they are unmapped from it",
+                             "The node can write to the LUNs again unless they are unmapped from it");
+}
+
+#define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "The node that leaves." }
+#define P_LIMIT { .name = "bwlimit", .type = PARAM_INTEGER, .text = "Limit for moving volumes, in KiB/s; 0: none." }
+
+static const Param target_params[] = {
+        P_MEMBER,
+        { .name = "storage", .complete = "storage", .text = "Id of the node's own storage." },
+        { .name = "type", .complete = "type", .text = "Create that storage; its properties are options, as for add." },
+        { .name = "wwid", .text = "With --type lvm: create the volume group on this empty LUN." },
+        { .name = "keyring", .type = PARAM_FILE, .complete = "file", .text = "With --type rbd: the keyring file." },
+        P_LIMIT,
+        P_END,
+};
+static const Param member_params[] = { P_MEMBER, P_END };
+static const Param move_params[] = { P_MEMBER, P_LIMIT, P_END };
+static const Param isolate_params[] = {
+        P_MEMBER, { .name = "confirm", .text = "The node's name again, instead of typing it when asked." }, P_END
+};
+static const Param status_params[] = { { .name = "member",
+                                         .flags = POS | PARAM_OPTIONAL,
+                                         .complete = "node",
+                                         .text = "The node; default: list all separations." },
+                                       P_END };
+
+#define COMMAND(word) .name = "separate " word, .method = "POST", .path = "/cluster/separate/{member}/" word
+
+const Verb separate_verbs[] = {
+        { COMMAND("plan"),
+          .text = "Show what separating a node would do. Changes nothing; exits with 1 if there are blockers.",
+          .params = target_params, .flags = VERB_EXACT | VERB_OPEN, .show = show_separate_plan, .run = run_plan },
+        { COMMAND("prepare"), .text = "Create the node's own storage. Proves that nothing else reaches it.",
+          .params = target_params, .flags = VERB_EXACT | VERB_OPEN, .show = show_separate_proof, .run = run_proof },
+        { COMMAND("move"), .text = "Move its guests' volumes to that storage. The guests keep running.",
+          .params = move_params, .flags = VERB_EXACT, .run = run_task },
+        { COMMAND("detach"), .text = "Take all shared storages away from the node.", .params = member_params,
+          .flags = VERB_EXACT, .run = run_task },
+        { COMMAND("verify"), .text = "Try every storage from both sides. Fails if one side can write to the other's.",
+          .params = member_params, .flags = VERB_EXACT, .show = show_separate_proof, .run = run_proof },
+        { COMMAND("isolate"), .text = "Take the node out of the cluster, for good. Run it on a node that stays.",
+          .params = isolate_params, .flags = VERB_EXACT, .run = run_isolate },
+        { COMMAND("release"),
+          .text = "End the reservations of the LUNs, once they are unmapped from the node that has left.",
+          .params = isolate_params, .flags = VERB_EXACT, .run = run_release },
+        { COMMAND("abort"), .text = "Undo a separation. Works until isolate has told the node to leave.",
+          .params = move_params, .flags = VERB_EXACT, .run = run_task },
+        { .name = "separate status",
+          .text = "Show the steps of a separation, and the next command.",
+          .params = status_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = "/cluster/separate",
+          .show = show_separate_status,
+          .run = run_status },
+        { 0 },
+};

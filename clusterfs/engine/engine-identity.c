@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The cluster's identity: how a tree gets one, and how strangers are kept out of a term.
+ *
+ * The first member proposes an identity when storaged has made the cluster's authority, and confirms it when all
+ * configured nodes have stored it. Only a confirmed identity refuses anybody: a proposal that was lost in a split or a
+ * crash must not lock a member out.
+ */
+#include "clusterfs/engine/engine-parts.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "clusterfs/engine/strangers.h"
+
+#define AUTHORITY_FILE CLUSTER_ID_DIR "/ca.crt"
+
+static ClusterId parse_id(const Node *n)
+{
+        return n && n->content ? cluster_id_parse(n->content->data, n->content->size) : (ClusterId) { 0 };
+}
+
+void engine_add_identity(const Engine *e, MemberState *s)
+{
+        const Node *removed = tree_resolve(e->tree, CLUSTER_REMOVED_FILE);
+
+        s->has_identity = true;
+        s->id = parse_id(tree_resolve(e->tree, CLUSTER_ID_FILE));
+        if (removed && removed->content)
+                removals_parse(removed->content->data, removed->content->size, &s->removed);
+}
+
+/* --- getting one */
+
+void engine_identity_on_change(Engine *e, const char *path)
+{
+        e->is_identity_due |= str_eq(path, AUTHORITY_FILE);
+}
+
+static bool is_proposer(const Engine *e)
+{
+        for (size_t i = 0; i < e->peers.n; i++) {
+                const Peer *p = &e->peers.items[i];
+
+                if (p->is_admitted && p->state.has_identity && p->member.nodeid < engine_nodeid(e))
+                        return false;
+        }
+        return true;
+}
+
+static bool is_stored_by_all(const Engine *e, uint64_t index)
+{
+        size_t n = 1; /* this node stores it no later than the confirmation */
+
+        for (size_t i = 0; i < e->peers.n; i++) {
+                const Peer *p = &e->peers.items[i];
+
+                n += p->is_admitted && p->member.nodeid != engine_nodeid(e) && p->acked >= index;
+        }
+        return n >= corosync_info(e->corosync)->nodes.n;
+}
+
+/* Not a Change, which would be sent again in the next term: another member may have proposed by then. */
+static void send_id(Engine *e, const Node *dir, const ClusterId *id)
+{
+        char line[CLUSTER_ID_LINE_MAX];
+        const Op op = { .type = OP_PUT,
+                        .ino = dir->ino,
+                        .name = CLUSTER_ID_NAME,
+                        .name_len = strlen(CLUSTER_ID_NAME),
+                        .mtime = (int64_t) clock_usec(CLOCK_REALTIME) * 1000,
+                        .data = (const uint8_t *) line,
+                        .data_len = cluster_id_format(id, line) };
+        StrBuf b = STRBUF_INIT;
+
+        op_encode(&b, &op);
+        (void) engine_send(e, FRAME_CHANGE, FRAME_FLAG_ACK, 0, &b, false); /* else the next term does it */
+}
+
+void engine_make_identity(Engine *e)
+{
+        const Node *authority, *file;
+        ClusterId id;
+
+        if (!e->is_identity_due || e->phase != PHASE_ACTIVE || !e->is_open || engine_can_write(e) < 0)
+                return;
+        authority = tree_resolve(e->tree, AUTHORITY_FILE);
+        file = tree_resolve(e->tree, CLUSTER_ID_FILE);
+        id = parse_id(file);
+        if (!authority || id.is_confirmed || !is_proposer(e)) {
+                e->is_identity_due = false;
+        } else if (!id.text[0]) {
+                if (e->proposed_term != e->term.term && cluster_id_make(&id) == 0)
+                        send_id(e, authority->parent, &id);
+                e->proposed_term = e->term.term;
+        } else if (is_stored_by_all(e, file->version.index)) {
+                id.is_confirmed = true;
+                send_id(e, authority->parent, &id);
+                e->is_identity_due = false;
+                log_info("the cluster's identity is %s", id.text);
+        }
+}
+
+/* --- strangers */
+
+static const char *const reasons[] = {
+        [STRANGER_FOREIGN] = "has the tree of another cluster", [STRANGER_REMOVED] = "was removed from the cluster"
+};
+
+static void stay_out(Engine *e)
+{
+        e->phase = PHASE_REFUSED;
+        e->is_refused = e->was_cut_off = true;
+        change_list_fail(&e->sent, -EACCES);
+        change_list_fail(&e->applied, -EACCES);
+        if (e->events.membership)
+                e->events.membership(e->events.userdata);
+}
+
+static void refuse(Engine *e, const MemberState *s, enum stranger why)
+{
+        Peer *p = engine_find_peer(e, (Member) { s->nodeid, s->pid });
+
+        p->is_stranger = true;
+        if (s->nodeid != engine_nodeid(e)) {
+                log_warning("node id %u %s: refused", s->nodeid, reasons[why]);
+                return;
+        }
+        log_error("this node %s: the members refuse it, and it stays read-only. See IDENTITY in clusterfs(8)",
+                  reasons[why]);
+        stay_out(e);
+        corosync_restart(e->corosync);
+}
+
+/* False: no term can begin in this configuration. */
+bool engine_refuse_strangers(Engine *e)
+{
+        AUTO(freep) MemberState *states = calloc(e->peers.n, sizeof(MemberState));
+        enum stranger found[SYNC_MEMBERS_MAX];
+        bool do_all_check = true;
+        size_t n = 0;
+
+        if (!states) {
+                corosync_restart(e->corosync);
+                return false;
+        }
+        for (size_t i = 0; i < e->peers.n; i++)
+                if (e->peers.items[i].has_state)
+                        states[n++] = e->peers.items[i].state;
+        if (!strangers_find(states, n, found)) {
+                log_error("the nodes have the trees of different clusters, and none has a majority: read-only. See "
+                          "IDENTITY in clusterfs(8)");
+                stay_out(e);
+                return false;
+        }
+        for (size_t i = 0; i < n; i++) {
+                do_all_check &= states[i].has_identity;
+                if (found[i] != STRANGER_NO)
+                        refuse(e, &states[i], found[i]);
+        }
+        /* The first release counts a stranger's state until it has left, and all must come to the same term. */
+        for (size_t i = 0; do_all_check && i < e->peers.n; i++)
+                e->peers.items[i].is_excused |= e->peers.items[i].is_stranger;
+        return e->phase == PHASE_WAIT;
+}

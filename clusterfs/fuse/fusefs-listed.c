@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Names and attributes that the kernel caches from a directory listing (--cache-listings), and how they are
+ * invalidated.
+ *
+ * Invalidating a name takes the lock of its directory, which a request that waits for us may hold. Invalidating
+ * attributes never blocks, so only that is used. A listing gives each file an alias: a node id of its own
+ * that stands for "this file under this name". When the file changes, the attributes of its aliases are
+ * invalidated. The kernel asks for them again; if the name has gone, the answer is ESTALE, and it looks the path up.
+ *
+ * An alias serves stat() only. Opening or changing it returns ESTALE, too, and the lookup that follows finds the file's
+ * own id, whose name is never cached. So writers and flock() never depend on a cached name.
+ *
+ * An invalidation can overtake a listing that the kernel has not taken in yet, and would be lost. So the last alias of
+ * each answer, its marker, is a new one: once the kernel knows that or has forgotten it, the whole answer has arrived.
+ * Until then the invalidation is postponed, and no path may lead through the directory: each path walk needs the
+ * directory's attributes to check permissions, and those requests are held back.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/str.h"
+#include "clusterfs/fuse/fusefs-parts.h"
+
+#define ALIAS_BASE (UINT64_C(1) << 63)
+#define BUCKETS 4096u
+#define RENEW_USEC (LISTED_TIMEOUT * USEC_PER_SEC / 2)
+#define REPEAT_USEC (USEC_PER_MSEC / 2)
+/* The kernel needs nothing but the processor to finish a listing; this only rules out waiting for ever. */
+#define IN_FLIGHT_MAX_USEC (10 * USEC_PER_SEC)
+/* An alias makes open() slower, so a file that is listed in order to be opened gets none for this long. */
+#define OPENED_USEC (30 * USEC_PER_SEC)
+
+typedef struct Alias Alias;
+
+struct Alias {
+        Alias *next_by_id, *next_by_ino, *next_postponed;
+        uint64_t id, dir; /* the kernel's ids */
+        uint64_t ino;
+        uint32_t generation;
+        uint64_t listed_usec, postponed_usec; /* postponed_usec 0: no invalidation is outstanding */
+        uint64_t opened_as;                   /* the file's own id, if it was opened without a name */
+        uint64_t n_lookups;                   /* the kernel's references */
+        uint64_t marker;                      /* of the last answer that contained it */
+        bool is_known;                        /* as a marker: the kernel has had it */
+        bool is_gone;                         /* final, even if the file gets this name again */
+        char name[];
+};
+
+typedef struct HeldRequest {
+        fuse_req_t req;
+        uint64_t dir;
+} HeldRequest;
+
+struct Listed {
+        Alias *by_id[BUCKETS], *by_ino[BUCKETS], *postponed;
+        uint64_t no_alias_until[BUCKETS]; /* by file; a collision only costs speed */
+        uint64_t n_issued;
+        VEC(HeldRequest) held;
+        sd_event_source *repeat;
+};
+
+bool listed_is_alias(uint64_t id)
+{
+        return id >> 62 == ALIAS_BASE >> 62;
+}
+
+static Alias *find(const Listed *l, uint64_t id)
+{
+        Alias *a = l->by_id[id % BUCKETS];
+
+        while (a && a->id != id)
+                a = a->next_by_id;
+        return a;
+}
+
+/* NULL: the file no longer has the name. */
+static const Node *file_of(FuseFs *fs, Alias *a)
+{
+        const Node *n = a->is_gone ? NULL : fusefs_named(fs, a->dir, a->name);
+
+        a->is_gone = !n || n->ino != a->ino || n->generation != a->generation;
+        return a->is_gone ? NULL : n;
+}
+
+/* The kernel has taken in every answer that contains `a`. */
+static bool has_arrived(FuseFs *fs, const Alias *a)
+{
+        Alias *marker = find(fs->listed, a->marker);
+
+        if (marker && !marker->is_known)
+                marker->is_known = fusefs_invalidate(fs, marker->id) != -ENOENT;
+        return !marker || marker->is_known;
+}
+
+static Alias *newest_alias(FuseFs *fs, const Node *n)
+{
+        Alias *a = fs->listed->by_ino[n->ino % BUCKETS];
+
+        while (a && a->ino != n->ino)
+                a = a->next_by_ino;
+        return a && !a->is_gone && a->generation == n->generation ? a : NULL;
+}
+
+static Alias *alias_new(FuseFs *fs, const Node *n)
+{
+        Listed *l = fs->listed;
+        size_t size = strlen(n->name) + 1;
+        Alias *a = calloc(1, sizeof(*a) + size);
+
+        if (!a)
+                return NULL;
+        a->id = ALIAS_BASE + l->n_issued++;
+        a->dir = fusefs_id(fs, n->parent);
+        a->ino = n->ino;
+        a->generation = n->generation;
+        memcpy(a->name, n->name, size);
+        a->next_by_id = l->by_id[a->id % BUCKETS];
+        a->next_by_ino = l->by_ino[a->ino % BUCKETS];
+        l->by_id[a->id % BUCKETS] = l->by_ino[a->ino % BUCKETS] = a;
+        return a;
+}
+
+/* NULL: the kernel should not cache the file, or has it already. */
+static Alias *alias_to_list(FuseFs *fs, const Node *n, uint64_t now, bool is_marker)
+{
+        Alias *a;
+
+        if (n->type != NODE_FILE || now < fs->listed->no_alias_until[n->ino % BUCKETS])
+                return NULL;
+        a = newest_alias(fs, n);
+        if (a && now - a->listed_usec < RENEW_USEC)
+                return NULL;
+        if (fusefs_is_open(fs, fusefs_id(fs, n))) /* the kernel would show the open file as deleted */
+                return NULL;
+        /* An alias detaches a mount that covers the file, as sandboxes have them to hide keys. */
+        if (node_is_private(n))
+                return NULL;
+        /* A new id makes the kernel replace its inode, which costs as much as a lookup. */
+        return a && !is_marker && !a->postponed_usec && has_arrived(fs, a) ? a : alias_new(fs, n);
+}
+
+void listed_add(FuseFs *fs, ListedEntry *entries, size_t n)
+{
+        uint64_t now = now_usec(), marker = 0;
+
+        while (n-- > 0) {
+                Alias *a = entries[n].node ? alias_to_list(fs, entries[n].node, now, marker == 0) : NULL;
+
+                if (!a)
+                        continue;
+                marker = marker ? marker : a->id;
+                a->marker = marker;
+                a->listed_usec = now;
+                a->n_lookups++;
+                entries[n].alias = a->id;
+        }
+}
+
+void listed_forget(FuseFs *fs, uint64_t id, uint64_t n_lookups)
+{
+        Listed *l = fs->listed;
+        Alias *a = find(l, id), **at;
+
+        if (!a)
+                return;
+        if (a->n_lookups > n_lookups) {
+                a->n_lookups -= n_lookups;
+                return;
+        }
+        for (at = &l->by_id[id % BUCKETS]; *at != a;)
+                at = &(*at)->next_by_id;
+        *at = a->next_by_id;
+        for (at = &l->by_ino[a->ino % BUCKETS]; *at != a;)
+                at = &(*at)->next_by_ino;
+        *at = a->next_by_ino;
+        if (a->postponed_usec) {
+                for (at = &l->postponed; *at != a;)
+                        at = &(*at)->next_postponed;
+                *at = a->next_postponed;
+        }
+        free(a);
+}
+
+static void repeat_later(Listed *l)
+{
+        (void) sd_event_source_set_time(l->repeat, now_usec() + REPEAT_USEC);
+        (void) sd_event_source_set_enabled(l->repeat, SD_EVENT_ONESHOT);
+}
+
+/* False: it has to be repeated. */
+static bool try_invalidate(FuseFs *fs, const Alias *a)
+{
+        bool is_final = has_arrived(fs, a);
+
+        (void) fusefs_invalidate(fs, a->id);
+        return is_final;
+}
+
+static void invalidate(FuseFs *fs, Alias *a)
+{
+        Listed *l = fs->listed;
+
+        (void) file_of(fs, a);
+        if (a->postponed_usec || try_invalidate(fs, a))
+                return;
+        if (!l->postponed)
+                repeat_later(l);
+        a->postponed_usec = now_usec();
+        a->next_postponed = l->postponed;
+        l->postponed = a;
+        (void) fusefs_invalidate(fs, a->dir);
+}
+
+void listed_invalidate(FuseFs *fs, uint64_t ino)
+{
+        for (Alias *a = fs->listed->by_ino[ino % BUCKETS]; a; a = a->next_by_ino)
+                if (a->ino == ino)
+                        invalidate(fs, a);
+}
+
+void listed_invalidate_all(FuseFs *fs)
+{
+        for (size_t i = 0; i < BUCKETS; i++)
+                for (Alias *a = fs->listed->by_id[i]; a; a = a->next_by_id)
+                        invalidate(fs, a);
+}
+
+bool listed_is_blocked(const FuseFs *fs, uint64_t dir)
+{
+        for (const Alias *a = fs->listed->postponed; a; a = a->next_postponed)
+                if (a->dir == dir)
+                        return true;
+        return false;
+}
+
+void listed_hold(fuse_req_t req, uint64_t dir)
+{
+        Listed *l = fusefs_of(req)->listed;
+
+        if (VEC_PUSH(&l->held, ((HeldRequest) { req, dir })) < 0)
+                (void) fuse_reply_err(req, ENOMEM);
+}
+
+static int on_repeat(sd_event_source *s, uint64_t usec, void *userdata)
+{
+        FuseFs *fs = userdata;
+        Listed *l = fs->listed;
+        size_t n_held = 0;
+
+        (void) s, (void) usec;
+        for (Alias **at = &l->postponed; *at;) {
+                Alias *a = *at;
+
+                if (!try_invalidate(fs, a) && now_usec() - a->postponed_usec < IN_FLIGHT_MAX_USEC) {
+                        at = &a->next_postponed;
+                        continue;
+                }
+                a->postponed_usec = 0;
+                *at = a->next_postponed;
+        }
+        for (size_t i = 0; i < l->held.n; i++) {
+                HeldRequest h = l->held.items[i];
+
+                if (listed_is_blocked(fs, h.dir))
+                        l->held.items[n_held++] = h;
+                else
+                        fusefs_do_getattr(h.req, h.dir, NULL);
+        }
+        l->held.n = n_held;
+        if (l->postponed)
+                repeat_later(l);
+        return 0;
+}
+
+uint64_t listed_resolve(FuseFs *fs, uint64_t id)
+{
+        Alias *a = find(fs->listed, id);
+        const Node *n = a ? file_of(fs, a) : NULL;
+
+        return n ? fusefs_id(fs, n) : a && fusefs_is_open(fs, a->opened_as) ? a->opened_as : 0;
+}
+
+uint64_t listed_use(fuse_req_t req, uint64_t id, bool to_open)
+{
+        FuseFs *fs = fusefs_of(req);
+        Walk *w = walk_of(fs, fuse_req_ctx(req)->pid);
+        Alias *a = find(fs->listed, id);
+
+        if (!a)
+                return 0;
+        fs->listed->no_alias_until[a->ino % BUCKETS] = now_usec() + OPENED_USEC;
+        if (!to_open && fusefs_is_open(fs, a->opened_as))
+                return a->opened_as;
+        if (!w || w->pid == 0 || w->refused != id)
+                return 0;
+        /* The kernel is back without a lookup, so there is no name to look up: O_PATH, or a bind mount. */
+        walk_end(w);
+        a->opened_as = listed_resolve(fs, id);
+        return a->opened_as;
+}
+
+int listed_init(FuseFs *fs)
+{
+        fs->listed = calloc(1, sizeof(*fs->listed));
+        if (!fs->listed)
+                return -ENOMEM;
+        return sd_event_add_time(fs->event, &fs->listed->repeat, CLOCK_MONOTONIC, UINT64_MAX, 1, on_repeat, fs);
+}
+
+void listed_deinit(FuseFs *fs)
+{
+        Listed *l = fs->listed;
+
+        if (!l)
+                return;
+        for (size_t i = 0; i < l->held.n; i++)
+                (void) fuse_reply_err(l->held.items[i].req, ENOTCONN);
+        VEC_DEINIT(&l->held);
+        for (size_t i = 0; i < BUCKETS; i++)
+                while (l->by_id[i])
+                        listed_forget(fs, l->by_id[i]->id, UINT64_MAX);
+        (void) sd_event_source_disable_unref(l->repeat);
+        free(TAKE(fs->listed));
+}

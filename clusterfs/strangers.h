@@ -1,9 +1,0 @@
-/* SPDX-License-Identifier: GPL-2.0-or-later */
-#pragma once
-/* Which members of a configuration do not belong to the cluster. Pure: all members get the same answer. */
-#include "clusterfs/sync.h"
-
-enum stranger { STRANGER_NO, STRANGER_FOREIGN, STRANGER_REMOVED };
-
-/* Sets ret[i] for each state. False: the members refuse each other, and no side is the larger one. */
-bool strangers_find(const MemberState *states, size_t n, enum stranger ret[static SYNC_MEMBERS_MAX]);

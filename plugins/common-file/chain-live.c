@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The steps of chain-step.c on files. Each changes the chain with a single rename or unlink.
+ *
+ * After a snapshot is renamed, the header above it has the old name until QEMU rewrites it. If that never happens, the
+ * note .<file>.renamed, with both names, lets chain_settle_rename() do it once the guest has stopped.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "common/chain-step.h"
+#include "common-file/image-cache.h"
+#include "common-file/layout.h"
+#include "common/open-files.h"
+#include "common/qemu-img.h"
+#include "common-file/store.h"
+
+static int image_path(FileStore *fs, STORAGED_VOL, const char *name, char ret[static TREE_PATH_MAX],
+                      struct storaged_error *err)
+{
+        return chain_is_top(name) ? layout_path(fs, vol, ret, err) : chain_path(fs, vol, name, ret, err);
+}
+
+/* --- what there is */
+
+typedef struct Survey {
+        FileStore *fs;
+        STORAGED_VOL;
+        OpenFiles open;
+        LiveChain *chain;
+        struct storaged_error *err;
+        int result;
+} Survey;
+
+/* 1: failed, with s->result. */
+static int survey_file(void *userdata, const char *file, const TreeAttr *attr)
+{
+        Survey *s = userdata;
+        LiveImage image = { .name = STORAGED_CHAIN_TOP };
+        char rel[TREE_PATH_MAX], path[TREE_PATH_MAX];
+        ImageInfo info;
+        int r;
+
+        if (attr->type != TREE_FILE || (strcmp(file, s->vol->name) != 0 && !chain_snap_name(s->vol, file, image.name)))
+                return 0;
+        if (s->chain->n > CHAIN_MAX)
+                return -EMLINK;
+        r = layout_image_path(s->fs, s->vol->vmid, file, rel, s->err);
+        if (r == 0)
+                r = store_absolute(s->fs, rel, path, s->err);
+        if (r == 0)
+                r = open_files_query(&s->open, path, s->err);
+        if (r < 0) {
+                s->result = r;
+                return 1;
+        }
+        image.holder = (enum HolderState) r;
+        r = image_read(s->fs->data, rel, STORAGED_FORMAT_QCOW2, &info);
+        if (r < 0) {
+                s->result = store_fail(s->fs, s->err, r, "read the header of", rel);
+                return 1;
+        }
+        image.bytes = info.bytes;
+        (void) chain_snap_name(s->vol, chain_backing(s->fs, s->vol->vmid, &info), image.on);
+        s->chain->images[s->chain->n++] = image;
+        return 0;
+}
+
+static int survey(FileStore *fs, STORAGED_VOL, LiveChain **ret, struct storaged_error *err)
+{
+        AUTO(freep) LiveChain *c = calloc(1, sizeof(*c));
+        Survey s = { .fs = fs, .vol = vol, .chain = c, .err = err };
+        char dir[TREE_PATH_MAX];
+        int r = c ? layout_image_path(fs, vol->vmid, NULL, dir, err) : error_set(err, -ENOMEM, "out of memory");
+
+        if (r == 0)
+                r = open_files_read(&s.open, err);
+        if (r < 0)
+                return r;
+        c->volume = vol->volname;
+        r = fs->data->ops->list(fs->data, dir, 0, survey_file, &s);
+        open_files_deinit(&s.open);
+        if (r != 0)
+                return r > 0 ? s.result : store_fail_volume(fs, err, r, "list the images of", vol, dir);
+        *ret = TAKE(c);
+        return 0;
+}
+
+/* --- the note of a rename */
+
+static int note_path(FileStore *fs, STORAGED_VOL, char ret[static TREE_PATH_MAX])
+{
+        char file[TREE_NAME_MAX];
+        int n = snprintf(file, sizeof(file), ".%s.renamed", vol->name);
+
+        return n < 0 || n >= TREE_NAME_MAX ? -ENAMETOOLONG : layout_image_path(fs, vol->vmid, file, ret, NULL);
+}
+
+static int note_write(FileStore *fs, STORAGED_VOL, const char *from, const char *to, struct storaged_error *err)
+{
+        char rel[TREE_PATH_MAX] = "", tmp[TREE_PATH_MAX], text[2 * TREE_NAME_MAX];
+        int r = note_path(fs, vol, rel);
+
+        (void) snprintf(text, sizeof(text), "%s %s\n", from, to);
+        if (r == 0)
+                r = store_tmp_name(fs, rel, tmp, NULL);
+        if (r == 0)
+                r = tree_write_file(fs->data, rel, tmp, text, strlen(text), STORE_FILE_MODE);
+        return r < 0 ? store_fail(fs, err, r, "write", rel) : 0;
+}
+
+void chain_forget_rename(FileStore *fs, STORAGED_VOL)
+{
+        char rel[TREE_PATH_MAX];
+
+        if (note_path(fs, vol, rel) == 0)
+                (void) fs->control->ops->unlink(fs->control, rel); /* usually there is none */
+}
+
+/* Changes only the header: the data is the same. */
+static int set_backing(FileStore *fs, STORAGED_VOL, const char *child, const char *snap, struct storaged_error *err)
+{
+        char rel[TREE_PATH_MAX], path[TREE_PATH_MAX], snap_rel[TREE_PATH_MAX];
+        int r = image_path(fs, vol, child, rel, err);
+
+        if (r == 0)
+                r = store_absolute(fs, rel, path, err);
+        if (r == 0)
+                r = chain_path(fs, vol, snap, snap_rel, err);
+        if (r == 0)
+                r = store_may_commit(fs, err);
+        if (r < 0)
+                return r;
+        return qemu_img_run(fs,
+                            (const char *const[]) { "qemu-img", "rebase", "-u", "-f", "qcow2", "-b",
+                                                    strrchr(snap_rel, '/') + 1, "-F", "qcow2", path, NULL },
+                            "set the backing file of", rel, err);
+}
+
+int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
+{
+        AUTO(freep) LiveChain *c = NULL;
+        AUTO(freep) char *from = NULL;
+        char rel[TREE_PATH_MAX], *to;
+        size_t n;
+        int r;
+
+        if (note_path(fs, vol, rel) < 0 || tree_read_file(fs->control, rel, 2 * TREE_NAME_MAX, &from, &n) < 0)
+                return 0;
+        from[strcspn(from, "\n")] = '\0';
+        to = strchr(from, ' ');
+        if (to)
+                *to++ = '\0';
+        r = survey(fs, vol, &c, err);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; to && chain_find_image(c, to) && !chain_find_image(c, from) && i < c->n; i++) {
+                if (!from[0] || strcmp(c->images[i].on, from) != 0)
+                        continue;
+                if (c->images[i].holder != HOLDER_NONE)
+                        return 0; /* QEMU may still do it */
+                r = set_backing(fs, vol, c->images[i].name, to, err);
+                if (r < 0)
+                        return r;
+        }
+        chain_forget_rename(fs, vol);
+        return 0;
+}
+
+/* --- the steps */
+
+static int add_overlay(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        AUTO(chain_deinit) Chain c = { 0 };
+        int r = chain_read(fs, vol, &c, err);
+
+        if (r == 0 && c.n == 0 && c.n_internal > 0)
+                return error_set(err, -EOPNOTSUPP,
+                                 "volume \"%s\" has snapshots inside its image; delete them before starting a chain",
+                                 vol->volname);
+        return r < 0 ? r : chain_snapshot(fs, vol, &c, snap, err);
+}
+
+/* Replaces the image `to`, if there is one. */
+static int rename_image(FileStore *fs, STORAGED_VOL, const char *from, const char *to, struct storaged_error *err)
+{
+        char from_rel[TREE_PATH_MAX], to_rel[TREE_PATH_MAX];
+        int r = image_path(fs, vol, from, from_rel, err);
+
+        if (r == 0)
+                r = image_path(fs, vol, to, to_rel, err);
+        if (r == 0 && !chain_is_top(to))
+                r = note_write(fs, vol, from, to, err);
+        if (r == 0)
+                r = store_fault(fs, "chain.renaming", err);
+        if (r == 0)
+                r = store_may_commit(fs, err);
+        if (r < 0)
+                return r;
+        r = fs->data->ops->rename(fs->data, from_rel, to_rel, 0);
+        return r < 0 ? store_fail(fs, err, r, "rename", from_rel) : 0;
+}
+
+static int take_step(FileStore *fs, STORAGED_VOL, const LiveChain *c, const struct storaged_chain_spec *spec,
+                     struct storaged_error *err)
+{
+        if (spec->step == STORAGED_CHAIN_ADD)
+                return add_overlay(fs, vol, spec->image, err);
+        if (spec->step == STORAGED_CHAIN_RENAME)
+                return rename_image(fs, vol, spec->image, spec->target, err);
+        if (spec->step == STORAGED_CHAIN_RESIZE)
+                return 0; /* a file grows by itself */
+        if (chain_is_top(spec->image))
+                return rename_image(fs, vol, chain_find_image(c, spec->image)->on, spec->image, err);
+        return chain_remove_orphan(fs, vol, spec->image, err);
+}
+
+static int begin(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
+{
+        if (!layout_is_image(vol) || strcmp(vol->format, "qcow2") != 0)
+                return error_set(err, -EOPNOTSUPP, "volume \"%s\" has no chain: only qcow2 images do", vol->volname);
+        return store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
+}
+
+static int need_chains(const FileStore *fs, struct storaged_error *err)
+{
+        if (fs->has_chain)
+                return 0;
+        return error_set(err, -EOPNOTSUPP, "%s storage \"%s\" has no chains: it lacks snapshot-as-volume-chain",
+                         fs->kind->type, fs->storage);
+}
+
+int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *spec, struct storaged_error *err)
+{
+        FileStore *fs = self;
+        AUTO(freep) LiveChain *c = NULL;
+        int r = begin(fs, vol, err);
+
+        if (r == 0 && vol->is_base)
+                return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template and can't be changed", vol->volname);
+        if (r == 0)
+                r = need_chains(fs, err);
+        if (r == 0)
+                r = chain_settle_rename(fs, vol, err);
+        if (r == 0)
+                r = survey(fs, vol, &c, err);
+        if (r == 0)
+                r = chain_step_judge(c, spec, err);
+        if (r != 0)
+                return r == CHAIN_STEP_E_DONE ? 0 : r;
+        r = store_fault(fs, "chain.before", err);
+        if (r == 0)
+                r = take_step(fs, vol, c, spec, err);
+        return r < 0 ? r : store_fault(fs, "chain.done", err);
+}
+
+int filestore_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, struct storaged_error *err)
+{
+        FileStore *fs = self;
+        AUTO(chain_deinit) Chain c = { 0 };
+        int r = begin(fs, vol, err);
+
+        if (r == 0) /* through the mount: what QEMU wrote on this node may not have reached the server yet */
+                r = chain_read_from(fs, fs->data, vol, &c, err);
+        if (r == 0)
+                r = chain_refuse_broken(vol, &c, err);
+        if (r == 0 && c.n > 0) /* the snapshots would have no paths */
+                r = need_chains(fs, err);
+        for (size_t i = 0; r == 0 && i <= c.n; i++)
+                r = fn(userdata, &(struct storaged_snapshot) {
+                                         .size = sizeof(struct storaged_snapshot),
+                                         .name = i == 0 ? STORAGED_CHAIN_TOP : c.links[i - 1].snap,
+                                         .parent = i < c.n ? c.links[i].snap : NULL,
+                                         .bytes = i == 0 ? c.bytes : c.links[i - 1].bytes,
+                                 });
+        return r;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The files of an image. QEMU would open whatever file the headers name, as root and by any protocol, and guess the
+ * format of a backing file from content that a guest wrote. So we read the headers ourselves and pass QEMU each file
+ * with its format.
+ */
+#include "common-file/filestore.h"
+
+/*
+ * Checks the image and all its backing files. -EINVAL if one has its data in other files, if a backing file is neither
+ * a template nor a snapshot file of this storage, or if the header and its name disagree about its format. `ret` (or
+ * NULL) gets a file name for qemu-img and qemu-nbd, to be used without -f; free it.
+ */
+int graph_open_chain(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t format, char **ret,
+                     struct storaged_error *err);
+/* The same for the image alone, without its backing files. */
+int graph_open_file(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t format, char **ret,
+                    struct storaged_error *err);
+/*
+ * For qemu-img commit and rebase, which use the headers: like graph_open_chain(), and each header must contain the
+ * format of its backing file.
+ */
+int graph_check_headers(FileStore *fs, STORAGED_VOL, const char *rel, struct storaged_error *err);

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Who has an image open. */
+#include "common-file/filestore.h"
+
+enum HolderState {
+        HOLDER_NONE = 0,
+        HOLDER_READER,
+        HOLDER_WRITER, /* and nobody else may write */
+};
+
+/* Reads QEMU's locks on the file in the data tree; enum HolderState or a negative errno. */
+int holders_query(FileStore *fs, const char *rel);
+/* -EBUSY if a process uses the image. 0 without a data tree. */
+int holders_refuse_busy(FileStore *fs, STORAGED_VOL, const char *rel, struct storaged_error *err);

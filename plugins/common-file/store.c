@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What every part of the file store uses: fault points, error messages, paths, and the names of temporaries. Includes
+ * none of the other parts.
+ */
+#include "common-file/store.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/str.h"
+
+#define TMP_MARK ".storaged-"
+#define TMP_NAME_PART 64 /* of the final name, to keep the whole below 255 */
+
+int store_may_commit(FileStore *fs, struct storaged_error *err)
+{
+        const struct storaged_host *host = fs->host;
+
+        if (host->size < offsetof(struct storaged_host, may_commit) + sizeof(host->may_commit) || !host->may_commit)
+                return 0; /* an older host, which lacks this service */
+        return host->may_commit(host->handle, err);
+}
+
+int store_fault(FileStore *fs, const char *point, struct storaged_error *err)
+{
+        char name[96];
+        int r;
+
+        (void) snprintf(name, sizeof(name), "%s.%s", fs->kind->type, point);
+        r = fs->host->fault(fs->host->handle, name);
+        return r < 0 ? error_set(err, r, "fault point %s: %s", name, strerror(-r)) : 0;
+}
+
+int store_fail(FileStore *fs, struct storaged_error *err, int r, const char *action, const char *rel)
+{
+        TreeSpace space;
+
+        if (r == -ENOSPC && fs->control && fs->control->ops->space(fs->control, &space) == 0)
+                return error_set(err, r,
+                                 "%s storage \"%s\": cannot %s %s%s%s: no space left: %llu of %llu bytes are free "
+                                 "while the unfinished file exists",
+                                 fs->kind->type, fs->storage, action, fs->path, *rel ? "/" : "", rel,
+                                 (unsigned long long) space.avail_bytes, (unsigned long long) space.total_bytes);
+        return error_set(err, r, "%s storage \"%s\": cannot %s %s%s%s: %s%s", fs->kind->type, fs->storage, action,
+                         fs->path, *rel ? "/" : "", rel,
+                         r == -ELOOP ? "the path contains a symbolic link, which is not followed" : strerror(-r),
+                         (r == -EACCES || r == -EPERM) && fs->kind->if_denied ? fs->kind->if_denied : "");
+}
+
+int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const char *action, STORAGED_VOL,
+                      const char *rel)
+{
+        if (r != -ENOENT)
+                return store_fail(fs, err, r, action, rel);
+        return error_set(err, r, "%s storage \"%s\" has no volume \"%s\"", fs->kind->type, fs->storage, vol->volname);
+}
+
+int store_absolute(const FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX], struct storaged_error *err)
+{
+        int n = snprintf(ret, TREE_PATH_MAX, "%s/%s", fs->path[1] ? fs->path : "", rel);
+
+        return n < 0 || n >= TREE_PATH_MAX ? error_set(err, -ENAMETOOLONG, "path of %s is too long", rel) : 0;
+} /* --- temporaries */
+
+/* Start time of a process, in clock ticks since boot; -ESRCH: no such process. */
+static int process_start(const char *pid, uint64_t *ret)
+{
+        char path[64], buf[1024];
+        AUTO(closep) int fd = -EBADF;
+        const char *p;
+        ssize_t n;
+
+        (void) snprintf(path, sizeof(path), "/proc/%s/stat", pid);
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+        if (fd < 0)
+                return errno == ENOENT ? -ESRCH : -errno;
+        n = read(fd, buf, sizeof(buf) - 1);
+        if (n <= 0)
+                return n < 0 ? -errno : -ESRCH;
+        buf[n] = '\0';
+        p = strrchr(
+                buf,
+                ')'); /* the process name may contain blanks and ')'; field 3 follows it, the start time is field 22 */
+        if (p && (p[1] == ' ') && (p[2] == 'Z' || p[2] == 'X'))
+                return -ESRCH; /* dead, but not reaped yet */
+        for (int field = 2; p && field < 22; field++)
+                p = strchr(p + 1, ' ');
+        if (!p || sscanf(p, "%" SCNu64, ret) != 1)
+                return -EPROTO;
+        return 0;
+}
+
+/* Belongs to the process, not to a storage: one that is started here again must not repeat a temporary's name. */
+static struct {
+        pid_t pid;
+        uint64_t start;
+        unsigned n_temporaries;
+} process;
+
+int store_tmp_init(FileStore *fs)
+{
+        pid_t pid = getpid();
+        int r = pid == process.pid ? 0 : process_start("self", &process.start), n;
+
+        if (r < 0)
+                return r;
+        process.pid = pid;
+        n = snprintf(fs->tmp_prefix, sizeof(fs->tmp_prefix), "%s%s~%ld-%" PRIu64 "-", TMP_MARK, fs->host->node,
+                     (long) pid, process.start);
+        return n < 0 || (size_t) n >= sizeof(fs->tmp_prefix) ? -ENAMETOOLONG : 0;
+}
+
+int store_tmp_name(FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX], struct storaged_error *err)
+{
+        const char *slash = strrchr(rel, '/');
+        int n_dir = slash ? (int) (slash - rel + 1) : 0;
+        int n = snprintf(ret, TREE_PATH_MAX, "%.*s%s%u-%.*s", n_dir, rel, fs->tmp_prefix, process.n_temporaries++,
+                         TMP_NAME_PART, rel + n_dir);
+
+        return n < 0 || n >= TREE_PATH_MAX ? error_set(err, -ENAMETOOLONG, "path of %s is too long", rel) : 0;
+}
+
+/* Whether the process that created a temporary on this node is still running; if that can't be read: true. */
+static bool is_maker_alive(const char *name_after_node)
+{
+        char pid[16];
+        uint64_t start, now;
+        int r;
+
+        if (sscanf(name_after_node, "%15[0-9]-%" SCNu64 "-", pid, &start) != 2)
+                return true;
+        r = process_start(pid, &now);
+        return r == 0 ? now == start : r != -ESRCH;
+}
+
+bool store_is_tmp(const char *name)
+{
+        return str_skip(name, TMP_MARK);
+}
+
+bool store_tmp_is_left(const FileStore *fs, const char *name, bool *ret_is_ours)
+{
+        const char *node = str_skip(name, TMP_MARK), *maker = node ? str_skip(node, fs->host->node) : NULL;
+        bool is_ours = maker && *maker == '~';
+
+        if (!node || (is_ours && is_maker_alive(maker + 1)))
+                return false;
+        *ret_is_ours = is_ours;
+        return true;
+}

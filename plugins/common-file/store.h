@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What the parts of the file store share. Not for plugins. */
+#include <assert.h>
+
+#include "common-file/filestore.h"
+
+#define STORE_FILE_MODE 0640u
+#define STORE_DIR_MODE 0755u
+
+/* Why a link in place of a directory is ignored (tree-local-links.c). */
+#define STORE_LINK_TEXT                                                                                        \
+        "symbolic link not followed: it must lead to a directory; the link and the directories above it must " \
+        "belong to root, be on a local file system, and be writable by root only"
+
+enum FileStorePreallocation {
+        PREALLOCATION_OFF = 0,
+        PREALLOCATION_METADATA,
+        PREALLOCATION_FALLOC,
+        PREALLOCATION_FULL,
+};
+
+static inline int store_reach(FileStore *fs, unsigned planes, struct storaged_error *err)
+{
+        int r = fs->kind->reach(fs, planes, err);
+
+        assert(r < 0 || fs->control);
+        assert(r < 0 || fs->data || !(planes & FILESTORE_DATA));
+        return r;
+}
+
+/* The fault point TYPE.point. */
+int store_fault(FileStore *fs, const char *point, struct storaged_error *err);
+/* Call it just before the step that makes a change visible: -ESTALE if the storage's lock was lost. */
+int store_may_commit(FileStore *fs, struct storaged_error *err);
+/* The error of a failed file operation: `dir storage "local": cannot <action> /path/rel: <reason>`; returns r. */
+int store_fail(FileStore *fs, struct storaged_error *err, int r, const char *action, const char *rel);
+/* The same for a volume's own file; -ENOENT becomes "has no volume". */
+int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const char *action, STORAGED_VOL,
+                      const char *rel);
+/* Absolute path in the data tree. -ENAMETOOLONG. */
+int store_absolute(const FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX], struct storaged_error *err);
+
+/*
+ * Temporaries are named `.storaged-<node>~<pid>-<start time>-<n>-<name>`, in the directory of the final file. So after
+ * a crash the name alone tells whose they were, and whether that process still runs. No node name contains `~`.
+ * Listings skip them.
+ */
+int store_tmp_init(FileStore *fs);
+/* A new name for a temporary that will become `rel`. */
+int store_tmp_name(FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX], struct storaged_error *err);
+bool store_is_tmp(const char *name);
+/* Whether `name` is a temporary without a running process of this node; *ret_is_ours: it was made on this node. */
+bool store_tmp_is_left(const FileStore *fs, const char *name, bool *ret_is_ours);
+
+/* --- leftovers.c */
+
+/* Removes all such files of this node, and undoes unfinished chain snapshots. */
+int store_remove_leftovers(FileStore *fs, struct storaged_error *err);
+/* Calls fn for each file for which store_tmp_is_left() is true */
+typedef int (*LeftoverFn)(void *userdata, const char *rel, bool is_ours);
+int store_each_leftover(FileStore *fs, LeftoverFn fn, void *userdata);
+
+/* Removes a temporary at the end of its scope, unless `tree` is NULL. */
+typedef struct StoreTmp {
+        Tree *tree;
+        char rel[TREE_PATH_MAX];
+} StoreTmp;
+
+static inline void store_tmp_dropp(StoreTmp *tmp)
+{
+        /* if this fails, the next activation removes it */
+        if (tmp->tree && tmp->tree->ops->unlink(tmp->tree, tmp->rel) == -EISDIR)
+                (void) tree_remove_all(tmp->tree, tmp->rel, 64);
+}
+
+/* Removes marks that are older than a day: their checks were killed (mark.c). */
+void store_remove_old_marks(FileStore *fs);
+/* Removes the file `rel` if its name is that of a partial file, and it was abandoned (partial.c). */
+void store_expire_partial(FileStore *fs, const char *dir, const char *name);

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The mount of a trial is on RUN_DIR/trial-PID only until it is opened; then it is detached. If a worker is killed in
+ * between, the next trial removes what it has left.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/str.h"
+#include "common-file/filestore.h"
+#include "common-file/mountpoint.h"
+
+#define PREFIX "trial-"
+
+static int remove_place(const char *path, STORAGED_ERR)
+{
+        int r = mount_detach(path, err);
+
+        (void) rmdir(path);
+        return r;
+}
+
+static void remove_leftovers(const char *run_dir)
+{
+        DIR *dir = opendir(run_dir);
+
+        if (!dir)
+                return;
+        for (const struct dirent *e; (e = readdir(dir));) {
+                const char *number = str_skip(e->d_name, PREFIX);
+                pid_t pid = number ? (pid_t) strtol(number, NULL, 10) : 0;
+                AUTO(freep) char *path = NULL;
+
+                if (pid > 0 && (pid == getpid() || (kill(pid, 0) < 0 && errno == ESRCH)) &&
+                    str_printf(&path, "%s/%s", run_dir, e->d_name) >= 0)
+                        (void) remove_place(path, NULL);
+        }
+        (void) closedir(dir);
+}
+
+int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR)
+{
+        AUTO(freep) char *path = NULL;
+        int r;
+
+        remove_leftovers(fs->host->run_dir);
+        if (str_printf(&path, "%s/" PREFIX "%d", fs->host->run_dir, (int) getpid()) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (mkdir(path, 0700) < 0)
+                return error_set(err, -errno, "cannot create the directory %s: %s", path, strerror(errno));
+        r = mount(fs, path, err);
+        if (r >= 0) {
+                r = tree_local_new(path, &fs->data);
+                if (r >= 0)
+                        return remove_place(path, err);
+                (void) error_set(err, r, "cannot open the root of the mount: %s", strerror(-r));
+        }
+        (void) remove_place(path, NULL);
+        return r;
+}

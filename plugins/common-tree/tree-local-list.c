@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Reads directories of the local tree with getdents64(2) into a buffer of the caller. Compared to readdir(3) this saves
+ * an allocation and three system calls for each directory, which matters for storages with thousands of small ones.
+ * Entries that vanish meanwhile are skipped.
+ */
+#include "common-tree/tree-local.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#define SMALL_DIR_MAX 200u /* entries */
+
+static void attr_from_statx(const struct statx *x, TreeAttr *ret)
+{
+        *ret = (TreeAttr) {
+                .type = S_ISREG(x->stx_mode)   ? TREE_FILE
+                        : S_ISDIR(x->stx_mode) ? TREE_DIR
+                        : S_ISLNK(x->stx_mode) ? TREE_LINK
+                                               : TREE_OTHER,
+                .mode = x->stx_mode & 07777,
+                .n_links = x->stx_nlink,
+                .inode = x->stx_ino,
+                .dev = makedev(x->stx_dev_major, x->stx_dev_minor),
+                .bytes = x->stx_size,
+                .used_bytes = x->stx_blocks * 512,
+                .mtime_ns = x->stx_mtime.tv_sec * 1000000000 + x->stx_mtime.tv_nsec,
+                .ctime_ns = x->stx_ctime.tv_sec * 1000000000 + x->stx_ctime.tv_nsec,
+        };
+}
+
+int tree_local_attr(int fd, const char *name, int flags, TreeAttr *ret)
+{
+        struct statx x;
+
+        if (statx(fd, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | flags, STATX_BASIC_STATS, &x) < 0)
+                return -errno;
+        attr_from_statx(&x, ret);
+        return 0;
+}
+
+int tree_local_dir_open(LocalDir *d, Tree *t, int below, const char *path)
+{
+        int fd = tree_local_openat_below(t, below, path, O_RDONLY | O_DIRECTORY, 0);
+
+        d->at = d->n = 0;
+        d->fd = fd < 0 ? -EBADF : fd;
+        return fd < 0 ? fd : 0;
+}
+
+void tree_local_dir_close(LocalDir *d)
+{
+        closep(&d->fd);
+        d->fd = -EBADF;
+}
+
+/* 1; 0 at the end; -errno. */
+static int dir_fill(LocalDir *d)
+{
+        ssize_t n;
+
+        do
+                n = getdents64(d->fd, d->buf, sizeof(d->buf));
+        while (n < 0 && errno == EINTR);
+        if (n < 0)
+                return errno == ENOENT ? 0 : -errno; /* the directory was removed meanwhile */
+        d->at = 0;
+        d->n = (size_t) n;
+        return n > 0;
+}
+
+int tree_local_dir_next(LocalDir *d, const char **ret_name, TreeAttr *ret_attr)
+{
+        for (;;) {
+                const struct dirent64 *e = (const struct dirent64 *) (d->buf + d->at);
+                int r;
+
+                if (d->at >= d->n) {
+                        r = dir_fill(d);
+                        if (r <= 0)
+                                return r;
+                        continue;
+                }
+                d->at += e->d_reclen;
+                if (e->d_name[0] == '.' && (!e->d_name[1] || strcmp(e->d_name, "..") == 0))
+                        continue;
+                r = ret_attr ? tree_local_attr(d->fd, e->d_name, 0, ret_attr) : 0;
+                if (r == -ENOENT)
+                        continue; /* removed meanwhile */
+                if (r < 0)
+                        return r;
+                *ret_name = e->d_name;
+                return 1;
+        }
+}
+
+int tree_local_list(Tree *t, const char *dir, unsigned flags, TreeEntryFn fn, void *userdata)
+{
+        AUTO(tree_local_dir_close) LocalDir d;
+        int base = tree_local_base(t, &dir);
+        int r = tree_local_dir_open(&d, t, base, dir);
+
+        for (size_t n = 0; r >= 0; n++) {
+                TreeAttr attr, *wanted = flags & TREE_NAMES_ONLY ? NULL : &attr;
+                const char *name;
+
+                if (wanted && n == SMALL_DIR_MAX) {
+                        int error;
+
+                        r = tree_local_dir_finish(&d, fn, userdata, &error);
+                        return r != 0 ? r : error;
+                }
+                r = tree_local_dir_next(&d, &name, wanted);
+                if (r <= 0)
+                        break;
+                r = fn(userdata, name, wanted);
+                if (r != 0)
+                        break;
+        }
+        return r;
+}

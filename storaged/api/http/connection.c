@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A Link is a connection, its peer, and the exchange that is in progress. Invariant: a link lives as long as the
+ * library's connection, an exchange never longer than its link.
+ *
+ * Strangers must not keep anyone out. So when there are too many, the oldest is closed rather than the newest refused,
+ * and none stays for long. The library's timeout can't ensure that, because every byte restarts it.
+ */
+#include "api/http/connection.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <gnutls/gnutls.h>
+
+#include "base/clock.h"
+#include "wire/network.h"
+
+#define PIECE_USEC (30 * USEC_PER_SEC)  /* for the headers, and for each piece of a body */
+#define IDLE_USEC (60 * USEC_PER_SEC)   /* until the next request line is complete */
+#define LINGER_USEC (10 * USEC_PER_SEC) /* for the rest of a refused body */
+#define GRACE_USEC (100 * USEC_PER_MSEC)
+#define CHECK_USEC USEC_PER_SEC /* shorter than every deadline */
+#define PLAIN_HEAD_MAX 4096u
+
+/* The answer to a request that was cut off. The library can't send it, as the request is not complete. */
+#define TRUNCATED_BODY "{\"data\":null,\"message\":\"the request was incomplete: nothing was done\"}"
+#define TRUNCATED_HEAD                                                                                      \
+        "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: application/json;charset=UTF-8\r\n" \
+        "Content-Length: "
+
+static void link_unpark(Link *l)
+{
+        l->is_starved = false;
+        if (l->is_parked)
+                MHD_resume_connection(l->connection);
+        l->is_parked = false;
+}
+
+void link_close(Link *l)
+{
+        link_unpark(l);
+        if (l->exchange)
+                exchange_close(l->exchange);
+}
+
+static void link_drop(Link *l)
+{
+        l->is_dismissed = true;
+        peer_drop(l->peer); /* on_peer() follows, or the library notices it */
+        link_close(l);
+}
+
+static void on_peer(void *userdata)
+{
+        Link *l = userdata;
+
+        link_unpark(l);
+        l->set->has_ended |= peer_has_ended(l->peer);
+        l->set->wake(l->set->userdata);
+}
+
+/* --- below TLS */
+
+/* Someone has typed http:// instead of https://. */
+static bool link_redirect(Link *l)
+{
+        AUTO(freep) char *answer = NULL;
+        char head[PLAIN_HEAD_MAX];
+        ssize_t n = recv(l->fd, head, 1, MSG_PEEK);
+
+        if (n <= 0 || head[0] < 'A' || head[0] > 'Z')
+                return false;
+        n = recv(l->fd, head, sizeof(head) - 1, 0);
+        head[n > 0 ? n : 0] = '\0';
+        if (http_redirect_to_https(head, &answer) >= 0)
+                peer_dismiss(l->peer, answer, strlen(answer));
+        return true;
+}
+
+static const Throttle *link_get_throttle(const Link *l)
+{
+        return l->set->limits && !l->is_proxy ? l->set->limits->handshakes : NULL;
+}
+
+/* A handshake costs the event loop a millisecond. It counts until somebody logs in on the connection. */
+static bool link_may_shake_hands(const Link *l)
+{
+        const Throttle *t = link_get_throttle(l);
+        uint64_t key = throttle_key(&l->origin, sizeof(l->origin));
+
+        if (t && throttle_is_spent(t, key, now_usec()))
+                return false;
+        if (t)
+                throttle_count(t, key, now_usec());
+        return true;
+}
+
+static ssize_t on_pull(gnutls_transport_ptr_t userdata, void *buf, size_t size)
+{
+        Link *l = userdata;
+        ssize_t n;
+
+        if (!l->has_sent && link_redirect(l))
+                return 0;
+        n = recv(l->fd, buf, size, 0);
+        if (n > 0 && !l->has_sent && !link_may_shake_hands(l))
+                return 0;
+        l->has_sent |= n > 0;
+        l->is_starved = n < 0 && errno == EAGAIN && !l->has_asked;
+        l->set->has_starved |= l->is_starved;
+        return n;
+}
+
+static int on_pull_timeout(gnutls_transport_ptr_t userdata, unsigned ms)
+{
+        (void) userdata, (void) ms;
+        return 1; /* never wait: on_pull() reports it if there is nothing */
+}
+
+/* The library sends head and body as two TCP segments. One costs half as much. */
+static ssize_t on_push(gnutls_transport_ptr_t userdata, const giovec_t *iov, int n)
+{
+        const struct msghdr message = { .msg_iov = (struct iovec *) iov, .msg_iovlen = (size_t) n };
+        const Link *l = userdata;
+        bool has_more = l->exchange && l->exchange->has_body_ready;
+
+        if (has_more)
+                l->exchange->has_body_ready = false;
+        return sendmsg(l->fd, &message, MSG_NOSIGNAL | (has_more ? MSG_MORE : 0));
+}
+
+static void link_take_transport(Link *l, gnutls_session_t session)
+{
+        gnutls_transport_set_ptr(session, l);
+        gnutls_transport_set_vec_push_function(session, on_push);
+        gnutls_transport_set_pull_function(session, on_pull);
+        gnutls_transport_set_pull_timeout_function(session, on_pull_timeout);
+}
+
+/* The library retries an incomplete handshake in a busy loop, so the connection is suspended until there is input. */
+static void park_starved(LinkSet *set)
+{
+        Link *l;
+
+        set->has_starved = false;
+        LIST_FOREACH (l, &set->links, entry)
+                if (l->is_starved && !l->has_asked && !l->is_parked && !l->is_dismissed && peer_await_input(l->peer)) {
+                        l->is_parked = true;
+                        MHD_suspend_connection(l->connection);
+                }
+}
+
+/* --- strangers */
+
+static void link_set_address(Link *l, const struct sockaddr *address)
+{
+        uint8_t *bytes = l->origin.s6_addr;
+
+        if (address->sa_family == AF_INET6) {
+                l->origin = ((const struct sockaddr_in6 *) address)->sin6_addr;
+        } else {
+                bytes[10] = bytes[11] = 0xff;
+                (void) memcpy(bytes + 12, &((const struct sockaddr_in *) address)->sin_addr, 4);
+        }
+        if (IN6_IS_ADDR_V4MAPPED(&l->origin)) {
+                (void) inet_ntop(AF_INET, bytes + 12, l->address, sizeof(l->address));
+                return;
+        }
+        (void) inet_ntop(AF_INET6, bytes, l->address, sizeof(l->address));
+        (void) memset(bytes + 8, 0, 8);
+}
+
+/* Closes the oldest stranger beyond `max`, of one origin or of all. */
+static void limit_strangers(const LinkSet *set, const struct in6_addr *origin, unsigned max)
+{
+        unsigned n = 0;
+        Link *l;
+
+        LIST_FOREACH (l, &set->links, entry)
+                if (!l->is_known && !l->is_dismissed && (!origin || IN6_ARE_ADDR_EQUAL(origin, &l->origin)) &&
+                    ++n > max)
+                        link_drop(l);
+}
+
+void link_note_caller(Link *l)
+{
+        Exchange *x = l->exchange;
+
+        if (x->request && x->request->user && !l->is_known) {
+                l->is_known = true;
+                if (link_get_throttle(l))
+                        throttle_forgive(link_get_throttle(l), throttle_key(&l->origin, sizeof(l->origin)));
+        }
+        /* Tell the client in time, so that it does not send a request while the connection is being closed. */
+        if (!l->is_known && l->set->limits && l->begun_usec - l->opened_usec > l->set->limits->stranger_usec / 2)
+                x->is_last = true;
+}
+
+Link *link_new(LinkSet *set, struct MHD_Connection *connection)
+{
+        int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        AUTO(freep) Link *l = calloc(1, sizeof(*l));
+
+        if (!l || peer_new(&l->peer, set->core->event, fd, on_peer, l) < 0) {
+                (void) shutdown(fd, SHUT_RDWR);
+                return NULL;
+        }
+        l->set = set;
+        l->connection = connection;
+        l->fd = fd;
+        l->opened_usec = l->begun_usec = now_usec();
+        LIST_INSERT_HEAD(&set->links, l, entry);
+        if (set->limits) {
+                link_set_address(l,
+                                 MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
+                link_take_transport(
+                        l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
+                l->is_proxy = networks_have(set->proxies, l->address);
+                if (!l->is_proxy)
+                        limit_strangers(set, &l->origin, set->limits->strangers_per_address);
+                limit_strangers(set, NULL, set->limits->strangers);
+        }
+        return TAKE(l);
+}
+
+void link_free(Link *l)
+{
+        LIST_REMOVE(l, entry);
+        (void) exchange_free(l->exchange);
+        (void) peer_free(l->peer);
+        free(l);
+}
+
+/* --- peers that have stopped sending */
+
+/* True until the answer begins. */
+static bool link_is_reading(const Link *l)
+{
+        return !l->exchange || l->exchange->state == EXCHANGE_NEW || l->exchange->state == EXCHANGE_READING;
+}
+
+/* For a peer that has stopped sending in the middle of a request. */
+static void link_dismiss(Link *l)
+{
+        static const char head[] = TRUNCATED_HEAD, body[] = TRUNCATED_BODY;
+        char text[sizeof(head) + sizeof(body) + 32];
+        int n = snprintf(text, sizeof(text), "%s%zu\r\n\r\n%s", head, sizeof(body) - 1, body);
+
+        l->is_dismissed = true;
+        /* Between requests this is no error; only the library may write to a TLS connection. */
+        peer_dismiss(l->peer, text, l->exchange && !l->set->limits ? (size_t) n : 0);
+        (void) MHD_set_connection_option(l->connection, MHD_CONNECTION_OPTION_TIMEOUT, 1u);
+}
+
+/* The library does not watch a suspended stream. On the Unix socket a client may have closed only its own direction. */
+static bool link_has_lost_reader(const Link *l)
+{
+        const Request *r = l->exchange ? l->exchange->request : NULL;
+
+        return r && r->stream.read && l->exchange->is_blocked && (r->stream.is_endless || l->set->limits);
+}
+
+static void dismiss_ended(LinkSet *set)
+{
+        Link *l;
+
+        set->has_ended = false;
+        LIST_FOREACH (l, &set->links, entry) {
+                if (l->is_dismissed || !peer_has_ended(l->peer))
+                        continue;
+                if (link_has_lost_reader(l))
+                        link_drop(l);
+                else if (link_is_reading(l) && !(l->exchange && l->exchange->is_blocked) && peer_is_exhausted(l->peer))
+                        link_dismiss(l);
+                else
+                        set->has_ended = true;
+        }
+}
+
+/* --- deadlines */
+
+static uint64_t link_get_deadline(const Link *l)
+{
+        const Exchange *x = l->exchange;
+        const Route *route = x && x->request ? x->request->route : NULL;
+
+        if (l->is_dismissed || (x && (x->state == EXCHANGE_SUSPENDED || x->is_blocked)))
+                return UINT64_MAX; /* it waits for us */
+        if (!l->is_known)
+                return (link_is_reading(l) ? l->opened_usec : x->progress_usec) + l->set->limits->stranger_usec;
+        if (!x)
+                return l->idle_usec + IDLE_USEC;
+        if (x->refused_usec != 0)
+                return x->refused_usec + LINGER_USEC;
+        if (!link_is_reading(l) || (route && (route->flags & ROUTE_SINK)))
+                return UINT64_MAX; /* an export may pause; the library's timeout applies */
+        return x->progress_usec + PIECE_USEC;
+}
+
+/* Each gets a short extension: if this daemon itself was stopped, input may have arrived without being read. */
+static uint64_t drop_late(const LinkSet *set, uint64_t now)
+{
+        uint64_t next = UINT64_MAX;
+        Link *l;
+
+        LIST_FOREACH (l, &set->links, entry) {
+                uint64_t deadline = link_get_deadline(l);
+
+                if (deadline <= now && l->is_late)
+                        link_drop(l);
+                l->is_late = deadline <= now;
+                if (deadline < next)
+                        next = deadline;
+        }
+        return next > now + GRACE_USEC ? next : now + GRACE_USEC;
+}
+
+uint64_t link_set_tend(LinkSet *set)
+{
+        uint64_t now;
+
+        if (set->has_ended)
+                dismiss_ended(set);
+        if (!set->limits || LIST_EMPTY(&set->links))
+                return UINT64_MAX;
+        if (set->has_starved)
+                park_starved(set);
+        now = now_usec();
+        if (now >= set->check_usec)
+                set->check_usec = drop_late(set, now);
+        else if (set->check_usec > now + CHECK_USEC)
+                set->check_usec = now + CHECK_USEC; /* this run may have set a new deadline */
+        return set->check_usec;
+}

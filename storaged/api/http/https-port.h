@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Where the HTTPS port for users listens. */
+#include <netinet/in.h>
+
+#include "api/http/listen.h"
+#include "base/str.h"
+
+typedef struct DoorOptions {
+        enum { DOOR_DEFAULT, DOOR_OFF, DOOR_GIVEN } mode;
+        char address[INET6_ADDRSTRLEN]; /* "": all */
+        unsigned port;                  /* 0: any free one */
+        const char *web_dir;
+        const char *trusted_proxies; /* addresses and networks, separated by commas; or NULL */
+} DoorOptions;
+
+/* "off", "PORT", "IPV4:PORT" or "[IPV6]:PORT"; else -EINVAL. */
+int door_parse(DoorOptions *o, const char *text);
+/* Reads o->trusted_proxies. */
+int door_get_proxies(const DoorOptions *o, StrList *ret, struct storaged_error *err);
+/* Leaves `l` closed if the port is off, or if the default port can't be used. Writes "ADDRESS PORT" to <run>/https. */
+int door_listen(Listener *l, const Paths *paths, const DoorOptions *o, struct storaged_error *err);

@@ -1,9 +1,0 @@
-/* SPDX-License-Identifier: GPL-2.0-or-later */
-#pragma once
-/* Sends the answer of an exchange. */
-#include "api/exchange.h"
-
-/* Hands the request's answer to the library, or 503 if the server is closing. MHD_NO closes the connection. */
-enum MHD_Result response_queue(Exchange *x);
-/* Sends an error of the HTTPS port at once, even while the body arrives. True if that was done, now or earlier. */
-bool response_refuse(Exchange *x);

@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* /access/acl: who has which role where. /access/permissions: the privileges that follow from it. */
+#include "access/names.h"
+#include "access/rights.h"
+#include "api/routes/access-api.h"
+#include "wire/json.h"
+
+static int get_path(const Request *r, char ret[ACL_PATH_MAX], struct storaged_error *err)
+{
+        if (acl_path_normalize(request_get(r, "path"), ret))
+                return 0;
+        return error_set_param(err, -EINVAL, "path", "invalid ACL path '%s': " NAME_RULE " between slashes",
+                               request_get(r, "path"));
+}
+
+/* Whoever may allocate an object may also share it. */
+static Privileges needed_to_share(const char *path)
+{
+        return PRIV_PERMISSIONS_MODIFY | (str_skip(path, "/storage/") ? PRIV_DATASTORE_ALLOCATE : 0) |
+               (str_skip(path, "/vms/") ? PRIV_VM_ALLOCATE : 0) | (str_skip(path, "/pool/") ? PRIV_POOL_ALLOCATE : 0);
+}
+
+static void list_acls(Request *r)
+{
+        bool sees_all = access_may(r->core, r->user, PRIV_SYS_AUDIT, "/access", NULL);
+        const UserConfig *u = request_get_users(r);
+        StrBuf b = STRBUF_INIT;
+
+        if (!u)
+                return;
+        jsonw_array_begin(&b);
+        for (size_t i = 0; i < u->acls.n; i++) {
+                const Acl *acl = u->acls.items[i];
+                const char *group = str_skip(acl->subject, "@");
+
+                if (!sees_all && !access_may(r->core, r->user, needed_to_share(acl->path), acl->path, NULL))
+                        continue;
+                jsonw_object_begin(&b);
+                jsonw_add_string(&b, "path", acl->path);
+                jsonw_add_string(&b, "type", group ? "group" : token_id_get_name(acl->subject) ? "token" : "user");
+                jsonw_add_string(&b, "ugid", group ? group : acl->subject);
+                jsonw_add_string(&b, "roleid", acl->role);
+                jsonw_add_uint(&b, "propagate", acl->propagates);
+                jsonw_object_end(&b);
+        }
+        jsonw_array_end(&b);
+        request_reply_written(r, &b);
+}
+
+/* --- changing */
+
+static bool is_removal(const Request *r)
+{
+        return params_get_bool(&r->params, "delete", false);
+}
+
+/* Without Permissions.Modify, callers can only pass on what they have. */
+static int permit_change(const Request *r, struct storaged_error *err)
+{
+        bool propagates = params_get_bool(&r->params, "propagate", true) && !is_removal(r);
+        AUTO(strlist_deinit) StrList roles = STRLIST_INIT;
+        const UserConfig *u = access_get_users(r->core);
+        char path[ACL_PATH_MAX];
+        Rights own;
+
+        if (get_path(r, path, err) < 0 || access_require(r->core, r->user, needed_to_share(path), path, NULL, err) < 0)
+                return err->code;
+        own = rights_get(u, r->user, path);
+        if (own.all & PRIV_PERMISSIONS_MODIFY)
+                return 0;
+        if (request_get_words(r, "roles", &roles) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < roles.n; i++) {
+                const Role *role = record_lookup(&u->roles, "role", "roles", roles.items[i], err);
+
+                if (!role)
+                        return -ENOENT;
+                if (!role->privileges || (role->privileges & ~(propagates ? own.propagated : own.all)))
+                        return error_set_param(err, -EACCES, "roles",
+                                               "Permission check failed (%s, Permissions.Modify): role '%s' is not a "
+                                               "part of your own%s privileges there",
+                                               path, role->record.id, propagates ? " propagated" : "");
+        }
+        return 0;
+}
+
+/* ACLs may name users, groups and roles that are gone, and it must be possible to remove those. */
+static bool is_leftover(const UsersChange *c, const char *subject, const char *role)
+{
+        for (size_t i = 0; is_removal(c->request) && i < c->users->acls.n; i++) {
+                const Acl *acl = c->users->acls.items[i];
+
+                if (str_eq(acl->subject, subject) || str_eq(acl->role, role))
+                        return true;
+        }
+        return false;
+}
+
+static int collect_subjects(const UsersChange *c, const char *param, const char *kind, const Records *known,
+                            StrList *subjects, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int n = request_get_words(c->request, param, &names);
+
+        for (size_t i = 0; n >= 0 && i < names.n; i++) {
+                AUTO(freep) char *subject = NULL;
+
+                if (str_printf(&subject, "%s%s", known == &c->users->groups ? "@" : "", names.items[i]) < 0)
+                        return -ENOMEM;
+                if (!is_leftover(c, subject, NULL) && !record_lookup(known, kind, param, names.items[i], err))
+                        return -ENOENT;
+                n = members_set(subjects, subject, true);
+        }
+        return n;
+}
+
+static int set_role(UsersChange *c, const char *path, const StrList *subjects, const char *role,
+                    struct storaged_error *err)
+{
+        if (!is_leftover(c, NULL, role) && !record_lookup(&c->users->roles, "role", "roles", role, err))
+                return -ENOENT;
+        for (size_t i = 0; i < subjects->n; i++) {
+                Acl *acl;
+
+                if (is_removal(c->request)) {
+                        users_remove_acls(c->users, path, subjects->items[i], role);
+                        continue;
+                }
+                acl = users_ensure_acl(c->users, path, subjects->items[i], role);
+                if (!acl)
+                        return -ENOMEM;
+                acl->propagates = params_get_bool(&c->request->params, "propagate", true);
+        }
+        return 0;
+}
+
+static int change(UsersChange *c, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList subjects = STRLIST_INIT, roles = STRLIST_INIT;
+        char path[ACL_PATH_MAX];
+        int n = get_path(c->request, path, err);
+
+        if (n >= 0 && !is_removal(c->request) && !acl_path_is_known(path))
+                return error_set_param(err, -EINVAL, "path",
+                                       "invalid ACL path '%s': use /, or a path such as /storage/ID, /nodes/NAME, "
+                                       "/vms/ID, /pool/NAME or /access",
+                                       path);
+        if (n >= 0)
+                n = collect_subjects(c, "users", "user", &c->users->users, &subjects, err);
+        if (n >= 0)
+                n = collect_subjects(c, "groups", "group", &c->users->groups, &subjects, err);
+        if (n >= 0)
+                n = collect_subjects(c, "tokens", "token", &c->users->tokens, &subjects, err);
+        if (n >= 0)
+                n = request_get_words(c->request, "roles", &roles);
+        if (n >= 0 && subjects.n == 0)
+                return error_set_param(err, -EINVAL, "users", "give at least one of users, groups and tokens");
+        if (n >= 0 && roles.n == 0)
+                return error_set_param(err, -EINVAL, "roles", "give at least one role");
+        for (size_t i = 0; n >= 0 && i < roles.n; i++)
+                n = set_role(c, path, &subjects, roles.items[i], err);
+        return n;
+}
+
+static void change_acl(Request *r)
+{
+        request_change_users(r, change);
+}
+
+/* --- effective privileges */
+
+static const char *get_subject(const Request *r)
+{
+        return request_get(r, "userid") ? request_get(r, "userid") : r->user;
+}
+
+static int permit_permissions(const Request *r, struct storaged_error *err)
+{
+        if (id_belongs_to(get_subject(r), r->user))
+                return 0;
+        return access_require(r->core, r->user, PRIV_SYS_AUDIT, "/access", NULL, err);
+}
+
+static void write_rights(StrBuf *b, const char *path, Rights rights)
+{
+        jsonw_key(b, path);
+        jsonw_object_begin(b);
+        for (unsigned i = 0; i < N_PRIVILEGES; i++)
+                if (rights.all & PRIV(i))
+                        jsonw_add_uint(b, privilege_names[i], (rights.propagated & PRIV(i)) != 0);
+        jsonw_object_end(b);
+}
+
+static int add_permissions(const Request *r, const UserConfig *u, StrBuf *to, struct storaged_error *err)
+{
+        const char *subject = get_subject(r), *wanted = request_get(r, "path");
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        bool is_token = token_id_get_name(subject);
+        char path[ACL_PATH_MAX];
+        int n;
+
+        if (!record_lookup(is_token ? &u->tokens : &u->users, is_token ? "token" : "user", "userid", subject, err) ||
+            (wanted && get_path(r, path, err) < 0))
+                return err->code;
+        n = wanted ? strlist_adds(&paths, path) : rights_list_paths(u, &paths);
+        for (size_t i = 0; n >= 0 && i < paths.n; i++) {
+                Rights rights = rights_get(u, subject, paths.items[i]);
+
+                if (wanted || rights.all)
+                        write_rights(to, wanted ?: paths.items[i], rights);
+        }
+        return n;
+}
+
+static void get_permissions(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const UserConfig *u = request_get_users(r);
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        int n;
+
+        if (!u)
+                return;
+        jsonw_object_begin(&b);
+        n = add_permissions(r, u, &b, &err);
+        jsonw_object_end(&b);
+        if (n < 0)
+                request_fail(r, n, &err);
+        else
+                request_reply_written(r, &b);
+}
+
+static void get_index(Request *r)
+{
+        static const char *const names[] = { "acl",   "domains", "groups", "password", "permissions",
+                                             "roles", "tfa",     "ticket", "users",    NULL };
+
+        request_reply_index(r, "subdir", names);
+}
+
+static const ParamSpec change_params[] = {
+        { .name = "path", .flags = PARAM_REQUIRED, .max_length = 500, .description = "ACL path, such as /storage/ID." },
+        { .name = "roles", .flags = PARAM_REQUIRED | PARAM_LIST, .description = "Roles." },
+        WORDS_PARAM("users", "Users."),
+        WORDS_PARAM("groups", "Groups."),
+        WORDS_PARAM("tokens", "API tokens: USER@REALM!NAME."),
+        FLAG_PARAM("propagate", "Whether the paths below inherit the roles; default: 1."),
+        FLAG_PARAM("delete", "Revoke the roles instead of granting them."),
+        { 0 },
+};
+static const ParamSpec permissions_params[] = {
+        { .name = "userid", .max_length = 400, .description = "User or API token; default: the caller." },
+        { .name = "path", .max_length = 500, .description = "Only on this ACL path." },
+        { 0 },
+};
+
+const Route acl_routes[] = {
+        { "GET", "/access", .permission = PERMIT_USER, .description = "List the paths below.", .handler = get_index },
+        { "GET", "/access/acl", .permission = PERMIT_FILTERED, .description = "ACLs, one role in each row.",
+          .handler = list_acls },
+        { "PUT", "/access/acl", change_params,
+          .permission = PERMIT_IF(permit_change, "Permissions.Modify on the path; who may allocate a storage, guest or "
+                                                 "pool may pass on own privileges there"),
+          .description = "Grants or revokes roles.", .handler = change_acl },
+        { "GET", "/access/permissions", permissions_params,
+          .permission = PERMIT_IF(permit_permissions, "own privileges and those of own tokens, or /access: Sys.Audit"),
+          .description = "Effective privileges by path; 1 if the paths below inherit one, else 0.",
+          .handler = get_permissions },
+        { 0 },
+};

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What nodes ask each other to get a volume (core/pve/claim.h), and shared disks. */
+#include <errno.h>
+
+#include "api/visible.h"
+#include "api/routes/volume-api.h"
+#include "core/pve/claim.h"
+#include "wire/json.h"
+
+static void claim(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = json_object_new_object();
+        ClaimOptions options = { .kind = (enum claim_kind) r->route->op, .peer = request_get(r, "target") };
+        VolumeCall call = { .storage = request_get(r, "storage"),
+                            .volname = request_get_volname(r, &err),
+                            .args = args,
+                            .user = r->user };
+
+        if (!call.volname)
+                request_fail(r, -EINVAL, &err);
+        else if (!args)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                claim_call(r->core, &call, &options, request_on_reply, r);
+}
+
+static void list_shared(Request *r)
+{
+        claim_list_shared(r->core, request_get(r, "storage"), request_on_volumes, r);
+}
+
+static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
+static const ParamSpec handoff_params[] = {
+        VOLUME_PARAM,
+        { .name = "target",
+          .type = PARAM_NAME,
+          .flags = PARAM_REQUIRED,
+          .max_length = 63,
+          .description = "Target node." },
+        { 0 },
+};
+
+#define BASE "/nodes/{node}/storage/{storage}"
+#define ROW(name, table, kind, what)                                           \
+        { "POST",                                                              \
+          BASE name,                                                           \
+          table,                                                               \
+          .op = kind,                                                          \
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE), \
+          .description = what,                                                 \
+          .handler = claim }
+
+const Route claim_routes[] = {
+        ROW("/release", volume_params, CLAIM_RELEASE,
+            "Deactivates the volume, unless a guest or process on this node needs it."),
+        ROW("/handoff", handoff_params, CLAIM_HANDOFF,
+            "Prepares a migration, after clearing what earlier ones have left behind."),
+        ROW("/share", volume_params, CLAIM_SHARE,
+            "Lets guests on several nodes use the volume at once, without a lease."),
+        ROW("/unshare", volume_params, CLAIM_UNSHARE, "Limits the volume to one node again."),
+        { "GET", BASE "/shared-disks", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
+          .description = "The volumes that take no lease, because guests share them.", .handler = list_shared },
+        { 0 },
+};

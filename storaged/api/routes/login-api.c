@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* /access/ticket and /access/password. */
+#include "api/routes/login-api.h"
+
+#include "access/access.h"
+#include "access/login.h"
+#include "access/names.h"
+#include "base/clock.h"
+#include "base/log.h"
+
+#define REFUSAL_USEC (3 * USEC_PER_SEC) /* clients wait 5 s */
+
+static int on_pause_over(sd_event_source *timer, uint64_t usec, void *request)
+{
+        (void) usec;
+        (void) sd_event_source_set_destroy_callback(timer, NULL);
+        (void) sd_event_source_set_floating(timer, false); /* frees it */
+        request_fail_status(request, 401, NULL, "authentication failure");
+        return 0;
+}
+
+/* The event loop ends during the pause, and the connection is gone. */
+static void drop_request(void *request)
+{
+        (void) request_unref(request);
+}
+
+/* All refusals from the network take equally long, whatever their reason. Meanwhile they occupy no job or process. */
+static void on_done(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        sd_event_source *timer = NULL;
+
+        if (!err || err->code != -EKEYREJECTED || !r->is_https ||
+            sd_event_add_time(r->core->event, &timer, CLOCK_MONOTONIC, r->begun_usec + REFUSAL_USEC, 0, on_pause_over,
+                              r) < 0) {
+                request_on_reply(r, reply, err);
+                return;
+        }
+        (void) sd_event_source_set_destroy_callback(timer, drop_request);
+        (void) sd_event_source_set_floating(timer, true);
+        (void) sd_event_source_unref(timer);
+}
+
+void login_api_run(Request *r, const char *name,
+                   int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err))
+{
+        const char *id = request_get(r, "userid") ?: request_get(r, "username") ?: request_get(r, "realm");
+
+        r->begun_usec = now_usec(); /* a client must not use up the pause by sending its body late */
+        job_begin(r->core, &(JobSpec) { .name = name, .id = id, .run = run, .data = r }, on_done, r);
+}
+
+int login_api_check_user(const Request *r, struct storaged_error *err)
+{
+        const char *userid = request_get(r, "userid");
+        int n = access_check_known(r->core, err);
+
+        if (n >= 0 && !records_find(&access_get_users(r->core)->users, userid))
+                return error_set_param(err, -ENOENT, "userid", "user '%s' does not exist", userid);
+        return n;
+}
+
+int login_api_confirm(Job *j, const Request *r, const char *param, struct storaged_error *err)
+{
+        if (!str_eq(r->user, ROOT_USER)) {
+                int n;
+
+                if (!request_get(r, param))
+                        return error_set_param(err, -EINVAL, param, "confirm this change with your own password");
+                n = job_login_confirm(j, r->user, request_get(r, param), r->address, err);
+                if (n < 0)
+                        return n;
+        }
+        return login_api_check_user(r, err);
+}
+
+int login_api_check_manager(const Request *r, struct storaged_error *err)
+{
+        const char *userid = request_get(r, "userid");
+
+        if (str_eq(userid, ROOT_USER))
+                return error_set(err, -EACCES, "Permission check failed: only root@pam may change its credentials");
+        if (!access_may_manage_user(r->core, r->user, PRIV_USER_MODIFY, userid))
+                return error_set(err, -EACCES, "Permission check failed (/access/groups, User.Modify)");
+        return 0;
+}
+
+static void get_ticket(Request *r)
+{
+        request_reply(r, NULL);
+}
+
+static int run_login(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        const LoginAttempt attempt = {
+                .username = request_get(r, "username"),
+                .password = request_get(r, "password"),
+                .address = r->address,
+                .realm = request_get(r, "realm"),
+                .otp = request_get(r, "otp"),
+                .challenge = request_get(r, "tfa-challenge"),
+                .path = request_get(r, "path"),
+                .privileges = request_get(r, "privs"),
+        };
+
+        if (!attempt.path != !attempt.privileges)
+                return error_set_param(err, -EINVAL, attempt.path ? "privs" : "path",
+                                       "path and privs must be given together");
+        return job_login(j, &attempt, ret, err);
+}
+
+static void post_ticket(Request *r)
+{
+        login_api_run(r, "login", run_login);
+}
+
+static int may_set_password(const Request *r, struct storaged_error *err)
+{
+        const char *userid = request_get(r, "userid"),
+                   *realm = user_id_is_valid(userid) ? user_id_get_realm(userid) : NULL;
+
+        if (str_eq(userid, r->user))
+                return 0;
+        if (str_eq(realm, "pam"))
+                return error_set(err, -EACCES,
+                                 "Permission check failed: only root@pam may set another system user's password");
+        return login_api_check_manager(r, err)
+                       ?: access_require(r->core, r->user, PRIV_REALM_ALLOCATE_USER, "/access/realm", realm, err);
+}
+
+static int run_password(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        int n = login_api_confirm(j, r, "confirmation-password", err);
+
+        (void) ret;
+        if (n >= 0)
+                n = job_login_set_password(j, request_get(r, "userid"), request_get(r, "password"), err);
+        if (n >= 0)
+                log_info("%s changed the password of user '%s'", r->user, request_get(r, "userid"));
+        return n;
+}
+
+static void put_password(Request *r)
+{
+        login_api_run(r, "passwd", run_password);
+}
+
+static const ParamSpec ticket_params[] = {
+        { .name = "username",
+          .flags = PARAM_REQUIRED,
+          .max_length = 256,
+          .description = "NAME@REALM, or NAME with `realm`." },
+        { .name = "realm", .flags = PARAM_EMPTY, .max_length = 32, .description = "The user's realm." },
+        { .name = "password",
+          .flags = PARAM_REQUIRED | PARAM_EMPTY | PARAM_MULTILINE,
+          .description = "The password, or a valid ticket to renew. With tfa-challenge: the second factor." },
+        { .name = "otp", .flags = PARAM_EMPTY, .description = "The second factor: totp:CODE or recovery:KEY." },
+        { .name = "tfa-challenge", .description = "The ticket of an answer with NeedTFA." },
+        { .name = "path", .max_length = 256, .description = "Only check that the user has `privs` on this path." },
+        { .name = "privs", .flags = PARAM_LIST, .description = "The privileges to check." },
+        { .name = "new-format", .type = PARAM_BOOLEAN, .description = "Ignored." },
+        { 0 },
+};
+
+static const ParamSpec password_params[] = {
+        { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
+        { .name = "password", .flags = PARAM_REQUIRED, .description = "The new password: 8 to 64 characters." },
+        LOGIN_CONFIRMATION("confirmation-password"),
+        { 0 },
+};
+
+const Route login_routes[] = {
+        { "GET", "/access/ticket", .permission = PERMIT_PUBLIC,
+          .description = "Does nothing; clients use it to test the connection.", .handler = get_ticket },
+        { "POST", "/access/ticket", ticket_params, ROUTE_NO_TOKEN, .permission = PERMIT_PUBLIC,
+          .description = "Logs in, or renews a ticket.", .handler = post_ticket },
+        { "PUT", "/access/password", password_params, ROUTE_NO_TOKEN,
+          .permission =
+                  PERMIT_IF(may_set_password,
+                            "the user itself, or Realm.AllocateUser on its realm and User.Modify on one of its groups"),
+          .description = "Sets a password. In realm pam, it changes on this node only.", .handler = put_password },
+        { 0 },
+};

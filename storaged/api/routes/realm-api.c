@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* /access/domains: the realms. */
+#include "access/access.h"
+#include "access/login/domains.h"
+#include "access/login/realm.h"
+#include "api/routes/login-api.h"
+#include "base/log.h"
+
+static const char *const modes[] = { "ldap", "ldaps", "ldap+starttls", NULL };
+static const char *const versions[] = { "tlsv1_2", "tlsv1_3", NULL };
+
+#define OPTIONS                                                                                                        \
+        { .name = "base_dn", .flags = PARAM_EMPTY, .description = "Where users are searched." },                       \
+                { .name = "bind_dn",                                                                                   \
+                  .flags = PARAM_EMPTY,                                                                                \
+                  .description = "The account that searches; default: anonymous." },                                   \
+                { .name = "capath",                                                                                    \
+                  .flags = PARAM_EMPTY,                                                                                \
+                  .description = "File or directory of the trusted authorities; default: the system's." },             \
+                { .name = "case-sensitive",                                                                            \
+                  .type = PARAM_BOOLEAN,                                                                               \
+                  .description = "Whether the case of user names matters; default 1." },                               \
+                { .name = "cert", .flags = PARAM_EMPTY, .description = "File with a client certificate." },            \
+                { .name = "certkey", .flags = PARAM_EMPTY, .description = "File with the key of that certificate." },  \
+                { .name = "check-connection",                                                                          \
+                  .type = PARAM_BOOLEAN,                                                                               \
+                  .description = "Connect and bind before saving." },                                                  \
+                { .name = "comment", .flags = PARAM_EMPTY, .description = "Shown in the login form." },                \
+                { .name = "default",                                                                                   \
+                  .type = PARAM_BOOLEAN,                                                                               \
+                  .description = "Preselect this realm in the login form." },                                          \
+                { .name = "domain", .flags = PARAM_EMPTY, .description = "The Active Directory domain." },             \
+                { .name = "filter", .flags = PARAM_EMPTY, .description = "LDAP filter for the users to sync." },       \
+                { .name = "group_classes", .flags = PARAM_EMPTY, .description = "Object classes of groups." },         \
+                { .name = "group_dn",                                                                                  \
+                  .flags = PARAM_EMPTY,                                                                                \
+                  .description = "Where groups are searched; default: base_dn." },                                     \
+                { .name = "group_filter",                                                                              \
+                  .flags = PARAM_EMPTY,                                                                                \
+                  .description = "LDAP filter for the groups to sync." },                                              \
+                { .name = "group_name_attr",                                                                           \
+                  .flags = PARAM_EMPTY,                                                                                \
+                  .description = "Attribute with a group's name; default: the start of its DN." },                     \
+                { .name = "mode",                                                                                      \
+                  .type = PARAM_ENUM,                                                                                  \
+                  .values = modes,                                                                                     \
+                  .description = "Protocol; default ldap, which is not encrypted." },                                  \
+                { .name = "password", .flags = PARAM_EMPTY, .description = "The password of bind_dn." },               \
+                { .name = "port",                                                                                      \
+                  .type = PARAM_INTEGER,                                                                               \
+                  .min = 1,                                                                                            \
+                  .max = 65535,                                                                                        \
+                  .description = "Default: 389, or 636 for ldaps." },                                                  \
+                { .name = "secure", .type = PARAM_BOOLEAN, .description = "Old name of mode ldaps." },                 \
+                { .name = "server1", .flags = PARAM_EMPTY, .description = "Host name or address." },                   \
+                { .name = "server2", .flags = PARAM_EMPTY, .description = "Used if server1 does not answer." },        \
+                { .name = "sslversion",                                                                                \
+                  .type = PARAM_ENUM,                                                                                  \
+                  .values = versions,                                                                                  \
+                  .description = "The oldest TLS version to accept." },                                                \
+                { .name = "sync-defaults-options",                                                                     \
+                  .flags = PARAM_EMPTY,                                                                                \
+                  .description = "Defaults for a sync, as scope=both,enable-new=0." },                                 \
+                { .name = "sync_attributes",                                                                           \
+                  .flags = PARAM_EMPTY,                                                                                \
+                  .description = "Attributes for the fields of users, as email=mail,lastname=sn." },                   \
+                { .name = "tfa", .flags = PARAM_EMPTY, .description = "type=oath requires TOTP of all users." },       \
+                { .name = "user_attr", .flags = PARAM_EMPTY, .description = "Attribute with a user's name, as uid." }, \
+                { .name = "user_classes", .flags = PARAM_EMPTY, .description = "Object classes of users." },           \
+                { .name = "verify",                                                                                    \
+                  .type = PARAM_BOOLEAN,                                                                               \
+                  .description = "Verify the server's certificate; default 0." }
+
+static const ParamSpec options[] = { OPTIONS, { 0 } };
+
+/* Only what a login form needs: anybody may ask. */
+static json_object *list_realms(json_object *all)
+{
+        AUTO_JSON *rows = json_object_new_array();
+
+        json_object_object_foreach (all, name, realm) {
+                AUTO_JSON *row = json_object_new_object();
+                char type[DOMAIN_PART_SIZE];
+
+                if (!rows || json_add_string(row, "realm", name) < 0 ||
+                    json_add_string(row, "type", json_get_string(realm, "type")) < 0 ||
+                    json_add_string(row, "comment", json_get_string(realm, "comment")) < 0 ||
+                    json_add_string(row, "tfa", domain_get_part(realm, "tfa", "type", type)) < 0 ||
+                    (domain_get_flag(realm, "default", false) && json_add_int(row, "default", 1) < 0) ||
+                    json_push(rows, TAKE(row)) < 0)
+                        return NULL;
+        }
+        return TAKE(rows);
+}
+
+static json_object *describe(Core *c, json_object *realm)
+{
+        AUTO_JSON *row = json_object_new_object();
+        int n = json_add_string(row, "type", json_get_string(realm, "type"));
+
+        /* Unknown options may be secrets, like the client-key of OpenID. */
+        for (const ParamSpec *o = options; n >= 0 && o->name; o++) {
+                json_object *value = json_get(realm, o->name);
+
+                if (!value || str_eq(o->name, "password"))
+                        continue;
+                if (o->type == PARAM_BOOLEAN)
+                        n = json_add_bool01(row, o->name, domain_get_flag(realm, o->name, false));
+                else if (o->type == PARAM_INTEGER)
+                        n = json_add_int(row, o->name, json_object_get_int(value));
+                else
+                        n = json_add(row, o->name, json_object_get(value));
+        }
+        return n < 0 || json_add_string(row, "digest", realm_get_digest(c)) < 0 ? NULL : TAKE(row);
+}
+
+static void get(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const char *name = request_get(r, "realm");
+        json_object *found = name ? realm_find(r->core, name, &err) : realm_get_all(r->core, &err);
+
+        if (found)
+                request_reply_take(r, name ? describe(r->core, found) : list_realms(found));
+        else
+                request_fail(r, err.code, &err);
+}
+
+/* Adds the given parameters of `specs` as strings, and empty ones as null. */
+static int collect(const Request *r, const ParamSpec *specs, json_object *to)
+{
+        int n = to ? 0 : -ENOMEM;
+
+        for (const ParamSpec *o = specs; n >= 0 && o->name; o++) {
+                const char *value = request_get(r, o->name);
+
+                if (value && o->type == PARAM_BOOLEAN)
+                        value = params_get_bool(&r->params, o->name, false) ? "1" : "0";
+                if (value)
+                        n = value[strspn(value, " ")] ? json_add_string(to, o->name, value)
+                                                      : json_add(to, o->name, NULL);
+        }
+        return n;
+}
+
+static int collect_deleted(const Request *r, RealmChange *change, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int n = strlist_split(&names, request_get(r, "delete") ?: "", ",; ");
+
+        for (size_t i = 0; n >= 0 && i < names.n; i++) {
+                if (!param_spec_find(options, names.items[i]))
+                        return error_set_param(err, -EINVAL, "delete", "unknown option '%s'", names.items[i]);
+                if (json_get(change->options, names.items[i]))
+                        return error_set_param(err, -EINVAL, "delete", "can't both set and delete '%s'",
+                                               names.items[i]);
+                n = json_add(change->options, names.items[i], NULL);
+        }
+        if (strlist_has(&names, "password"))
+                change->password = "";
+        return n;
+}
+
+static int run_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        AUTO_JSON *given = json_object_new_object();
+        RealmChange change = {
+                .name = request_get(r, "realm"),
+                .type = request_get(r, "type"),
+                .options = given,
+                .password = request_get(r, "password"),
+                .digest = request_get(r, "digest"),
+                .checks_connection = params_get_bool(&r->params, "check-connection", false),
+                .may_reuse_password = str_eq(r->user, ROOT_USER),
+        };
+        int n = collect(r, options, given) ?: collect_deleted(r, &change, err);
+
+        (void) ret;
+        if (n < 0)
+                return n;
+        json_object_object_del(given, "password");
+        json_object_object_del(given, "check-connection");
+        n = job_realm_change(j, &change, err);
+        if (n >= 0)
+                log_info("%s %s realm '%s'", r->user, change.type ? "added" : "changed", change.name);
+        return n;
+}
+
+static void change_realm(Request *r)
+{
+        login_api_run(r, "realm", run_change);
+}
+
+static int run_remove(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        int n = job_realm_remove(j, request_get(r, "realm"), err);
+
+        (void) ret;
+        if (n >= 0)
+                log_info("%s removed realm '%s'", r->user, request_get(r, "realm"));
+        return n;
+}
+
+static void remove_realm(Request *r)
+{
+        login_api_run(r, "realm", run_remove);
+}
+
+static int may_sync(const Request *r, struct storaged_error *err)
+{
+        return access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL, err);
+}
+
+static void sync_realm(Request *r)
+{
+        AUTO_JSON *given = json_object_new_object();
+
+        if (collect(r, r->route->params, given) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                realm_sync_begin(r->core, request_get(r, "realm"), given, r->user, request_on_reply, r);
+}
+
+static const ParamSpec add_params[] = {
+        { .name = "realm", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of the realm." },
+        { .name = "type",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = (const char *const[]) { "ldap", "ad", NULL },
+          .description = "LDAP or Active Directory." },
+        OPTIONS,
+        { 0 },
+};
+
+static const ParamSpec update_params[] = {
+        { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Options to remove." },
+        { .name = "digest", .max_length = 64, .description = "Refuse the change if domains.cfg has another digest." },
+        OPTIONS,
+        { 0 },
+};
+
+static const ParamSpec sync_params[] = {
+        { .name = "scope",
+          .type = PARAM_ENUM,
+          .values = (const char *const[]) { "users", "groups", "both", NULL },
+          .description = "What to sync." },
+        { .name = "remove-vanished",
+          .max_length = 63,
+          .description = "What to remove if the directory no longer has it: none, or some of acl;entry;properties." },
+        { .name = "enable-new", .type = PARAM_BOOLEAN, .description = "Enable new users; default 1." },
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only log what would change." },
+        { .name = "full", .type = PARAM_BOOLEAN, .description = "Old name of remove-vanished=entry;properties." },
+        { .name = "purge", .type = PARAM_BOOLEAN, .description = "Old name of remove-vanished=acl." },
+        { 0 },
+};
+
+#define MAY_CHANGE PERMIT("/access/realm", PRIV_REALM_ALLOCATE)
+
+const Route realm_routes[] = {
+        { "GET", "/access/domains", .permission = PERMIT_PUBLIC, .description = "The realms, for a login form.",
+          .handler = get },
+        { "POST", "/access/domains", add_params, .permission = MAY_CHANGE, .description = "Adds a realm.",
+          .handler = change_realm },
+        { "GET", "/access/domains/{realm}", .permission = PERMIT("/access/realm", PRIV_REALM_ALLOCATE | PRIV_SYS_AUDIT),
+          .description = "The options of a realm.", .handler = get },
+        { "PUT", "/access/domains/{realm}", update_params, .permission = MAY_CHANGE, .description = "Changes a realm.",
+          .handler = change_realm },
+        { "DELETE", "/access/domains/{realm}", .permission = MAY_CHANGE,
+          .description = "Removes a realm. Its users remain, but can no longer log in.", .handler = remove_realm },
+        { "POST", "/access/domains/{realm}/sync", sync_params,
+          .permission = PERMIT_AND("/access/realm/{realm}", PRIV_REALM_ALLOCATE_USER, may_sync,
+                                   "User.Modify on /access/groups"),
+          .description = "Copies users and groups from the realm's directory, as a task.", .handler = sync_realm },
+        { 0 },
+};

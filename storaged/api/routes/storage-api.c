@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * /storage: definitions of storages. A body may contain any property of the storage's type; core checks them against
+ * the schema. Here they are only separated from the parameters of the call itself.
+ */
+#include "access/access.h"
+#include "api/details.h"
+#include "api/request.h"
+#include "api/route.h"
+#include "api/storage-permission.h"
+#include "core/config/config.h"
+#include "core/config/pairs.h"
+#include "core/storage/definition.h"
+#include "core/storage/revision.h"
+#include "core/storage/dry-run.h"
+#include "core/guest/removal-preview.h"
+#include "wire/json.h"
+
+/* Forms of Proxmox VE's clients send an empty list when no node is selected. */
+static bool means_all_nodes(const Request *r)
+{
+        return r->params.is_lenient && str_eq(request_get(r, "nodes"), "");
+}
+
+/* Collects the parameters that are properties of the storage. The strings belong to the request. */
+static int collect_pairs(const Request *r, Pairs *ret)
+{
+        static const char *const words[] = { "type", "storage", "digest", "delete", "force", NULL };
+        bool is_update = r->route->method[1] == 'U';
+
+        for (size_t i = 0; i < r->params.n; i++) {
+                struct storaged_pair pair = { r->params.items[i].name, r->params.items[i].value };
+                bool is_word = str_eq(pair.key, is_update ? "revision" : "dry-run");
+
+                for (size_t k = is_update; words[k]; k++) /* core refuses `type` in an update */
+                        is_word = is_word || str_eq(words[k], pair.key);
+                if (!is_word && !(str_eq(r->params.items[i].name, "nodes") && means_all_nodes(r)) &&
+                    VEC_PUSH(ret, pair) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static void add_storage(Request *r)
+{
+        DefinitionChange change = { .id = request_get(r, "storage"),
+                                    .type = request_get(r, "type"),
+                                    .user = r->user,
+                                    .is_forced = params_get_bool(&r->params, "force", false) };
+        Pairs pairs = { 0 };
+
+        if (collect_pairs(r, &pairs) < 0) {
+                request_fail(r, -ENOMEM, NULL);
+        } else {
+                change.pairs = pairs.items;
+                change.n_pairs = pairs.n;
+                if (params_get_bool(&r->params, "dry-run", false))
+                        trial_run(r->core, &change, request_on_reply, r);
+                else if (!change.id)
+                        request_fail_status(r, 400, "storage", "property is missing and it is not optional");
+                else
+                        definition_add(r->core, &change, request_on_reply, r);
+        }
+        VEC_DEINIT(&pairs);
+}
+
+static void update_storage(Request *r)
+{
+        DefinitionChange change = { .id = request_get(r, "storage"),
+                                    .digest = request_get(r, "digest"),
+                                    .revision = request_get(r, "revision"),
+                                    .user = r->user,
+                                    .is_forced = params_get_bool(&r->params, "force", false) };
+        AUTO(strlist_deinit) StrList remove = STRLIST_INIT;
+        const char *list = request_get(r, "delete");
+        Pairs pairs = { 0 };
+
+        if (collect_pairs(r, &pairs) < 0 || (list && strlist_split(&remove, list, ",; ") < 0) ||
+            (means_all_nodes(r) && !strlist_has(&remove, "nodes") && strlist_adds(&remove, "nodes") < 0)) {
+                request_fail(r, -ENOMEM, NULL);
+        } else {
+                change.pairs = pairs.items;
+                change.n_pairs = pairs.n;
+                change.remove = remove.n > 0 ? &remove : NULL;
+                definition_update(r->core, &change, request_on_reply, r);
+        }
+        VEC_DEINIT(&pairs);
+}
+
+static void on_permitted(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = request;
+
+        (void) reply;
+        if (err)
+                request_fail(r, err->code, err);
+        else if (str_eq(r->route->method, "POST"))
+                add_storage(r);
+        else
+                update_storage(r);
+}
+
+static void define_storage(Request *r)
+{
+        storage_permit_links(r, on_permitted);
+}
+
+static void remove_storage(Request *r)
+{
+        if (params_get_bool(&r->params, "dry-run", false))
+                remains_query(r->core, request_get(r, "storage"), request_on_guests, r);
+        else
+                definition_remove(r->core, request_get(r, "storage"), request_on_storage_removed, r);
+}
+
+static void list_guests(Request *r)
+{
+        remains_query_guests(r->core, request_get(r, "storage"), request_on_guests, r);
+}
+
+static void get_revision(Request *r)
+{
+        revision_query(r->core, request_get(r, "storage"), request_on_reply, r);
+}
+
+static void get_storage(Request *r)
+{
+        const char *id = request_get(r, "storage");
+        const StorageConfig *s = config_find(r->core->config, id);
+
+        if (s)
+                request_reply_take(r, storage_config_to_api(s, r->core->config->digest));
+        else
+                request_fail_status(r, 404, "storage", "storage '%s' does not exist", id);
+}
+
+/* The row of a known type is the same for every caller, and a change replaces the whole configuration. */
+static int add_row(const Request *r, StorageConfig *s, StrBuf *rows)
+{
+        AUTO_JSON *row = s->listed ? NULL : storage_to_listed_row(r, s);
+        const char *text = row ? json_text(row) : s->listed;
+
+        if (!text)
+                return -ENOMEM;
+        if (row && s->type)
+                s->listed = strdup(text);
+        jsonw_raw(rows, text, strlen(text));
+        return 0;
+}
+
+static void list_storages(Request *r)
+{
+        const char *type = request_get(r, "type");
+        const Config *c = r->core->config;
+        AUTO(strbuf_deinit) StrBuf rows = STRBUF_INIT;
+        int n = 0;
+
+        if (type && !schema_find(r->core->schema, type)) {
+                request_fail_status(r, 400, "type", "unknown storage type '%s'", type);
+                return;
+        }
+        jsonw_array_begin(&rows);
+        for (size_t i = 0; n >= 0 && i < c->n_storages; i++)
+                if ((!type || str_eq(type, c->storages[i]->type_name)) &&
+                    access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", c->storages[i]->id))
+                        n = add_row(r, c->storages[i], &rows);
+        jsonw_array_end(&rows);
+        if (n < 0 || strbuf_error(&rows) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_on_reply(r, &(Reply) { .raw = rows.data, .raw_len = rows.len }, NULL);
+}
+
+/* core checks these properties. They are declared here because some may be JSON arrays, and others are whole files. */
+#define PROPERTY_FILES                                              \
+        { .name = "keyring",                                        \
+          .flags = PARAM_MULTILINE,                                 \
+          .max_length = 65536,                                      \
+          .description = "Content of a keyring file." },            \
+                { .name = "encryption-key",                         \
+                  .flags = PARAM_MULTILINE,                         \
+                  .max_length = 65536,                              \
+                  .description = "Encryption key, or `autogen`." }, \
+                { .name = "master-pubkey",                          \
+                  .flags = PARAM_MULTILINE,                         \
+                  .max_length = 65536,                              \
+                  .description = "Public key (PEM)." }
+#define PROPERTY_LISTS                                                                                        \
+        { .name = "content", .flags = PARAM_LIST | PARAM_EMPTY, .description = "What may be stored there." }, \
+                { .name = "nodes",                                                                            \
+                  .flags = PARAM_LIST | PARAM_EMPTY,                                                          \
+                  .description = "Nodes that use it. Default: all." }
+
+#define FORCE \
+        { .name = "force", .type = PARAM_BOOLEAN, .description = "Don't check that all nodes reach the same storage." }
+
+static const ParamSpec add_params[] = {
+        { .name = "type", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Type of storage." },
+        { .name = "storage", .max_length = 255, .description = "Id of the new storage; only a dry run may omit it." },
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only check all fields and try it on each node." },
+        PROPERTY_LISTS,
+        PROPERTY_FILES,
+        FORCE,
+        { 0 },
+};
+
+static const ParamSpec update_params[] = {
+        { .name = "delete", .flags = PARAM_LIST, .description = "Properties to delete." },
+        { .name = "digest", .max_length = 64, .description = "Fail if storage.cfg no longer has this SHA-1 digest." },
+        { .name = "revision", .max_length = 64, .description = "Fail with 409 if the storage has another revision." },
+        PROPERTY_LISTS,
+        PROPERTY_FILES,
+        FORCE,
+        { 0 },
+};
+
+static const ParamSpec remove_params[] = {
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only report its volumes and guests." },
+        { 0 },
+};
+
+static const ParamSpec list_params[] = {
+        { .name = "type", .max_length = 63, .description = "Only storages of this type." },
+        { 0 },
+};
+
+#define ALLOCATE PERMIT("/storage", PRIV_DATASTORE_ALLOCATE)
+
+const Route storage_routes[] = {
+        { "GET", "/storage", list_params, .permission = PERMIT_FILTERED, .description = "All definitions.",
+          .handler = list_storages },
+        { "POST", "/storage", add_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
+          .description = "Adds a storage. All properties of its type are accepted, too.", .handler = define_storage },
+        { "GET", "/storage/{storage}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "One definition.", .handler = get_storage },
+        { "GET", "/storage/{storage}/revision", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "One definition with its revision, and who made that.", .handler = get_revision },
+        { "GET", "/storage/{storage}/guests", .permission = ALLOCATE,
+          .description = "The guests whose VMID.conf names a volume of this storage, also after its removal.",
+          .handler = list_guests },
+        { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
+          .description = "Changes a storage. All properties of its type that can be changed are accepted, too.",
+          .handler = define_storage },
+        { "DELETE", "/storage/{storage}", remove_params, .permission = ALLOCATE,
+          .description = "Removes the definition of a storage, but not its data.", .handler = remove_storage },
+        { 0 },
+};

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* /access/tfa: the second factors of users. */
+#include "access/access.h"
+#include "access/login.h"
+#include "access/login/factors.h"
+#include "access/login/tfa.h"
+#include "api/routes/login-api.h"
+#include "base/log.h"
+
+enum { TFA_ADD, TFA_UPDATE, TFA_REMOVE };
+
+static bool is_visible(const Request *r, const char *userid)
+{
+        return str_eq(userid, r->user) ||
+               access_may_manage_user(r->core, r->user, PRIV_USER_MODIFY | PRIV_SYS_AUDIT, userid);
+}
+
+static int may_see(const Request *r, struct storaged_error *err)
+{
+        if (!is_visible(r, request_get(r, "userid")))
+                return error_set(err, -EACCES, "Permission check failed (/access/groups, Sys.Audit|User.Modify)");
+        return 0;
+}
+
+static int may_change(const Request *r, struct storaged_error *err)
+{
+        return str_eq(request_get(r, "userid"), r->user) ? 0 : login_api_check_manager(r, err);
+}
+
+static json_object *list_users(const Request *r, json_object *users)
+{
+        AUTO_JSON *rows = json_object_new_array();
+
+        json_object_object_foreach (users, userid, factors) {
+                AUTO_JSON *row = json_object_new_object();
+
+                if (!is_visible(r, userid))
+                        continue;
+                if (!rows || json_add_string(row, "userid", userid) < 0 ||
+                    json_add_new(row, "entries", factors_list(factors)) < 0 ||
+                    login_add_tfa_locks(r->core, userid, row) < 0 || json_push(rows, TAKE(row)) < 0)
+                        return NULL;
+        }
+        return TAKE(rows);
+}
+
+static void reply_entry(Request *r, json_object *factors, const char *id)
+{
+        AUTO_JSON *rows = factors_list(factors);
+
+        for (size_t i = 0; rows && i < json_object_array_length(rows); i++)
+                if (str_eq(json_get_string(json_object_array_get_idx(rows, i), "id"), id)) {
+                        request_reply(r, json_object_array_get_idx(rows, i));
+                        return;
+                }
+        request_fail_status(r, 404, "id", "second factor '%s' does not exist", id);
+}
+
+static void get(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const char *userid = request_get(r, "userid"), *id = request_get(r, "id");
+        json_object *users = tfa_get_users(r->core, &err);
+
+        if (!users || (userid && login_api_check_user(r, &err) < 0))
+                request_fail(r, err.code, &err);
+        else if (id)
+                reply_entry(r, json_get(users, userid), id);
+        else
+                request_reply_take(r, userid ? factors_list(json_get(users, userid)) : list_users(r, users));
+}
+
+static int run_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        static const char *const done[] = { [TFA_ADD] = "added", [TFA_UPDATE] = "changed", [TFA_REMOVE] = "removed" };
+        const Request *r = data;
+        const char *userid = request_get(r, "userid");
+        const TfaChange change = {
+                .id = request_get(r, "id"),
+                .uri = request_get(r, "totp"),
+                .code = request_get(r, "value"),
+                .description = request_get(r, "description"),
+                .enable = request_get(r, "enable") ? params_get_bool(&r->params, "enable", true) : -1,
+        };
+        int n;
+
+        if (str_eq(request_get(r, "type"), "totp") != (change.uri != NULL))
+                return error_set_param(err, -EINVAL, "totp",
+                                       "type totp needs this parameter, and no other type takes it");
+        n = login_api_confirm(j, r, "password", err);
+        if (n < 0)
+                return n;
+        if (r->route->op == TFA_ADD)
+                n = job_tfa_add(j, userid, &change, ret, err);
+        else
+                n = (r->route->op == TFA_UPDATE ? job_tfa_update : job_tfa_remove)(j, userid, &change, err);
+        if (n >= 0)
+                log_info("%s %s a second factor of user '%s'", r->user, done[r->route->op], userid);
+        return n;
+}
+
+static void change_factor(Request *r)
+{
+        login_api_run(r, "tfa", run_change);
+}
+
+static int run_unlock(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        const char *userid = request_get(r, "userid");
+        AUTO_JSON *locks = json_object_new_object();
+        int n = locks ? login_api_check_user(r, err) : -ENOMEM;
+
+        if (n >= 0)
+                n = login_add_tfa_locks(r->core, userid, locks);
+        if (n >= 0)
+                n = job_tfa_unlock(j, userid, err);
+        if (n < 0)
+                return n;
+        log_info("%s unlocked the second factors of user '%s'", r->user, userid);
+        *ret = json_object_new_int(json_object_object_length(locks) > 0);
+        return 0;
+}
+
+static void unlock(Request *r)
+{
+        login_api_run(r, "unlock-tfa", run_unlock);
+}
+
+#define DESCRIPTION              \
+        { .name = "description", \
+          .flags = PARAM_EMPTY,  \
+          .max_length = 255,     \
+          .description = "A note, such as the name of the device." }
+
+static const ParamSpec add_params[] = {
+        { .name = "type",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = (const char *const[]) { "totp", "recovery", NULL },
+          .description = "A TOTP key, or ten recovery keys." },
+        { .name = "totp", .max_length = 1024, .description = "The key, as an otpauth://totp/ URI." },
+        { .name = "value", .description = "The current code of that key." },
+        DESCRIPTION,
+        LOGIN_CONFIRMATION("password"),
+        { 0 },
+};
+
+static const ParamSpec update_params[] = {
+        { .name = "enable", .type = PARAM_BOOLEAN, .description = "Whether it is used for logins." },
+        DESCRIPTION,
+        LOGIN_CONFIRMATION("password"),
+        { 0 },
+};
+
+static const ParamSpec remove_params[] = { LOGIN_CONFIRMATION("password"), { 0 } };
+
+#define MAY_SEE PERMIT_IF(may_see, "the user itself, or User.Modify or Sys.Audit on one of its groups")
+#define MAY_CHANGE PERMIT_IF(may_change, "the user itself, or User.Modify on one of its groups")
+
+const Route tfa_routes[] = {
+        { "GET", "/access/tfa", .permission = PERMIT_FILTERED, .description = "The second factors of all users.",
+          .handler = get },
+        { "GET", "/access/tfa/{userid}", .permission = MAY_SEE, .description = "The second factors of a user.",
+          .handler = get },
+        { "POST", "/access/tfa/{userid}", add_params, ROUTE_NO_TOKEN, TFA_ADD, MAY_CHANGE,
+          "Adds a second factor. Recovery keys are shown only once.", change_factor },
+        { "GET", "/access/tfa/{userid}/{id}", .permission = MAY_SEE, .description = "One second factor.",
+          .handler = get },
+        { "PUT", "/access/tfa/{userid}/{id}", update_params, ROUTE_NO_TOKEN, TFA_UPDATE, MAY_CHANGE,
+          "Changes a second factor.", change_factor },
+        { "DELETE", "/access/tfa/{userid}/{id}", remove_params, ROUTE_NO_TOKEN, TFA_REMOVE, MAY_CHANGE,
+          "Removes a second factor.", change_factor },
+        { "PUT", "/access/users/{userid}/unlock-tfa",
+          .permission = PERMIT_IF(login_api_check_manager, "User.Modify on one of the user's groups"),
+          .description = "Ends a lock-out after wrong second factors; answers whether there was one.",
+          .handler = unlock },
+        { 0 },
+};

@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Files that reach a storage in several steps: resumable uploads, and downloads from a URL. */
+#include <errno.h>
+#include <nettle/nettle-meta.h>
+#include <strings.h>
+
+#include "access/access.h"
+#include "api/routes/volume-api.h"
+#include "api/volume-permission.h"
+#include "core/config/options.h"
+#include "core/config/config.h"
+#include "core/nodes/nodes.h"
+#include "core/storage/storage.h"
+#include "wire/json.h"
+
+/* A mistyped checksum must not be noticed only after hours of transfer. */
+static int check_checksum(const Request *r, struct storaged_error *err)
+{
+        const char *algorithm = request_get(r, "checksum-algorithm"), *checksum = request_get(r, "checksum");
+        size_t length = algorithm ? 2 * (size_t) nettle_lookup_hash(algorithm)->digest_size : 0;
+
+        if (!checksum != !algorithm)
+                return error_set_param(err, -EINVAL, checksum ? "checksum-algorithm" : "checksum",
+                                       "checksum and checksum-algorithm must be given together");
+        if (checksum && (strspn(checksum, "0123456789abcdefABCDEF") != length || checksum[length]))
+                return error_set_param(err, -EINVAL, "checksum", "invalid checksum '%s': %s has %zu hexadecimal digits",
+                                       checksum, algorithm, length);
+        return 0;
+}
+
+static int make_args(const Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = params_to_args(&r->params, r->route->params);
+        AUTO(freep) char *name = NULL;
+        int n = http_normalize_filename(request_get(r, "filename"), &name);
+
+        if (n < 0)
+                return error_set_param(err, -EINVAL, "filename", "invalid file name '%s'", request_get(r, "filename"));
+        n = content_check_target(r, request_get(r, "content"), name, err);
+        if (n >= 0)
+                n = check_checksum(r, err);
+        if (n < 0)
+                return n;
+        if (json_add_string(args, "filename", name) < 0 || json_add_string(args, "user", r->user) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = TAKE(args);
+        return 0;
+}
+
+/* --- resumable uploads */
+
+static void on_offset(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        AUTO_JSON *o = NULL;
+
+        if (err || json_parse(reply->raw, reply->raw_len, &o) < 0 || json_add_uint(o, "piece", REQUEST_BODY_MAX) < 0)
+                request_fail(userdata, -ENOMEM, err);
+        else
+                request_reply(userdata, o);
+}
+
+static void handle_partial(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        VolumeCall call = { .op = (enum volume_op) r->route->op,
+                            .storage = request_get(r, "storage"),
+                            .user = r->user };
+        AUTO(closep) int piece = -EBADF;
+        AUTO_JSON *args = NULL;
+        int n = make_args(r, &args, &err);
+
+        if (n >= 0 && !str_eq(r->route->method, "GET"))
+                n = node_check_quorum(r->core, config_find(r->core->config, call.storage), &err);
+        if (n >= 0 && (r->route->flags & ROUTE_BYTES))
+                n = piece = fs_open_memory(r->input.data, r->input.len);
+        strbuf_deinit(&r->input);
+        if (n < 0) {
+                request_fail(r, n, &err);
+                return;
+        }
+        call.args = args;
+        call.stream_fd = &piece;
+        volume_call(r->core, &call, call.op == VOLUME_PARTIAL_APPEND ? on_offset : request_on_reply, r);
+}
+
+static void remove_upload(Request *r)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        volume_handle_args(r, VOLUME_PARTIAL_REMOVE, NULL,
+                           json_add_string(args, "key", request_get(r, "id")) < 0 ? NULL : TAKE(args));
+}
+
+/* --- download-url */
+
+/* Checks the URL, and adds what storaged-fetch needs to reach it. */
+static int prepare_fetch(Job *j, const Request *r, json_object *args, struct storaged_error *err)
+{
+        const char *url = request_get(r, "url");
+        AUTO(freep) char *program = core_locate_file(r->core, "storaged-fetch");
+        AUTO_JSON *options = NULL;
+        int n;
+
+        if (strncasecmp(url, "http://", strlen("http://")) != 0 &&
+            strncasecmp(url, "https://", strlen("https://")) != 0)
+                return error_set_param(err, -EINVAL, "url", "invalid URL: it must begin with http:// or https://");
+        n = job_read_options(j, &options, err);
+        if (n >= 0 && (!program || json_add_string(args, "program", program) < 0 ||
+                       json_add_text(args, "proxy", json_get_string(options, "http_proxy")) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        return n;
+}
+
+static int run_prepare(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        int n = make_args(data, ret, err);
+
+        return n < 0 ? n : prepare_fetch(j, data, *ret, err);
+}
+
+static void on_prepared(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+
+        if (err || r->core->is_stopping)
+                request_fail(r, -EAGAIN, err);
+        else
+                volume_handle_args(r, VOLUME_FETCH, NULL, json_object_get(reply->data));
+}
+
+static void download_url(Request *r)
+{
+        JobSpec spec = { .name = "download", .id = request_get(r, "storage"), .run = run_prepare, .data = r };
+
+        job_begin(r->core, &spec, on_prepared, r);
+}
+
+/* It needs no storage; any type that can download lends its worker. */
+static int run_query(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        AUTO_JSON *args = params_to_args(&r->params, r->route->params);
+        const Type *type = schema_find(r->core->schema, "dir");
+        int n = args ? prepare_fetch(j, r, args, err) : error_set(err, -ENOMEM, "out of memory");
+
+        if (n < 0)
+                return n;
+        if (!type || !type->has_plugin)
+                return error_set(err, -EOPNOTSUPP, "can't query a URL: the plugin for type 'dir' is not installed");
+        return job_worker(j, type, NULL, &(StorageCall) { .op = "query_url", .args = args, .fd = -1 }, ret, err);
+}
+
+static void query_url(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "query-url", .id = r->core->node, .run = run_query, .data = r },
+                  request_on_reply, r);
+}
+
+/* Whoever may download can make the node send requests into its networks. */
+static int may_use_network(const Request *r, struct storaged_error *err)
+{
+        if (access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL) &&
+            access_may(r->core, r->user, PRIV_SYS_MODIFY, "/", NULL))
+                return 0;
+        return access_require(r->core, r->user, PRIV_SYS_ACCESS_NETWORK, "/nodes",
+                              r->to_node ? r->to_node : r->core->node, err);
+}
+
+/* --- import-metadata */
+
+static void describe_appliance(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const char *volname = request_get_volname(r, &err);
+        AUTO(freep) char *program = core_locate_file(r->core, "storaged-ovf");
+        AUTO_JSON *args = json_object_new_object();
+
+        if (!volname)
+                request_fail(r, -EINVAL, &err);
+        else
+                volume_handle_args(r, VOLUME_APPLIANCE, volname,
+                                   !program || json_add_string(args, "program", program) < 0 ? NULL : TAKE(args));
+}
+
+/* --- tables */
+
+static const char *const compressions[] = { "gz", "zst", "bz2", "lzo", NULL };
+
+#define P_CONTENT                    \
+        { .name = "content",         \
+          .type = PARAM_ENUM,        \
+          .flags = PARAM_REQUIRED,   \
+          .values = upload_contents, \
+          .arg = "content",          \
+          .description = "Content type of the file." }
+#define P_FILENAME                 \
+        { .name = "filename",      \
+          .flags = PARAM_REQUIRED, \
+          .max_length = 255,       \
+          .description = "Name of the file. Characters other than A-Z a-z 0-9 _ . - are replaced." }
+#define P_KEY                      \
+        { .name = "key",           \
+          .flags = PARAM_REQUIRED, \
+          .max_length = 128,       \
+          .arg = "key",            \
+          .description = "Any text that identifies this version of the file, such as its size and time." }
+#define P_CHECKSUM { .name = "checksum", .max_length = 128, .arg = "checksum", .description = "In hexadecimal digits." }
+#define P_ALGORITHM                      \
+        { .name = "checksum-algorithm",  \
+          .type = PARAM_ENUM,            \
+          .values = checksum_algorithms, \
+          .arg = "algorithm",            \
+          .description = "Algorithm of the checksum." }
+#define P_BYTES(key, text)         \
+        { .name = key,             \
+          .type = PARAM_INTEGER,   \
+          .flags = PARAM_REQUIRED, \
+          .max = INT64_MAX,        \
+          .arg = key,              \
+          .description = text }
+#define P_URL { .name = "url", .flags = PARAM_REQUIRED, .arg = "url", .description = "An http or https URL." }
+#define P_VERIFY                         \
+        { .name = "verify-certificates", \
+          .type = PARAM_BOOLEAN,         \
+          .arg = "verify",               \
+          .description = "Verify the server's certificate; default: 1." }
+
+static const ParamSpec appliance_params[] = { VOLUME_PARAM, { 0 } };
+static const ParamSpec query_params[] = { P_URL, P_VERIFY, { 0 } };
+static const ParamSpec partial_params[] = { P_CONTENT, P_FILENAME, P_KEY, { 0 } };
+static const ParamSpec append_params[] = {
+        P_CONTENT,
+        P_FILENAME,
+        P_KEY,
+        P_BYTES("offset", "Bytes that have arrived so far."),
+        { .name = "size",
+          .type = PARAM_INTEGER,
+          .max = INT64_MAX,
+          .arg = "size",
+          .description = "Bytes of the whole file. The piece is refused if they don't fit." },
+        { 0 },
+};
+static const ParamSpec finish_params[] = { P_CONTENT,  P_FILENAME,  P_KEY, P_BYTES("size", "Bytes of the whole file."),
+                                           P_CHECKSUM, P_ALGORITHM, { 0 } };
+static const ParamSpec url_params[] = {
+        P_URL,
+        P_CONTENT,
+        P_FILENAME,
+        P_CHECKSUM,
+        P_ALGORITHM,
+        { .name = "compression",
+          .type = PARAM_ENUM,
+          .values = compressions,
+          .arg = "compression",
+          .description = "Decompress the file after its checksum is verified." },
+        P_VERIFY,
+        { 0 },
+};
+
+#define BASE "/nodes/{node}/storage/{storage}"
+#define TEMPLATE PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE)
+#define NETWORK_TEXT "Sys.AccessNetwork on /nodes/{node}, or Sys.Audit and Sys.Modify on /"
+
+const Route transfer_routes[] = {
+        { "GET", BASE "/partial", partial_params, .op = VOLUME_PARTIAL_APPEND, .permission = TEMPLATE,
+          .description = "How much of a resumable upload has arrived.", .handler = handle_partial },
+        { "PUT", BASE "/partial", append_params, ROUTE_BYTES, .op = VOLUME_PARTIAL_APPEND, .permission = TEMPLATE,
+          .description = "Appends the body to a resumable upload.", .handler = handle_partial },
+        { "POST", BASE "/partial", finish_params, .op = VOLUME_PARTIAL_FINISH, .permission = TEMPLATE,
+          .description = "Verifies a resumable upload and makes it a volume, replacing one of that name.",
+          .handler = handle_partial },
+        { "DELETE", BASE "/partial", partial_params, .op = VOLUME_PARTIAL_DISCARD, .permission = TEMPLATE,
+          .description = "Discards a resumable upload.", .handler = handle_partial },
+        { "GET", BASE "/uploads", .op = VOLUME_PARTIAL_LIST,
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
+          .description = "The unfinished resumable uploads and downloads of all users.",
+          .handler = volume_handle_storage },
+        { "DELETE", BASE "/uploads/{id}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "Removes an unfinished upload or download of any user.", .handler = remove_upload },
+        { "POST", BASE "/download-url", url_params,
+          .permission =
+                  PERMIT_AND("/storage/{storage}", PRIV_DATASTORE_ALLOCATE_TEMPLATE, may_use_network, NETWORK_TEXT),
+          .description = "Downloads a file from a URL to the storage.", .handler = download_url },
+        { "GET", BASE "/import-metadata", appliance_params, .permission = PERMIT_VOLUME(PRIV_SEE_STORAGE),
+          .description = "The guest that an OVA or OVF file describes.", .handler = describe_appliance },
+        { "GET", "/nodes/{node}/query-url-metadata", query_params,
+          .permission = PERMIT_IF(may_use_network, NETWORK_TEXT),
+          .description = "Name, size and media type of the file at a URL.", .handler = query_url },
+        { 0 },
+};

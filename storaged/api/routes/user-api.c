@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* /access/users. The rights over a user are those over one of its groups. */
+#include "access/login.h"
+#include "access/names.h"
+#include "api/routes/access-api.h"
+#include "core/job/job.h"
+#include "wire/json.h"
+
+#define SEE_USER (PRIV_USER_MODIFY | PRIV_SYS_AUDIT)
+
+/* --- reading */
+
+static void write_properties(StrBuf *b, const Request *r, const User *user)
+{
+        jsonw_add_uint(b, "enable", user->is_enabled);
+        jsonw_add_uint(b, "expire", (uint64_t) user->expire);
+        jsonw_add_string(b, "firstname", user->firstname);
+        jsonw_add_string(b, "lastname", user->lastname);
+        jsonw_add_string(b, "email", user->email);
+        jsonw_add_string(b, "comment", user->record.comment);
+        /* Other values are the secrets of second factors, from before tfa.cfg. */
+        if (user->keys && (str_eq(user->keys, "x") || str_skip(user->keys, "x!") || str_eq(r->user, ROOT_USER)))
+                jsonw_add_string(b, "keys", user->keys);
+}
+
+static void write_groups_and_tokens(StrBuf *b, const UserConfig *u, const User *user, bool is_row)
+{
+        AUTO(strlist_deinit) StrList groups = STRLIST_INIT;
+
+        for (size_t i = 0; i < user->groups.n; i++)
+                if (strlist_adds(&groups, user->groups.items[i]->record.id) < 0)
+                        b->error = -ENOMEM;
+        if (is_row)
+                jsonw_add_joined(b, "groups", &groups);
+        else
+                jsonw_add_words(b, "groups", &groups);
+        jsonw_key(b, "tokens");
+        tokens_write(b, u, user, is_row);
+}
+
+static void write_row(StrBuf *b, const Request *r, const UserConfig *u, const User *user)
+{
+        AUTO_JSON *locks = json_object_new_object();
+
+        if (!locks || login_add_tfa_locks(r->core, user->record.id, locks) < 0) {
+                b->error = -ENOMEM;
+                return;
+        }
+        jsonw_object_begin(b);
+        jsonw_add_string(b, "userid", user->record.id);
+        jsonw_add_string(b, "realm-type", login_get_realm_type(r->core, user_id_get_realm(user->record.id)));
+        write_properties(b, r, user);
+        json_object_object_foreach (locks, key, value)
+                jsonw_add_uint(b, key, json_object_get_uint64(value));
+        if (params_get_bool(&r->params, "full", false))
+                write_groups_and_tokens(b, u, user, true);
+        jsonw_object_end(b);
+}
+
+static void list_users(Request *r)
+{
+        const UserConfig *u = request_get_users(r);
+        StrBuf b = STRBUF_INIT;
+
+        if (!u)
+                return;
+        jsonw_array_begin(&b);
+        for (size_t i = 0; i < u->users.n; i++) {
+                const User *user = u->users.items[i];
+
+                if (params_get_bool(&r->params, "enabled", user->is_enabled) == user->is_enabled &&
+                    (str_eq(r->user, user->record.id) ||
+                     access_may_manage_user(r->core, r->user, SEE_USER, user->record.id)))
+                        write_row(&b, r, u, user);
+        }
+        jsonw_array_end(&b);
+        request_reply_written(r, &b);
+}
+
+static void get_user(Request *r)
+{
+        const UserConfig *u = request_get_users(r);
+        const User *user = u ? request_find_record(r, &u->users, "user", "userid") : NULL;
+        StrBuf b = STRBUF_INIT;
+
+        if (!user)
+                return;
+        jsonw_object_begin(&b);
+        write_properties(&b, r, user);
+        write_groups_and_tokens(&b, u, user, false);
+        jsonw_object_end(&b);
+        request_reply_written(r, &b);
+}
+
+/* --- changing */
+
+/* Leaving a group can add rights, too: those that a NoAccess for the group has taken away. */
+static int set_groups(const UsersChange *c, const char *id, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList wanted = STRLIST_INIT;
+        const Request *r = c->request;
+        bool keeps = !request_get(r, "groups") || params_get_bool(&r->params, "append", false);
+        int n = request_get_words(r, "groups", &wanted);
+
+        for (size_t i = 0; i < wanted.n; i++)
+                if (!record_lookup(&c->users->groups, "group", "groups", wanted.items[i], err))
+                        return -ENOENT;
+        for (size_t i = 0; n >= 0 && i < c->users->groups.n; i++) {
+                Group *group = c->users->groups.items[i];
+                bool was_member = strlist_has(&group->users, id);
+                bool is_member = strlist_has(&wanted, group->record.id) || (keeps && was_member);
+
+                if (is_member == was_member)
+                        continue;
+                if (!access_may(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL))
+                        n = access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", group->record.id, err);
+                if (n >= 0)
+                        n = members_set(&group->users, id, is_member);
+        }
+        return n;
+}
+
+/* user.cfg has these fields without encoding. */
+static bool is_plain_field(const char *text)
+{
+        for (; *text; text++)
+                if ((unsigned char) *text <= ' ' || (unsigned char) *text > '~' || *text == ':')
+                        return false;
+        return true;
+}
+
+static int set_properties(const UsersChange *c, User *user, struct storaged_error *err)
+{
+        const Request *r = c->request;
+        const char *email = request_get(r, "email"), *keys = request_get(r, "keys");
+
+        if (email && email[0] && (!is_plain_field(email) || !strchr(email + 1, '@') || str_ends_with(email, "@")))
+                return error_set_param(err, -EINVAL, "email", "invalid email address '%s': use NAME@DOMAIN", email);
+        if (keys && !is_plain_field(keys))
+                return error_set_param(err, -EINVAL, "keys", "invalid keys: use ASCII without blanks and colons");
+        /* In a realm that requires TOTP, these keys are second factors. */
+        if (keys && keys[0] && !str_eq(keys, "x") && str_eq(user->record.id, ROOT_USER) && !str_eq(r->user, ROOT_USER))
+                return error_set_param(err, -EACCES, "keys",
+                                       "Permission check failed: only root@pam may change its credentials");
+        user->is_enabled = params_get_bool(&r->params, "enable", user->is_enabled);
+        user->expire = params_get_int(&r->params, "expire", user->expire);
+        if (request_copy_text(r, "firstname", &user->firstname) < 0 ||
+            request_copy_text(r, "lastname", &user->lastname) < 0 || request_copy_text(r, "email", &user->email) < 0 ||
+            request_copy_text(r, "keys", &user->keys) < 0 || request_copy_text(r, "comment", &user->record.comment) < 0)
+                return -ENOMEM;
+        return set_groups(c, user->record.id, err);
+}
+
+static int check_new_id(const char *id, struct storaged_error *err)
+{
+        if (user_id_is_safe(id))
+                return 0;
+        return error_set_param(
+                err, -EINVAL, "userid",
+                "invalid user id '%s': use NAME@REALM, at most 64 characters, without blanks, ':', '/', ',' and ';'",
+                id);
+}
+
+static int check_new(Job *j, UserConfig *u, void *request, struct storaged_error *err)
+{
+        const char *id = request_get(request, "userid"), *password = request_get(request, "password");
+        struct storaged_error twins = STORAGED_ERROR_INIT;
+        int n = check_new_id(id, err);
+        const User *known;
+
+        if (n < 0)
+                return n;
+        known = login_find_user(job_get_core(j), u, id, &twins);
+        if (known || twins.code < 0)
+                return error_set_param(err, -EEXIST, "userid", "user '%s' already exists",
+                                       known ? known->record.id : id);
+        if (!login_get_realm_type(job_get_core(j), user_id_get_realm(id)))
+                return error_set_param(err, -EINVAL, "userid", "realm '%s' does not exist: see pvesm realm list",
+                                       user_id_get_realm(id));
+        return password ? login_check_new_password(job_get_core(j), id, password, err) : 0;
+}
+
+static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
+{
+        const char *id = request_get(request, "userid"), *password = request_get(request, "password");
+        int n = check_new(j, u, request, err);
+        User *user;
+
+        if (n < 0)
+                return n;
+        users_remove_user(u, id); /* the ACLs and memberships of a former user of that name */
+        user = users_ensure_user(u, id);
+        n = user ? set_properties(&(UsersChange) { request, j, u }, user, err) : -ENOMEM;
+        return n < 0 || !password ? n : job_login_set_password(j, id, password, err);
+}
+
+/*
+ * A user whose line was removed with an editor leaves its secrets behind. They can't be removed under the lock of
+ * user.cfg, so the job's own lock keeps two requests for the same name apart.
+ */
+static int run_add(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        int n = job_edit_users(j, check_new, request, err);
+
+        (void) ret;
+        if (n >= 0)
+                n = job_login_forget_user(j, request_get(request, "userid"), err);
+        return n < 0 ? n : job_edit_users(j, add, request, err);
+}
+
+static void add_user(Request *r)
+{
+        const JobSpec spec = { .name = "add",
+                               .id = request_get(r, "userid"),
+                               .lock = r->core->locks ? "storaged-new-user" : NULL,
+                               .lock_wait_usec = ACCESS_LOCK_WAIT_USEC,
+                               .run = run_add,
+                               .data = r };
+
+        job_begin(r->core, &spec, request_on_reply, r);
+}
+
+static int modify(UsersChange *c, struct storaged_error *err)
+{
+        User *user = record_lookup(&c->users->users, "user", "userid", request_get(c->request, "userid"), err);
+
+        return user ? set_properties(c, user, err) : -ENOENT;
+}
+
+static void change_user(Request *r)
+{
+        request_change_users(r, modify);
+}
+
+static int disable(Job *j, UserConfig *u, void *request, struct storaged_error *err)
+{
+        User *user = record_lookup(&u->users, "user", "userid", request_get(request, "userid"), err);
+
+        (void) j;
+        if (!user)
+                return -ENOENT;
+        user->is_enabled = false;
+        return 0;
+}
+
+static int erase(Job *j, UserConfig *u, void *request, struct storaged_error *err)
+{
+        (void) j, (void) err;
+        users_remove_user(u, request_get(request, "userid"));
+        return 0;
+}
+
+/* If this is interrupted, the user is disabled, not left without its second factor, and it can be repeated. */
+static int run_delete(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        int n = job_edit_users(j, disable, request, err);
+
+        (void) ret;
+        if (n >= 0)
+                n = job_login_forget_user(j, request_get(request, "userid"), err);
+        return n < 0 ? n : job_edit_users(j, erase, request, err);
+}
+
+static void delete_user(Request *r)
+{
+        const JobSpec spec = { .name = "delete", .id = request_get(r, "userid"), .run = run_delete, .data = r };
+
+        if (str_eq(spec.id, ROOT_USER))
+                request_fail_status(r, 400, "userid", "user '" ROOT_USER "' can't be deleted, only disabled");
+        else
+                job_begin(r->core, &spec, request_on_reply, r);
+}
+
+/* --- permissions */
+
+static int require_realm(const Request *r, struct storaged_error *err)
+{
+        const char *id = request_get(r, "userid");
+
+        if (!user_id_is_valid(id))
+                return check_new_id(id, err);
+        return access_require(r->core, r->user, PRIV_REALM_ALLOCATE_USER, "/access/realm", user_id_get_realm(id), err);
+}
+
+static int permit_add(const Request *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList groups = STRLIST_INIT;
+        int n = require_realm(r, err);
+
+        /* The account exists on the node already, and may be one that can become root. */
+        if (n >= 0 && request_get(r, "password") && str_eq(user_id_get_realm(request_get(r, "userid")), "pam"))
+                return error_set_param(
+                        err, -EACCES, "password",
+                        "Permission check failed: only root@pam may set the password of a system account");
+        if (n < 0 || access_may(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL))
+                return n;
+        n = request_get_words(r, "groups", &groups);
+        if (groups.n == 0)
+                return access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL, err);
+        for (size_t i = 0; n >= 0 && i < groups.n; i++)
+                n = access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", groups.items[i], err);
+        return n;
+}
+
+static int permit_read(const Request *r, struct storaged_error *err)
+{
+        return request_require_user(r, SEE_USER, err);
+}
+
+static int permit_modify(const Request *r, struct storaged_error *err)
+{
+        return request_require_user(r, PRIV_USER_MODIFY, err);
+}
+
+static int permit_delete(const Request *r, struct storaged_error *err)
+{
+        int n = require_realm(r, err);
+
+        return n < 0 ? n : permit_modify(r, err);
+}
+
+#define TEXT(name_, max_, text_) { .name = (name_), .flags = PARAM_EMPTY, .max_length = (max_), .description = (text_) }
+#define PROPERTIES                                                                            \
+        FLAG_PARAM("enable", "Whether the user may log in; default: 1."), EXPIRE_PARAM,       \
+                TEXT("firstname", 1024, "First name."), TEXT("lastname", 1024, "Last name."), \
+                TEXT("email", 254, "Email address."), COMMENT_PARAM,                          \
+                TEXT("keys", 4096, "Keys for a second factor that the realm requires."),      \
+                WORDS_PARAM("groups", "The user's groups.")
+
+static const ParamSpec list_params[] = {
+        FLAG_PARAM("enabled", "Only enabled, or only disabled users."),
+        FLAG_PARAM("full", "Include groups and tokens."),
+        { 0 },
+};
+static const ParamSpec add_params[] = {
+        { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
+        { .name = "password", .description = "Initial password, in the realm pve." },
+        PROPERTIES,
+        { 0 },
+};
+static const ParamSpec modify_params[] = {
+        PROPERTIES,
+        FLAG_PARAM("append", "Add the groups to the current ones."),
+        { 0 },
+};
+
+#define ON_GROUP " on /access/groups or on a group of the user"
+#define ON_REALM "/access/realm/{realm}: Realm.AllocateUser; "
+
+const Route user_routes[] = {
+        { "GET", "/access/users", list_params, .permission = PERMIT_FILTERED, .description = "Users.",
+          .handler = list_users },
+        { "POST", "/access/users", add_params,
+          .permission = PERMIT_IF(permit_add, ON_REALM "User.Modify on /access/groups or on all given groups"),
+          .description = "Adds a user.", .handler = add_user },
+        { "GET", "/access/users/{userid}", .permission = PERMIT_IF(permit_read, "User.Modify or Sys.Audit" ON_GROUP),
+          .description = "One user.", .handler = get_user },
+        { "PUT", "/access/users/{userid}", modify_params,
+          .permission = PERMIT_IF(permit_modify, "User.Modify" ON_GROUP), .description = "Changes a user.",
+          .handler = change_user },
+        { "DELETE", "/access/users/{userid}", .permission = PERMIT_IF(permit_delete, ON_REALM "User.Modify" ON_GROUP),
+          .description = "Deletes a user with its password, second factors, tokens and ACLs.", .handler = delete_user },
+        { 0 },
+};

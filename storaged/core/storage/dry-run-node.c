@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * This node's part of a trial. That the storage fails is an answer, not an error: an error would reach the asking node
+ * without its field and its cause.
+ */
+#include <errno.h>
+
+#include "base/clock.h"
+#include "core/nodes/stream.h"
+#include "core/storage/identity.h"
+#include "core/storage/storage.h"
+#include "core/storage/dry-run.h"
+#include "wire/json.h"
+
+#define TIMEOUT_USEC (30 * USEC_PER_SEC)
+
+typedef struct Attempt {
+        const Type *type;
+        json_object *args;
+} Attempt;
+
+static const char *fix_for(int code)
+{
+        switch (-code) {
+        case EACCES:
+        case EPERM:
+                return "give this node write access; an NFS export needs no_root_squash";
+        case EROFS:
+                return "export or mount it writable";
+        case ENOSPC:
+        case EDQUOT:
+                return "free some space there";
+        case ETIMEDOUT:
+        case ECONNREFUSED:
+        case EHOSTUNREACH:
+        case ENETUNREACH:
+                return "check the server, and the network between it and this node";
+        default:
+                return NULL;
+        }
+}
+
+static json_object *failure_to_json(const char *storage, const struct storaged_error *why)
+{
+        AUTO_JSON *o = json_object_new_object();
+        char fix[128] = "remove the cause, or leave this node out", prefix[300];
+        const char *rest;
+
+        (void) snprintf(prefix, sizeof(prefix), "storage '%s': ", storage);
+        rest = str_skip(why->text, prefix);
+        if (why->param[0])
+                (void) snprintf(fix, sizeof(fix), "correct '%s', or leave this node out", why->param);
+        if (json_add_string(o, "reason", rest ? rest : why->text) < 0 || json_add_text(o, "field", why->param) < 0 ||
+            json_add_string(o, "fix", fix_for(why->code) ? fix_for(why->code) : fix) < 0)
+                return NULL;
+        return TAKE(o);
+}
+
+static int attempt_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Attempt *a = data;
+        StorageCall call = { .op = "try", .args = a->args, .fd = -1, .timeout_usec = TIMEOUT_USEC };
+        uint64_t begin = now_usec();
+        int r = job_worker(j, a->type, NULL, &call, ret, err);
+
+        if (r == -ECANCELED)
+                return r;
+        if (r < 0)
+                *ret = failure_to_json(json_get_string(a->args, "storage"), err);
+        r = json_add_uint(*ret, "ms", (now_usec() - begin) / USEC_PER_MSEC);
+        return r < 0 ? error_set(err, r, "out of memory") : 0;
+}
+
+static void attempt_free(void *data)
+{
+        Attempt *a = data;
+
+        if (a)
+                json_object_put(a->args);
+        free(a);
+}
+
+static int attempt_init(Attempt *a, Core *c, const TrialCall *call, struct storaged_error *err)
+{
+        AUTO(config_freep) Config *parsed = NULL;
+        AUTO_JSON *secrets = NULL;
+        char own_name[STREAM_TOKEN_SIZE]; /* all nodes write at the same time */
+        const StorageConfig *s;
+
+        if (json_parse(call->secrets, strlen(call->secrets), &secrets) < 0)
+                return error_set_param(err, -EINVAL, "secrets", "expected a JSON object");
+        if (!a || config_parse(c->schema, call->section, strlen(call->section), &parsed) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        s = identity_find_given(c, parsed, call->storage, err);
+        if (!s)
+                return err->code;
+        stream_make_token(own_name);
+        a->type = s->type;
+        a->args = storage_start_args(c, s);
+        if (json_add(a->args, "secret_texts", TAKE(secrets)) < 0 || json_add_string(a->args, "mark", call->mark) < 0 ||
+            json_add_string(a->args, "name", str_eq(call->mark, "none") ? own_name : call->name) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+void trial_run_here(Core *c, const TrialCall *call, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Attempt *a = calloc(1, sizeof(*a));
+        JobSpec spec = { .name = "try", .id = call->storage, .run = attempt_run, .data = a, .free_data = attempt_free };
+
+        if (attempt_init(a, c, call, &err) >= 0) {
+                job_begin(c, &spec, fn, userdata);
+                return;
+        }
+        attempt_free(a);
+        fn(userdata, NULL, &err);
+}

@@ -1,0 +1,428 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A trial takes no lock and writes nothing to the cluster directory:
+ *
+ *   check all fields → all nodes try it → the first that could writes a mark → the others look → it removes the mark
+ *
+ * Unlike the check before a storage is added (preflight.c), it activates nothing and goes on after a failure.
+ */
+#include "core/storage/dry-run.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "cluster/membership.h"
+#include "core/config/pairs.h"
+#include "core/config/secret.h"
+#include "core/nodes/everywhere.h"
+#include "core/nodes/stream.h"
+#include "core/storage/identity.h"
+#include "core/storage/sharing.h"
+#include "core/storage/storage.h"
+#include "core/storage/dry-run-result.h"
+#include "wire/message-codes.h"
+#include "wire/json-rows.h"
+
+#define CHECK_TIMEOUT_USEC (10 * USEC_PER_SEC)
+#define NO_ID "new-storage"
+#define TWIN_TEXT "storage '%s' already keeps the same content in %s"
+
+typedef struct Trial {
+        Config *after;                /* storage.cfg as it would be */
+        const StorageConfig *storage; /* in it; NULL: a field is wrong */
+        json_object *secrets, *verdict;
+        char mark[STREAM_TOKEN_SIZE];
+        Sharing sharing;
+        Pairs given; /* without the secrets */
+        bool is_forced;
+} Trial;
+
+static void trial_free(void *data)
+{
+        Trial *t = data;
+
+        if (!t)
+                return;
+        (void) config_free(t->after);
+        pairs_deinit(&t->given);
+        json_object_put(t->secrets);
+        json_object_put(t->verdict);
+        free(t);
+}
+
+/* --- the fields */
+
+static void check_members(const Core *c, const Trial *t, const char *list)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+
+        (void) strlist_split(&nodes, list ? list : "", ",; ");
+        for (size_t i = 0; i < nodes.n; i++)
+                if (!membership_find(c->members, nodes.items[i])) {
+                        (void) error_set_param(&why, -EINVAL, "nodes", "node '%s' is not a member of the cluster",
+                                               nodes.items[i]);
+                        verdict_refuse_field(t->verdict, &why);
+                }
+}
+
+static bool have_common_node(const StorageConfig *a, const StorageConfig *b)
+{
+        for (size_t i = 0; i < a->nodes.n; i++)
+                if (strlist_has(&b->nodes, a->nodes.items[i]))
+                        return true;
+        return a->nodes.n == 0 || b->nodes.n == 0;
+}
+
+/* Repeated and trailing slashes don't count. Both may be NULL. */
+static bool is_same_name(const char *a, const char *b)
+{
+        if (!a || !b)
+                return a == b;
+        while (*a || *b) {
+                size_t n = strcspn(a, "/");
+
+                if (n != strcspn(b, "/") || memcmp(a, b, n) != 0)
+                        return false;
+                a += n + strspn(a + n, "/");
+                b += n + strspn(b + n, "/");
+        }
+        return true;
+}
+
+/*
+ * Another storage with the same content and the same values for `keys`. Each volume would have two ids, and a lease
+ * under one does not protect the other.
+ */
+static const StorageConfig *find_twin(const Trial *t, const char *const *keys)
+{
+        for (size_t i = 0; i < t->after->n_storages; i++) {
+                const StorageConfig *other = t->after->storages[i];
+                bool is_twin = other != t->storage && (other->contents & t->storage->contents) &&
+                               have_common_node(other, t->storage);
+
+                for (const char *const *key = keys; is_twin && *key; key++)
+                        is_twin = is_same_name(storage_config_get(other, *key), storage_config_get(t->storage, *key));
+                if (is_twin)
+                        return other;
+        }
+        return NULL;
+}
+
+static void check_path(const Trial *t)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *path = storage_config_get(t->storage, "path");
+        const StorageConfig *twin = path ? find_twin(t, (const char *const[]) { "path", NULL }) : NULL;
+
+        if (!twin)
+                return;
+        (void) error_set_param(&why, -EEXIST, "path", TWIN_TEXT, twin->id, path);
+        verdict_refuse_field(t->verdict, &why);
+}
+
+/* Only a warning: two storages on one pool or export may be meant to differ in their options. */
+static void warn_of_twin(const Trial *t, json_object *row)
+{
+        static const char *const places[][4] = {
+                { "vgname", "thinpool" },
+                { "export", "server" },
+                { "pool", "namespace", "monhost" },
+                { "fs-name", "subdir", "monhost" },
+        };
+
+        for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+                const char *name = storage_config_get(t->storage, places[i][0]);
+                const StorageConfig *twin = name ? find_twin(t, places[i]) : NULL;
+                char text[600];
+
+                if (!twin)
+                        continue;
+                (void) snprintf(text, sizeof(text), TWIN_TEXT, twin->id, name);
+                (void) json_add_string(row, "warning", text);
+        }
+}
+
+static int take_secrets(Trial *t, const Type *type, const DefinitionChange *change, Pairs *ret_rest)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < change->n_pairs; i++) {
+                const struct storaged_pair *pair = &change->pairs[i];
+                const Property *p = type ? type_find_property(type, pair->key) : NULL;
+                AUTO(freep) char *text = NULL;
+
+                if (!p || !(p->flags & STORAGED_PROPERTY_SECRET))
+                        r = pairs_add(ret_rest, pair->key, pair->value);
+                else if (secret_to_text(type->name, pair->key, pair->value, &text, &why) < 0)
+                        verdict_refuse_field(t->verdict, &why);
+                else
+                        r = json_add_string(t->secrets, pair->key, text);
+        }
+        return r;
+}
+
+/* An error about a field belongs in the verdict; any other ends the trial. */
+static int take_error(const Trial *t, int r, const struct storaged_error *err)
+{
+        if (r >= 0 || !err->param[0])
+                return r;
+        verdict_refuse_field(t->verdict, err);
+        return 0;
+}
+
+static int trial_init(Trial *t, const Core *c, const DefinitionChange *change, struct storaged_error *err)
+{
+        const Type *type = schema_find(c->schema, change->type);
+        Pairs *pairs = &t->given;
+        AUTO(freep) char *text = NULL;
+        const char *id = change->id;
+        int r;
+
+        stream_make_token(t->mark);
+        t->is_forced = change->is_forced;
+        t->secrets = json_object_new_object();
+        t->verdict = verdict_new();
+        if (!t->secrets || !t->verdict || take_secrets(t, type, change, pairs) < 0)
+                return -ENOMEM;
+        if (!id)
+                id = NO_ID;
+        if (type &&
+            config_check_fields(c->config, type, id, pairs->items, pairs->n, verdict_refuse_field, t->verdict) < 0)
+                return -ENOMEM;
+        check_members(c, t, pairs_get(pairs, "nodes"));
+        r = config_add(c->config, c->schema, change->type, id, pairs->items, pairs->n, &text, err);
+        if (r < 0)
+                return take_error(t, r, err);
+        if (config_parse(c->schema, text, strlen(text), &t->after) < 0)
+                return -ENOMEM;
+        t->storage = config_find(t->after, id);
+        check_path(t);
+        return 0;
+}
+
+static int check_by_plugin(Job *j, const Trial *t, struct storaged_error *err)
+{
+        AUTO_JSON *args = storage_start_args(job_get_core(j), t->storage);
+        StorageCall call = { .op = "check_config", .args = args, .fd = -1, .timeout_usec = CHECK_TIMEOUT_USEC };
+
+        if (!args)
+                return error_set(err, -ENOMEM, "out of memory");
+        return take_error(t, job_worker(j, t->storage->type, NULL, &call, NULL, err), err);
+}
+
+/* As when it is added: a storage with locks becomes shared, unless the caller objects. */
+static int check_sharing(Job *j, Trial *t, struct storaged_error *err)
+{
+        int r = t->storage->is_shared ? 0 : job_ask_sharing(j, t->storage, &t->sharing, err);
+
+        if (r < 0 || !t->sharing.locking[0])
+                return r;
+        if (json_add_string(t->verdict, "locking", t->sharing.locking) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!storage_config_get(t->storage, "shared"))
+                return 0;
+        return take_error(t, sharing_refuse(&t->sharing, t->storage->id, err), err);
+}
+
+static int check_by_event(Job *j, Trial *t, struct storaged_error *err)
+{
+        const CoreEvents *events = job_get_core(j)->events;
+        Defining d = { .id = t->storage->id,
+                       .storage = t->storage,
+                       .given = &t->given,
+                       .sharing = &t->sharing,
+                       .is_new = true,
+                       .is_forced = t->is_forced,
+                       .is_dry_run = true };
+        int r = events->defining ? events->defining(j, &d, err) : 0;
+
+        strlist_deinit(&d.warnings);
+        return take_error(t, r, err);
+}
+
+/* --- the nodes */
+
+static void ask_here(Core *c, void *call, reply_fn fn, void *userdata)
+{
+        trial_run_here(c, call, fn, userdata);
+}
+
+/* 0: there are answers, each of which may be an error. */
+static int ask(Job *j, const Trial *t, char *const *nodes, const char *mark, Answers *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *section = identity_section(t->storage);
+        TrialCall call = { t->storage->id, section, json_text(t->secrets), mark, t->mark };
+        EverywhereCall all = { .nodes = (const char *const *) nodes,
+                               .method = "POST",
+                               .path = "/trial",
+                               .here = ask_here,
+                               .here_data = &call };
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        int r;
+
+        if (!section || !call.secrets)
+                return error_set(err, -ENOMEM, "out of memory");
+        everywhere_add_param(&form, "storage", call.storage);
+        everywhere_add_param(&form, "config", call.section);
+        everywhere_add_param(&form, "secrets", call.secrets);
+        everywhere_add_param(&form, "mark", call.mark);
+        everywhere_add_param(&form, "name", call.name);
+        if (strbuf_error(&form) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        all.form = form.data;
+        r = job_ask(j, &all, ret, err);
+        return ret->n > 0 ? 0 : r;
+}
+
+/* Notes a failure in the node's row. */
+static bool has_worked(const Trial *t, const NodeAnswer *a)
+{
+        json_object *row = verdict_get_node(t->verdict, a->node);
+        const char *reason = json_get_string(a->data, "reason");
+        char text[400];
+
+        if (!a->data && a->err.code == -ENOENT) { /* adding checks it anyway */
+                (void) snprintf(text, sizeof(text), "node '%s' runs an older storaged, which can't try a storage",
+                                a->node);
+                (void) catalog_add(row, "warning", text);
+                (void) json_add_string(row, "tried", "config");
+        } else if (!a->data) {
+                verdict_refuse_node(row, a->err.text, "remove the cause, or leave this node out");
+        } else if (reason) {
+                verdict_refuse_node(row, reason, json_get_string(a->data, "fix"));
+        }
+        return a->data && !reason;
+}
+
+static bool is_equal(json_object *a, json_object *b, const char *key)
+{
+        return str_eq(json_get_string(a, key), json_get_string(b, key));
+}
+
+static void compare(const Trial *t, const NodeAnswer *reference, const NodeAnswer *a)
+{
+        bool is_marked = str_eq(json_get_string(reference->data, "mark"), "write");
+        bool is_same = is_equal(reference->data, a->data, "kind") && is_equal(reference->data, a->data, "id") &&
+                       (!is_marked || str_eq(json_get_string(a->data, "mark"), "look"));
+        const char *id = json_get_string(a->data, "id");
+        json_object *row = verdict_get_node(t->verdict, a->node);
+        char text[400];
+
+        if (is_same && !is_marked && (!id || !*id))
+                return;
+        (void) json_add_string(verdict_get_node(t->verdict, reference->node), "identity", "same");
+        (void) json_add_string(row, "identity", is_same ? "same" : "differs");
+        (void) json_add_bool01(t->verdict, "shared", is_same && json_get_bool(t->verdict, "shared", true));
+        if (is_same || !(t->storage->is_shared || t->sharing.locking[0]))
+                return;
+        (void) snprintf(text, sizeof(text), "it reaches other data than node '%s'", reference->node);
+        verdict_refuse_node(row, text, "compare the nodes: cabling, exports, host names, monitors");
+}
+
+static int prove(Job *j, const Trial *t, const StrList *nodes, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers written = { 0 }, seen = { 0 }, removed = { 0 };
+        char *const reference[] = { nodes->items[0], NULL };
+        int r = ask(j, t, reference, "write", &written, err);
+
+        if (r < 0)
+                return r;
+        if (has_worked(t, written.items))
+                r = ask(j, t, nodes->items + 1, "look", &seen, err);
+        for (size_t i = 0; i < seen.n; i++)
+                if (has_worked(t, &seen.items[i]))
+                        compare(t, written.items, &seen.items[i]);
+        /* Also after a failure: only the answer may have been lost. */
+        if (!str_eq(json_get_string(written.items[0].data, "mark"), "none") &&
+            ask(j, t, reference, "remove", &removed, err) >= 0)
+                (void) has_worked(t, removed.items);
+        return r;
+}
+
+/* `disable` does not count: whoever asks for a trial wants to know whether the storage works. */
+static int choose_nodes(const Core *c, const Trial *t, StrList *ret)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r = 0;
+
+        for (const Member *m = members; r >= 0 && m < members + n; m++) {
+                json_object *row;
+                char text[400];
+
+                if (t->storage->nodes.n > 0 && !strlist_has(&t->storage->nodes, m->name))
+                        continue;
+                row = verdict_get_node(t->verdict, m->name);
+                r = m->is_online ? strlist_adds(ret, m->name) : json_add_bool01(row, "offline", true);
+                if (m->is_online)
+                        continue;
+                (void) snprintf(text, sizeof(text), "node '%s' is offline", m->name);
+                verdict_refuse_node(row, text, NULL);
+        }
+        return r;
+}
+
+static int try_on_nodes(Job *j, const Trial *t, struct storaged_error *err)
+{
+        static const char *const shown[] = { "tried", "ms", "total", "avail", "detail", "warning", "field", NULL };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, able = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
+
+        if (choose_nodes(job_get_core(j), t, &nodes) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = nodes.n > 0 ? ask(j, t, nodes.items, "none", &answers, err) : 0;
+        for (size_t i = 0; i < answers.n; i++) {
+                const NodeAnswer *a = &answers.items[i];
+                json_object *row = verdict_get_node(t->verdict, a->node);
+
+                if (json_copy_members(row, a->data, shown) < 0 ||
+                    (has_worked(t, a) &&
+                     (strlist_adds(&able, a->node) < 0 || json_add_string(row, "identity", "unproved") < 0)))
+                        return error_set(err, -ENOMEM, "out of memory");
+                if (!t->storage->is_shared && t->sharing.is_known && t->sharing.warning[0])
+                        (void) json_add_string(row, "warning", t->sharing.warning);
+                warn_of_twin(t, row);
+                catalog_annotate(row, "warning");
+        }
+        return able.n > 1 && t->storage->type->sharing != STORAGED_SHARED_NO ? prove(j, t, &able, err) : r;
+}
+
+static int trial_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Trial *t = data;
+        int r = t->storage && t->storage->type->has_check_config ? check_by_plugin(j, t, err) : 0;
+
+        if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
+                r = check_sharing(j, t, err);
+        if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
+                r = check_by_event(j, t, err);
+        if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
+                r = try_on_nodes(j, t, err);
+        if (r < 0)
+                return r;
+        verdict_finish(t->verdict);
+        *ret = json_object_get(t->verdict);
+        return 0;
+}
+
+void trial_run(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Trial *t = calloc(1, sizeof(*t));
+        JobSpec spec = { .name = "trial", .id = change->type, .run = trial_job, .data = t, .free_data = trial_free };
+        int r = membership_check_quorum(c->members, &err);
+
+        if (r >= 0)
+                r = t ? trial_init(t, c, change, &err) : -ENOMEM;
+        if (r >= 0) {
+                job_begin(c, &spec, fn, userdata);
+                return;
+        }
+        if (r == -ENOMEM)
+                (void) error_set(&err, r, "out of memory");
+        trial_free(t);
+        fn(userdata, NULL, &err);
+}

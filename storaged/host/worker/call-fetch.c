@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Downloads a URL to the storage: storaged-fetch writes into a partial file, which is verified, decompressed if wanted,
+ * and renamed. What has arrived outlives a failed transfer only if a checksum will prove the whole.
+ */
+#include "base/fs.h"
+#include "base/untrusted.h"
+#include "host/worker/partial.h"
+
+static void on_progress(void *userdata, const char *line)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* storaged-fetch has compared the size with the room */
+        Partial *p = userdata;
+        const struct storaged_host *host = p->call->target->host;
+        unsigned long long done, total;
+
+        if (sscanf(line, "%llu %llu", &done, &total) != 2)
+                return;
+        if (total != p->total)
+                (void) partial_reserve(p, total, &ignored);
+        p->total = total;
+        (void) host->progress(host->handle, done, total); /* proc_run() sees a cancellation itself */
+}
+
+/* `r`: what running it has returned. */
+static int check_program(Partial *p, int r, struct storaged_proc_result *result, const char *action)
+{
+        free(result->out);
+        if (r < 0 || result->status == 0)
+                return r;
+        return error_set(p->call->err, result->status == ENOSPC ? -ENOSPC : -EIO, "can't %s '%s': %s", action,
+                         p->spec.filename, result->last_error[0] ? result->last_error : "the program was killed");
+}
+
+static int download(Partial *p)
+{
+        Call *c = p->call;
+        const char *argv[2] = { NULL };
+        const char *order =
+                json_add_int(c->args, "fd", p->fd) < 0 || json_add_uint(c->args, "max", p->bytes + p->room) < 0
+                        ? NULL
+                        : json_text(c->args);
+        AUTO(closep) int input = order ? fs_open_memory(order, strlen(order)) : -ENOMEM;
+        const int keep[] = { p->fd, p->lock_fd, -1 }; /* the file stays locked as long as anybody can write to it */
+        struct storaged_proc proc = { .size = sizeof(proc),
+                                      .argv = argv,
+                                      .stdin_fd = input,
+                                      .stdout_fd = -1,
+                                      .keep_fds = keep,
+                                      .progress = on_progress,
+                                      .userdata = p };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = input < 0 ? input : args_string(c->args, "program", &argv[0], c->err);
+
+        if (r >= 0)
+                r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
+        return check_program(p, r, &result, "download");
+}
+
+static int decompress(Partial *from, Partial *to, const char *compression)
+{
+        static const struct storaged_pair programs[] = {
+                { "gz", "gzip" }, { "zst", "zstd" }, { "bz2", "bzip2" }, { "lzo", "lzop" }
+        };
+        const char *argv[] = { NULL, "-d", "-c", NULL };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r;
+
+        for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++)
+                if (str_eq(programs[i].key, compression))
+                        argv[0] = programs[i].value;
+        r = argv[0] ? untrusted_run(to->call->target->host, argv, from->fd, to->fd, &result, to->call->err) : -EINVAL;
+        return check_program(to, r, &result, "decompress");
+}
+
+static int publish(Partial *p)
+{
+        const char *compression = json_get_string(p->call->args, "compression");
+        AUTO(partial_deinit) Partial plain = PARTIAL_INIT;
+        int r;
+
+        if (!compression)
+                return partial_publish(p, STORAGED_PARTIAL_PUBLISH);
+        r = partial_init(&plain, p->call, "decompressed");
+        if (r >= 0)
+                r = partial_step(&plain, STORAGED_PARTIAL_DISCARD, p->call->err); /* of an attempt that was killed */
+        if (r < 0)
+                return r;
+        r = partial_open(&plain, STORAGED_PARTIAL_CREATE);
+        if (r >= 0)
+                r = partial_reserve(&plain, 0, p->call->err);
+        if (r >= 0)
+                r = decompress(p, &plain, compression);
+        if (r >= 0)
+                r = partial_publish(&plain, STORAGED_PARTIAL_PUBLISH);
+        partial_discard(&plain);
+        return r;
+}
+
+/* As in Proxmox VE, down to the words, which Terraform's provider looks for. */
+static int keep_existing(Partial *p)
+{
+        int r = json_get(p->call->args, "checksum") ? partial_verify(p) : -EBADMSG;
+
+        if (r == -EBADMSG)
+                return error_set_param(p->call->err, -EEXIST, "filename",
+                                       "refusing to override existing file '%s': remove it or choose another name",
+                                       p->volname);
+        return r < 0 ? r : call_reply_volume(p->call, p->volname);
+}
+
+int call_fetch(Call *c)
+{
+        const char *checksum = json_get_string(c->args, "checksum");
+        AUTO(partial_deinit) Partial p = PARTIAL_INIT;
+        int r = partial_init(&p, c, checksum ? checksum : "download");
+
+        if (r >= 0)
+                r = partial_open(&p, STORAGED_PARTIAL_OPEN_VOLUME);
+        if (r >= 0 && p.fd >= 0)
+                return keep_existing(&p);
+        if (r >= 0)
+                r = partial_open(&p, STORAGED_PARTIAL_CREATE);
+        if (r < 0)
+                return r;
+        r = partial_reserve(&p, 0, c->err);
+        if (r >= 0)
+                r = download(&p);
+        if (r == -EIO && checksum && lseek(p.fd, 0, SEEK_END) > 0) /* -ENOSPC: give the space back */
+                return r;
+        if (r >= 0)
+                r = partial_verify(&p);
+        if (r >= 0)
+                r = publish(&p);
+        partial_discard(&p);
+        return r;
+}
+
+int call_query_url(Call *c)
+{
+        const char *argv[2] = { NULL };
+        const char *order = json_add_bool01(c->args, "query", true) < 0 ? NULL : json_text(c->args);
+        AUTO(closep) int input = order ? fs_open_memory(order, strlen(order)) : -ENOMEM;
+        struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = input, .stdout_fd = -1 };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = input < 0 ? input : args_string(c->args, "program", &argv[0], c->err);
+
+        if (r >= 0)
+                r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
+        return call_reply_output(c, r, &result, "query the URL");
+}

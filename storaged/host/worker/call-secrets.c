@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Plugins expect secrets as files. Those of a trial or a scan are files in this process's memory, so that nothing of
+ * them stays, however the worker ends.
+ */
+#include <errno.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "base/vec.h"
+#include "host/worker/call.h"
+
+void call_close_secrets(SecretFiles *files)
+{
+        for (size_t i = 0; i < files->n; i++)
+                closep(&files->items[i]);
+        VEC_DEINIT(files);
+}
+
+static int place_secret(Call *c, json_object *to, const char *key, const char *text, SecretFiles *files)
+{
+        AUTO(closep) int fd = memfd_create("secret", MFD_CLOEXEC);
+        int r = fd < 0 ? -errno : fs_write_all(fd, text, strlen(text));
+        char path[64];
+
+        /* Not /proc/self: programs that the plugin runs read it, too. */
+        (void) snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int) getpid(), fd);
+        if (r >= 0)
+                r = json_add_string(to, key, path);
+        if (r >= 0)
+                r = VEC_PUSH(files, fd);
+        if (r < 0)
+                return error_set(c->err, r, "can't keep the %s in memory: %s", key, strerror(-r));
+        (void) TAKE_FD(fd);
+        return 0;
+}
+
+int call_place_secrets(Call *c, json_object *to, SecretFiles *files)
+{
+        json_object *texts = json_get(c->args, "secret_texts");
+        int r = 0;
+
+        if (!json_object_is_type(texts, json_type_object))
+                return 0;
+        json_object_object_foreach (texts, key, text)
+                if (r >= 0 && json_object_is_type(text, json_type_string))
+                        r = place_secret(c, to, key, json_object_get_string(text), files);
+        json_object_object_del(c->args, "secret_texts");
+        return r;
+}

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Calls that carry data: streams over a descriptor that came with the call or over a socket on which the caller
+ * listens, and uploaded files. calls.c closes what is opened here.
+ */
+#include "host/worker/call.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include "wire/volname.h"
+
+/* --- streams and files */
+
+static int connect_unix(const char *key, const char *path, int *ret, struct storaged_error *err)
+{
+        AUTO(closep) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        struct sockaddr_un a = { .sun_family = AF_UNIX };
+        int r;
+
+        if (fd < 0)
+                return -errno;
+        if (path[0] != '/' || strlen(path) >= sizeof(a.sun_path))
+                return error_set_param(err, -EINVAL, key,
+                                       "%s must be unix:// with an absolute path of at most %zu bytes", key,
+                                       sizeof(a.sun_path) - 1);
+        memcpy(a.sun_path, path, strlen(path) + 1);
+        if (connect(fd, (struct sockaddr *) &a, sizeof(a)) < 0) {
+                r = -errno;
+                return error_set_param(err, r, key, "can't connect to %s: %s", path, strerror(-r));
+        }
+        *ret = TAKE_FD(fd);
+        return 0;
+}
+
+/* The other end of the stream: the descriptor that came with the call, or the socket named by `key`. */
+static int call_stream(Call *c, const char *key, int *ret)
+{
+        const char *url = json_get_string(c->args, key);
+        const char *path = url ? str_skip(url, "unix://") : NULL;
+        int r;
+
+        if (c->fd >= 0) {
+                *ret = c->fd;
+                return 0;
+        }
+        if (!path)
+                return error_set_param(c->err, -EINVAL, key,
+                                       "%s must be a unix:// address if no descriptor comes with the call", key);
+        r = connect_unix(key, path, &c->opened, c->err);
+        if (r < 0)
+                return r;
+        *ret = c->opened;
+        return 0;
+}
+
+/* tar works on the descriptor itself, so the plugin has no progress by which it could be paced. */
+static int relay_tar(Call *c, const char *format, bool is_output, PaceRelay *relay, int *fd)
+{
+        int r = c->target->rate && str_eq(format, "tar+size") ? pace_relay_begin(relay, c->target->rate, is_output, fd)
+                                                              : 0;
+
+        return r < 0 ? error_set(c->err, r, "can't relay the stream: %s", strerror(-r)) : 0;
+}
+
+/* The snapshot that the argument `key` names; NULL if absent. */
+static int call_named_snapshot(Call *c, const char *key, const char **ret)
+{
+        const char *name = NULL;
+        int r = json_get(c->args, key) ? args_string(c->args, key, &name, c->err) : 0;
+
+        if (r >= 0 && name && !args_is_snapshot(name))
+                r = error_set_param(c->err, -EINVAL, key, "invalid snapshot name '%.140s'", name);
+        if (r >= 0)
+                *ret = name;
+        return r;
+}
+
+static int no_differences(Call *c)
+{
+        return error_set_param(c->err, -EOPNOTSUPP, "base", "type %s does not support incremental streams",
+                               c->ops->name);
+}
+
+int call_export(Call *c)
+{
+        struct storaged_difference_spec spec = { .size = sizeof(spec) };
+        struct storaged_volname vol;
+        PaceRelay relay = { 0 };
+        int fd = -EBADF, r, sent;
+
+        r = call_volume(c, &vol);
+        if (r >= 0)
+                r = args_stream_format(c->args, &spec.stream_format, c->err);
+        if (r >= 0)
+                r = args_snapshot(c->args, false, &spec.snapshot, c->err);
+        if (r >= 0)
+                r = call_named_snapshot(c, "base", &spec.base);
+        if (r >= 0 && spec.base && !c->ops->export_difference)
+                return no_differences(c);
+        if (r >= 0)
+                r = call_stream(c, "to", &fd);
+        if (r >= 0)
+                r = relay_tar(c, spec.stream_format, true, &relay, &fd);
+        if (r < 0)
+                return r;
+        spec.with_snapshots = json_get_bool(c->args, "with_snapshots", false);
+        r = spec.base ? c->ops->export_difference(c->self, &vol, &spec, fd, c->err)
+                      : c->ops->export_stream(c->self, &vol, spec.stream_format, spec.snapshot, spec.with_snapshots, fd,
+                                              c->err);
+        sent = pace_relay_end(&relay, r >= 0);
+        return sent < 0 ? error_set(c->err, sent, "the receiver stopped before the end of the stream: %s",
+                                    strerror(-sent))
+                        : r;
+}
+
+/* Deletes a snapshot that came with the stream and is not wanted. The volume is complete even if this fails. */
+static int delete_after(Call *c, const char *made, const char *snap)
+{
+        struct storaged_volname vol;
+        int r = volname_parse(c->ops->naming, made, &vol, c->err);
+
+        return r < 0 ? r : c->ops->delete_snapshot(c->self, &vol, snap, c->err);
+}
+
+int call_import(Call *c)
+{
+        struct storaged_import_spec spec = { .size = sizeof(spec) };
+        struct storaged_volname vol;
+        const char *unwanted = NULL;
+        PaceRelay relay = { 0 };
+        char made[STORAGED_VOLNAME_MAX] = "";
+        int fd = -EBADF, r;
+
+        r = call_volume(c, &vol);
+        if (r >= 0)
+                r = args_stream_format(c->args, &spec.stream_format, c->err);
+        if (r >= 0)
+                r = call_named_snapshot(c, "base", &spec.base);
+        if (r >= 0)
+                r = call_named_snapshot(c, "snapshot", &spec.snapshot);
+        if (r >= 0)
+                r = call_named_snapshot(c, "delete_snapshot", &unwanted);
+        if (r >= 0 && spec.base && !c->ops->export_difference)
+                return no_differences(c);
+        if (r >= 0 && unwanted && !c->ops->delete_snapshot)
+                return error_set_param(c->err, -EOPNOTSUPP, "delete-snapshot", "type %s can't delete snapshots",
+                                       c->ops->name);
+        if (r >= 0)
+                r = call_stream(c, "from", &fd);
+        if (r >= 0)
+                r = relay_tar(c, spec.stream_format, false, &relay, &fd);
+        if (r < 0)
+                return r;
+        spec.volname = vol.volname;
+        spec.allow_rename = json_get_bool(c->args, "allow_rename", false);
+        spec.with_snapshots = json_get_bool(c->args, "with_snapshots", false);
+        r = c->ops->import_stream(c->self, &spec, &vol, fd, made, c->err);
+        (void) pace_relay_end(&relay, false);
+        if (r >= 0 && unwanted)
+                r = delete_after(c, made, unwanted);
+        return r < 0 ? r : call_reply_volume(c, made);
+}
+
+int call_file_name(Call *c, uint32_t *ret_content, const char **ret_name)
+{
+        const char *content = NULL;
+        int r;
+
+        r = args_string(c->args, "content", &content, c->err);
+        if (r < 0)
+                return r;
+        *ret_content = content_from_string(content);
+        if (!(*ret_content & c->ops->contents & ~(uint32_t) (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
+                return error_set_param(c->err, -EINVAL, "content", "type %s does not accept files of content '%.32s'",
+                                       c->ops->name, content);
+        r = args_name(c->args, "filename", ret_name, c->err);
+        if (r < 0)
+                return r;
+        if (!*ret_name)
+                return error_set_param(c->err, -EINVAL, "filename", "a filename is required");
+        return 0;
+}
+
+/* The uploaded file, given by a descriptor or a path. */
+static int call_upload_file(Call *c, int *ret, uint64_t *ret_bytes)
+{
+        const char *path = NULL;
+        struct stat st;
+        int fd = c->fd, r;
+
+        if (fd < 0) {
+                r = args_absolute_path(c->args, "path", &path, c->err);
+                if (r < 0)
+                        return r;
+                fd = c->opened = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+                if (fd < 0) {
+                        r = -errno;
+                        return error_set_param(c->err, r, "path", "can't open %s: %s", path, strerror(-r));
+                }
+        }
+        if (fstat(fd, &st) < 0)
+                return -errno;
+        if (!S_ISREG(st.st_mode))
+                return error_set_param(c->err, -EINVAL, "path", "%s is not a regular file",
+                                       path ? path : "the descriptor");
+        *ret = fd;
+        *ret_bytes = (uint64_t) st.st_size;
+        return 0;
+}
+
+#define UPLOAD_WAIT_MSEC 500 /* then the plugin can look whether its task was stopped */
+
+/* The reading end of core/volume/upload-pipe.c. */
+typedef struct UploadSource {
+        int fd;
+        uint32_t left; /* of the current piece */
+} UploadSource;
+
+static int upload_read(void *source, void *buf, uint32_t size)
+{
+        UploadSource *s = source;
+        ssize_t n;
+
+        if (poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, UPLOAD_WAIT_MSEC) <= 0)
+                return -EAGAIN;
+        if (s->left == 0 && recv(s->fd, &s->left, sizeof(s->left), MSG_WAITALL) != sizeof(s->left))
+                return -ECONNABORTED;
+        if (s->left == 0)
+                return 0;
+        n = recv(s->fd, buf, size < s->left ? size : s->left, 0);
+        if (n <= 0)
+                return n < 0 && errno == EINTR ? -EAGAIN : -ECONNABORTED;
+        s->left -= (uint32_t) n;
+        return (int) n;
+}
+
+int call_upload(Call *c)
+{
+        UploadSource source = { .fd = c->fd };
+        struct storaged_upload_spec spec = { .size = sizeof(spec) };
+        char made[STORAGED_VOLNAME_MAX] = "";
+        int r;
+
+        r = call_file_name(c, &spec.content, &spec.filename);
+        if (r < 0)
+                return r;
+        if (c->fd >= 0 && json_get(c->args, "expected") && (c->ops->flags & STORAGED_PLUGIN_STREAMS_UPLOAD)) {
+                spec.fd = -1;
+                spec.bytes = json_get_uint(c->args, "expected", 0);
+                spec.read = upload_read;
+                spec.source = &source;
+        } else {
+                r = call_upload_file(c, &spec.fd, &spec.bytes);
+        }
+        if (r >= 0)
+                r = c->ops->upload(c->self, &spec, made, c->err);
+        return r < 0 ? r : call_reply_volume(c, made);
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The trial of a storage that is not defined yet. */
+#include "host/worker/call.h"
+
+static int try_started(Call *c, void *self, const struct storaged_identify_spec *spec)
+{
+        const struct storaged_identify_spec no_mark = { .size = sizeof(no_mark) };
+        struct storaged_identity id = { .size = sizeof(id) };
+        struct storaged_trial trial = { .size = sizeof(trial) };
+        const char *tried = "read";
+        int r = 0;
+
+        if (c->ops->try_storage)
+                r = c->ops->try_storage(self, spec, &trial, &id, c->err);
+        else if (c->ops->identify) /* the only other operation that works without an activation */
+                r = c->ops->identify(self, &no_mark, &id, c->err);
+        else
+                tried = "config";
+        if (r < 0)
+                return r;
+        trial.warning[sizeof(trial.warning) - 1] = '\0';
+        jsonw_object_begin(c->reply);
+        call_add_identity(c->reply, &id);
+        call_add_text(c->reply, "tried", trial.has_written ? "write" : tried);
+        call_add_text(c->reply, "warning", trial.warning[0] ? trial.warning : NULL);
+        if (trial.total_bytes > 0) {
+                call_add_uint(c->reply, "total", trial.total_bytes);
+                call_add_uint(c->reply, "avail", trial.avail_bytes);
+        }
+        jsonw_object_end(c->reply);
+        return 0;
+}
+
+int call_try(Call *c)
+{
+        AUTO(args_config_deinit) ArgsConfig config = { 0 };
+        AUTO(call_close_secrets) SecretFiles files = { 0 };
+        struct storaged_identify_spec spec;
+        void *self = NULL;
+        int r = call_get_mark(c, true, &spec);
+
+        if (r >= 0)
+                r = call_place_secrets(c, json_get(c->args, "secrets"), &files);
+        if (r >= 0)
+                r = args_config(c->args, &config, c->err);
+        if (r >= 0)
+                r = c->ops->start(c->target->host, &config.config, &self, c->err);
+        if (r < 0)
+                return r;
+        r = try_started(c, self, &spec);
+        c->ops->stop(self);
+        return r;
+}

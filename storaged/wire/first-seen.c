@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The memory is {SOURCE: {KEY: time}}. If memory runs out, a problem only looks newer than it is. */
+#include "wire/first-seen.h"
+
+#include "wire/json-rows.h"
+
+void onset_mark(json_object **memory, const char *source, json_object *rows, const char *const *keys, int64_t now)
+{
+        json_object *before = json_get(*memory, source), *present = json_object_new_object();
+
+        for (size_t i = 0; i < json_count_rows(rows); i++) {
+                AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
+                json_object *row = json_get_row(rows, i);
+                int64_t since;
+
+                for (const char *const *k = keys; *k; k++)
+                        strbuf_addf(&key, "%s\n", json_get_string(row, *k) ? json_get_string(row, *k) : "");
+                if (strbuf_error(&key) < 0 || !json_object_is_type(row, json_type_object) || json_get(row, "since"))
+                        continue;
+                since = json_get_int(before, key.data, now);
+                (void) json_add_int(present, key.data, since);
+                (void) json_add_int(row, "since", since);
+        }
+        if (!*memory)
+                *memory = json_object_new_object();
+        (void) json_add(*memory, source, present);
+}

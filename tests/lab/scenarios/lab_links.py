@@ -1,0 +1,60 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Corosync's links are added, changed and removed while guests write to a volume group whose locks depend on Corosync."""
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labcase import LabCase
+from labguest import PATIENCE, Guest
+from lablvm import LvmWords
+from labkit import cluster, san
+
+ALL = (1, 2, 3)
+STOP_DLM = "vgchange --lock-stop && for p in $(pidof lvmlockd dlm_controld); do kill $p; while [ -e /proc/$p/exe ]; do sleep 0.2; done; done"
+START_DLM = """dlm_controld; until dlm_tool status > /dev/null 2>&1; do sleep 0.2; done
+lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.2; done
+"""
+
+
+def addresses(network):
+    return "--addresses " + ",".join(f"n{n}=10.77.{network}.{n}" for n in ALL)
+
+
+class Links(LvmWords, LabCase):
+    KIND = "lk"
+    UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "dlm", "--storaged")
+
+    def change(self, words, guests):
+        self.must(1, f"pvesm cluster link {words}", timeout=PATIENCE)
+        self.free(1, self.alloc(3, 500))
+        for guest in guests:
+            self.refused(1, f"lvchange -aey ibm/{guest.volume().split(':')[1]}", "locked by other host")
+        self.tell("during", f"link {words}: volumes can be allocated, and those of the guests are still locked")
+
+    def test_links_change_under_guests_and_dlm(self):
+        self.on_lun(1, ALL, f"pvesm lun create-vg {san.wwid(1)} --vgname ibm")
+        self.must(1, "pvesm add lvm ibm --vgname ibm --shared 1", timeout=PATIENCE)
+        wait_until(lambda: all(self.state(n)[0] == "active" for n in ALL), "all nodes have the storage", PATIENCE, 1)
+        guests = [Guest(self, n, 200 + n, "ibm") for n in (2, 3)]
+        for words in (f"add 1 {addresses(2)}", "set 1 --priority 10", "remove 1", f"add 1 {addresses(2)}", f"set 1 {addresses(3)}"):
+            self.change(words, guests)
+        self.tell("after", f"every byte is right, after {[guest.stop_and_check() for guest in guests]} writes")
+        self.remove_link_of_dlm()
+
+    def remove_link_of_dlm(self):
+        for words in "remove 0", f"set 0 {addresses(2)}":
+            self.refused(1, f"pvesm cluster link {words}", "DLM uses the link with the lowest number")
+        cluster.on_all(ALL, lambda n: self.must(n, STOP_DLM, timeout=PATIENCE))
+        self.must(1, "pvesm cluster link remove 0", timeout=PATIENCE)
+        self.assertEqual({row["link"] for row in json.loads(self.must(1, "pvesm cluster link list --output-format json"))}, {1})
+        cluster.on_all(ALL, lambda n: self.must(n, START_DLM, timeout=PATIENCE))
+        wait_until(lambda: all(self.state(n)[0] == "active" for n in ALL), "all nodes have the storage", PATIENCE, 1)
+        self.free(1, self.alloc(3, 500))
+        self.assertRegex(self.must(1, "ss -Htn"), r"10\.77\.3\.\d:21064", "DLM uses the new link")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,257 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Node 3 leaves a cluster with a LUN, an NFS export and a Ceph pool, while guests on both sides write."""
+import itertools
+import json
+import os
+import pathlib
+import sys
+import threading
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labcase import LabCase
+from labguest import Guest
+from lablvm import LvmWords
+from labkit import ceph, cluster, nfs, san
+
+ALL, SHARED = (1, 2, 3), ("ibm", "filer", "kube")
+PATIENCE = 900
+# The file server runs on the host: this stands in for ssh.
+HOOK = """#!/bin/sh
+call=$(mktemp /share/hook/XXXXXX)
+echo "$@" > $call && mv $call $call.asked
+until [ -e $call.answer ]; do sleep 0.3; done
+{ read -r status; cat; } < $call.answer
+exit $status
+"""
+STALLS = """import os, time
+longest = 0
+while not os.path.exists("/run/stalls.stop"):
+    begun = time.monotonic()
+    with open("/etc/pve/stalls", "w") as f:
+        f.write(str(begun))
+    longest = max(longest, time.monotonic() - begun)
+    time.sleep(0.2)
+print(longest)
+"""
+
+
+class Story(LvmWords):
+    UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "dlm", "--memory", "768M", "--nfs", "--ceph", "--storaged")
+
+    def pvesm(self, n, words):
+        return json.loads(self.must(n, f"pvesm {words} --output-format json", timeout=PATIENCE))
+
+    def separate(self, words, n=1):
+        return self.must(n, f"pvesm separate {words}", timeout=PATIENCE)
+
+    def refuses(self, words, text):
+        status, out = self.on(1, f"pvesm separate {words} 2>&1", timeout=PATIENCE)
+        self.assertTrue(status != 0 and text in out, out)
+
+    def serve_hook(self):
+        folder, ended = pathlib.Path(self.lab.share, "hook"), threading.Event()
+
+        def serve():
+            while not ended.wait(0.1):
+                for call in folder.glob("*.asked"):
+                    r = nfs.hook(self.lab, 1, *call.read_text().split())
+                    call.write_text(f"{r.returncode}\n{r.stdout}{r.stderr}")
+                    call.rename(call.with_suffix(".answer"))
+        folder.mkdir()
+        (folder / "script").write_text(HOOK)
+        thread = threading.Thread(target=serve)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(ended.set)
+
+    def set_up_node(self, n):
+        self.must(n, "modprobe rbd && install -D /share/hook/script /etc/storaged/export-hooks/filer &&"
+                     "install -D /share/ceph/keyring /etc/ceph/ceph.client.admin.keyring")
+
+    def make_pool(self, name):
+        """Returns the options of a storage on it, with a user of its own."""
+        ceph.make_pools(self.lab, [name])
+        user = {"entity": f"client.{name}", "caps": ["mon", "profile rbd", "osd", f"profile rbd pool={name}"], "format": "json"}
+        key = ceph.command(self.lab, {"prefix": "auth get-or-create", **user})[0][0]["key"]
+        pathlib.Path(self.lab.share, f"{name}.keyring").write_text(f"[client.{name}]\n\tkey = {key}\n")
+        return f"--pool {name} --monhost {ceph.NETWORK[0]} --username {name} --keyring /share/{name}.keyring --krbd 1"
+
+    def begin(self, staying=("ibm",)):
+        self.serve_hook()
+        cluster.on_all(ALL, self.set_up_node)
+        self.on_lun(1, ALL, f"pvesm lun create-vg {san.wwid(1)} --vgname ibm")
+        self.must(1, f"pvesm add lvm ibm --vgname ibm --shared 1 && pvesm add rbd kube {self.make_pool('kube')} &&"
+                     f"pvesm add nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=4.2", timeout=PATIENCE)
+        cluster.on_all(ALL, self.wait_shared)
+        self.leaving = [Guest(self, 3, 300 + i, storage, storage == "filer") for i, storage in enumerate(SHARED)]
+        self.staying = [Guest(self, 2, 200 + i, storage, storage == "filer") for i, storage in enumerate(staying)]
+        self.must(3, "mkdir /run/old && cp -r /etc/corosync /etc/pve/priv /var/lib/storaged/node.key /run/old")
+
+    def wait_shared(self, n):
+        wait_until(lambda: self.on(n, " && ".join(f"pvesm list {s}" for s in SHARED), timeout=PATIENCE)[0] == 0, f"n{n} has all storages", 300, 1)
+
+    def own_export(self):
+        for n in (1, 2):
+            self.fault("nfs-deny", 2, n)
+        return f"--type nfs --server {nfs.ADDRESSES[2]} --export /vm2 --options vers=4.2"
+
+    def detach(self, target):
+        self.separate(f"prepare n3 --storage solo {target}")
+        self.separate("move n3")
+        self.assertEqual({g.volume().split(":")[0] for g in self.leaving}, {"solo"})
+        self.assertNotIn("by hand", self.separate("detach n3"))
+
+    def verify(self):
+        print(self.separate("verify n3"))
+        proof = {(row["storage"], row["node"]): (row["owner"], row["ok"]) for row in self.pvesm(1, "separate status n3")["proof"]}
+        self.assertEqual(proof, {(s, f"n{n}"): ((s == "solo") == (n == 3), 1) for s in (*SHARED, "solo") for n in ALL})
+        left = self.must(3, "cat /proc/mounts; dmsetup ls; ls /sys/kernel/dlm; cat /sys/bus/rbd/devices/*/pool /sys/block/sd*/device/wwid; true")
+        for trace in ("/mnt/pve/filer", "ibm", "kube", "lvm_global", san.wwid(1)[1:]):
+            self.assertNotIn(trace, left)
+
+    def isolate(self):
+        self.assertIn("3 of 3 deleted", self.separate("isolate n3 --confirm n3"))
+        wait_until(lambda: self.pvesm(3, "separate status n3")["state"] in ("done", "failed"), "n3 has run its steps", PATIENCE, 1)
+        self.assertIsNone(self.pvesm(3, "separate status n3").get("error"))
+        cluster.wait_quorum(self.lab, 1, True, (1, 2))
+        self.assertEqual([{row["storage"] for row in self.pvesm(n, "status")} - {"local"} for n in (1, 3)], [set(SHARED), {"solo"}])
+        self.assertEqual([self.must(n, "ls /etc/pve/priv/ceph; true").count(name) for n, name in ((1, "solo"), (3, "kube"))], [0, 0])
+
+    def both_sides_write(self):
+        twin = Guest(self, 1, 300, "ibm")
+        counts = [guest.stop_and_check() for guest in (*self.leaving, *self.staying, twin)]
+        self.tell("after", f"guest 300 ran on both sides; every byte of all disks is right, after {counts} writes")
+
+    def finish(self):
+        self.verify()
+        self.isolate()
+        self.both_sides_write()
+
+    def release(self):
+        lun = san.device(1)
+
+        def reserved():
+            return ["all registrants" in self.must(1, f"sg_turs -n 16 {lun}; sg_persist -n -r {lun}"),
+                    "LUNS_RESERVED" in self.on(1, "pvesm doctor", timeout=PATIENCE)[1], "separate release n3" in self.separate("status n3")]
+        self.assertEqual(reserved(), [True] * 3)
+        self.refuses("release n3", "--confirm")
+        self.separate("release n3 --confirm n3")
+        self.assertEqual(reserved(), [False] * 3)
+        [left] = [row for row in self.pvesm(1, "fence-status")["nodes"] if row["node"] == "n3"]
+        self.assertEqual({row["storage"]: row["fenced"] for row in left["storages"]}, {"filer": 1, "kube": 1})
+
+    def run_until_stopped(self, words):
+        stopped = "grep -q '^State:.T' /proc/$(cat /run/storaged.pid)/status"
+        self.must(1, f"rm -f /run/ended; setsid sh -c 'pvesm separate {words}; touch /run/ended' > /run/separate.log 2>&1 < /dev/null &")
+        wait_until(lambda: self.on(1, f"{stopped} || test -e /run/ended")[0] == 0, f"separate {words} stops or ends", PATIENCE, 2)
+        self.assertEqual(self.on(1, stopped)[0], 0, self.must(1, "cat /run/separate.log"))
+
+    def cut_power_at(self, point, words):
+        """n1 runs the command, loses its power at that point, and boots again."""
+        cluster.restart_storaged(self.lab, 1, faults=f"separate.{point}=stop")
+        wait_until(lambda: self.on(1, "pvesm status --node n3")[0] == 0, "n1 reaches n3", 300, 1)
+        self.run_until_stopped(words)
+        self.fault("power-cut", 1)
+        cluster.wait_quorum(self.lab, 2, True, (2, 3))
+        self.assertEqual(self.pvesm(2, "separate status n3")["state"], "interrupted")
+        self.fault("boot", 1)
+        self.set_up_node(1)
+        self.wait_shared(1)
+
+    def old_files_are_put_back(self):
+        """Returns the longest time that a write to the cluster file system took meanwhile."""
+        control = "/etc/storaged/service-control"
+        self.must(1, "cat > /run/stalls.py; setsid python3 /run/stalls.py > /run/stalls 2>&1 < /dev/null &", stdin=STALLS.encode())
+        wait_until(lambda: self.on(1, "test -e /etc/pve/stalls")[0] == 0, "n1 writes", 120, 0.5)
+        self.must(3, f"set -e; cp -r /run/old/priv/storaged /etc/pve/priv; echo x > /etc/pve/stranger; {control} stop clusterfs;"
+                     "cp -r /run/old/corosync /etc; cp /run/old/node.key /var/lib/storaged;"
+                     f"{control} unmask corosync; {control} start corosync; {control} start clusterfs", timeout=PATIENCE)
+        cluster.restart_storaged(self.lab, 3)
+        cluster.wait_quorum(self.lab, 3, False, (3,))
+        self.assertNotEqual(self.on(3, "pvesm status --node n1", timeout=PATIENCE)[0], 0)
+        self.must(3, "/share/node/san-rescan", timeout=PATIENCE)
+        write = "for d in /dev/sd?; do dd if=/dev/zero of=$d bs=4096 seek=131071 count=1 oflag=direct 2> /dev/null; echo $?; done"
+        self.assertEqual(self.must(3, write).split(), ["1"] * san.PATHS)
+        self.assertEqual(cluster.quorum(self.lab, 1), (True, [1, 2]))
+        self.must(1, "test ! -e /etc/pve/stranger && touch /run/stalls.stop")
+        longest = float(wait_until(lambda: self.must(1, "cat /run/stalls"), "the writer on n1 ends", 120, 0.5))
+        self.tell("after", f"n3 came back with its old files and was ignored; the longest write to /etc/pve took {longest:.2f} s")
+        return longest
+
+
+class OntoExport(Story, LabCase):
+    KIND = "se"
+
+    def test_onto_an_export(self):
+        self.begin()
+        self.detach(self.own_export())
+        self.finish()
+        wait_until(lambda: "fence 3 " not in self.must(1, "dlm_tool status"), "DLM waits for no fence", 120, 1)
+        self.old_files_are_put_back()
+        self.release()
+
+
+class OntoPool(Story, LabCase):
+    KIND = "sp"
+
+    def test_onto_a_pool_of_the_same_ceph_cluster(self):
+        self.begin(staying=SHARED)
+        target = f"--type rbd {self.make_pool('solo')}"
+        self.refuses(f"prepare n3 --storage solo {target}", "with 'network' in its osd caps")
+        ceph.command(self.lab, {"prefix": "auth caps", "entity": "client.solo",
+                                "caps": ["mon", "profile rbd", "osd", "profile rbd pool=solo network 10.77.1.3/32"]})
+        self.detach(target)
+        self.finish()
+        self.assertLess(self.old_files_are_put_back(), 4)
+
+
+class OntoLun(Story, LabCase):
+    KIND = "sl"
+
+    def test_onto_a_lun_after_a_power_cut_and_an_abort(self):
+        self.begin()
+        self.refuses(f"plan n3 --storage solo --type lvm --wwid {san.wwid(1)}", "node 'n1' sees LUN")
+        self.refuses(f"plan n3 --storage solo --type lvm --wwid {san.wwid(9)}", "does not see LUN")
+        san.add_private_lun(self.lab, 3, 9, 256)
+        target = f"--type lvm --wwid {san.wwid(9)}"
+        self.separate(f"prepare n3 --storage solo {target}")
+        self.separate("move n3")
+        self.cut_power_at("release.after", "detach n3")
+        self.separate("detach n3", n=2)
+        self.separate("abort n3")
+        self.assertEqual(tuple(g.volume().split(":")[0] for g in self.leaving), SHARED)
+        self.detach(target)
+        self.finish()
+
+
+class PowerCuts(Story, LabCase):
+    """Up to the change of corosync.conf, which a lab node would lose with its power. test_separate_crash.py goes on from there."""
+    KIND = "sc"
+
+    def interrupt(self, point, words):
+        self.cut_power_at(point, words)
+        self.must(2, "rm -rf /etc/pve/priv/lock/storaged-separate")  # OntoLun waits the two minutes until it expires
+        self.tell("during", f"n1 lost its power at {point}")
+
+    def test_power_cut_at_each_step_then_abort(self):
+        self.begin()
+        options = f"n3 --storage solo {self.own_export()}"
+        arguments = {"prepare": options, "isolate": "n3 --confirm n3"}
+        steps = list(itertools.takewhile(lambda step: step["name"] != "vote", self.pvesm(1, f"separate plan {options}")["steps"]))
+        for phase, group in itertools.groupby(steps, lambda step: step["phase"]):
+            words = f"{phase} {arguments.get(phase, 'n3')}"
+            for step in group:
+                self.interrupt(step["name"] + ".after", words)
+            if phase != "isolate":
+                self.separate(words, n=2)
+        for name in ("qdevice", "cut-off", "release", "nodes", "move", "storage"):
+            self.interrupt(name + ".undo", "abort n3")
+        self.separate("abort n3")
+        self.assertEqual(tuple(g.volume().split(":")[0] for g in self.leaving), SHARED)
+        self.tell("after", f"every byte is right, after {[guest.stop_and_check() for guest in (*self.leaving, *self.staying)]} writes")
+
+
+if __name__ == "__main__":
+    main()

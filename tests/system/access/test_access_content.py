@@ -1,0 +1,78 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Every way to put content on a storage, or to change a guest's disks, takes the same privileges."""
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from accounts import AccessTest, append
+from harness import main
+
+ISO, SNIPPET = "own:iso/a.iso", "own:snippets/hook.sh"
+BACKUP = "own:backup/vzdump-qemu-100-2026_01_01-10_00_00.vma"
+
+
+class Content(AccessTest):
+    def setUp(self):
+        super().setUp()
+        for storage in "own", "other":
+            self.d.add_dir(storage, content="images,iso,vztmpl,import,backup,snippets")
+
+    def touch(self, *volids):
+        for path in map(Path, map(self.d.path, volids)):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(b"data" * 256)
+
+    def move(self, client, volid, method="POST"):
+        return client.request(method, client.at("own", f"/content/{volid}/move"), {"target-storage": "other"})
+
+    def test_a_move_takes_what_creating_the_content_takes(self):
+        files = {ISO: "AllocateTemplate", "own:vztmpl/a.tar.gz": "AllocateTemplate", "own:import/a.raw": "AllocateTemplate",
+                 SNIPPET: "Datastore.Allocate)", BACKUP: "VM.Backup"}
+        self.touch(*files)
+        disk = self.d.alloc("own")
+        ann = self.account("ann", "/storage/own PVEDatastoreAdmin", "/storage/other PVEDatastoreUser")
+        for volid, privilege in files.items():
+            self.assertIn(privilege, self.refused(self.move(ann, volid), 403).message)
+            self.assertEqual([(row["possible"], row["code"]) for row in self.move(ann, volid, "GET").data], [(0, "forbidden")])
+        self.denied(ann, "POST", ann.at("own", f"/content/{disk}/move"), {"target-storage": "other", "with": ISO}, "AllocateTemplate")
+        self.refused(ann.request("POST", ann.at("other", "/content"), {"vmid": 100, "size": "1M", "filename": "iso/b.iso"}), 400)
+        self.assertEqual(self.d.volids("other"), [])
+        ann.done(self.move(ann, disk).data)
+        append(self.d, "user.cfg", "role:Upload:Datastore.AllocateTemplate:\nacl:1:/vms/100:ann@pve:PVEVMUser:\n")
+        ann.done(self.move(ann, BACKUP).data)
+        bob = self.account("bob", "/storage/own PVEDatastoreAdmin", "/storage/other Upload")
+        bob.done(self.move(bob, ISO).data)
+
+    def test_a_drain_takes_the_same(self):
+        self.touch(ISO)
+        append(self.d, "user.cfg", "role:NoUpload:Datastore.Allocate,Datastore.AllocateSpace,Datastore.Audit:\n")
+        ann = self.account("ann", "/storage NoUpload")
+        [blocked] = ann.get(ann.at("own", "/drain"), to="other")["blocked"]
+        self.assertEqual((blocked["volid"], blocked["code"]), (ISO, "forbidden"))
+        self.assertNotEqual(ann.wait_task(ann.post(ann.at("own", "/drain"), to="other", partial=1))["exitstatus"], "OK")
+        self.assertEqual(self.d.volids("other"), [])
+
+    def test_a_guest_follows_only_with_a_privilege_on_it(self):
+        disk, guests = self.d.alloc("own"), Path(self.root, "etc/pve/nodes/n1/qemu-server")
+        self.touch(ISO)
+        guests.mkdir(parents=True)
+        (guests / "100.conf").write_text(f"scsi0: {disk}\n")
+        for vmid in 101, 102:
+            (guests / f"{vmid}.conf").write_text(f"ide2: {ISO},media=cdrom\n")
+        ann = self.account("ann", "/storage PVEDatastoreAdmin", "/vms NoAccess", "/vms/101 PVEVMAdmin")
+        before = self.state()
+        for upid, vmid in ((self.move(ann, disk).data, 100), (self.move(ann, ISO).data, 102)):
+            self.assertIn(f"(/vms/{vmid}, VM.Config.Disk)", ann.wait_task(upid)["exitstatus"])
+        for rest, params in ("/rename", {"name": "vm-100-new.raw"}), ("/template", {}):
+            self.denied(ann, "POST", ann.at("own", rest), {"volume": disk, "sync": 1, **params}, "(/vms/100, VM.Config.Disk)")
+        self.assertEqual([row["code"] for row in ann.get(ann.at("own", "/drain"), to="other")["blocked"]], ["forbidden"] * 2)
+        self.assertEqual(self.state(), before)
+        append(self.d, "user.cfg", "acl:1:/vms/100:ann@pve:PVEVMAdmin:\n")
+        ann.done(self.move(ann, disk).data)
+        self.assertIn("other:100/", (guests / "100.conf").read_text())
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A ticket belongs to a person, not to a name: it ends with the user, whoever changes the files."""
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, run, wait_until
+from https import Https
+from logins import PASSWORD, LoginTest, attempt, read, write, write_users
+
+SESSIONS, ENDED = "priv/storaged/sessions", "since this login"
+
+
+class Sessions(LoginTest):
+    def status(self, ticket):
+        return Https(self.d).request("GET", "/version", headers={"Cookie": f"PVEAuthCookie={ticket}"}).status
+
+    def has_ended(self, ticket, password=PASSWORD):
+        """Also checks that the user of that name can log in at once."""
+        new = self.admitted(password=password)["ticket"]
+        self.assertEqual((self.status(ticket), self.status(new)), (401, 200))
+        self.denied(ENDED, password=ticket)
+        return self.admitted(password=new)["ticket"]
+
+    def restart(self, while_stopped=lambda: None):
+        self.d.stop()
+        while_stopped()
+        self.start_daemon()
+
+    def suspend(self, user="ann@pve"):
+        for enable in 0, 1:
+            self.d.put(f"/access/users/{user}", enable=enable)
+
+    def test_a_namesake_gets_neither_tickets_nor_tokens(self):
+        ticket, other = self.admitted()["ticket"], self.admitted("bob@pve")["ticket"]
+        secret = self.d.post("/access/users/ann@pve/token/ci")["value"]
+        self.d.delete("/access/users/ann@pve")
+        self.d.post("/access/users", userid="ann@pve", password=PASSWORD)
+        write(self.d, "user.cfg", read(self.d, "user.cfg") + "token:ann@pve!ci:0:0::\n")
+        self.assertEqual(Https(self.d, token=f"ann@pve!ci={secret}").request("GET", "/version").status, 401)
+        new = self.has_ended(ticket)
+        self.restart()
+        self.assertEqual([self.status(t) for t in (ticket, new, other)], [401, 200, 200])
+
+    def test_disabling_ends_them_each_time(self):
+        ticket = self.admitted()["ticket"]
+        for _ in range(3):
+            self.suspend()
+            ticket = self.has_ended(ticket)
+
+    def test_other_changes_keep_them(self):
+        ticket = self.admitted()["ticket"]
+        self.d.put("/access/users/ann@pve", comment="new", enable=1)
+        self.d.put("/access/password", userid="ann@pve", password="brand new")
+        write(self.d, "user.cfg", "user:ann@pve:1:0::::::\n")
+        self.assertEqual(self.status(ticket), 200)
+        self.restart()
+        self.assertEqual(self.status(ticket), 200)
+
+    def test_edits_by_others_are_noticed_without_a_request(self):
+        for line in "", "user:ann@pve:0:0::::::\n":
+            ticket, before = self.admitted()["ticket"], read(self.d, SESSIONS)
+            write(self.d, "user.cfg", line)
+            wait_until(lambda: read(self.d, SESSIONS) != before, "the edit is noticed")
+            self.restart(lambda: write_users(self.d, "ann@pve"))
+            self.has_ended(ticket)
+
+    def test_a_user_is_replaced_while_storaged_is_stopped(self):
+        ticket = self.admitted()["ticket"]
+        self.restart(lambda: write(self.d, "priv/shadow.cfg", f"ann:{run('openssl', 'passwd', '-5', 'another one').out.strip()}:\n"))
+        self.has_ended(ticket, "another one")
+
+    def test_tickets_of_a_release_without_the_file(self):
+        ticket, other = self.admitted()["ticket"], self.admitted("bob@pve")["ticket"]
+        self.restart(Path(self.root, "etc/pve", SESSIONS).unlink)
+        self.suspend()
+        self.has_ended(ticket)
+        self.assertEqual(self.status(other), 200)
+
+    def test_a_challenge_ends_too(self):
+        keys = self.d.post("/access/tfa/ann@pve", type="recovery")["recovery"]
+        challenge = attempt(self.d).data["ticket"]
+        self.suspend()
+        self.denied(ENDED, password="recovery:" + keys[0], tfa_challenge=challenge)
+        self.admitted(password="recovery:" + keys[0], tfa_challenge=attempt(self.d).data["ticket"])
+
+    def test_a_wrong_clock_locks_nobody_out_and_old_lines_go(self):
+        self.set_clock(86400)
+        self.suspend()
+        self.set_clock(0)
+        self.assertEqual(self.status(self.admitted()["ticket"]), 200)
+        self.d.delete("/access/users/ann@pve")
+        self.assertIn("ann@pve", read(self.d, SESSIONS))
+        self.set_clock(3 * 3600)
+        self.admitted("bob@pve")
+        self.assertNotIn("ann@pve", read(self.d, SESSIONS))
+
+
+if __name__ == "__main__":
+    main()

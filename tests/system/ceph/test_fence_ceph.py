@@ -1,0 +1,122 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""pvesm fence with Ceph: the blocklist, takeovers, crashes, and caps for a node that keeps another pool."""
+import json
+import os
+import sys
+from pathlib import Path
+from unittest import mock
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from ceph import CephNodes, mds_key
+from harness import main, wait_until
+from test_rbd_nodes import Writer
+
+ENTRY = "10.77.1.2:0/0"
+
+
+class Base(CephNodes):
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(self.mon, "osd blocklist clear")
+        for name in ("n1", "n2"):
+            os.makedirs(f"{self.n1.root}/etc/pve/nodes/{name}", exist_ok=True)
+
+    def wait_recorded(self):
+        wait_until(lambda: [n["addresses"] for n in self.n1.get("/cluster/fence")["nodes"]] == ["10.77.1.1", "10.77.1.2"], "the recorded addresses")
+
+    def step(self, node, action, storage="kube", **params):
+        return node.post("/nodes/localhost/fence-step", storage=storage, action=action, params=json.dumps(params))
+
+    def trial(self, node, storage="kube"):
+        return self.step(node, "fence-try", storage)["proof"]
+
+    def denied(self, text, *words):
+        r = self.n1.pvesm(*words, check=False)
+        self.assertNotEqual(r.rc, 0, r)
+        self.assertIn(text, r.out + r.err)
+
+
+class Pool(Base):
+    def test_volume_of_a_fenced_node_is_taken_over(self):
+        self.add_rbd(pool="rbd")
+        self.wait_recorded()
+        volume = self.n2.alloc("kube", size="8192")
+        self.n2.pvesm("activate", volume)
+        self.denied("--force needs --dead-node", "activate", volume, "--force")
+        self.assertIn("kube: fenced by Ceph blocklist: the OSD map lists 10.77.1.2; n1 writes", self.n1.pvesm("fence", "n2").out)
+        self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
+        self.denied("the storage does not confirm the fence", "activate", volume, "--force")
+
+        wait_until(lambda: self.trial(self.n2) == "accepted", "the OSD has the new map")
+        writer = Writer(self.on(2), self.n2.path(volume))
+        self.addCleanup(writer.end)
+        self.assertIn("ops", writer.say("write -P 7 0 4096"))
+        self.n1.pvesm("fence", "n2")
+        until = self.mon("osd dump")["blocklist"][ENTRY]
+        self.n1.pvesm("activate", volume, "--force")
+        self.assertIn("failed", writer.say("write -P 8 0 4096"))
+        self.inside("qemu-io", "-f", "raw", "-r", "-c", "read -P 7 0 4096", self.n1.path(volume))
+        self.assertEqual(self.trial(self.n2), "blocklisted")
+        self.assertEqual(self.mon("osd dump")["blocklist"][ENTRY], until, "a takeover's own entry would end with a reboot")
+        wait_until(lambda: "pvesm unfence n2" in self.n2.status("kube").get("reason", ""), "n2 says what to do")
+        self.n1.pvesm("unfence", "n2", "--force")
+        wait_until(lambda: self.trial(self.n2) == "accepted", "n2 writes")
+
+    def test_a_crash_leaves_no_false_proof_and_can_be_undone(self):
+        self.add_rbd(pool="rbd")
+        self.wait_recorded()
+        for point, words, is_listed in (("noted", ["fence"], False), ("fenced", ["fence"], True), ("reverted", ["unfence", "--force=1"], False)):
+            self.n1.stop()
+            with mock.patch.dict(os.environ, STORAGED_FAULTS=f"cutoff.{point}=kill"):
+                self.n1 = self.start_node(1)
+            self.n1.pvesm(*words, "n2", check=False)
+            self.n1.wait_dead()
+            self.n1 = self.start_node(1)
+            self.assertEqual([row["fenced"] for row in self.n1.get("/cluster/fence")["nodes"][1]["storages"]], [0], point)
+            self.assertEqual(ENTRY in self.mon("osd dump")["blocklist"], is_listed, point)
+        self.n1.pvesm("unfence", "n2", "--force")
+        self.assertEqual(self.n1.get("/cluster/fence")["nodes"][1]["state"], "unfenced")
+
+    def test_user_with_profile_rbd(self):
+        caps = {"mon": "profile rbd", "osd": "profile rbd pool=rbd"}
+        self.add_rbd("own", pool="rbd", nodes="n1")
+        self.add_rbd(pool="rbd", username="kube", keyring=self.new_key("kube", **caps))
+        self.wait_recorded()
+        admin = Path(self.n1.root, "etc/pve/priv/ceph.client.admin.keyring")
+        admin.write_text(self.admin_keyring())
+        params = {"keep-ceph": "1", "addresses": "10.77.1.2", "other-addresses": "10.77.1.1,fd00::1"}
+        for _ in range(2):
+            self.assertEqual(self.step(self.n1, "fence", **params)["method"], "Ceph caps")
+        self.assertEqual((self.trial(self.n1), self.trial(self.n2), self.trial(self.n2, "own")), ("accepted", "permission denied", "accepted"))
+        self.step(self.n1, "unfence", last="1", **params)
+        self.assertEqual(self.mon("auth get", entity="client.kube")[0]["caps"], caps)
+
+        self.n1.pvesm("fence", "n2")
+        self.n1.pvesm("unfence", "n2", "--force")
+        self.assertNotIn(ENTRY, self.mon("osd dump")["blocklist"])
+        admin.unlink()
+        self.n1.pvesm("fence", "n2")
+        self.denied(f"run `ceph osd blocklist rm {ENTRY}`", "unfence", "n2", "--force")
+        self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
+        self.n1.pvesm("unfence", "n2", "--force")
+
+
+class FileSystem(Base):
+    CEPH = {"mds": 1}
+    POOLS = ()
+
+    def test_file_system_is_fenced(self):
+        os.makedirs(f"{self.n1.root}/etc/pve/priv/ceph", exist_ok=True)
+        Path(self.n1.root, "etc/pve/priv/ceph/files.secret").write_text(mds_key(self.admin_keyring()) + "\n")
+        Path(self.n1.root, "etc/pve/storage.cfg").write_text(f"cephfs: files\n\tpath /mnt/pve/files\n\tmonhost {self.ADDRESSES[0]}\n\tdisable\n")
+        self.wait_recorded()
+        self.assertEqual(self.trial(self.n2, "files"), "accepted")
+        self.assertIn("files: fenced by Ceph blocklist", self.n1.pvesm("fence", "n2").out)
+        self.assertIn(self.trial(self.n2, "files"), ("blocklisted", "permission denied"))
+        self.n1.pvesm("unfence", "n2", "--force")
+        wait_until(lambda: self.trial(self.n2, "files") == "accepted", "n2 writes")
+
+
+if __name__ == "__main__":
+    main()

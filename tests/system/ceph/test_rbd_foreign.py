@@ -1,0 +1,344 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A pool that others use as well: an administrator's trash, clones of images in other pools, groups, mirroring, clones that were
+flattened by other tools."""
+import json
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from ceph import CephTest, ceph
+from harness import MiB, main, wait_until
+
+DAYS = 86400
+
+
+class PoolCase(CephTest):
+    def setUp(self):
+        super().setUp()
+        self.pool = self.add_rbd()
+        self.d.settled("kube", "active")
+
+    def volume(self, vmid=100):
+        return self.d.alloc("kube", vmid=vmid, size="4096")
+
+    def task(self, method, path, **params):
+        return self.d.done(self.d.request(method, self.d.at("kube", path), params).data)
+
+    def free_fails(self, volume):
+        return self.fails(self.d.request("DELETE", self.d.at("kube", "/content/" + volume)))
+
+    def parents(self):
+        return {r["volid"].split(":")[1]: r.get("parent") for r in self.d.content("kube")}
+
+    def trash(self):
+        out = self.python("print(json.dumps([t['name'] for t in rbd.RBD().trash_list(io(sys.argv[1]))]))", self.pool).stdout
+        return sorted(json.loads(out))
+
+
+class Trash(PoolCase):
+    """Only what a removal of this node put into the trash is emptied, whatever marks an image bears."""
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        ceph.command(cls.lab, {"prefix": "config set", "who": "osd", "name": "osd_client_watch_timeout", "value": "10"})
+
+    def free_is_killed(self, point, volume):
+        self.d.stop()
+        self.d = self.start_daemon(env={"STORAGED_FAULTS": f"{point}=kill"})
+        self.d.settled("kube", "active")
+        self.free_fails(volume)
+        self.assertIn("killed", self.d.log)
+
+    def activate_anew(self):
+        """A new daemon activates the storage with its first change."""
+        self.d.stop()
+        self.d = self.start_daemon()
+        self.d.settled("kube", "active")
+        self.d.done(self.d.delete(self.d.at("kube", "/content/" + self.volume(999))))
+
+    def test_a_living_image_is_not_emptied(self):
+        v = self.volume()
+        self.python("rbd.Image(io(sys.argv[1]), 'vm-100-disk-0').write(b'precious', 0)", self.pool)
+        self.free_is_killed("rbd.free.marked", v)
+        self.activate_anew()
+        self.assertIn(v, self.d.volids("kube"))
+        # An administrator keeps it for 30 days, and another one that he only moved away, as `rbd trash mv` does.
+        self.python("rbd.RBD().trash_move(io(sys.argv[1]), 'vm-100-disk-0', int(sys.argv[2]))", self.pool, 30 * DAYS)
+        self.activate_anew()
+        self.assertEqual(self.trash(), ["vm-100-disk-0"])
+        out = self.python("""
+ctx = io(sys.argv[1])
+entry, = rbd.RBD().trash_list(ctx)
+rbd.RBD().trash_restore(ctx, entry['id'], entry['name'])
+print(rbd.Image(ctx, 'vm-100-disk-0', read_only=True).read(0, 8).decode())
+rbd.RBD().trash_move(ctx, 'vm-100-disk-0', 0)
+""", self.pool).stdout
+        self.assertEqual(out.strip(), "precious")
+        self.activate_anew()
+        self.assertEqual(self.trash(), ["vm-100-disk-0"])
+
+    def test_a_clone_does_not_inherit_the_mark(self):
+        v = self.volume()
+        self.free_is_killed("rbd.free.marked", v)
+        self.activate_anew()
+        base = wait_until(lambda: (lambda s: s.get("result") if s["exitstatus"] == "OK" else None)(
+            self.d.wait_task(self.d.post(self.d.at("kube", "/template"), volume=v))), "the killed client is forgotten", 60, 0.5)
+        self.task("POST", "/clone", volume=base, vmid=200)
+        marks = self.python("print(dict(rbd.Image(io(sys.argv[1]), 'vm-200-disk-0', read_only=True).metadata_list()))", self.pool).stdout
+        self.assertIn("storaged.freed", marks, "Ceph copies an image's metadata to its clones")
+        self.python("rbd.RBD().trash_move(io(sys.argv[1]), 'vm-200-disk-0', 3)", self.pool)
+        self.activate_anew()
+        self.assertEqual(self.trash(), ["vm-200-disk-0"])
+
+    def test_an_interrupted_removal_among_many_entries(self):
+        v = self.volume()
+        self.python("""
+ctx = io(sys.argv[1])
+for i in range(70):
+    rbd.RBD().create(ctx, f'old{i}', 1 << 20)
+    rbd.RBD().trash_move(ctx, f'old{i}', 86400)
+""", self.pool)
+        self.free_is_killed("rbd.free.in-trash", v)
+        self.assertIn("vm-100-disk-0", self.trash())
+        self.activate_anew()
+        wait_until(lambda: "vm-100-disk-0" not in self.trash(), "its space is given back", 60, 0.5)
+        self.assertEqual(len(self.trash()), 70, "those of others stay")
+
+    def test_a_removal_that_gives_no_space_back_says_so(self):
+        v = self.volume()
+        self.d.stop()
+        self.d = self.start_daemon(env={"STORAGED_FAULTS": "rbd.free.in-trash=error:5"})
+        self.d.settled("kube", "active")
+        self.assertRegex(self.free_fails(v), "'vm-100-disk-0' is removed, but its space is not free yet")
+        self.assertEqual(self.d.volids("kube"), [])
+        self.activate_anew()
+        self.assertEqual(self.trash(), [])
+
+    def test_unfinished_removals_are_reported_and_repaired(self):
+        self.python("""
+ctx = io(sys.argv[1])
+for name, node in (('vm-201-disk-0', 'n1'), ('vm-202-disk-0', 'n2'), ('vm-203-disk-0', None)):
+    rbd.RBD().create(ctx, name, 1 << 20)
+    with rbd.Image(ctx, name) as image:
+        if node:
+            image.metadata_set('storaged.freed', f'{node} {image.id()}')
+""", self.pool)
+        self.volume()  # activates the storage, which would finish the removal by itself
+        self.python("for i in (201, 202, 203): rbd.RBD().trash_move(io(sys.argv[1]), f'vm-{i}-disk-0', 3)", self.pool)
+        self.assertEqual([row["code"] for row in self.d.get(self.d.at("kube", "/health"))], ["REMOVAL_UNFINISHED"] * 2)
+        self.assertIn("node n2 has not finished removing 'vm-202-disk-0'", self.d.pvesm("doctor", "--output-format", "json", check=False).out)
+        self.d.pvesm("repair", "kube", "--dry-run", "1")
+        self.assertEqual(len(self.trash()), 3)
+        self.assertIn("vm-201-disk-0", self.d.pvesm("repair", "kube").out)
+        self.assertEqual(self.trash(), ["vm-202-disk-0", "vm-203-disk-0"])
+
+    def test_an_image_that_is_being_restored_is_left_alone(self):
+        """An administrator rescues what an interrupted removal left, under another name, and his command is cut off as well."""
+        v = self.volume()
+        self.task("POST", "/snapshot", volume=v, snapname="s1")
+        self.free_is_killed("rbd.free.in-trash", v)
+        self.python("""
+import struct
+ctx = io(sys.argv[1])
+entry, = rbd.RBD().trash_list(ctx)
+id = entry['id'].encode()
+text = struct.pack('<I', len(id)) + id
+ctx.execute('rbd_trash', 'rbd', 'trash_state_set', text + b'\\3\\0')
+ctx.write_full('rbd_id.rescued', text)
+""", self.pool)
+        self.activate_anew()
+        out = self.python("print([s['name'] for s in rbd.Image(io(sys.argv[1]), 'rescued', read_only=True).list_snaps()])", self.pool).stdout
+        self.assertEqual(out.strip(), "['s1']")
+
+    def half_moved(self, *gone):
+        """What a client leaves that is killed in the middle of a move to the trash: an entry, and the image with part of its name."""
+        self.python("""
+import struct
+ctx, gone = io(sys.argv[1]), sys.argv[2:]
+image = rbd.Image(ctx, 'vm-100-disk-0')
+image.create_snap('s1')
+image.metadata_set('storaged.freed', 'n1 ' + image.id())
+id, name = image.id().encode(), b'vm-100-disk-0'
+image.close()
+text = lambda s: struct.pack('<I', len(s)) + s
+now = int(time.time())
+spec = b'\\0' + text(name) + struct.pack('<IIII', now, 0, now + 3, 0) + b'\\1'  # from a user; being moved
+ctx.execute('rbd_trash', 'rbd', 'trash_add', text(id) + b'\\2\\1' + text(spec))
+if gone:
+    ctx.remove_object('rbd_id.vm-100-disk-0')
+""", self.pool, *gone)
+
+    def test_a_move_that_was_cut_off_leaves_the_image_whole(self):
+        v = self.volume()
+        self.half_moved()
+        self.assertEqual(self.trash(), ["vm-100-disk-0"])
+        self.activate_anew()
+        self.assertEqual([s["name"] for s in self.d.get(self.d.at("kube", "/snapshot"), volume=v)], ["s1"], "whole")
+        self.assertEqual(self.trash(), [], "it is not in the trash either")
+        self.python("rbd.RBD().trash_move(io(sys.argv[1]), 'vm-100-disk-0', 86400)", self.pool)
+        self.activate_anew()
+        self.assertEqual(self.trash(), ["vm-100-disk-0"])
+
+    def test_a_move_that_lacked_its_last_step_is_ended(self):
+        self.volume()
+        self.half_moved("name")
+        self.activate_anew()
+        wait_until(lambda: not self.trash(), "it is gone", 60, 0.5)
+        self.assertEqual(self.d.volids("kube"), [])
+
+
+class Clones(PoolCase):
+    def test_of_an_image_in_another_pool(self):
+        other = self.fresh_pool(f"golden{os.getpid()}")
+        self.python("""
+cluster.conf_set('rbd_default_clone_format', '2')  # which namespaces need
+a, b = io(sys.argv[1]), io(sys.argv[2])
+rbd.RBD().namespace_create(a, 'old')
+for place, name, clone in ((a, 'golden', 300), (a, 'base-7-disk-0', 301), (io(sys.argv[1], 'old'), 'silver', 302)):
+    rbd.RBD().create(place, name, 4 << 20)
+    with rbd.Image(place, name) as image:
+        image.create_snap('__base__')
+        image.protect_snap('__base__')
+    rbd.RBD().clone(place, name, '__base__', b, f'vm-{clone}-disk-0')
+""", other, self.pool)
+        expected = {"vm-300-disk-0": "golden@__base__", "vm-301-disk-0": "base-7-disk-0@__base__", "vm-302-disk-0": "silver@__base__"}
+        self.assertEqual(self.parents(), expected)
+        for name, parent in expected.items():
+            row = self.d.get(self.d.at("kube", "/content/kube:" + name))
+            self.assertEqual((row["size"], row.get("parent")), (4 * MiB, parent))
+        self.assertEqual(self.volume(300), "kube:vm-300-disk-1")
+
+    def test_of_a_pool_that_this_user_may_not_read(self):
+        other = self.fresh_pool(f"closed{os.getpid()}")
+        self.python("""
+a, b = io(sys.argv[1]), io(sys.argv[2])
+rbd.RBD().create(a, 'golden', 4 << 20)
+with rbd.Image(a, 'golden') as image:
+    image.create_snap('s')
+    image.protect_snap('s')
+rbd.RBD().clone(a, 'golden', 's', b, 'vm-300-disk-0')
+""", other, self.pool)
+        keyring = self.new_key("narrow", mon="profile rbd", osd=f"profile rbd pool={self.pool}")
+        self.add_rbd("narrow", pool=self.pool, username="narrow", keyring=keyring)
+        self.assertEqual(self.d.volids("narrow"), ["narrow:vm-300-disk-0"])
+        v = self.d.alloc("narrow", vmid=300, size="4096")
+        self.d.post(self.d.at("narrow", "/activate"), volume=v)
+        self.d.post(self.d.at("narrow", "/deactivate"), volume=v)
+        self.d.done(self.d.delete(self.d.at("narrow", "/content/" + v)))
+        self.assertEqual((self.d.volids("narrow"), self.trash()), (["narrow:vm-300-disk-0"], []))
+
+    def test_flattened_but_for_its_snapshots(self):
+        """Without the feature deep-flatten, which Proxmox VE took away for kernels before 5.3."""
+        self.python("""
+ctx = io(sys.argv[1])
+rbd.RBD().create(ctx, 'base-500-disk-0', 4 << 20)
+with rbd.Image(ctx, 'base-500-disk-0') as image:
+    image.create_snap('__base__')
+    image.protect_snap('__base__')
+for n in (501, 502):
+    rbd.RBD().clone(ctx, 'base-500-disk-0', '__base__', ctx, f'vm-{n}-disk-0', features=rbd.RBD_FEATURE_LAYERING)
+with rbd.Image(ctx, 'vm-501-disk-0') as image:
+    image.create_snap('s1')
+    image.flatten()
+""", self.pool)
+        self.assertEqual(self.parents(), {"base-500-disk-0": None, "vm-501-disk-0": None,
+                                          "base-500-disk-0/vm-502-disk-0": "base-500-disk-0@__base__"})
+        self.assertNotIn("parent", self.d.get(self.d.at("kube", "/content/kube:vm-501-disk-0")))
+
+    def test_a_linked_clone_becomes_a_template(self):
+        base = self.task("POST", "/template", volume=self.volume())
+        clone = self.task("POST", "/clone", volume=base, vmid=200)
+        second = self.task("POST", "/template", volume=clone)
+        self.assertEqual(second, "kube:base-100-disk-0/base-200-disk-0")
+        self.assertIn(second, self.d.volids("kube"))
+        third = self.task("POST", "/clone", volume=second, vmid=300)
+        self.assertEqual(third, "kube:base-200-disk-0/vm-300-disk-0")
+        self.assertIn("linked clone", self.free_fails(second))
+        for volume in (third, second, base):
+            self.d.done(self.d.delete(self.d.at("kube", "/content/" + volume)))
+        self.assertEqual(self.d.volids("kube"), [])
+
+
+class Companions(PoolCase):
+    def snapshots(self, volume):
+        return [s["name"] for s in self.d.get(self.d.at("kube", "/snapshot"), volume=volume)]
+
+    def exports(self, volume):
+        """With its snapshots, and what comes back has the user's alone."""
+        out = os.path.join(self.tmp, "stream")
+        self.d.pvesm("export", volume, "rbd+size", out, "--with-snapshots", "1")
+        self.d.pvesm("import", "kube:vm-900-disk-0", "rbd+size", out, "--with-snapshots", "1")
+        self.assertEqual(self.snapshots("kube:vm-900-disk-0"), self.snapshots(volume))
+
+    def test_groups(self):
+        v = self.volume()
+        self.task("POST", "/snapshot", volume=v, snapname="mine")
+        self.python("""
+ctx = io(sys.argv[1])
+rbd.RBD().group_create(ctx, 'nightly')
+group = rbd.Group(ctx, 'nightly')
+group.add_image(ctx, 'vm-100-disk-0')
+group.create_snap('monday')
+""", self.pool)
+        self.assertEqual(self.snapshots(v), ["mine"])
+        self.exports(v)
+        self.assertIn("group 'nightly'", self.free_fails(v))
+        self.python("rbd.Group(io(sys.argv[1]), 'nightly').remove_image(io(sys.argv[1]), 'vm-100-disk-0')", self.pool)
+        self.assertIn("snapshot 'monday' of the RBD group 'nightly'", self.free_fails(v))
+        self.assertIn(v, self.d.volids("kube"), "what is refused is still there")
+        self.assertEqual(self.trash(), [])
+
+    def enable_mirroring(self, image):
+        self.python("""
+ctx = io(sys.argv[1])
+rbd.RBD().mirror_mode_set(ctx, rbd.RBD_MIRROR_MODE_IMAGE)
+rbd.RBD().mirror_peer_add(ctx, 'remote', 'client.rbd-mirror-peer')
+with rbd.Image(ctx, sys.argv[2]) as image:
+    image.mirror_image_enable(rbd.RBD_MIRROR_IMAGE_MODE_SNAPSHOT)
+""", self.pool, image)
+
+    def opened(self, image, is_mirrored):
+        """A client that has it open for writing; rbd-mirror watches the pool's object for mirroring as well."""
+        self.python_beside(f"open-{image}", f"""
+ctx = io({self.pool!r})
+image = rbd.Image(ctx, {image!r})
+watch = ctx.watch('rbd_mirroring', lambda *args: None) if {is_mirrored} else None
+""")
+
+    def test_mirrored_images(self):
+        v = self.volume()
+        self.task("POST", "/snapshot", volume=v, snapname="mine")
+        self.enable_mirroring("vm-100-disk-0")
+        self.assertEqual(self.snapshots(v), ["mine"])
+        self.exports(v)
+        self.opened("vm-100-disk-0", True)
+        self.assertEqual([r for r in self.d.get(self.d.at("kube", "/holders"), volume=v) if "client" in r["what"]], [])
+        for sig in (signal.SIGSTOP, signal.SIGCONT):  # also one that is silent
+            self.lab.signal_main("open-vm-100-disk-0", sig)
+            self.d.post(self.d.at("kube", "/activate"), volume=v)
+            self.d.post(self.d.at("kube", "/deactivate"), volume=v)
+        self.task("POST", "/rollback", volume=v, snapname="mine")
+        self.d.done(self.d.delete(self.d.at("kube", "/content/" + v)))
+        self.assertEqual(self.trash(), [])
+
+    def test_the_copy_of_a_mirrored_image(self):
+        v = self.volume()
+        self.enable_mirroring("vm-100-disk-0")
+        self.python("rbd.Image(io(sys.argv[1]), 'vm-100-disk-0').mirror_image_demote()", self.pool)
+        self.assertIn("promote it first", self.free_fails(v))
+        self.assertIn("promote it first", self.fails(self.d.request("POST", self.d.at("kube", "/snapshot"), {"volume": v, "snapname": "s1"})))
+        self.assertEqual((self.d.volids("kube"), self.trash()), ([v], []))
+
+    def test_a_guest_beside_rbd_mirror_still_counts(self):
+        v = self.volume()
+        self.volume(101)
+        self.enable_mirroring("vm-101-disk-0")
+        self.opened("vm-101-disk-0", True)
+        self.opened("vm-100-disk-0", False)
+        self.assertIn("has it open", self.free_fails(v))
+
+
+if __name__ == "__main__":
+    main()

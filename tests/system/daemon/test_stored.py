@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Two nodes start from the disks of two nodes of the first release whose power had failed (tests/upgrade/record): its database, tasks,
+leases, ticket, certificates, locks and journal are understood."""
+import os
+import sys
+import time
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from clusterfs import ClusterfsTest, clusterfs_is_possible
+from harness import MiB, REPO, main, run, wait_until
+
+DATA = os.path.join(REPO, "tests/data/first-release")
+POOL = "/run/pool"  # as it was there: /run is the test's own
+LUN = "36000000000000000000000000ab00002"
+HELD, MOVING, LOCKED = (f"pool:{vmid}/vm-{vmid}-disk-0.raw" for vmid in (100, 101, 102))
+
+INTERRUPTED = "interrupted: storaged was stopped while the task ran"
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
+class Stored(ClusterfsTest):
+    n_nodes = 2
+
+    def start_all(self, *args):
+        for volume in (HELD, MOVING, LOCKED):
+            path = os.path.join(POOL, "images", volume.split(":")[1])
+            os.makedirs(os.path.dirname(path), exist_ok=True)
+            with open(path, "wb") as f:
+                f.truncate(MiB)
+        for n in self.nodes:
+            run("tar", "-xf", os.path.join(DATA, f"{n.name}.tar.xz"), "-C", n.root)
+        # The nodes come back right after the power failure: by today's date, the ticket would have expired.
+        failed_at = os.path.getmtime(os.path.join(self.nodes[0].root, "var/lib/clusterfs/clusterfs.db-wal"))
+        return super().start_all(*args, env=self.wrong_clock(failed_at + 10 - time.time()))
+
+    def holders(self, node, volume):
+        return [(r["node"], r["exclusive"]) for r in node.d.get(f"/nodes/{node.name}/storage/pool/holders", volume=volume)]
+
+    def ends(self, node):
+        """{(type, id): how it ended} of a node's tasks, asked of the other one: their certificates are from the first release, too."""
+        other = next(n for n in self.nodes if n is not node)
+        return {(t["type"], t["id"]): t.get("status") for t in other.d.get(f"/nodes/{node.name}/tasks")}
+
+    def test_what_the_first_release_stored_is_understood(self):
+        n1, n2 = self.start_all()
+        definitions = {s["storage"]: s for s in n1.d.get("/storage")}
+        self.assertEqual((definitions["pool"]["path"], definitions["pool"]["shared"]), (POOL, 1))
+        self.assertEqual((definitions["off"]["disable"], definitions["off"]["nodes"], definitions["off"]["content"]), (1, "n2", "backup"))
+        # The lock that n2 died with is given back at its start, long before it is too old.
+        n2.d.pvesm("activate", LOCKED, timeout=60)
+        self.assertEqual(self.holders(n1, LOCKED), [("n2", 1)])
+        self.assertEqual(self.holders(n2, HELD), [("n1", 1)])
+        refused = n2.d.request("POST", "/nodes/n2/storage/pool/activate", {"volume": HELD})
+        self.assertIn("n1", self.refused(refused, 409).message)
+        self.assertEqual(self.holders(n2, MOVING), [("n1", 0), ("n2", 0)])
+        n1.d.pvesm("migrate", "commit", MOVING)
+        wait_until(lambda: self.holders(n1, MOVING) == [("n2", 1)], "n2 alone holds what was being moved to it")
+        self.assertEqual(self.ends(n1), {("export", "100/vm-100-disk-0.raw"): "OK", ("import", "202/vm-202-disk-0.raw"): INTERRUPTED,
+                                         ("lunremove", LUN): INTERRUPTED})
+        self.assertEqual(self.ends(n2), {("import", "200/vm-200-disk-0.raw"): "OK", ("import", "201/vm-201-disk-0.raw"):
+                                         'storage "pool": the stream ends within its first 8 bytes, which tell the size'})
+        wait_until(lambda: f"lunremove:{LUN}" in n1.d.log, "the removal of the LUN goes on from its journal")
+
+
+if __name__ == "__main__":
+    main(namespace=True)

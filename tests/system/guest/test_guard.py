@@ -1,0 +1,340 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Nothing changes, frees or releases a volume behind the back of its guest, also if QEMU takes no image locks."""
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+import sys
+import unittest
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from cluster import ClusterTest, cluster_is_possible
+from harness import DaemonTest, main, needs_program, run, wait_until
+from qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
+
+
+def changes(volid):
+    return [("snapshot", volid, "later"), ("rollback", volid, "before"), ("delsnapshot", volid, "before"), ("resize", volid, "8M"),
+            ("rename", volid, "--vmid", "300"), ("template", volid), ("free", volid)]
+
+
+def pretend_proxmox(daemon):
+    os.makedirs(daemon.root + "/usr/sbin", exist_ok=True)
+    pathlib.Path(daemon.root, "usr/sbin/qm").touch()
+
+
+class Refusals:
+    def all_refused(self, daemon, commands, text):
+        for words in commands:
+            with self.subTest(words[0]):
+                r = daemon.pvesm(*words, check=False)
+                self.assertNotEqual(r.rc, 0)
+                self.assertIn(text, r.err)
+
+
+@needs_program("qemu-system-x86_64")
+class OneNode(Refusals, DaemonTest):
+    def setUp(self):
+        super().setUp()
+        self.d.add_dir("st", content="images,rootdir,iso,snippets")
+        self.volid = self.d.alloc("st", 100, format="qcow2")
+        self.path = self.d.path(self.volid)
+        pretend_proxmox(self.d)
+
+    def conf(self, text, vmid=100, **more):
+        return pathlib.Path(write_conf(self.d, vmid, text, **more))
+
+    def file(self, volid):
+        path = pathlib.Path(self.d.path(volid))
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(bytes(2048))
+        return str(path)
+
+    def test_a_running_guest_keeps_its_disk(self):
+        self.d.pvesm("snapshot", self.volid, "before")
+        self.d.pvesm("activate", self.volid)
+        self.conf(f"virtio0: {self.volid}\n")
+        guest = QemuGuest(self, self.d, 100, [self.path])
+        counts(self.path)
+        self.all_refused(self.d, [*changes(self.volid), ("deactivate", self.volid)], "is in use by guest 100 (virtio0) on node n1")
+        r = self.d.request("POST", self.d.at("st", "/deactivate"), {"volume": self.volid})
+        self.assertEqual((r.status, r.json["msg"]["code"]), (409, "VOLUME_IN_USE"))
+        counts(self.path)
+        guest.qmp("stop")
+        self.all_refused(self.d, [("free", self.volid)], "is in use by guest 100")
+        guest.kill()
+        self.assertEqual(damage(self.path), [])
+        run("qemu-img", "check", "-r", "leaks", self.path)
+        self.d.pvesm("rollback", self.volid, "before")
+        self.d.pvesm("deactivate", self.volid)
+
+    def test_a_guest_without_monitor_or_configuration_counts(self):
+        QemuGuest(self, self.d, 100, [self.path], more=["-S"], monitor=False)
+        self.all_refused(self.d, changes(self.volid), "is in use by guest 100 (open file)")
+
+    def test_a_hung_guest_does_not_delay_the_volumes_of_others(self):
+        self.d.pvesm("guest", "policy", "--auto", "0")  # the search for paused guests would connect, too
+        other = self.d.alloc("st", 101)
+        guest = QemuGuest(self, self.d, 100, [self.path], more=["-S"])
+        guest.process.send_signal(signal.SIGSTOP)
+        self.assertEqual(self.d.get("/nodes/n1/guests", volume=other), [])
+        self.d.pvesm("free", other)
+        waiting = run("ss", "-Hxl", "src", guest.socket).out.split()[2]
+        self.assertEqual(waiting, "0", "nobody has connected to its monitor")
+
+    def test_all_that_a_running_guest_has_is_guarded(self):
+        base, data, state, unused, unplugged = (self.d.alloc("st", 100, format="raw") for _ in range(5))
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", os.path.basename(self.d.path(base)),
+            "-o", "data_file=" + self.d.path(data), self.path)
+        iso, hook = self.file("st:iso/a.iso"), self.file("st:snippets/hook.sh")
+        self.conf(f"virtio0: {self.volid}\nide2: st:iso/a.iso,media=cdrom\ntpmstate0: {state}\nhookscript: st:snippets/hook.sh\n"
+                  f"unused0: {unused}\nscsi1: {unplugged}\n")
+        QemuGuest(self, self.d, 100, [self.path], more=["-S", "-drive", f"if=ide,media=cdrom,file.locking=off,file={iso}"])
+        for volid, slot in ((base, "backing file of virtio0"), (data, "data file of virtio0"), (state, "tpmstate0"),
+                            ("st:iso/a.iso", "ide2"), ("st:snippets/hook.sh", "hookscript")):
+            self.all_refused(self.d, [("free", volid)], f"is in use by guest 100 ({slot})")
+        self.assertTrue(os.path.exists(hook))
+        for volid, slot in ((unused, "unused0"), (unplugged, "scsi1")):  # as Proxmox VE does while the guest runs
+            self.assertIn(f"as {slot}", self.d.pvesm("free", volid).err)
+
+    def test_a_shared_disk_does_not_confuse_guests(self):
+        os.unlink(self.root + "/usr/sbin/qm")
+        shared, own = self.d.alloc("st", 199, format="raw"), self.d.alloc("st", 101, format="raw")
+        self.conf(f"virtio0: {shared}\nvirtio1: {self.volid}\n")
+        self.conf(f"virtio0: {shared}\nvirtio1: {own}\n", 101)
+        QemuGuest(self, self.d, "web", [self.d.path(shared), self.d.path(own)], more=["-S"])
+        self.assertEqual({g["id"]: g["running"] for g in self.d.get("/nodes/n1/guests")}, {"100": 0, "101": 1})
+
+    def test_a_running_container_keeps_its_volumes(self):
+        raw, bound = self.d.alloc("st", 200, format="raw"), self.d.alloc("st", 201, size=0, format="subvol")
+        self.conf(f"rootfs: {raw}\nmp0: {self.d.path(bound)}/data,mp=/data\n", 200, kind="lxc")
+        with socket.socket(socket.AF_UNIX) as s:
+            s.bind(f"\0{self.root}/var/lib/lxc/200/command")
+            self.all_refused(self.d, [("free", raw), ("resize", raw, "8M"), ("deactivate", raw)], "is in use by guest 200 (rootfs)")
+            self.all_refused(self.d, [("free", bound)], "is in use by guest 200 (mp0)")
+        self.d.pvesm("free", raw)
+
+    def test_another_storage_on_the_same_directory_is_no_way_around(self):
+        self.d.add_dir("twin", self.path.split("/images/")[0])
+        alias = self.volid.replace("st:", "twin:")
+        self.conf(f"virtio0: {self.volid}\n")
+        self.all_refused(self.d, [("rename", alias, "--vmid", "300")], f"(virtio0) on node n1: it knows it as '{self.volid}'")
+        QemuGuest(self, self.d, 100, [self.path], more=["-S"])
+        self.all_refused(self.d, changes(alias), "is in use by guest 100 (virtio0)")
+
+    def test_a_disk_is_known_by_its_inode(self):
+        top = self.path.split("/images/")[0]
+        for name in ("first", "second"):
+            os.mkdir(f"{self.tmp}/{name}")
+            run("mount", "--bind", top, f"{self.tmp}/{name}")
+            self.addCleanup(run, "umount", "-l", f"{self.tmp}/{name}")
+            self.d.add_dir(name, f"{self.tmp}/{name}")
+        first, second = (self.volid.replace("st:", name + ":") for name in ("first", "second"))
+        QemuGuest(self, self.d, 100, [self.d.path(first)], more=["-S"], monitor=False)
+        self.all_refused(self.d, [("free", second), ("snapshot", self.volid, "one")], "is in use by guest 100")
+        run("umount", "-l", self.tmp + "/first")  # as for a stale NFS mount
+        run("mount", "--bind", top, self.tmp + "/first")
+        self.all_refused(self.d, [("free", first), ("deactivate", first)], "is in use by guest 100")
+
+    def test_a_storage_that_hangs_does_not_stop_the_others(self):
+        nas = self.d.add_dir("nas", content="backup")
+        other = self.d.alloc("st", 101)
+        self.conf(f"mp0: {nas}/media,mp=/media\n", 200, kind="lxc")
+        QemuGuest(self, self.d, 100, [self.path], more=["-S"])
+        with open("/dev/fuse", "r+b", buffering=0) as fuse:  # nobody ever answers
+            subprocess.run(["mount", "-i", "-t", "fuse", "-o", "fd=0,rootmode=40000,user_id=0,group_id=0", "dead", nas], stdin=fuse, check=True)
+            self.addCleanup(run, "umount", "-l", nas)
+            self.d.pvesm("deactivate", other)
+            self.d.pvesm("free", other)
+
+    def test_a_mounted_logical_volume_is_seen(self):
+        with open(self.root + "/etc/pve/storage.cfg", "a", encoding="utf-8") as f:
+            f.write("\nlvm: san\n\tvgname my-vg\n\tdisable\n")
+        wait_until(lambda: self.d.request("GET", "/storage/san").status == 200, "it has the storage")
+        os.mkdir(self.tmp + "/mnt")
+        run("mount", "-t", "tmpfs", "/dev/mapper/my--vg-vm--100--disk--0", self.tmp + "/mnt")  # only the name of its source counts
+        self.addCleanup(run, "umount", self.tmp + "/mnt")
+        self.assertEqual([(g["id"], g["volumes"]) for g in self.d.get("/nodes/n1/guests", others=1)],
+                         [(f"the mount at {self.tmp}/mnt", ["san:vm-100-disk-0"])])
+        self.assertEqual(self.d.get("/nodes/n1/guests"), [])
+
+    def test_an_upload_does_not_replace_the_image_in_a_drive(self):
+        iso = self.file("st:iso/a.iso")
+        pathlib.Path(self.tmp, "a.iso").write_bytes(bytes(4096))
+        upload = ("upload", "st", self.tmp + "/a.iso", "--content", "iso")
+        guest = QemuGuest(self, self.d, 100, [], more=["-S", "-drive", f"if=ide,media=cdrom,file.locking=off,file={iso}"])
+        self.all_refused(self.d, [upload], "is in use by guest 100")
+        guest.kill()
+        self.d.pvesm(*upload)
+        self.assertEqual(os.path.getsize(iso), 4096)
+
+    def test_a_container_counts_wherever_its_configuration_is(self):
+        raw, inside = self.d.alloc("st", 200, format="raw"), self.d.alloc("st", 201, size=0, format="subvol")
+        self.conf(f"rootfs: {raw}\nmp0: {os.path.dirname(self.d.path(inside))},mp=/data\n", 200, kind="lxc", node="n2")
+        with socket.socket(socket.AF_UNIX) as s:
+            s.bind(f"\0{self.root}/var/lib/lxc/200/command")
+            self.all_refused(self.d, [("deactivate", raw), ("free", inside)], "is in use by guest 200")
+        self.conf(f"rootfs: {raw}\nlock: mounted\n", 202, kind="lxc")
+        self.all_refused(self.d, [("free", raw)], "is in use by guest 202")
+
+    def test_a_template_is_freed_after_its_clone_and_before_the_line(self):
+        self.d.pvesm("template", self.volid)
+        base = self.volid.replace("vm-", "base-")
+        clone = self.d.post(self.d.at("st", "/clone"), volume=base, vmid=101, sync=1)
+        self.conf(f"scsi0: {clone}\n", 101)
+        self.all_refused(self.d, [("free", base)], "linked clone")
+        self.d.pvesm("free", clone)
+        self.d.pvesm("free", base)
+
+    def test_a_stopped_guest_follows_a_rename_and_a_template(self):
+        conf = self.conf(f"name: web\nvirtio0: {self.volid},size=1M\n\n[old]\nvirtio0: {self.volid},size=1M\n")
+        self.d.pvesm("rename", self.volid, "--vmid", "100", "--name", "vm-100-boot.qcow2")
+        renamed = "st:100/vm-100-boot.qcow2"
+        self.assertEqual(conf.read_text(), f"name: web\nvirtio0: {renamed},size=1M\n\n[old]\nvirtio0: {renamed},size=1M\n")
+        guest = QemuGuest(self, self.d, 100, [self.d.path(renamed)])
+        counts(self.d.path(renamed))
+        guest.kill()
+        task = self.d.post(self.d.at("st", "/template"), volume=renamed)
+        self.d.done(task)
+        self.assertIn("can't be written", self.d.pvesm("task", "log", task).out)
+        self.assertEqual(conf.read_text().count("virtio0: st:100/base-100-boot.qcow2,"), 2)
+
+    def test_proxmox_changes_its_configuration_itself(self):
+        text = f"lock: clone\nvirtio0: {self.volid}\n"
+        conf = self.conf(text)
+        self.all_refused(self.d, [("template", self.volid)], "the guest is locked (clone)")
+        self.d.post(self.d.at("st", "/template"), volume=self.volid, update_guest=0, sync=1)
+        self.assertEqual(conf.read_text(), text)
+
+    def test_free_warns_of_a_stopped_guest(self):
+        self.conf(f"scsi3: {self.volid}\n")
+        r = self.d.pvesm("free", self.volid)
+        self.assertEqual(r.out, f"Removed volume '{self.volid}'\n")
+        self.assertIn(f"guest 100 on node n1 still has volume '{self.volid}' as scsi3", r.err)
+
+    def test_withdrawing_a_storage_warns_of_its_guests(self):
+        self.conf(f"scsi0: {self.volid}\n")
+        self.conf("ide2: st:iso/a.iso,media=cdrom\n", 101, node="n2")
+        here = f"warning: guest 100 on node n1 can no longer use {self.volid}\n"
+        there = "warning: guest 101 on node n2 can no longer use st:iso/a.iso\n"
+        for words, warnings in ((("set", "st", "--disable", "0"), []), (("set", "st", "--nodes", "n1"), [there]),
+                                (("set", "st", "--disable"), [here, there]), (("remove", "st"), [here, there])):
+            self.assertEqual(self.d.pvesm(*words).err, "".join(warnings), words)
+
+    def test_what_cannot_follow_refuses(self):
+        self.d.add_dir("other")
+        renames = [("rename", self.volid, "--vmid", "300"), ("template", self.volid), ("move", self.volid, "other")]
+        for text, reason in ((f"scsi0: {self.path}\n", "(scsi0) on node n1: its configuration has the path"),
+                             (f"args: -drive 'file={self.path},if=ide'\n", "(args) on node n1: storaged can't change that reference")):
+            self.conf(text)
+            self.all_refused(self.d, renames, reason)
+        for text in (f"future0: {self.volid},size=1M\n", "args: -hda vm-100-disk-0.qcow2\n", "scsi0: vm-100-disk-0.qcow2\n",
+                     "args: -hda nfs://filer/export/images/100/vm-100-disk-0.qcow2\n"):
+            self.conf(text)
+            self.all_refused(self.d, [*renames, ("free", self.volid)], "in a way that storaged does not understand")
+        self.conf("ide2: st:100/vm-100-cloudinit.raw,media=cdrom\n")
+        self.all_refused(self.d, [("rename", self.d.alloc("st", 100, "vm-100-cloudinit.raw"), "--vmid", "300")], "known by its name")
+        self.conf("name: vm-100-disk-0.qcow2\n#was vm-100-disk-0.qcow2\nnet0: virtio=BC:24:11:00:00:01\n")
+        self.d.pvesm(*renames[0])
+
+    def test_a_layer_of_a_stopped_guest_stays(self):
+        self.d.pvesm("snapshot", self.volid, "before")
+        self.d.add_dir("other")
+        middle, top = self.tmp + "/middle.qcow2", self.d.alloc("other", 100, format="qcow2")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", self.path, middle)
+        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", middle, self.d.path(top))
+        self.conf(f"scsi0: {top}\n")
+        self.all_refused(self.d, [("free", self.volid), ("rollback", self.volid, "before"), ("rename", self.volid, "--vmid", "300"),
+                                  ("move", self.volid, "other")], "is needed by guest 100 (backing file of scsi0)")
+        run("qemu-img", "check", self.d.path(top))
+
+    def findings(self):
+        return [(r["code"], r["severity"], r["summary"]) for r in self.d.get("/nodes/n1/doctor") if r["check"] == "guests"]
+
+    def test_doctor_reports_a_missing_volume(self):
+        self.conf(f"scsi0: {self.volid}\nunused0: gone:vm-100-disk-0\n")
+        self.d.pvesm("status")
+        self.d.pvesm("free", self.volid)
+        self.assertEqual(self.findings(), [
+            ("GUEST_VOLUME_MISSING", "error", f"guest 100 has '{self.volid}' as scsi0, but there is no such volume"),
+            ("GUEST_VOLUME_MISSING", "warning", "guest 100 has 'gone:vm-100-disk-0' as unused0, but there is no such volume")])
+
+    def test_doctor_reports_a_running_guest_without_its_lease(self):
+        self.d.pvesm("set", "st", "--shared", "1")
+        QemuGuest(self, self.d, "web", [self.path], more=["-S"])
+        self.assertEqual([f[:2] for f in self.findings()], [("GUEST_WITHOUT_LEASE", "warning")])
+        self.d.pvesm("activate", self.volid)
+        self.assertEqual([f[:2] for f in self.findings()], [("GUESTS", "ok")])
+
+    def test_an_edit_within_the_same_second_is_seen(self):
+        other = self.d.alloc("st", 100, format="qcow2")
+        conf = self.conf(f"scsi0: {other}\n")
+        before = conf.stat()
+        self.assertEqual(self.d.get("/nodes/n1/guests", volume=self.volid), [])
+        conf.write_text(f"scsi0: {self.volid}\n")
+        os.utime(conf, ns=(before.st_atime_ns, before.st_mtime_ns))
+        self.assertEqual([g["id"] for g in self.d.get("/nodes/n1/guests", volume=self.volid)], ["100"])
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+@needs_program("qemu-system-x86_64")
+class Cluster(Refusals, ClusterTest):
+    n_nodes = 3
+
+    def setUp(self):
+        super().setUp()
+        self.members = self.start_all()
+        self.n1, self.n2, self.n3 = (n.d for n in self.members)
+        self.n1.add_dir("pool", os.path.join(self.tmp, "pool"), shared=1)
+        for d in (self.n1, self.n2):
+            for other in ("n1", "n2", "n3"):
+                wait_until(lambda d=d, other=other: d.request("GET", f"/nodes/{other}/storage/pool/content").status == 200,
+                           f"{other} has the storage")
+        self.volid = self.n1.alloc("pool", 100, format="qcow2")
+        self.path = self.n1.path(self.volid)
+
+    def test_a_guest_on_another_node_needs_no_lease(self):
+        self.n1.pvesm("snapshot", self.volid, "before")
+        write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n2")
+        guest = QemuGuest(self, self.n2, 100, [self.path])
+        counts(self.path)
+        self.all_refused(self.n1, [*changes(self.volid), ("activate", self.volid)], "is in use by guest 100 (virtio0) on node n2")
+        self.n1.pvesm("set", "pool", "--nodes", "n1")
+        self.all_refused(self.n1, [("free", self.volid)], "is in use by guest 100 (virtio0) on node n2")
+        guest.kill()
+        self.assertEqual(damage(self.path), [])
+        self.all_refused(self.n1, [("rename", self.volid, "--vmid", "300")], "on node n2: run the command there")
+        self.n1.pvesm("activate", self.volid)
+        self.n1.pvesm("rollback", self.volid, "before")
+
+    def test_a_node_that_cannot_be_asked_means_no(self):
+        other, state = self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)
+        write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n3")
+        self.n3.stop()
+        self.all_refused(self.n1, [("free", other), ("free", self.volid)], "can't list the guests of node n3")
+        os.makedirs(self.shared + "/priv/storaged/managed")
+        pathlib.Path(self.shared, "priv/storaged/managed/pool").touch()
+        self.n1.delete(self.n1.at("pool", "/content/" + state), reclaim=1, sync=1)  # as Proxmox VE does
+        self.assertEqual(self.n1.request("DELETE", self.n1.at("pool", "/content/" + self.volid), {"reclaim": 1, "sync": 1}).status, 409)
+        os.unlink(self.shared + "/priv/storaged/managed/pool")
+        self.members[2].kill_corosync()
+        wait_until(lambda: [n["status"] for n in self.n1.get("/nodes") if n["node"] == "n3"] == ["offline"], "n3 is offline", PATIENCE)
+        self.all_refused(self.n1, [*changes(self.volid), ("activate", self.volid)], "guest 100 (virtio0) on node n3, which can't be asked")
+        self.n1.pvesm("free", other)
+        base = self.n1.alloc("pool", 103, format="raw")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.n1.path(base), self.path)
+        self.all_refused(self.n1, [("free", base)], "guest 100 (backing file of virtio0) on node n3")
+
+    def test_a_migration_is_not_ended_under_the_running_guest(self):
+        self.n1.pvesm("activate", self.volid)
+        guest = QemuGuest(self, self.n1, 100, [self.path], monitor=False)
+        self.n1.pvesm("migrate", "prepare", self.volid, "--target", "n2")
+        self.n2.pvesm("activate", self.volid)
+        self.all_refused(self.n1, [("migrate", "commit", self.volid)], "is in use by guest 100")
+        guest.kill()
+        self.n1.pvesm("migrate", "commit", self.volid)
+
+
+if __name__ == "__main__":
+    main(namespace=True)

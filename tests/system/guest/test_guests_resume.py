@@ -1,0 +1,100 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Real QEMU guests that a storage has paused continue when it is back."""
+import os
+import resource
+import sys
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import DaemonTest, main, needs_program, needs_root, run
+from qemuguest import QemuGuest, counts, damage, small_storage, write_conf
+
+
+@needs_root()
+@needs_program("qemu-system-x86_64")
+class Resume(DaemonTest):
+    def guest(self, name, storage):
+        path = self.d.path(self.d.alloc(storage))
+        guest = QemuGuest(self, self.d, name, [path], drive=",werror=stop", more=["-S"])
+        guest.path = path
+        return guest
+
+    def report(self, *options):
+        return [(r["guest"], r.get("reason", r["state"])) for r in self.d.pvesm("guest", "resume", *options, "--output-format", "json").json]
+
+    def test_exactly_the_guests_of_that_storage_continue_in_order(self):
+        fill, fill_other = small_storage(self, self.d, "one"), small_storage(self, self.d, "two")
+        write_conf(self.d, 300, "startup: order=1,up=5\n")
+        guests = {name: self.guest(name, "one") for name in ("200", "300", "db", "skipped", "web")}
+        other, paused = self.guest("other", "two"), self.guest("paused", "one")
+        paused.qmp("cont")
+        counts(paused.path)
+        paused.qmp("stop")
+        self.d.pvesm("guest", "policy", "--order", "web,db", "--skip", "skipped")
+        filler = fill()
+        fill_other()
+        for guest in (*guests.values(), other):
+            guest.qmp("cont")
+            guest.wait_state("io-error")
+        rest = [("other", "storage 'two' is full"), ("skipped", "the policy skips it")]
+        order = ["web", "db", "300", "200"]
+        self.assertEqual(self.report(), [(name, "storage 'one' is full") for name in order] + rest)
+
+        self.d.kill()  # nothing has to be remembered
+        self.start_daemon().settled("one", "degraded")
+        os.unlink(filler)
+        times = []
+        for name in order:
+            guests[name].wait_state("running")
+            _, resumed = (e["timestamp"] for e in guests[name].qmp.events if e["event"] == "RESUME")
+            times.append((resumed["seconds"], resumed["microseconds"]))
+        self.assertEqual(times, sorted(times))
+        self.assertEqual(self.report(), rest)
+        self.assertEqual([g.state() for g in (paused, other, guests["skipped"])], ["paused", "io-error", "io-error"])
+        counts(guests["web"].path)
+        guests["web"].qmp("stop")
+        self.assertEqual(damage(guests["web"].path), [])
+
+    def outage(self):
+        """The storage loses its mount, and the kernel fails the guest's writes. Returns the guest and what ends the outage."""
+        real, path = self.tmp + "/real", self.tmp + "/mount"
+        os.mkdir(real)
+        os.mkdir(path)
+        run("mount", "--bind", real, path)
+        self.d.pvesm("add", "dir", "one", "--path", path, "--is_mountpoint", "1")
+        guest = self.guest("web", "one")
+        guest.qmp("cont")
+        counts(guest.path)
+        run("umount", "--lazy", path)
+        self.d.settled("one", "inactive")
+        limit = resource.prlimit(guest.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
+        guest.wait_state("io-error")
+        self.assertEqual(self.report(), [("web", "storage 'one' is inactive")])
+        return guest, lambda: (resource.prlimit(guest.process.pid, resource.RLIMIT_FSIZE, limit), run("mount", "--bind", real, path))
+
+    def test_a_guest_continues_after_an_outage(self):
+        guest, repair = self.outage()
+        repair()
+        counts(guest.path)
+        guest.qmp("stop")
+        self.assertEqual(damage(guest.path), [])
+
+    def test_without_auto_only_the_command_resumes(self):
+        self.d.pvesm("guest", "policy", "--auto", "0")
+        guest, repair = self.outage()
+        repair()
+        self.d.stop()
+        self.start_daemon().settled("one", "active")  # a new daemon looks at once
+        self.assertEqual(self.report("--dry-run"), [("web", "ready")])
+        self.assertEqual(guest.state(), "io-error")
+        self.assertEqual(self.report(), [("web", "resumed")])
+        counts(guest.path)
+
+    def test_the_policy_keeps_what_is_not_given(self):
+        self.d.pvesm("guest", "policy", "--order", "a,b", "--skip", "c", "--delay", "3")
+        self.d.pvesm("guest", "policy", "--skip", "")
+        self.refused(self.d.request("PUT", "/cluster/guests/policy", {"delay": -1}), 400, "delay")
+        self.assertEqual(self.d.get("/cluster/guests/policy"), {"auto": 1, "order": "a,b", "skip": "", "delay": 3})
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,195 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Two real libvirtd with QEMU (TCG), the hook where an administrator puts it: it is libvirt that calls it, as guests are started,
+refused, live-migrated, fail to migrate, and end."""
+import os
+import socket
+import sys
+import threading
+import unittest
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from cluster import ClusterTest, cluster_is_possible
+from harness import IS_ASAN, main, run, wait_until
+from libvirtd import Libvirtd, has_libvirt
+
+DOMAIN = """<domain type='qemu'>
+  <name>web</name>
+  <uuid>9f0e0f5e-1111-4222-8333-444455556666</uuid>
+  <memory unit='MiB'>64</memory>
+  <os><type arch='x86_64' machine='pc'>hvm</type></os>
+  <devices>
+    <emulator>/usr/bin/qemu-system-x86_64</emulator>
+    <disk type='file' device='disk'>
+      <driver name='qemu' type='raw' cache='none'/><source file='{disk}'/><target dev='vda' bus='virtio'/>
+    </disk>
+    <memballoon model='none'/>
+  </devices>
+</domain>"""
+# The nodes share one list of processes: this tells a storaged which QEMU is its own.
+OF_NODE = "<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><env name='STORAGED_ROOT' value='{root}'/></commandline>"
+
+
+@unittest.skipUnless(cluster_is_possible() and has_libvirt(), "needs root, corosync, libvirtd, virsh and qemu-system-x86_64")
+@unittest.skipIf(IS_ASAN, "not under a sanitizer")
+class Libvirt(ClusterTest):
+    n_nodes = 2
+
+    def setUp(self):
+        super().setUp()
+        self.libvirtds = {}
+        self.cache = os.path.join(self.tmp, "cache")  # of what QEMU can do: found out once
+        os.makedirs(self.cache)
+        self.n1, self.n2 = self.start_all()
+        pool = os.path.join(self.tmp, "pool")
+        os.makedirs(pool)
+        self.n1.d.post("/storage", type="dir", storage="pool", path=pool, shared=1)
+        wait_until(lambda: "pool" in [r["storage"] for r in self.n2.d.get("/storage")], "n2 sees the storage")
+        for n, m in ((self.n1, self.n2), (self.n2, self.n1)):
+            wait_until(lambda n=n, m=m: n.d.request("GET", f"/nodes/{m.name}/workers").status == 200, f"{n.name} can ask {m.name}")
+        self.volid = self.n1.d.alloc("pool", 100, size="16M")
+        self.domain = os.path.join(self.tmp, "web.xml")
+        with open(self.domain, "w", encoding="utf-8") as f:
+            f.write(DOMAIN.format(disk=self.n1.d.path(self.volid)))
+        for n in self.nodes:
+            self.libvirtds[n] = Libvirtd(n.root, n.id, self.cache, ("ip", "netns", "exec", n.name))
+            self.addCleanup(self.libvirtds[n].end)
+            self.libvirtds[n].start()
+
+    def virsh(self, node, *words, check=True):
+        return self.libvirtds[node].virsh(*words, check=check)
+
+    def migrate(self, source, target, path, check=True):
+        """By virsh, which speaks to both; the guest's memory goes over a Unix socket of the target. libvirt takes a directory for
+        another one on each machine, which it is not here: `--unsafe` says so."""
+        return self.virsh(source, "migrate", "--live", "--unsafe", "--undefinesource", "web", self.libvirtds[target].uri, f"unix://{path}",
+                          check=check)
+
+    def held(self):
+        """[(node, alone)]: what another node is told."""
+        rows = self.n2.d.get(self.n2.d.at("pool", "/holders"), volume=self.volid)
+        return [(r["node"], r["exclusive"]) for r in rows if r["what"] == "lease"]
+
+    def wait_held(self, *expected):
+        wait_until(lambda: self.held() == list(expected), f"held by {expected}", 60, 0.05)
+        tickets = os.path.join(self.shared, "priv/storaged/tickets")
+        wait_until(lambda: not os.listdir(tickets), "no hand-over is under way", 60, 0.05)
+
+    def test_libvirt_calls_the_hook(self):
+        n1, n2 = self.n1, self.n2
+        self.virsh(n1, "create", self.domain)
+        self.assertEqual(self.held(), [("n1", 1)])
+        r = self.virsh(n2, "create", self.domain, check=False)
+        self.assertNotEqual(r.rc, 0)
+        self.assertIn("n1", r.err)
+        self.assertEqual(self.held(), [("n1", 1)])
+
+        self.libvirtds[n1].stop()
+        self.libvirtds[n1].start()
+        self.assertIn("running", self.virsh(n1, "domstate", "web").out)
+        self.assertEqual(self.held(), [("n1", 1)], "reconnect")
+
+        self.migrate(n1, n2, os.path.join(self.tmp, "memory"))
+        self.wait_held(("n2", 1))
+        self.assertIn("running", self.virsh(n2, "domstate", "web").out)
+        self.assertNotEqual(self.virsh(n1, "domstate", "web", check=False).rc, 0)
+
+        # The target can't listen there: it has been prepared by then, and all is taken back.
+        r = self.migrate(n2, n1, os.path.join(self.tmp, "no/such/folder/memory"), check=False)
+        self.assertNotEqual(r.rc, 0)
+        self.wait_held(("n2", 1))
+        self.assertIn("running", self.virsh(n2, "domstate", "web").out)
+
+        self.migrate(n2, n1, os.path.join(self.tmp, "memory-back"))
+        self.wait_held(("n1", 1))
+        self.virsh(n1, "destroy", "web")
+        self.wait_held()
+
+    def state(self, node):
+        return self.virsh(node, "domstate", "--reason", "web", check=False).out.strip()
+
+    def migrate_and_lose_the_answer(self, *options):
+        """From n1 to n2. The connection to the target's libvirtd breaks just before its answer to the last call."""
+        last_answer = bytes.fromhex("20008086 00000001 00000132 00000001")  # program, version, MIGRATE_FINISH3_PARAMS, reply
+        path, cut = f"{self.tmp}/relay{len(options)}", threading.Event()
+
+        def pump(source, target):
+            while data := source.recv(65536):
+                if last_answer in data:
+                    cut.set()
+                    break
+                target.sendall(data)
+            target.shutdown(socket.SHUT_RDWR)
+
+        def relay(listener):
+            with listener, listener.accept()[0] as near, socket.socket(socket.AF_UNIX) as far:
+                far.connect(self.libvirtds[self.n2].uri.split("=")[1])
+                requests = threading.Thread(target=pump, args=(near, far), daemon=True)
+                requests.start()
+                pump(far, near)
+                requests.join()
+
+        threading.Thread(target=relay, args=(socket.create_server(path, family=socket.AF_UNIX),), daemon=True).start()
+        r = self.virsh(self.n1, "migrate", "--live", "--unsafe", *options, "web", f"qemu+unix:///system?socket={path}",
+                       f"unix://{path}-memory", check=False)
+        self.assertTrue(cut.is_set(), r.err)
+
+    def hide_file_locks(self):
+        """As with a logical volume, n2 does not see the locks that QEMU takes on n1."""
+        disk = self.n1.d.path(self.volid)
+        run("cp", disk, f"{self.tmp}/twin")
+        run("nsenter", "-t", str(self.libvirtds[self.n2].process.pid), "-m", "mount", "--bind", f"{self.tmp}/twin", disk)
+
+    def test_one_copy_is_left_when_the_last_answer_is_lost(self):
+        self.virsh(self.n1, "create", self.domain)
+        self.hide_file_locks()
+        for options in ((), ("--suspend",)):
+            self.migrate_and_lose_the_answer(*options)
+            wait_until(lambda: not self.state(self.n2), "the target's copy is ended", 60, 0.1)
+            self.wait_held(("n1", 1))
+            self.assertIn("running", self.state(self.n1))
+
+    def test_the_target_is_paused_while_the_source_is_silent(self):
+        self.virsh(self.n1, "create", self.domain)
+        self.hide_file_locks()
+        self.n1.d.pvesm("migrate", "prepare", self.volid, "--target", "n2")
+        self.n1.d.stop()
+        os.unlink(self.n1.root + "/etc/libvirt/hooks/qemu.d/storaged")  # it would only wait for its storaged
+        self.libvirtds[self.n1].stop()
+        self.libvirtds[self.n1].start()
+        self.migrate(self.n1, self.n2, os.path.join(self.tmp, "memory"))
+        wait_until(lambda: "paused" in self.state(self.n2), "the target is paused", 60, 0.1)
+        self.n1.start()
+        wait_until(lambda: "running" in self.state(self.n2), "the target is resumed", 60, 0.1)
+        self.wait_held(("n2", 1))
+
+    def test_saved_memory_keeps_its_disk(self):
+        n1, n2 = self.n1, self.n2
+        self.virsh(n1, "define", self.domain)
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "managedsave", "web")
+        self.assertIn("n1", n2.d.pvesm("activate", self.volid, check=False).err)
+        self.virsh(n1, "start", "web")
+        self.assertEqual(self.state(n1), "running (restored)")
+
+        self.virsh(n1, "managedsave", "web")
+        n1.d.pvesm("deactivate", self.volid)
+        n2.d.pvesm("activate", self.volid)
+        n2.d.pvesm("deactivate", self.volid)
+        self.assertIn("another node may have changed it", self.virsh(n1, "start", "web", check=False).err)
+        self.virsh(n1, "start", "web", "--force-boot")
+
+        # A file can be restored on another node, but then no longer on the first.
+        self.virsh(n1, "save", "web", f"{self.tmp}/memory")
+        self.assertEqual(self.held(), [("n1", 1)])
+        with open(self.domain, encoding="utf-8") as f, open(f"{self.tmp}/on-n2.xml", "w", encoding="utf-8") as out:
+            out.write(f.read().replace("</domain>", OF_NODE.format(root=n2.root) + "</domain>"))
+        self.virsh(n2, "restore", f"{self.tmp}/memory", "--xml", f"{self.tmp}/on-n2.xml")
+        self.assertIn("guest web", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
+        self.assertEqual(self.held(), [("n2", 1)])
+        self.virsh(n2, "destroy", "web")
+        self.assertIn("another node may have changed it", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
+        self.assertEqual(self.held(), [])
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,296 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Each alarm is raised by its fault and by nothing else, is sent once, and is repeated, acknowledged and ended."""
+import concurrent.futures
+import contextlib
+import glob
+import os
+import shutil
+import sys
+import time
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import openapi
+from clusterfs import ClusterfsTest, clusterfs_is_possible
+from hangfs import HangFs
+from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from https import HTTPS_ARGS, Https
+from monitoring import Clock, Inbox, RecordedSan, fill, grant, replace, run_round
+from recorded import FIRST
+
+LIFE = ["raised", "repeated", "acknowledged", "ended"]
+NO_LOCAL = "dir: local\n\tpath /var/lib/vz\n\tdisable\n\n"  # the disk of this machine may be full
+
+
+@needs_root()
+class OneNode(DaemonTest):
+    wants_daemon = False
+    daemon_args = HTTPS_ARGS
+
+    def setUp(self):
+        super().setUp()
+        self.clock, self.now = Clock(self.tmp), time.time()
+        self.daemon_env = self.clock.env
+        self.path = self.enterContext(tmpfs(self.tmp + "/fs", "100M"))
+        self.write_config(NO_LOCAL)
+        self.start_daemon()
+        self.d.pvesm("monitor", "set", "--delay", "0", "--interval", "1", "--repeat", "3600")
+        self.inbox = Inbox(self.d, self.tmp)
+
+    def expect(self, alarm, event):
+        return self.inbox.expect(alarm, event, self.d)
+
+    def pass_an_hour(self):
+        self.now += 4000
+        self.clock.set(self.now)
+
+    @contextlib.contextmanager
+    def life_of(self, alarm):
+        """The fault is there. Gives the first message; the body of the `with` removes the fault."""
+        raised = self.expect(alarm, "raised")
+        self.pass_an_hour()
+        self.expect(alarm, "repeated")
+        self.d.pvesm("alarm", "ack", alarm)
+        self.assertEqual(self.expect(alarm, "acknowledged")["acknowledged"]["user"], "root@pam")
+        self.pass_an_hour()
+        run_round(self.d)
+        openapi.check("GET", "/cluster/alarms", self.d.request("GET", "/cluster/alarms").json)
+        self.assertIn(alarm, self.d.pvesm("alarm", "list").out)
+        yield raised
+        self.expect(alarm, "ended")
+        self.assertEqual(self.inbox.events(alarm), LIFE)
+        self.cli_refused(self.d.pvesm("alarm", "ack", alarm, check=False), text="no open alarm")
+
+    def assert_quiet(self):
+        run_round(self.d)
+        self.assertEqual((self.inbox.messages(), self.d.get("/cluster/alarms")), ([], []))
+
+    def use(self, percent):
+        fill(self.d, "st", self.path, percent * MiB)
+        run_round(self.d)
+
+    def test_storage_full_does_not_flap(self):
+        self.d.add_dir("st", self.path)
+        self.use(84)
+        self.assert_quiet()
+        self.use(85)
+        with self.life_of("storage-full:st@n1") as message:
+            self.assertEqual(message["text"], "[n1] warning: storage 'st' is 85% full; there is not enough history for a forecast")
+            for percent in (84, 86, 82):
+                self.use(percent)
+
+    def test_an_error_overrides_the_acknowledgement_once(self):
+        pager = Inbox(self.d, self.tmp, "pager", severity="error")
+        self.d.add_dir("st", self.path)
+        self.use(90)
+        self.d.pvesm("alarm", "ack", "storage-full:st@n1")
+        self.expect("storage-full:st@n1", "acknowledged")
+        self.assertEqual(pager.events(), [])
+        for percent in (96, 94, 96, 10):
+            self.use(percent)
+        self.assertEqual((self.inbox.events(), pager.events()), (["raised", "acknowledged", "raised", "ended"], ["raised", "ended"]))
+
+    def test_storage_unusable_survives_restarts(self):
+        os.mkdir(self.tmp + "/disk")
+        self.write_config(NO_LOCAL + f"dir: st\n\tpath {self.tmp}/disk\n\tis_mountpoint 1\n")
+        self.expect("storage-unusable:st@n1", "raised")
+        self.d.stop()
+        self.start_daemon()
+        with self.life_of("storage-unusable:st@n1"):
+            self.d.stop()
+            run_round(self.start_daemon())
+            self.assertEqual([alarm["acknowledged"]["user"] for alarm in self.d.get("/cluster/alarms")], ["root@pam"])
+            self.enterContext(tmpfs(self.tmp + "/disk", "1M"))
+
+    def test_no_alarm_for_short_faults_or_storages_of_others(self):
+        self.write_config(NO_LOCAL + "dir: far\n\tpath /nowhere\n\tis_mountpoint 1\n\tnodes n2\n\nzfspool: foreign\n\tpool tank\n")
+        self.assert_quiet()
+        self.d.put("/cluster/monitor", delay=3000)
+        self.d.add_dir("st", self.path)
+        self.use(99)
+        self.pass_an_hour()
+        self.assert_quiet()
+        self.d.put("/cluster/monitor", delay=1)
+        wait_until(self.inbox.messages, "the daemon's own timer raises the alarm")
+
+    def test_health_check(self):
+        replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")
+        self.d.add_dir("st", self.path)
+        with self.life_of("health-check:st:IMAGE_HEADER_INVALID@n1") as message:
+            self.assertIn("vm-100-disk-0.qcow2", message["summary"])
+            shutil.rmtree(self.path + "/images/100")
+
+    def test_users_see_only_alarms_of_their_storages(self):
+        self.d.add_dir("st", self.path)
+        self.use(90)
+        ann = Https(self.d, token=grant(self.root, {"/": "PVEAuditor"}))
+        self.refused(ann.request("POST", f"/cluster/alarms/{ann.get('/cluster/alarms')[0]['id']}/acknowledge"), 403)
+        grant(self.root, {"/": "PVEAuditor", "/storage/st": "NoAccess"})
+        self.assertEqual(ann.get("/cluster/alarms"), [])
+
+    def test_storage_unresponsive_and_workers_that_hang(self):
+        with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
+            self.d.put("/cluster/monitor", interval=3600)
+            self.write_config(NO_LOCAL + f"dir: st\n\tpath {fs.path}\n\tcontent images\n")
+            wait_until(lambda: b'storaged_storage_volumes{' in self.d.request("GET", "/metrics").body, "the inspection is over", pause=0.05)
+            self.assert_quiet()
+            fs.hang()
+            self.expect("workers-hang:n1", "raised")
+            with self.life_of("storage-unresponsive:st@n1"):
+                self.d.pvesm("alarm", "ack", "workers-hang:n1")
+                self.expect("workers-hang:n1", "acknowledged")
+                run_round(self.d)  # what was sent is recorded
+                self.d.kill()
+                run_round(self.start_daemon())
+                self.assertNotIn("ended", self.inbox.events(), "the workers of the last daemon still hang")
+                fs.resume()
+            self.expect("workers-hang:n1", "ended")
+            self.assertIn("repeated", self.inbox.events("workers-hang:n1"))
+
+    def san(self):
+        """No round sees the recording half written."""
+        self.d.put("/cluster/monitor", delay=3000)
+        san = RecordedSan(self.d)
+        run_round(self.d)
+        self.d.put("/cluster/monitor", delay=0)
+        return san
+
+    def set_path_timeout(self, seconds):
+        for session in glob.glob(self.root + "/sys/class/iscsi_session/*"):
+            replace(session + "/recovery_tmo", f"{seconds}\n")
+
+    def test_path_lost_for_longer_than_its_timeout(self):
+        san = self.san()
+        self.set_path_timeout(500)
+        san.fail(1)
+        self.assert_quiet()
+        san.fail(0)
+        self.set_path_timeout(1)
+        device = f"{self.root}/sys/block/{san.fail(1)[0]}"
+        with self.life_of("path-lost:n1") as message:
+            self.assertIn(f"{FIRST} has 3 of 4", message["summary"])
+            os.rename(device, self.tmp + "/deleted")  # as the kernel does after dev_loss_tmo
+            san.reread()
+            self.assertEqual(self.d.get(f"/nodes/n1/luns/{FIRST}")["n_paths"], 3)
+            run_round(self.d)
+            self.assertNotIn("ended", self.inbox.events())
+            self.d.stop()
+            san.d = self.start_daemon()
+            run_round(self.d)
+            self.assertNotIn("ended", self.inbox.events(), "a restart does not bring the path back")
+            os.rename(self.tmp + "/deleted", device)
+            san.fail(0)
+
+    def test_lun_failed_and_multipathd_down(self):
+        san = self.san()
+        san.fail(4)
+        with self.life_of("lun-failed:n1"):
+            os.unlink(san.maps)
+            san.reread()
+            with self.life_of("multipathd-down:n1"):
+                self.assertNotIn("ended", self.inbox.events(), "without multipathd nothing shows that the paths are back")
+                san.fail(0)
+
+    def test_a_fault_that_one_round_saw_raises_nothing(self):
+        san = self.san()
+        self.d.put("/cluster/monitor", delay=3000, interval=3600)
+        replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")
+        self.d.add_dir("st", self.path)
+        os.rename(san.maps, san.maps + ".away")
+        san.reread()
+        wait_until(lambda: b'storage="st",severity="error"} 1' in self.d.request("GET", "/metrics").body, "the check fails", pause=0.05)
+        run_round(self.d)
+        os.rename(san.maps + ".away", san.maps)
+        shutil.rmtree(self.path + "/images/100")
+        self.d.put("/cluster/monitor", delay=0)
+        self.assert_quiet()
+
+    def set_certificate(self, days):
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", days, "-subj", "/CN=n1",
+            "-keyout", self.tmp + "/key", "-out", self.tmp + "/cert")
+        with open(self.tmp + "/key", encoding="ascii") as key, open(self.tmp + "/cert", encoding="ascii") as cert:
+            self.d.post("/nodes/n1/certificates/custom", certificates=cert.read(), key=key.read(), force=1)
+
+    def test_certificate_expires(self):
+        self.set_certificate(15)
+        self.assert_quiet()
+        self.set_certificate(13)
+        with self.life_of("certificate-expires:https@n1"):
+            self.set_certificate(90)
+
+    def test_a_full_system_disk_is_still_reported_once(self):
+        self.d.stop()
+        with tmpfs(self.root + "/var/lib/storaged", "1M") as lib:
+            self.start_daemon(args=())
+            run("dd", "if=/dev/zero", f"of={lib}/filler", check=False)
+            self.d.add_dir("st", lib + "/st")
+            self.expect("storage-full:st@n1", "raised")
+            run_round(self.d)
+            self.assertEqual(self.inbox.events(), ["raised"])
+
+    def test_without_a_target_monitoring_stops_after_the_last_alarm(self):
+        self.d.add_dir("st", self.path)
+        self.use(90)
+        self.d.pvesm("notify", "remove", "inbox")
+        self.assertEqual(self.d.get("/cluster/monitor")["active"], 1)
+        self.use(10)
+        self.assertEqual((self.d.get("/cluster/alarms"), self.d.get("/cluster/monitor")["active"]), ([], 0))
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
+class Cluster(ClusterfsTest):
+    def expect(self, alarm, event, *nodes):
+        """All these nodes compete for the notification."""
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            return list(pool.map(lambda node: self.inbox.expect(alarm, event, node.d), nodes))[0]
+
+    def repeat_and_acknowledge(self, alarm, *nodes):
+        self.expect(alarm, "raised", *nodes)
+        self.now += 20000
+        self.clock.set(self.now)
+        self.expect(alarm, "repeated", *nodes)
+        nodes[-1].d.pvesm("alarm", "ack", alarm)
+        self.expect(alarm, "acknowledged", *nodes)
+
+    def test_once_per_cluster(self):
+        self.clock, self.now = Clock(self.tmp), time.time()
+        n1, n2, n3 = self.start_all(env=self.clock.env)
+        path = self.enterContext(tmpfs(self.tmp + "/fs", "10M"))
+        replace(n1.d.config, NO_LOCAL + f"dir: st\n\tpath {path}\n\tshared 1\n")
+        n1.d.put("/cluster/monitor", delay=0, interval=3600)
+        self.inbox = Inbox(n1.d, self.tmp)
+        for node in self.nodes:
+            fill(node.d, "st", path, 9 * MiB)
+        self.repeat_and_acknowledge("storage-full:st", n1, n2, n3)
+        self.assertEqual(sorted(n2.d.get("/cluster/alarms")[0]["nodes"]), ["n1", "n2", "n3"])
+        n1.d.stop()
+        n1.start(env=self.clock.env)
+
+        n2.wait_unlocked()
+        n2.stop_fs()
+        self.repeat_and_acknowledge("cluster-directory:n2", n2)
+        n2.start_fs()
+        self.expect("cluster-directory:n2", "ended", n2)
+        self.assertEqual(self.inbox.events("cluster-directory:n2"), LIFE)
+
+        n3.wait_unlocked()
+        n3.stop_network()
+        self.expect("no-quorum:n3", "raised", n3)
+        self.repeat_and_acknowledge("node-offline:n3", n1, n2)
+        self.expect("no-quorum:n3", "repeated", n3)
+        n3.d.pvesm("alarm", "ack", "no-quorum:n3")
+        self.expect("no-quorum:n3", "acknowledged", n3)
+        for node in self.nodes:
+            fill(node.d, "st", path, MiB)
+        self.expect("storage-full:st", "ended", n1, n2)
+        n3.start_network()
+        self.expect("no-quorum:n3", "ended", n3)
+        self.expect("node-offline:n3", "ended", n1, n2, n3)
+        for alarm in ("storage-full:st", "no-quorum:n3", "node-offline:n3"):
+            self.assertEqual(self.inbox.events(alarm), LIFE, alarm)
+        self.assertEqual(self.inbox.events("node-offline:n1"), [], "the node that was cut off blames nobody")
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,215 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What is wrong shows alike in a storage's status and health, the doctor, the list of problems and the alarms."""
+import errno
+import os
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import openapi
+from cluster import ClusterTest, cluster_is_possible
+from hangfs import HangFs, libc
+from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
+from https import HTTPS_ARGS, Https
+from monitoring import RecordedSan, fill, grant, replace, run_round
+from recorded import FIRST
+
+NO_LOCAL = "dir: local\n\tpath /var/lib/vz\n\tdisable\n\n"  # the disk of this machine may be full
+
+
+def checked(daemon, path, route=None):
+    reply = daemon.request("GET", path)
+    openapi.check("GET", route or path, reply.json)
+    return reply.json["data"]
+
+
+def views(daemon, storage):
+    """The warnings and errors of a storage, as each view has them."""
+    doctor = daemon.pvesm("doctor", "--output-format", "json", check=False).json
+    return {name: sorted((row["code"], row["severity"]) for row in rows if row["severity"] in ("warning", "error")) for name, rows in {
+        "doctor": [row for row in doctor if row.get("object") == storage],
+        "health": daemon.pvesm("health", storage, "--output-format", "json").json,
+        "list": [row for row in checked(daemon, "/cluster/problems") if row.get("storage") == storage and row["node"] == daemon.node],
+        "status": daemon.status(storage).get("problems", []),
+    }.items()}
+
+
+def everywhere(*problems):
+    return dict.fromkeys(("doctor", "health", "list", "status"), list(problems))
+
+
+@needs_root()
+class OneNode(DaemonTest):
+    wants_daemon = False
+    daemon_args = HTTPS_ARGS
+
+    def setUp(self):
+        super().setUp()
+        self.path = self.enterContext(tmpfs(self.tmp + "/fs", "10M"))
+        self.write_config(NO_LOCAL)
+        self.start_daemon()
+
+    def test_a_full_storage(self):
+        self.d.add_dir("st", self.path)
+        self.assertEqual(views(self.d, "st"), everywhere())
+        fill(self.d, "st", self.path, 9 * MiB)
+        self.assertEqual(views(self.d, "st"), everywhere(("STORAGE_FULL", "warning")))
+        self.assertEqual(self.d.status("st")["state"], "active")
+        with open(self.path + "/more", "wb") as f:
+            f.write(bytes(MiB))
+        self.assertEqual(self.d.pvesm("doctor", check=False).rc, 1)
+        self.assertEqual(views(self.d, "st"), everywhere(("STORAGE_FULL", "error")))
+        row = checked(self.d, "/cluster/storages")[-1]
+        self.assertEqual((row["state"], row["active"], row["reason_msg"]), ("degraded", 1, {"code": "STORAGE_FULL", "values": {"percent": "100"}}))
+        self.d.put("/cluster/monitor", delay=0, always=1)
+        run_round(self.d)
+        self.assertEqual([alarm["id"] for alarm in self.d.get("/cluster/alarms")], [row["problems"][0]["alarm"]])
+        os.unlink(self.path + "/filler")
+        self.assertEqual(views(self.d, "st"), everywhere())
+
+    def test_a_read_only_directory(self):
+        self.d.add_dir("st", self.path, content="images")
+        self.d.add_dir("library", self.path + "/library", content="iso")
+        run("mount", "-o", "remount,ro", self.path)
+        self.assertEqual(views(self.d, "st"), everywhere(("READ_ONLY", "error")))
+        self.assertEqual([self.d.status(storage)["state"] for storage in ("st", "library")], ["degraded", "active"])
+
+    def test_a_full_library_is_not_degraded(self):
+        self.d.add_dir("st", self.path, content="iso")
+        with open(self.path + "/all", "wb") as f:
+            f.write(bytes(10 * MiB))
+        self.assertEqual(views(self.d, "st"), everywhere(("STORAGE_FULL", "error")))
+        self.assertEqual(self.d.status("st")["state"], "active")
+        [finding] = checked(self.d, self.d.at("st", "/health"), "/nodes/{node}/storage/{storage}/health")
+        self.assertEqual(repr(finding["repairable"]), "0")
+
+    def test_no_inode_is_left(self):
+        self.d.add_dir("st", self.path, content="images")
+        space = os.statvfs(self.path)
+        run("mount", "-o", f"remount,nr_inodes={space.f_files - space.f_ffree}", self.path)
+        self.assertEqual(views(self.d, "st"), everywhere(("NO_INODES", "warning")))
+        self.assertEqual(self.d.status("st")["state"], "degraded")
+
+    def test_a_dead_mount_can_be_unmounted(self):
+        fs = HangFs(self.tmp + "/fuse")
+        self.addCleanup(fs.close)
+        self.write_config(NO_LOCAL + f"dir: st\n\tpath {fs.path}\n\tis_mountpoint 1\n\tcontent iso\n")
+        wait_until(lambda: "'st'" in str(self.d.get("/storage")), "it is defined")
+        self.d.settled("st", "active")
+        fs.error = errno.ESTALE
+        reason = self.d.settled("st", "inactive")["reason"]
+        self.assertRegex(reason, "is stale.*unmount it")
+        self.assertNotIn("is_mountpoint", reason)
+        self.assertEqual(libc.umount2(fs.path.encode(), 0), 0, "storaged no longer has it open")
+
+    def test_a_failed_alloc_leaves_no_directory(self):
+        self.d.add_dir("st", self.path)
+        fill(self.d, "st", self.path, 10 * MiB)
+        self.assertIn("no space left", self.d.pvesm("alloc", "st", "521", "", "4M", "--format", "qcow2", check=False).err)
+        self.assertEqual(os.listdir(self.path + "/images"), [])
+
+    def test_users_see_only_problems_of_their_storages(self):
+        self.d.add_dir("st", self.path)
+        fill(self.d, "st", self.path, 9 * MiB)
+        ann = Https(self.d, token=grant(self.root, {"/": "PVEAuditor"}))
+        self.assertEqual([row["storage"] for row in ann.get("/cluster/problems")], ["st"])
+        grant(self.root, {"/": "PVEAuditor", "/storage/st": "NoAccess"})
+        self.assertEqual(ann.get("/cluster/problems") + ann.get("/nodes/n1/problems"), [])
+
+    def test_a_health_check_names_no_volume_in_the_status(self):
+        replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")
+        self.d.add_dir("st", self.path)
+        self.d.put("/cluster/monitor", always=1)
+        run_round(self.d)
+        self.assertEqual(views(self.d, "st"), everywhere(("IMAGE_HEADER_INVALID", "error")))
+        self.assertNotIn("vm-100", str(self.d.status("st")))
+        self.assertNotIn("free it", self.d.pvesm("health", "st").out)
+
+    def test_lost_paths_degrade_a_storage(self):
+        san = RecordedSan(self.d)
+        self.d.post("/storage", type="multipath", storage="luns")
+        self.assertEqual(views(self.d, "luns"), everywhere(), "it is not full, though all its space is used")
+        san.fail(2)
+        self.assertEqual(self.d.settled("luns", "degraded")["reason"], f"node n1 has 2 of 4 paths to LUN {FIRST}")
+        self.assertEqual(views(self.d, "luns"), everywhere(("STORAGE_PATHS_LOST", "warning")))
+        self.assertIn('state="degraded"', self.d.request("GET", "/metrics").body.decode())
+        san.fail(0)
+        self.assertEqual(views(self.d, "luns"), everywhere())
+
+    def test_a_dead_storage_gives_the_cause_of_its_lun(self):
+        san = RecordedSan(self.d)
+        self.write_config(NO_LOCAL + f"lvm: ibm\n\tvgname ibm\n\tbase luns:{FIRST}\n")
+        row = wait_until(lambda: "ibm" in str(self.d.get("/storage")) and self.d.status("ibm").get("luns"), "the storage names its LUN")
+        self.assertEqual(row, [{"wwid": FIRST, "state": "ok", "n_paths": 4, "n_active": 4}])
+        self.d.settled("ibm", "inactive")
+        san.fail(2)
+        self.assertIn(f"node n1 has 2 of 4 paths to LUN {FIRST}", [p["summary"] for p in self.d.status("ibm")["problems"]])
+        san.fail(4)
+        cause = f"LUN {FIRST}: no path is usable"
+        self.assertEqual(self.d.status("ibm")["reason"], cause)
+        self.assertIn(cause, self.d.pvesm("health", "ibm", check=False).err)
+        rows = checked(self.d, "/nodes/n1/doctor", "/nodes/{node}/doctor")
+        self.assertIn("inactive: " + cause, [row["summary"] for row in rows])
+        self.assertEqual([row["object"] for row in rows if row["code"] == "LUN_BROKEN"], [FIRST])
+        san.fail(0)
+        self.assertEqual([p["code"] for p in self.d.status("ibm")["problems"]], ["INACTIVE"])
+
+    def test_advice_on_types_without_a_plugin(self):
+        text = NO_LOCAL + "zfspool: tank\n\tpool tank\n\nbtrfs: tree\n\tpath /tree\n\n"
+        text += "iscsi: far\n\tportal 127.0.0.1\n\ttarget iqn.2000-01.example:far\n"
+        self.write_config(text)
+        rows = wait_until(lambda: [row for row in self.d.get("/nodes/n1/doctor") if row["code"] == "NO_PLUGIN"], "the doctor has the storages")
+        self.assertEqual([row["action_msg"]["code"] for row in rows], ["DO_USE_OWN_TOOLS"] * 3)
+        self.d.stop()
+        replace(self.root + "/usr/bin/pveversion", "")
+        self.start_daemon()
+        rows = self.d.get("/nodes/n1/doctor")
+        self.assertEqual([row["code"] for row in rows if row.get("object") in ("tank", "tree", "far")], ["SERVED_BY_PVE"] * 3)
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+class Cluster(ClusterTest):
+    def start(self):
+        pool = self.enterContext(tmpfs(self.tmp + "/pool", "10M"))
+        nodes = self.start_all()
+        nodes[0].d.post("/storage", type="dir", storage="pool", path=pool, shared=1)
+        for n in nodes:
+            wait_until(lambda n=n: "pool" in [r["storage"] for r in n.d.get("/storage")], f"{n.name} sees the storage")
+        return nodes
+
+    def test_a_dead_holder(self):
+        n1, n2, n3 = self.start()
+        volid = n1.d.alloc("pool", 100)
+        n3.d.pvesm("activate", volid)
+        self.assertEqual(views(n1.d, "pool"), everywhere())
+        n3.d.kill()
+        n3.kill_corosync()
+        problem = wait_until(lambda: n2.d.status("pool").get("problems"), "the status shows it, though nobody has run the doctor")[0]
+        self.assertEqual((problem["member"], problem["summary"]), ("n3", "node 'n3' is away and holds 1 volume(s)"))
+        self.assertIn("'n3' is away", n2.d.pvesm("status").err)
+        self.assertEqual(views(n1.d, "pool"), everywhere(("DEAD_HOLDER", "warning")))
+        rows = {row["code"]: row for row in n1.d.get("/nodes/n1/doctor")}
+        self.assertIn(volid, rows["DEAD_HOLDER"]["summary"])
+        self.assertIn("`pvesm fence n3`", rows["DEAD_HOLDER"]["action"])
+        self.assertRegex(rows["NODE_OFFLINE"]["action"], "fence.*before.*remove")
+        n3.start_corosync()
+        wait_until(lambda: "problems" not in n2.d.status("pool"), "the holder is back", 60)
+
+    def test_the_doctor_reports_alarms_of_other_nodes(self):
+        own = self.enterContext(tmpfs(self.tmp + "/own", "10M"))
+        n1, n2, _ = self.start()
+        n2.d.post("/storage", type="dir", storage="own", path=own, nodes="n2")
+        fill(n2.d, "own", own, 9 * MiB)
+        n2.d.put("/cluster/monitor", delay=0, always=1)
+        wait_until(lambda: run_round(n2.d) or "storage-full:own@n2" in str(n1.d.get("/cluster/alarms")), "the alarm is open")
+
+        def about_own(path):
+            return [(row["node"], row["code"], row["severity"]) for row in n1.d.get(path) if row.get("storage") == "own"]
+        self.assertEqual(about_own("/nodes/n1/doctor"), [("n1", "ALARM_OPEN", "warning")])
+        self.assertEqual(about_own("/cluster/doctor"), [("n2", "STORAGE_FULL", "warning")])
+        wait_until(lambda: about_own("/cluster/problems") == [("n2", "STORAGE_FULL", "warning")], "the list has it")
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,312 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Moves for the guests of a real libvirtd, while they write."""
+import os
+import pathlib
+import signal
+import sys
+import threading
+import unittest
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import BUILD, DaemonTest, MiB, main, run, wait_until
+from libvirtd import has_libvirt
+from libvirtguest import WithLibvirt
+from qemuguest import PATIENCE, small_storage
+
+
+class Libraries(unittest.TestCase):
+    def test_only_one_program_needs_libvirt(self):
+        programs = ("storaged", "storaged-worker", "storaged-guest", "storaged-libvirt", "pvesm")
+        self.assertEqual([p for p in programs if "libvirt.so" in run("ldd", f"{BUILD}/{p}").out], ["storaged-libvirt"])
+
+
+@unittest.skipUnless(has_libvirt(), "needs root, libvirtd, virsh and qemu-system-x86_64")
+class Libvirt(WithLibvirt, DaemonTest):
+    def restart(self, faults=""):
+        if self.d.is_running():
+            self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": faults})
+
+    def crash_at(self, step, volid):
+        """Kills storaged in a move to the other storage; returns the target."""
+        storage = "two" if volid.startswith("one") else "one"
+        self.restart(f"guest.libvirt.done.{step}=kill")
+        self.begin(volid, storage)
+        self.d.wait_dead(PATIENCE)
+        return storage + volid[3:]
+
+    def only_copy_is(self, volid):
+        self.wait_settled()
+        for old, state in self.marks().items():
+            self.assertEqual(state, "moved")
+            self.d.pvesm("free", old)
+        self.assertEqual(self.d.volids("one") + self.d.volids("two"), [volid])
+        return volid
+
+    def refusal(self, *words):
+        r = self.d.pvesm(*words, check=False)
+        self.assertNotEqual(r.rc, 0, r)
+        return r.err
+
+    def test_the_guest_sees_what_lies_below_a_snapshot_after_a_move(self):
+        self.d.add_dir("chain", **{"snapshot-as-volume-chain": 1})
+        volume, file = self.move(self.boot(self.volid), "chain", format="qcow2"), pathlib.Path(self.tmp, "web.xml")
+        self.virsh("destroy", "web")
+        self.d.pvesm("snapshot", volume, "s1")
+        self.virsh("start", "web")
+        live = self.virsh("dumpxml", "web")
+        self.assertIn("snap-s1-", live)
+        self.virsh("destroy", "web")
+        file.write_text(live)
+        self.virsh("define", str(file))
+        for verb, name in (("snapshot", "s2"), ("delsnapshot", "s1"), ("rollback", "s1")):
+            self.cli_refused(self.d.pvesm(verb, volume, name, check=False), text="<backingStore>")
+
+    def test_a_stopped_guest_follows_a_rename_and_starts(self):
+        self.boot(self.volid)
+        self.assertIn("is in use by guest web (vda)", self.refusal("rename", self.volid, "--vmid", "300"))
+        self.power_off(self.volid)
+        self.d.pvesm("rename", self.volid, "--vmid", "300")
+        self.virsh("start", "web")
+        self.domain_runs_on("one:300/vm-300-disk-0.raw")
+
+    def test_a_change_does_not_keep_the_lock_from_the_hook(self):
+        self.boot(self.volid)
+        self.virsh("destroy", "web")
+        other, hold = self.d.alloc("one"), pathlib.Path(self.tmp, "hold")
+        os.mkfifo(hold)
+        hook = pathlib.Path(self.root, "etc/libvirt/hooks/qemu.d/00-site")
+        hook.write_text(f'#!/bin/sh\n[ "$2" != prepare ] || cat {hold}\n')
+        hook.chmod(0o755)
+        start = threading.Thread(target=self.virsh, args=("start", "web"))
+        start.start()
+        with hold.open("w"):  # libvirt is in its hooks now, and does not answer about the guest
+            task = self.d.delete(self.d.at("one", "/content/" + other))
+            wait_until(lambda: any("looking for guests" in j["step"] for j in self.d.get("/nodes/n1/workers")["jobs"]),
+                       "the guard asks libvirt", PATIENCE)
+            self.assertNotIn("storage-one", [lock["name"] for lock in self.d.get("/cluster/locks")])
+        start.join()
+        self.d.done(task)
+        self.domain_runs_on(self.volid)
+
+    def test_all_that_a_domain_refers_to_is_guarded(self):
+        nvram, kernel, argument, rom = (self.d.alloc("one") for _ in range(4))
+        shared = self.d.alloc("one", size=0, format="subvol")
+        self.boot(self.volid)
+        self.virsh("snapshot-create-as", "web", "--disk-only", "--no-metadata", "--diskspec", f"vda,file={self.tmp}/top.qcow2",
+                   "--diskspec", "fda,snapshot=no")
+        self.assertIn("is in use by guest web (backing file of vda)", self.refusal("free", self.volid))
+        self.virsh("destroy", "web")
+        xml = self.stored().replace("</os>", f"<loader readonly='yes' type='pflash'>{self.tmp}/code.fd</loader><nvram>{self.d.path(nvram)}</nvram>"
+                                             f"<kernel>{self.d.path(kernel)}</kernel></os>")
+        xml = xml.replace("</devices>", f"<filesystem><source dir='{self.d.path(shared)}/etc'/><target dir='etc'/></filesystem>"
+                                        f"<interface type='user'><rom file='{self.d.path(rom)}'/></interface></devices>")
+        xml = xml.replace("<qemu:commandline>", f"<qemu:commandline><qemu:arg value='file={self.d.path(argument)},if=ide'/>")
+        pathlib.Path(self.tmp, "web.xml").write_text(xml.replace("<os>", "<features><acpi/></features><os>"))
+        self.virsh("define", self.tmp + "/web.xml")
+        needs = {n["volume"]: n["role"] for n in self.d.get("/nodes/n1/guests")[0]["needs"] if "volume" in n}
+        self.assertEqual(needs, {self.volid: "backing", nvram: "nvram", kernel: "file", argument: "argument", shared: "directory", rom: "unknown"})
+        for volid in needs.keys() - {nvram}:  # that one follows
+            self.assertIn("is needed by guest web", self.refusal("move", volid, "two", "--delete", "1") if volid != shared
+                          else self.refusal("rename", volid, "--vmid", "300"))
+
+    def test_the_disk_below_a_snapshot_is_not_drained(self):
+        self.boot(self.volid)
+        self.virsh("snapshot-create-as", "web", "snap1", "--disk-only", "--diskspec", "fda,snapshot=no")
+        self.virsh("destroy", "web")
+        self.assertFalse(self.is_leased(self.volid))
+        self.assertIn("nothing was changed", self.refusal("drain", "one", "--to", "two"))
+        definition = pathlib.Path(self.tmp, "saved.xml")
+        definition.write_text(self.stored())
+        self.virsh("undefine", "web", "--snapshots-metadata")
+        self.assertIn("vm-100-disk-0.snap1 is built on it", self.refusal("move", self.volid, "two", "--delete", "1"))
+        self.virsh("define", str(definition))
+        self.virsh("start", "web")
+        self.assertTrue(self.is_leased(self.volid))
+        self.guest.writes()
+
+    def test_a_storage_is_drained_under_a_running_guest(self):
+        self.boot(self.volid)
+        self.assertIn("empty and disabled", self.d.pvesm("drain", "one", "--to", "two", timeout=PATIENCE).out)
+        volid = "two" + self.volid[3:]
+        self.domain_runs_on(volid)
+        self.assertEqual((self.marks(), list(pathlib.Path(self.d.get("/storage/one")["path"]).glob("images/*/*"))), ({}, []))
+        self.power_off(volid)
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
+
+    def test_a_disk_is_not_rolled_back_under_saved_memory(self):
+        volid = self.disk("one", "qcow2")
+        self.d.pvesm("snapshot", volid, "before")
+        self.boot(volid)
+        self.virsh("managedsave", "web")
+        self.assertIn("saved memory", self.refusal("rollback", volid, "before"))
+        self.virsh("managedsave-remove", "web")
+        self.d.pvesm("rollback", volid, "before")
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
+
+    def test_a_disk_that_is_named_by_a_link_elsewhere_moves(self):
+        self.boot(self.volid)
+        self.virsh("destroy", "web")
+        os.symlink(self.d.path(self.volid), self.tmp + "/web.img")
+        pathlib.Path(self.tmp, "web.xml").write_text(self.stored().replace(self.d.path(self.volid), self.tmp + "/web.img"))
+        self.virsh("define", self.tmp + "/web.xml")
+        volid = self.move(self.volid, "two", delete=1)
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
+
+    def test_uefi_variables_follow(self):
+        nvram = self.d.alloc("one", size="128")
+        variables = b"ENROLLED".ljust(128 * 1024, b"\0")
+        pathlib.Path(self.d.path(nvram)).write_bytes(variables)
+        pathlib.Path(self.tmp, "code.fd").write_bytes(bytes(128 * 1024))
+        self.boot(self.volid)
+        self.virsh("destroy", "web")
+        plain = self.stored().replace("<os>", "<features><acpi/></features><os>")
+        for storage, form in (("two", "<nvram template='{tmp}/code.fd'>{path}</nvram>"),
+                              ("one", "<nvram template='{tmp}/code.fd' type='file'><source file='{path}'/></nvram>")):
+            firmware = "<loader readonly='yes' type='pflash'>{tmp}/code.fd</loader>" + form + "</os>"
+            pathlib.Path(self.tmp, "web.xml").write_text(plain.replace("</os>", firmware.format(tmp=self.tmp, path=self.d.path(nvram))))
+            self.virsh("define", self.tmp + "/web.xml")
+            self.assertEqual(self.plan(nvram, format="qcow2")[storage].get("code"), "format")
+            old = self.d.path(nvram)
+            nvram = self.move(nvram, storage, delete=1)
+            self.virsh("start", "web", "--paused")
+            self.assertIn(self.d.path(nvram), self.virsh("dumpxml", "web"))
+            self.assertEqual((pathlib.Path(self.d.path(nvram)).read_bytes(), os.path.exists(old)), (variables, False))
+            self.assertIn("is in use by guest web (nvram)", self.refusal("move", nvram, "two" if storage == "one" else "one"))
+            self.virsh("destroy", "web")
+
+    def test_slices_are_refused(self):
+        self.boot(self.volid)
+        self.virsh("destroy", "web")
+        xml, path = pathlib.Path(self.tmp, "web.xml"), self.d.path(self.volid)
+        slices = f"<slices><slice type='storage' offset='0' size='{12 * MiB - 4096}'/></slices>"
+        xml.write_text(xml.read_text().replace(f"{path}'/>", f"{path}'>{slices}</source>"))
+        self.virsh("define", xml)
+        self.assertIn("sliced", self.plan(self.volid)["two"].get("reason", ""))
+        self.virsh("start", "web")
+        self.assertIn("sliced", self.plan(self.volid)["two"].get("reason", ""))
+        self.virsh("undefine", "web")
+        self.assertIn("sees only", self.plan(self.volid)["two"].get("reason", ""))
+
+    def test_plan_counts_what_the_copy_allocates(self):
+        for settings, fmt in ("", "qcow2"), ("discard='unmap' detect_zeroes='unmap'", "qcow2"), ("", "raw"):
+            volid = self.boot(self.disk("one", fmt), driver=settings)
+            needed = self.plan(volid)["two"]["needed"]
+            volid = self.move(volid, "two")
+            self.assertAlmostEqual(os.stat(self.d.path(volid)).st_blocks * 512, needed, delta=2 * MiB)
+            self.virsh("destroy", "web")
+
+    def test_running_paused_and_stopped_guests(self):
+        second = self.d.alloc("one")
+        self.boot(self.volid, second)
+        self.assertEqual([(g["id"], g["owner"], g["volumes"]) for g in self.d.get("/nodes/n1/guests")], [("web", "libvirt", [self.volid, second])])
+        volid, second = (r["to"] for r in self.d.done(self.begin(self.volid, "two", format="qcow2", delete=1, **{"with": second})))
+        self.domain_runs_on(volid, second)
+
+        self.virsh("suspend", "web")
+        volid = self.move(volid, "one", format="raw", delete=1)
+        self.assertEqual(self.virsh("domstate", "web"), "paused")
+        self.power_off(volid)
+
+        volid = self.move(volid, "two", format="qcow2", delete=1)
+        self.assertIn("passwd='secret'", self.virsh("dumpxml", "--security-info", "web"))
+        self.virsh("start", "web")
+        self.domain_runs_on(volid, second)
+
+        self.virsh("destroy", "web")
+        self.libvirtd.stop()
+        self.assertIn("can't connect to libvirt", self.fails(self.d.request("POST", self.route(volid), {"target-storage": "one"})))
+
+    def test_storaged_is_killed_at_each_step(self):
+        volid = self.boot(self.volid)
+        for step, has_moved in (("copy", False), ("suspend", False), ("pivot", True), ("resume", True)):
+            target = self.crash_at(step, volid)
+            self.restart()
+            volid = self.only_copy_is(target if has_moved else volid)
+            self.domain_runs_on(volid)
+        self.power_off(volid)
+
+    def test_cancel_full_target_and_io_error(self):
+        fill = small_storage(self, self.d, "small", "40m")
+        self.libvirtd.stop()
+        self.libvirtd.start()  # it sees only the mounts from before its start
+        self.boot(self.volid)
+        upid = self.begin_slowly(self.volid, "two")
+        self.d.delete(self.d.task(upid))
+        self.assertNotEqual(self.failure(upid), "OK")
+        self.domain_runs_on(self.only_copy_is(self.volid))
+
+        self.restart("move.activated=stop@1")
+        upid = self.begin(self.volid, "small")
+        wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), "the target exists", PATIENCE)
+        filler = fill()
+        os.kill(self.d.pid, signal.SIGCONT)
+        self.assertIn("has room", self.failure(upid))
+        self.domain_runs_on(self.only_copy_is(self.volid))
+
+        os.unlink(filler)
+        volid = self.move(self.volid, "small", format="raw")
+        self.virsh("suspend", "web")
+        run("fallocate", "--dig-holes", self.d.path(volid))
+        fill()
+        self.assertEqual(self.d.post("/nodes/n1/guests/resume"), [])
+        self.virsh("resume", "web")
+        wait_until(lambda: [r["reason"] for r in self.d.post("/nodes/n1/guests/resume")] == ["storage 'small' is full"], "it pauses", PATIENCE, 0.2)
+        os.unlink(filler)
+        self.d.pvesm("guest", "resume")
+        self.domain_runs_on(volid)
+        self.power_off(volid)
+
+    def test_the_agent_is_killed_at_each_step(self):
+        volid = self.boot(self.volid)
+        for step, has_moved in (("copy", False), ("speed", False), ("suspend", False), ("pivot", True), ("switch", True), ("resume", True)):
+            storage = "two" if volid.startswith("one") else "one"
+            self.restart(f"guest.libvirt.sent.{step}=kill")
+            self.d.wait_task(self.begin(volid, storage), PATIENCE)
+            self.restart()
+            volid = self.only_copy_is(storage + volid[3:] if has_moved else volid)
+            self.domain_runs_on(volid)
+        self.power_off(volid)
+
+    def test_libvirtd_is_killed_too(self):
+        volid = self.boot(self.volid)
+        for step, has_moved in (("copy", False), ("suspend", False), ("pivot", True)):
+            target = self.crash_at(step, volid)
+            self.libvirtd.kill()
+            self.restart()
+            self.libvirtd.start()
+            volid = self.only_copy_is(target if has_moved else volid)
+            self.domain_runs_on(volid)
+        self.power_off(volid)
+
+    def test_the_whole_node_crashes(self):
+        volid = self.volid
+        for verb in ("create", "define"):
+            for step, has_moved in (("copy", False), ("suspend", False), ("pivot", verb == "define"), ("resume", True)):
+                self.qemu("qemu-io", "-f", "raw", "-c", f"write -z 0 {MiB}", self.d.path(volid))  # the guest counts anew
+                self.boot(volid, verb=verb)
+                target = self.crash_at(step, volid)
+                confirmed = self.guest.confirmed()
+                self.crash_libvirt()
+                self.restart()
+                self.libvirtd.start()
+                volid = self.only_copy_is(target if has_moved else volid)
+                self.has_all(volid, confirmed, self.data)
+                if verb == "define":
+                    self.assertEqual(self.sources(self.stored()), self.expected([volid]))
+
+    def test_a_definition_that_libvirt_left_behind_is_repaired(self):
+        self.boot(self.volid)
+        target = self.crash_at("pivot", self.volid)
+        self.virsh("define", self.tmp + "/web.xml")
+        self.restart()
+        self.domain_runs_on(self.only_copy_is(target))
+        self.virsh("managedsave", "web")
+        self.assertIn("saved state", self.plan(target)["one"]["reason"])
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,65 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Tests, files and sections that the documentation refers to exist."""
+import glob
+import os
+import re
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import REPO, main  # noqa: E402
+
+PAGES = sorted(["README.md", *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
+TESTS = "system|fault|clusterfs|valgrind|unit|contract|fuzz|lab"
+TREES = "storaged|plugins|cli|clusterfs|tests|tools|docs|dist|hooks|udev|api|base|cluster|core|host|wire"
+
+
+def read(path):
+    """A page without its examples, or a file."""
+    with open(os.path.join(REPO, path), encoding="utf-8") as f:
+        text = f.read()
+    return re.sub(r"^```.*?^```$", "", text, flags=re.M | re.S) if path.endswith(".md") else text
+
+
+def exists(path):
+    return bool(glob.glob(os.path.join(REPO, path)))
+
+
+def sections(page):
+    """As a link names them: `## State, and more` is #state-and-more."""
+    return [re.sub(r"[^\w\- ]", "", head.lower()).replace(" ", "-") for head in re.findall(r"^#+ +(.+)$", read(page), re.M)]
+
+
+class Docs(unittest.TestCase):
+    def test_promises_name_tests_that_exist(self):
+        named = re.findall(rf"`((?:{TESTS})/[^`]+)`", read("docs/promises.md"))
+        self.assertGreater(len(named), 200)
+        absent = []
+        for path, *words in map(str.split, named):
+            names = re.findall(r"^ *def (test_\w+)", read("tests/" + path), re.M) if exists("tests/" + path) else []
+            absent += [path] if not exists("tests/" + path) else []
+            absent += [f"{path} {word}" for word in words if not any(word in name for name in names)]
+        self.assertEqual(absent, [])
+
+    def test_links_lead_somewhere(self):
+        broken = []
+        for page in PAGES:
+            for link in re.findall(r"\]\(([^)\s:]+)\)", read(page)):
+                path, _, section = link.partition("#")
+                target = os.path.normpath(os.path.join(os.path.dirname(page), path)) if path else page
+                if not exists(target) or (section and section not in sections(target)):
+                    broken.append(f"{page}: {link}")
+        self.assertEqual(broken, [])
+
+    def test_files_that_are_named_exist(self):
+        absent = []
+        for page in PAGES:
+            for path in re.findall(rf"`((?:{TREES})/[\w./*-]+)`", read(page)):
+                if not any(exists(top + re.sub("NAME|TYPE", "*", path)) for top in ("", "storaged/", "tests/")):
+                    absent.append(f"{page}: {path}")
+        self.assertEqual(absent, [])
+
+
+if __name__ == "__main__":
+    main()

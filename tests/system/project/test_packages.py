@@ -1,0 +1,149 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What a release consists of: packages, apt repository, tarball, bill of materials. lab_install.py installs the packages."""
+import glob
+import hashlib
+import json
+import os
+import shutil
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import debs
+from browser import BUILT, needs_web
+from harness import REPO, main, needs_program, needs_root, run
+
+SLOW = 3600
+needs_clone = unittest.skipUnless(shutil.which("git") and run("git", "-C", REPO, "rev-parse", "HEAD", check=False).rc == 0, "not a git clone")
+
+
+def make(*words, cwd=REPO, **kwargs):
+    return run("make", "-s", *words, cwd=cwd, timeout=SLOW, **kwargs)
+
+
+def field(name):
+    """{package: the value of a field of its control file}"""
+    return {Path(deb).name.split("_")[0]: run("dpkg-deb", "--field", deb, name).out.strip() for deb in glob.glob(debs.current() + "/*.deb")}
+
+
+class Release(unittest.TestCase):
+    def setUp(self):
+        self.dir = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def lintian(self, pattern):
+        (path,) = glob.glob(pattern)
+        self.assertEqual(run("lintian", "--fail-on", "error,warning", "--show-overrides", path, timeout=SLOW).out, "")
+
+    @needs_program("lintian")
+    def test_lintian_is_silent(self):
+        self.lintian(debs.current() + "/*.changes")
+
+    def test_only_the_ceph_package_needs_ceph(self):
+        self.assertEqual([name for name, depends in field("Depends").items() if "librados" in depends], ["storaged-ceph"])
+        self.assertEqual([name for name, depends in field("Depends").items() if "libvirt" in depends], ["storaged-libvirt"])
+
+    def test_no_package_displaces_another(self):
+        for name in ("Conflicts", "Breaks", "Replaces"):
+            self.assertEqual(set(field(name).values()), {""}, name)
+
+    def test_packages_and_news_have_the_version(self):
+        self.assertEqual({version.split("+deb")[0] for version in field("Version").values()}, {debs.version()})
+        self.assertEqual(Path(REPO, "NEWS").read_text(encoding="utf-8").splitlines()[0], f"storaged {debs.version()}")
+
+    def test_storagectl_does_not_refer_to_pvesm(self):
+        run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged_*.deb"), self.dir)
+        self.assertNotIn("pvesm", (self.dir / "usr/share/bash-completion/completions/storagectl").read_text())
+        for words in ("help", "help alloc", "lun", "stauts", "alloc"):
+            r = run(self.dir / "usr/sbin/storagectl", "--root", self.dir, *words.split(), check=False)
+            self.assertIn("storagectl ", r.out + r.err)
+            self.assertNotIn("pvesm", r.out + r.err)
+
+    def test_plugin_for_proxmox_ve_only_adds_files_and_reloads_its_daemons(self):
+        (deb,) = glob.glob(debs.current() + "/storaged-pve_*.deb")
+        run("dpkg-deb", "--raw-extract", deb, self.dir / "pve")
+        files = [path for path in run("find", "usr", "-type", "f", cwd=self.dir / "pve").lines if not path.startswith("usr/share/doc/")]
+        self.assertEqual(sorted(files), ["usr/share/perl5/PVE/Storage/Custom/StoragedPlugin.pm", "usr/share/storaged/pve-check"])
+        self.assertIn("activate-noawait pve-api-updates\n", (self.dir / "pve/DEBIAN/triggers").read_text())
+
+    def test_pvecm_has_its_own_completion(self):
+        run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged-pvesm_*.deb"), self.dir)
+        script = '. ./pvecm; . ./pvesm; COMP_WORDS=(pvecm del) COMP_CWORD=1 COMP_LINE="pvecm del" COMP_POINT=9; _pvecm; echo ${COMPREPLY[*]}'
+        self.assertEqual(run("bash", "-c", script, cwd=self.dir / "usr/share/bash-completion/completions").out, "delnode\n")
+
+    @needs_web
+    def test_package_has_the_web_interface(self):
+        run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged_*.deb"), self.dir)
+        run("diff", "-r", BUILT, self.dir / "usr/share/storaged/web")
+        self.assertRegex((self.dir / "usr/share/storaged/web/licenses.txt").read_text(), r"(?s)react-dom .*SIL OPEN FONT LICENSE")
+
+    @needs_clone
+    @needs_web
+    def test_web_interface_is_installed_from_the_tarball_without_node(self):
+        run("tar", "-C", self.dir, "-xf", make("dist", f"B={self.dir}").out.strip())
+        tree = self.dir / f"storaged-{debs.version()}"
+        install = ["install-web", "HAVE_NPM=", f"DESTDIR={self.dir}"]
+        make(*install, cwd=tree)
+        run("diff", "-r", BUILT, self.dir / "usr/share/storaged/web")
+        run("rm", "-r", tree / "web/prebuilt", tree / "build")  # as in a clone
+        self.assertIn("The web interface is left out", make(*install, cwd=tree).err)
+
+    @needs_program("apt-ftparchive")
+    @needs_program("gpg")
+    def test_repository_refuses_bad_input(self):
+        repo = self.dir / "repo"
+        good = ["apt-repo", f"DIR={repo}", f"DEBS={debs.current()}"]
+        with debs.signing_key() as env:
+            def refused(text, *words):
+                r = make(*good, *words, env=env, check=False)
+                self.assertNotEqual(r.rc, 0)
+                self.assertIn(text, r.err)
+
+            refused("usage", "KEY=")
+            refused("cannot sign with key 'unknown'", "KEY=unknown")
+            refused("run make deb", f"DEBS={self.dir}")
+            self.assertFalse(repo.exists())
+            for _ in range(2):
+                make(*good, env=env)
+            published = next(repo.glob("pool/*/storaged_*.deb"))
+            published.write_text("an earlier build")
+            refused("exists with other content")
+            self.assertEqual(published.read_text(), "an earlier build")
+
+    @needs_clone
+    @needs_web
+    @needs_program("reuse")
+    def test_bill_of_materials(self):
+        text = Path(make("sbom", f"B={self.dir}").out.splitlines()[-1]).read_text(encoding="utf-8")
+        entry = text.split("FileName: ./storaged/main.c\n")[1].split("\n\n")[0]
+        self.assertIn(hashlib.sha1(run("git", "show", "HEAD:storaged/main.c", cwd=REPO).out.encode()).hexdigest(), entry)
+        self.assertEqual(text.count("\nLicenseInfoInFile: GPL-2.0-or-later\n"), text.count("\nFileName: "))
+        self.assertIn("LicenseInfoInFile: MIT\n", text.split("FileName: ./web/prebuilt/index.html\n")[1].split("\n\n")[0])
+        self.assertEqual(text.splitlines()[0], "SPDXVersion: SPDX-2.2")
+        self.assertEqual({line.split()[2] for line in text.splitlines() if line.startswith("Relationship: ")}, {"DESCRIBES"})
+        locked = json.loads(Path(REPO, "web/package-lock.json").read_text(encoding="utf-8"))["packages"]
+        for name in "react", "scheduler", "@patternfly/react-core":
+            self.assertIn(f"purl pkg:npm/{name.replace('@', '%40')}@{locked['node_modules/' + name]['version']}\n", text)
+
+    @needs_clone
+    @needs_root()
+    def test_packages_from_the_tarball_without_root_or_network(self):
+        run("tar", "-C", self.dir, "-xf", make("dist", f"B={self.dir}").out.strip())
+        tree = self.dir / f"storaged-{debs.version()}"
+        run("chown", "-R", "nobody", self.dir)
+        run("unshare", "--net", "setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "--reset-env",
+            "make", "deb", cwd=tree, timeout=SLOW)
+        self.lintian(f"{tree}/build/deb/*.changes")
+
+    @needs_clone
+    def test_make_install_from_a_clone(self):
+        run("git", "clone", "--depth=1", f"file://{REPO}", self.dir / "clone", timeout=SLOW)
+        make("-j2", "install", f"DESTDIR={self.dir}", cwd=self.dir / "clone")
+        self.assertEqual(run(self.dir / "usr/sbin/storaged", "--version").out, f"storaged {debs.version()}\n")
+        self.assertIn("USAGE: pvesm", run(self.dir / "usr/sbin/pvesm", "help").out)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,132 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""docs/operate.md lists every code of `pvesm doctor`, `health` and `ceph health`; its commands and those of develop.md work."""
+import glob
+import os
+import re
+import shutil
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from clusterfs import ClusterfsTest, clusterfs_is_possible  # noqa: E402
+from harness import REPO, main, run, wait_until  # noqa: E402
+
+PAGE = "docs/operate.md"
+# A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.
+NOT_CODES = set("""DELETE GET HEALTH_WARN KDMV KMGT LABEL LABELONE MOUNT NFS PATH_ PATH_FAILED PATH_REINSTATED POST PTTYPE PUT RUNNING STREAM TYPE
+                   USAGE UUID LVM ZFS""".split())
+TOKEN = re.compile(r"""/\*.*?\*/ | //[^\n]* | '(?:\\.|[^'\\])*' | "((?:\\.|[^"\\])*)" """, re.S | re.X)
+
+
+def read(path):
+    with open(os.path.join(REPO, path), encoding="utf-8") as f:
+        return f.read()
+
+
+def codes_in_code():
+    """{code: files}"""
+    found = {}
+    for tree in ("storaged/core", "plugins"):
+        for path in sorted(glob.glob(f"{tree}/**/*.[ch]", root_dir=REPO, recursive=True)):
+            for text in TOKEN.findall(read(path)):
+                if re.fullmatch(r"[A-Z][A-Z0-9_]{2,}", text) and not text.startswith("CAP_") and text not in NOT_CODES:
+                    found.setdefault(text, []).append(path)
+    return found
+
+
+def codes_in_page():
+    """{code: its cells}; codes that say that all is well have none."""
+    section = re.search(r"^## Codes$(.*?)^## ", read(PAGE), re.M | re.S).group(1)
+    tables, _, well = section.partition("### All is well")
+    found = {code: None for code in re.findall(r"`([A-Z][A-Z_]+)`", well)}
+    for line in re.findall(r"^\| (`.*) \|$", tables, re.M):
+        first, *cells = re.split(r" (?<!\\)\| ", line)
+        found.update({code: cells for code in re.findall(r"`([A-Z_]+)`", first)})
+    return found
+
+
+class Codes(unittest.TestCase):
+    def test_every_code_is_in_the_page(self):
+        page = codes_in_page()
+        missing = [f"{code} ({', '.join(files)})" for code, files in codes_in_code().items() if code not in page]
+        self.assertEqual(missing, [], f"{PAGE} needs a row for each; if it is not a code, add it to NOT_CODES here")
+
+    def test_every_code_of_the_page_exists(self):
+        self.assertEqual(sorted(set(codes_in_page()) - set(codes_in_code())), [], f"{PAGE} has codes that nothing prints any more")
+
+    def test_every_row_is_complete(self):
+        rows = {code: cells for code, cells in codes_in_page().items() if cells is not None}
+        self.assertGreater(len(rows), 60)
+        self.assertEqual([code for code, cells in rows.items() if len(cells) != 3 or not all(c.strip() for c in cells)], [],
+                         "each has a meaning, a first command and a risk")
+
+
+class Restore(unittest.TestCase):
+    def test_records_of_unfinished_work_are_left_out(self):
+        """Those are the files that architecture.md calls unfinished, or says are written before each step."""
+        excluded = re.findall(r"--exclude=priv/storaged/([\w-]+)", read(PAGE))
+        rows = re.findall(r"^\|.*(?:unfinished|before each step).*$", read("docs/architecture.md"), re.M)
+        names = [name for row in rows for name in re.findall(r"<cluster>/priv/storaged/\{?([\w-]+)", row)]
+        self.assertGreater(len(names), 4)
+        self.assertEqual([name for name in names if name not in excluded], [])
+
+
+class Example(unittest.TestCase):
+    def test_example_of_a_test_passes(self):
+        text = re.search(r"^```python\n(.*?)^```", read("docs/develop.md"), re.M | re.S).group(1)
+        place = os.path.join(REPO, "tests/system/volume/test_example.py")
+        self.assertIn("1 passed, 0 failed", run(sys.executable, "-c", f"__file__ = {place!r}\n{text}").out)
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
+class Backup(ClusterfsTest):
+    n_nodes = 2
+
+    def as_printed(self, beginning, node):
+        """Runs the command of the page that begins so, on this node."""
+        line = re.search(rf"^{re.escape(beginning)}(.*\\\n)*.*$", read(PAGE), re.M).group(0)
+        for printed, here in (("/etc/pve", node.pve), ("/root/", self.tmp + "/"), ("$(date +%F)", "2026-12-20")):
+            line = line.replace(printed, here)
+        run("bash", "-c", line)
+
+    def test_restore_after_all_databases_are_lost(self):
+        n1, n2 = self.start_all()
+        n1.d.add_dir("pool", os.path.join(self.tmp, "pool"), shared=1)
+        wait_until(lambda: "pool" in [s["storage"] for s in n2.d.get("/storage")], "n2 has the storage")
+        n1.d.pvesm("activate", n1.d.alloc("pool", 100))
+        n1.d.add_dir("other", os.path.join(self.tmp, "other"), shared=1)
+        with open(n1.d.path(n1.d.alloc("pool", 101, size="4M")), "wb") as f:
+            f.write(b"x" * (4 << 20))
+        n1.d.post(n1.d.at("pool", "/drain"), to="other", bwlimit=1)
+        wait_until(lambda: glob.glob(n2.pve + "/priv/storaged/drains/*"), "the drain has begun", 60)
+        self.as_printed("umask 077; cd /etc/pve", n2)
+        for n in self.nodes:
+            n.d.stop()
+            n.stop_fs()
+            shutil.rmtree(os.path.join(n.root, "var/lib/clusterfs"))
+        for n in self.nodes:
+            n.start_fs()
+        wait_until(n1.is_writable, "clusterfs is quorate", 60)
+        self.assertFalse(os.path.exists(os.path.join(n2.pve, "storage.cfg")))
+        self.as_printed("tar -C /etc/pve", n1)
+        self.assertEqual(glob.glob(n1.pve + "/priv/storaged/drains/*"), [])
+        for n in self.nodes:
+            n.start()
+            n.d.settled("pool", "active")
+        self.assertEqual(n2.d.get(n2.d.at("pool", "/holders"), volume="pool:100/vm-100-disk-0.raw"), [])
+        n2.d.pvesm("activate", "pool:100/vm-100-disk-0.raw")
+
+    def test_restore_one_file(self):
+        n1, n2 = self.start_all()
+        n1.d.add_dir("pool", os.path.join(self.tmp, "pool"), shared=1)
+        self.as_printed("umask 077; cd /etc/pve", n1)
+        n1.d.delete("/storage/pool")
+        self.as_printed("tar -xOzf", n2)
+        self.as_printed("mv /etc/pve/storage.cfg.new", n2)
+        for n in self.nodes:
+            n.d.settled("pool", "active")
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,156 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""tests/run and the scripts around it, in a small project of their own."""
+import os
+import pathlib
+import shutil
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import REPO, DaemonTest, main, run
+
+PARTS = """
+system/test_quick        ~1  always  -     quick/
+system/test_heavy       ~10  1       -     heavy/ quick/part
+system/test_heavy:long ~200  2       once  heavy/
+"""
+# Tells how it was started, and does what a file beside it says.
+TEST = """import os, sys  # test_short, test_long
+name = os.path.basename(sys.argv[0])[5:-3]
+print("ran", name, *sys.argv[1:], "on", os.environ["STORAGED_BUILD"], "at", os.environ.get("COUNT_SCALE", "default"))
+if os.path.exists(f"build/{name}"):
+    exec(open(f"build/{name}").read())
+print("1 passed, 0 failed, 0 skipped")
+"""
+QUICK, HEAVY, LONG = "ran quick on build-asan at default", "ran heavy -long on build at default", "ran heavy long on build at 0"
+
+
+class Project(DaemonTest):
+    wants_daemon = False
+
+    def setUp(self):
+        super().setUp()
+        self.top = pathlib.Path(self.tmp, "project")
+        shutil.copytree(f"{REPO}/tests/runner", self.top / "tests/runner")
+        shutil.copytree(f"{REPO}/tools", self.top / "tools")
+        shutil.copy(f"{REPO}/tests/run", self.top / "tests")
+        for name, text in {"tests/parts": PARTS, "tests/expected-skips": "quick: a: expected\n", "tests/system/test_quick.py": TEST,
+                           "tests/system/test_heavy.py": TEST, ".gitignore": "build/\n__pycache__/\n",
+                           "Makefile": "all contract-binaries asan-programs:\n\t@test ! -e build/broken\n"}.items():
+            self.write(name, text)
+        self.env = {key: value for key, value in os.environ.items() if key not in ("CI", "COUNT_SCALE", "STORAGED_BUILD") and key[:4] != "GIT_"}
+        self.git("init", "-q")
+        self.commit("first")
+
+    def write(self, name, text):
+        (self.top / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.top / name).write_text(text)
+
+    def git(self, *words):
+        return run("git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words, cwd=self.top, env=self.env).out
+
+    def commit(self, message):
+        self.git("add", "-A")
+        self.git("commit", "-q", "--allow-empty", "-m", message)
+
+    def call(self, program, *words, rc=0, **env):
+        r = run(self.top / program, *words, check=False, env=dict(self.env, **env))
+        self.assertEqual(r.rc, rc, repr(r))
+        return r
+
+    def ran(self, *words, rc=0):
+        return {line for line in self.call("tests/run", *words, rc=rc).lines if line.startswith("ran ")}
+
+    def test_ci_runs_the_always_tier_and_a_slice_and_names_the_rest(self):
+        self.assertEqual(self.ran("ci", "--slice", "2"), {QUICK, LONG})
+        r = self.call("tests/run", "ci", "--slice", "1")
+        self.assertRegex(r.out, r"Left out.*\nslice 2 \(200 CPU s.*system/test_heavy")
+        self.assertEqual(r.lines[-1], "2 passed, 0 failed, 0 skipped")
+        self.assertIn("there is no slice 3: use 1 to 2", self.call("tests/run", "--slice", "3", rc=1).err)
+
+    def test_the_commit_chooses_the_slice_also_in_a_shallow_clone(self):
+        by_hash = int(self.git("rev-parse", "HEAD"), 16) % 2 + 1
+        self.assertEqual(self.ran("ci"), {QUICK, (HEAVY, LONG)[by_hash - 1]})
+        for number in (1, 2):
+            self.commit(f"more\n\nTest-Slice: {number}")
+            self.git("clone", "-q", "--depth=1", f"file://{self.top}", f"../clone{number}")
+            self.assertEqual(self.call(f"../clone{number}/tests/run", "--which-slice").lines, [str(number)])
+
+    def test_only_an_expected_skip_passes_in_ci(self):
+        for reason, rc in ("expected", 0), ("no tun", 1):
+            self.write("build/quick", f"print('skip  quick: a: {reason}\\n1 passed, 0 failed, 1 skipped'); sys.exit()")
+            self.assertEqual(self.call("tests/run", "always", rc=rc, CI="true").lines[-1], f"1 passed, {rc} failed, 1 skipped")
+        self.call("tests/run", "always")
+
+    def test_a_crash_an_empty_file_and_a_broken_build_fail(self):
+        for name, text in ("quick", "os.abort()"), ("quick", "print('0 passed, 0 failed, 0 skipped'); sys.exit()"), ("broken", ""):
+            self.write("build/" + name, text)
+            self.assertEqual(self.call("tests/run", "always", rc=1).lines[-1], "0 passed, 1 failed, 0 skipped")
+
+    def test_the_table_must_match_the_files(self):
+        self.write("tests/system/test_new.py", TEST)
+        self.write("tests/parts", PARTS + "system/test_gone 1 1 -\nsystem/test_quick:renamed 1 1 -\n")
+        out = self.call("tests/run", "ci", rc=1).out
+        for words in "test_new.py has no line", "test_gone.py, which does not exist", "has no test 'renamed'":
+            self.assertIn(words, out)
+
+    def test_all_resumes_until_the_sources_change(self):
+        self.write("build/quick", "sys.exit(1)")
+        self.assertEqual(self.ran("all", rc=1), {QUICK, HEAVY, LONG})
+        self.assertEqual(self.ran("all", rc=1), {QUICK})
+        self.write("heavy/new.c", "")
+        self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK})
+        self.assertEqual(self.ran("all", rc=1), {QUICK, HEAVY, LONG})
+        self.write("build/quick", "")
+        self.assertEqual(self.call("tests/run", "all").lines[-1], "3 passed, 0 failed, 0 skipped")
+        self.assertEqual(self.ran("all"), {QUICK, HEAVY, LONG})
+
+    def test_a_change_runs_what_covers_it(self):
+        self.write("storaged/heavy/new.txt", "")
+        self.assertEqual((self.ran("commit"), self.ran("changed")), ({HEAVY}, {HEAVY, LONG}))
+        self.commit("second")
+        self.assertEqual(self.ran("commit"), {HEAVY})
+        self.write("quick/other.txt", "")
+        self.assertEqual((self.ran("commit"), self.ran("changed")), ({QUICK}, set()))
+        self.assertEqual(self.ran("commit", "--base", "HEAD~"), {QUICK, HEAVY})
+
+    def test_costs_are_recorded_with_those_of_daemons(self):
+        self.write("build/quick", "import time\nread, write = os.pipe()\n"
+                                  "if not os.fork():\n"
+                                  "    if not os.fork():\n"
+                                  "        os.write(write, b'%d' % os.getpid())\n"
+                                  "        while time.process_time() < 0.6: pass\n"
+                                  "    os._exit(0)\n"
+                                  "daemon = int(os.read(read, 20))\n"
+                                  "while os.path.exists(f'/proc/{daemon}'): time.sleep(0.01)\n")
+        self.call("tests/run", "always", "--record")
+        quick, heavy, _ = (line.split()[1] for line in (self.top / "tests/parts").read_text().strip().splitlines())
+        self.assertGreaterEqual(float(quick), 0.6)
+        self.assertEqual(heavy, "~10")
+
+    def test_a_tier_over_its_budget_says_so(self):
+        self.assertNotIn("over budget", self.call("tests/run", "--list").out)
+        self.write("tests/parts", PARTS.replace("~200", "2000"))
+        self.assertIn("over budget: slice 2 takes 2000 CPU seconds", self.call("tests/run", "ci", "--slice", "1").out)
+
+    def programs(self, *names):
+        """A PATH with only these, and stand-ins that do nothing for those that end in !."""
+        folder = pathlib.Path(self.tmp, "bin")
+        folder.mkdir()
+        for name in names:
+            (folder / name.rstrip("!")).symlink_to(shutil.which("true" if name.endswith("!") else name))
+        return str(folder)
+
+    def test_a_missing_linter_fails(self):
+        self.write("new.c", "")
+        r = self.call("tools/lint", "--changed", "c", rc=1, PATH=self.programs("git", "grep", "dirname", "sort"))
+        self.assertIn("clang-format-19 is not installed", r.out)
+
+    def test_the_scripts_refuse_on_proxmox_ve(self):
+        path = self.programs("qm!", "apt-get!") + ":" + os.environ["PATH"]
+        for script in "deps", "test", "demo", "demo-one-machine":
+            self.assertRegex(self.call("tools/" + script, rc=1, PATH=path).err, "this is a Proxmox VE node" if os.geteuid() == 0 else "Proxmox|root")
+
+
+if __name__ == "__main__":
+    main()

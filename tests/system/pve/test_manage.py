@@ -1,0 +1,323 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Managed storages, and what is refused on Proxmox VE without the plugin.
+
+Debian has no Proxmox VE, so pve-check and systemctl are scripts that print what the test gives them. LVM, lvmlockd and QEMU are real.
+lab_manage.py has what needs active logical volumes.
+"""
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import openapi
+from cluster import ClusterTest
+from harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
+from lockd import Lockd
+from qemuguest import QemuGuest, counts, write_conf
+
+LOADED = {"api": 15, "plugin": "0.3.0", "types": dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1), "problems": []}
+RBD = ("--pool", "p", "--monhost", "127.0.0.1:1", "--disable", 1)
+
+
+def put(root, name, text=""):
+    """Replaces the file, as dpkg does."""
+    run("install", "-D", "/dev/stdin", root + name, stdin=text.encode())
+
+
+def install_plugin(root, **changes):
+    put(root, "/usr/share/storaged/pve-check", f"#!/bin/sh\necho >> {root}/checks\necho '{json.dumps(LOADED | changes)}'\n")
+
+
+def is_managed(d, storage):
+    exists = os.path.exists(f"/proc/{d.pid}/root{d.root}/etc/pve/priv/storaged/managed/{storage}")
+    if d.request("GET", "/storage/" + storage).status == 200:
+        assert d.get(f"/storage/{storage}/managed") == {"managed": int(exists)}
+    return exists
+
+
+def leases(d, volid):
+    return [row["node"] for row in d.get(d.at(volid.split(":")[0], "/holders"), volume=volid) if row["what"] == "lease"]
+
+
+def examine(d):
+    return {(row["severity"], row["code"], row.get("object")) for row in d.get("/nodes/localhost/doctor") if row["check"] == "Proxmox VE"}
+
+
+class Pve(DaemonTest):
+    def before_start(self):
+        put(self.root, "/usr/sbin/qm")
+
+    def fails_with(self, text, *words):
+        before = self.state()
+        self.cli_refused(self.d.pvesm(*words, check=False), text=text)
+        self.assertEqual(self.state(), before)
+
+
+class Definitions(Pve):
+    def test_a_new_storage_is_managed_until_it_is_removed(self):
+        self.d.add_dir("before")
+        install_plugin(self.root)
+        self.d.add_dir("after")
+        self.assertEqual([is_managed(self.d, s) for s in ("before", "after")], [False, True])
+        self.fails_with("already", "add", "dir", "after", "--path", self.tmp)
+        self.fails_with("bad", "add", "dir", "bad", "--path", "/dev/null/x")
+        self.assertEqual(self.d.pvesm("add", "lvmthin", "thin", "--vgname", "vg", "--thinpool", "pool", "--disable", 1).err, "")
+        self.assertFalse(is_managed(self.d, "thin"))
+        self.fails_with("does not serve type 'lvmthin'", "manage", "thin")
+        self.d.pvesm("remove", "after")
+        self.assertFalse(is_managed(self.d, "after"))
+
+    def test_what_proxmox_would_delete_needs_the_plugin(self):
+        self.d.pvesm("add", "rbd", "ceph", *RBD)
+        changes = (("add", "multipath", "mp", "--disable", 1), ("add", "rbd", "more", *RBD, "--auto-repair", 0), ("set", "ceph", "--auto-repair", 1))
+        for words in changes:
+            self.fails_with("install the package storaged-pve", *words, "--force")
+        self.assertIn("own code deletes", self.d.post("/storage", dry_run=1, type="multipath")["errors"]["storage"])
+        install_plugin(self.root, problems=["it is too old"])
+        self.fails_with("it is too old", *changes[0])
+        self.assertIn("is not managed", self.d.pvesm("add", "dir", "st", "--path", self.tmp + "/st").err)
+        install_plugin(self.root)
+        for words in changes:
+            self.d.pvesm(*words)
+
+    def test_other_nodes_are_left_alone(self):
+        os.unlink(self.root + "/usr/sbin/qm")
+        install_plugin(self.root)
+        self.d.pvesm("add", "multipath", "mp", "--disable", 1)
+        self.assertFalse(is_managed(self.d, "mp"))
+        self.fails_with("does not run Proxmox VE", "manage", "mp")
+        self.assertEqual(examine(self.d), set())
+
+    def test_a_base_whose_storage_is_gone(self):
+        section = "lvm: san\n\tvgname vg\n\tdisable\n\tbase mp:3600507680c80810c2000000000000001\n"
+        self.assertEqual(self.d.post("/nodes/n1/config/check", text="multipath: mp\n\n" + section)["warnings"], [])
+        self.write_config(section)
+        wait_until(lambda: b"san" in self.d.request("GET", "/storage").body, "the file is read")
+        self.assertIn(":4: storage 'san': its base is on storage 'mp'", self.d.pvesm("config", "check", check=False).out)
+        self.assertIn("its base is on storage 'mp'", self.d.pvesm("doctor", check=False).out)
+
+
+class Obstacles(Pve):
+    def findings(self):
+        return {(row["severity"], row["code"]) for row in self.d.get("/nodes/localhost/doctor") if row["code"].startswith("GUEST")}
+
+    def test_a_disk_that_storaged_could_not_activate(self):
+        self.d.add_dir("st", shared=1, content="images,iso")
+        self.d.settled("st", "active")
+        install_plugin(self.root)
+        images = pathlib.Path(self.d.path(self.d.alloc("st", 100))).parents[1]
+        put(self.tmp, "/big/vm-310-disk-0.raw", "data")
+        (images / "310").symlink_to(self.tmp + "/big")
+        for link in (images / "100/vm-100-disk-1.raw", self.d.path("st:iso/link.iso")):
+            os.symlink(self.tmp + "/big/vm-310-disk-0.raw", link)
+        for volid in ("st:310/vm-310-disk-0.raw", "st:100/vm-100-disk-1.raw"):
+            write_conf(self.d, 310, f"scsi3: {volid}\n")
+            r = self.d.pvesm("manage", "st", check=False)
+            self.assertRegex(r.err, f"guest 310 has '{volid}' as scsi3, .*symbolic link.*replace the link")
+            self.assertEqual((r.rc != 0, is_managed(self.d, "st"), self.findings()), (True, False, {("warning", "GUEST_VOLUME_UNUSABLE")}))
+        write_conf(self.d, 310, "scsi0: st:100/vm-100-disk-9.raw\nide2: st:iso/link.iso,media=cdrom\n")
+        self.d.pvesm("manage", "st")
+        write_conf(self.d, 310, "scsi0: st:310/vm-310-disk-0.raw\n")
+        self.assertEqual(self.findings(), {("error", "GUEST_VOLUME_UNUSABLE")})
+        self.d.pvesm("manage", "st")  # it still has to repair leases
+
+
+class Doctor(Pve):
+    def test_the_plugin_is_checked_again_only_after_a_change(self):
+        self.assertEqual(examine(self.d), {("info", "PVE_PLUGIN_MISSING", None)})
+        install_plugin(self.root)
+        self.d.add_dir("st")
+        for _ in range(8):
+            self.assertEqual(examine(self.d), {("ok", "PVE_PLUGIN", None), ("ok", "MANAGED", "st")})
+        self.assertLessEqual(os.path.getsize(self.root + "/checks"), 2)  # it may expire once
+        openapi.check("GET", "/nodes/{node}/pve", {"data": self.d.get("/nodes/n1/pve")})
+        install_plugin(self.root, plugin=None)
+        self.assertIn(("error", "PVE_PLUGIN_MISSING", "st"), examine(self.d))
+        put(self.root, "/usr/share/storaged/pve-check", "#!/bin/sh\necho nonsense\n")
+        self.assertIn(("error", "PVE_PLUGIN_MISSING", "st"), examine(self.d))
+
+    def test_order_of_the_units(self):
+        os.makedirs(self.root + "/run/systemd/system")
+        for after, row in (("a.service storaged.service", ("ok", "BOOT_ORDER", None)),
+                           ("a.service storaged.service.x", ("warning", "BOOT_ORDER_WRONG", "pve-storage.target"))):
+            put(self.root, "/bin/systemctl", f'#!/bin/sh\ncase "$*" in *After*) echo {after};; *) echo enabled;; esac\n')
+            self.assertEqual({r for r in examine(self.d) if r[1].startswith("BOOT")}, {row})
+
+
+@needs_program("qemu-system-x86_64")
+class Guests(Pve):
+    def setUp(self):
+        super().setUp()
+        self.d.add_dir("st", shared=1)
+        self.disks = [self.d.alloc("st", 100) for _ in range(2)]
+        self.unused, self.stopped = self.d.alloc("st", 100), self.d.alloc("st", 101)
+        write_conf(self.d, 100, f"virtio0: {self.disks[0]}\nvirtio1: {self.disks[1]}\nunused0: {self.unused}\n")
+        write_conf(self.d, 101, f"virtio0: {self.stopped}\n")
+        QemuGuest(self, self.d, 100, [self.d.path(v) for v in self.disks], drive=",file.locking=off")
+
+    def held(self):
+        return [v for v in (*self.disks, self.unused, self.stopped) if leases(self.d, v)]
+
+    def test_both_ways_while_a_guest_runs(self):
+        self.fails_with("install the package storaged-pve", "manage", "st")
+        self.fails_with("does not exist", "manage", "nosuch")
+        install_plugin(self.root)
+        for _ in range(2):
+            self.d.pvesm("manage", "st")
+            self.assertEqual((is_managed(self.d, "st"), self.held()), (True, self.disks))
+        self.d.pvesm("activate", self.stopped)
+        os.unlink(self.root + "/usr/share/storaged/pve-check")
+        for _ in range(2):
+            self.d.pvesm("unmanage", "st")
+            self.assertEqual((is_managed(self.d, "st"), self.held()), (False, []))
+        counts(self.d.path(self.disks[0]))
+
+    def test_a_shared_disk_gets_no_lease(self):
+        install_plugin(self.root)
+        self.d.pvesm("share", self.disks[1])
+        self.d.pvesm("manage", "st")
+        self.assertEqual(self.held(), self.disks[:1])
+
+    def test_it_is_repeated_after_a_kill(self):
+        install_plugin(self.root)
+        for verb, point, left, wanted in (("manage", "switched", [], self.disks), ("unmanage", "switched", self.disks, []),
+                                          ("manage", "leased", self.disks[:1], self.disks)):
+            self.d.stop()
+            self.start_daemon(env={"STORAGED_FAULTS": f"manage.{point}=kill"})
+            with contextlib.suppress(OSError, http.client.HTTPException):  # it may die before it has answered
+                self.d.request("PUT" if verb == "manage" else "DELETE", "/storage/st/managed")
+            self.d.wait_dead()
+            self.start_daemon()
+            self.assertEqual(self.held(), left)
+            self.d.pvesm(verb, "st")
+            self.assertEqual(self.held(), wanted)
+
+
+@needs_root()
+@needs_program("losetup")
+class Groups(Pve):
+    wants_daemon = False
+
+    def setUp(self):
+        super().setUp()
+        os.mkdir(self.tmp + "/lvm")
+        self.lockd = Lockd(self.tmp + "/lvm")
+        self.addCleanup(self.lockd.stop)
+        self.lockd.group("ibm")
+        self.start_daemon(env=self.lockd.env)
+        self.local = pathlib.Path(self.root, "etc/lvm/lvmlocal.conf")
+
+    def uses_lvmlockd(self):
+        """As LVM itself reads the files."""
+        env = dict(os.environ, LVM_SYSTEM_DIR=self.root + "/etc/lvm")
+        return run(*self.lockd.argv("lvm"), "config", "--typeconfig", "full", "global/use_lvmlockd", env=env).out == "use_lvmlockd=1\n"
+
+    def test_locks_need_the_plugin(self):
+        self.lockd.group("plain", locks="none")
+        wwid = "3600507680c80810c2000000000000001"
+        for words in (("add", "lvm", "ibm", "--vgname", "ibm"), ("add", "lvm", "ibm", "--vgname", "ibm", "--shared", 1, "--force"),
+                      ("vg", "convert", "plain", "--locking", "dlm"), ("lun", "create-vg", wwid, "--vgname", "new", "--locking", "sanlock")):
+            self.fails_with("can't migrate guests", *words)
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--shared", 1)
+        self.assertFalse(self.local.exists())
+        put(self.root, "/etc/lvm/lvm.conf", "global {\n\tuse_lvmlockd = 0\n}\n")
+        install_plugin(self.root)
+        self.assertEqual(self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm").err, "")
+        self.assertEqual((is_managed(self.d, "ibm"), self.uses_lvmlockd()), (True, True))
+
+    def test_a_storage_that_proxmox_has_added(self):
+        install_plugin(self.root)
+        self.write_config("lvm: ibm\n\tvgname ibm\n")
+        wait_until(lambda: ("error", "NOT_MANAGED", "ibm") in examine(self.d), "the doctor reports it")
+        self.assertIn(("error", "HOST_NOT_SET_UP", "ibm"), examine(self.d))
+        self.fails_with("--shared 1", "manage", "ibm")
+        self.d.pvesm("set", "ibm", "--shared", 1)
+        self.d.pvesm("list", "ibm")  # its first activation records the group
+        put(self.root, "/etc/lvm/lvm.conf", "global {\n}\n")
+        put(self.root, "/etc/lvm/lvmlocal.conf", "global {\n\tuse_lvmlockd = 0\n}\n")
+        self.fails_with("sets use_lvmlockd = 0", "manage", "ibm")
+        self.local.write_text("global {\n\tunits = \"g\"\n}")
+        for _ in range(2):
+            self.d.pvesm("manage", "ibm")
+        self.assertEqual((self.uses_lvmlockd(), self.local.read_text().count("use_lvmlockd")), (True, 1))
+        self.d.settled("ibm", "active")
+        self.assertEqual({row[0] for row in examine(self.d)}, {"ok"})
+        r = self.d.pvesm("unmanage", "ibm")
+        self.assertIn("can no longer migrate", r.out + r.err)
+
+    def test_the_wait_at_boot(self):
+        put(self.tmp, "/bin/storagectl", f'#!/bin/sh\nexec {self.d.build}/pvesm "$@"\n')
+        wait = ("timeout", 3, REPO + "/plugins/lvm/program/storaged-wait-locks")
+        env = dict(self.d.env, PATH=f"{self.tmp}/bin:{os.environ['PATH']}")
+        self.write_config("lvm: ibm\n\tvgname ibm\n\tshared 1\n\nlvm: late\n\tvgname late\n\tshared 1\n\nlvm: off\n\tvgname off\n\tdisable\n")
+        wait_until(lambda: b"late" in self.d.request("GET", "/storage").body, "the file is read")
+        self.d.settled("ibm", "active")
+        r = run(*wait, env=env, check=False)
+        self.assertEqual((r.rc, r.out), (124, "waiting for late\n"))
+        self.lockd.group("late")
+        run("timeout", 50, wait[2], env=env)
+
+
+@needs_root()
+@needs_program("corosync")
+@needs_program("qemu-system-x86_64")
+class Nodes(ClusterTest):
+    def test_every_node_needs_the_plugin_and_takes_its_leases(self):
+        for n in self.nodes:
+            put(n.root, "/usr/sbin/qm")
+        n1, n2, n3 = self.start_all()
+        d = n1.d
+        for n in (n1, n2):
+            install_plugin(n.root)
+        wait_until(lambda: all(d.request("GET", f"/nodes/{n.name}/pve").status == 200 for n in self.nodes), "all answer")
+        self.assertIn("node 'n3' lacks", d.pvesm("add", "dir", "st", "--path", self.tmp + "/st", "--shared", 1).err)
+        self.cli_refused(d.pvesm("manage", "st", check=False), text="node 'n3' lacks")
+        self.assertFalse(is_managed(d, "st"))
+        disk = d.alloc("st", 100)
+        d.pvesm("activate", disk)  # a lease that the guest's node has to reclaim
+        write_conf(self.shared, 100, f"virtio0: {disk}\n", node="n2")
+        QemuGuest(self, n2.d, 100, [d.path(disk)], drive=",file.locking=off")
+        n3.d.stop()
+        n3.kill_corosync()
+        wait_until(lambda: len(n1.online()) == 2 and n1.quorate() and n2.quorate(), "n3 is offline")
+        self.cli_refused(d.pvesm("manage", "st", check=False), text="node 'n3' is offline")
+        os.symlink(d.path(disk), d.path("st:100/vm-100-disk-5.raw"))
+        write_conf(self.shared, 101, "scsi0: st:100/vm-100-disk-5.raw\n", node="n2")
+        self.assertIn("node 'n2': guest 101 has", d.pvesm("manage", "st", "--force", check=False).err)
+        self.assertFalse(is_managed(d, "st"))
+        os.unlink(d.path("st:100/vm-100-disk-5.raw"))
+        d.pvesm("manage", "st", "--force")
+        self.assertEqual(leases(d, disk), ["n2"])
+        d.pvesm("unmanage", "st")
+        self.assertEqual(leases(d, disk), [])
+
+    @needs_program("losetup")
+    def test_guests_on_a_group_with_locks_migrate_only_if_it_is_managed(self):
+        os.mkdir(self.tmp + "/lvm")
+        lockd = Lockd(self.tmp + "/lvm")
+        self.addCleanup(lockd.stop)
+        lockd.group("ibm")
+        lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", "vm-100-disk-0", "ibm")
+        for n in self.nodes:
+            put(n.root, "/usr/sbin/qm")
+            install_plugin(n.root)
+        put(self.shared, "/storage.cfg", "lvm: ibm\n\tvgname ibm\n\tshared 1\n")
+        write_conf(self.shared, 100, "scsi0: ibm:vm-100-disk-0\n")
+        d = self.start_all(env=lockd.env)[0].d
+        wait_until(lambda: all(d.request("GET", f"/nodes/{n.name}/pve").status == 200 for n in self.nodes), "all answer")
+        wait_until(lambda: all(n.d.status("ibm")["active"] for n in self.nodes), "the locks have started, which needs quorum")
+
+        def verdict():
+            disk, = d.pvesm("migrate", "check", 100, "--target", "n2", "--output-format", "json", check=False).json["disks"]
+            return disk["possible"], disk.get("code")
+        self.assertEqual(verdict(), (0, "locks"))
+        put(self.shared, "/priv/storaged/managed/ibm")  # `manage` would need device-mapper
+        self.assertEqual(verdict(), (1, None))
+
+
+if __name__ == "__main__":
+    main(namespace=True)

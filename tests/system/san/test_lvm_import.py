@@ -1,0 +1,96 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Whatever changes a volume group waits for the cluster locks of the storages on it.
+
+An import runs for hours without the storage's cluster lock, but has it whenever it changes the volume group: in a group without locks of
+LVM's own nothing else keeps two nodes from writing the metadata at once.
+
+As far as a kernel without device-mapper goes; with one lvm-kernel-story.py imports volumes.
+"""
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import BUILD, Daemon, MiB, NODE, main, needs_program, needs_root, wait_until
+from lockd import Lockd
+
+VOLUME = "vm-100-disk-0"
+
+
+@needs_root()
+@needs_program("unshare")
+@needs_program("losetup")
+class LvmImport(unittest.TestCase):
+    def setUp(self):
+        self.tmp = tempfile.mkdtemp(prefix="storaged-lvm-import.")
+        self.addCleanup(shutil.rmtree, self.tmp)
+        self.lockd = Lockd(self.tmp)
+        self.addCleanup(self.lockd.stop)
+        self.lockd.group("import", locks="none")
+        self.root = self.tmp + "/root"
+        os.makedirs(self.root + "/etc/pve")
+        with open(self.root + "/etc/pve/storage.cfg", "w", encoding="ascii") as f:
+            f.write("lvm: san\n\tvgname import\n\tshared 1\n\tcontent images\n")
+        self.daemon = Daemon(self.root, env=self.lockd.env)
+        self.addCleanup(self.daemon.close)
+
+    def is_waiting(self):
+        return any(r["name"] == "storage-san" and r["waiting"] for r in self.daemon.get("/nodes/localhost/locks"))
+
+    def test_import_waits_for_the_lock(self):
+        lock = self.root + "/etc/pve/priv/lock/storage-san"
+        os.makedirs(lock)  # another node's
+        with open(self.tmp + "/stream", "wb") as f:
+            f.write(MiB.to_bytes(8, "little") + bytes(MiB))
+        p = subprocess.Popen([BUILD + "/pvesm", "import", "san:" + VOLUME, "raw+size", f.name], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                             text=True, env=self.daemon.env)
+        self.addCleanup(p.kill)
+        wait_until(lambda: p.poll() is not None or self.is_waiting(), "it waits")
+        self.assertIsNone(p.poll(), p.returncode is not None and p.communicate()[0])
+        self.assertEqual(self.lockd.volumes("import"), [])
+        os.rmdir(lock)
+        out = p.communicate(timeout=100)[0]
+        self.assertTrue(p.returncode == 0 or "device-mapper" in out, out)
+        self.assertFalse(os.path.exists(lock), "it is given back")
+
+    def test_leftovers_are_removed_under_the_lock(self):
+        """Not by a listing that activates the storage."""
+        self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "8m", "-n", VOLUME, "--addtag", f"storaged-unfinished/{NODE}/1/1", "import")
+        self.daemon.stop()
+        self.daemon = Daemon(self.root, env=self.lockd.env)
+        self.addCleanup(self.daemon.close)
+        self.daemon.pvesm("list", "san")
+        self.assertEqual(self.lockd.volumes("import"), [VOLUME])
+        self.daemon.pvesm("alloc", "san", 101, "vm-101-disk-0", "8M", check=False)  # without device-mapper it fails in the end
+        self.assertNotIn(VOLUME, self.lockd.volumes("import"))
+
+    def test_a_change_of_the_group_waits_for_the_lock(self):
+        lock = self.root + "/etc/pve/priv/lock/storage-san"
+        os.makedirs(lock)
+        p = subprocess.Popen([BUILD + "/pvesm", "vg", "convert", "import", "--locking", "none"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                             text=True, env=self.daemon.env)
+        self.addCleanup(p.kill)
+        wait_until(lambda: p.poll() is not None or self.is_waiting(), "it waits")
+        self.assertIsNone(p.poll(), p.returncode is not None and p.communicate()[0])
+        os.rmdir(lock)
+        out = p.communicate(timeout=100)[0]
+        self.assertTrue(p.returncode == 0 or "device-mapper" in out, out)
+        self.assertFalse(os.path.exists(lock), "it is given back")
+
+    def test_doctor_reports_two_storages_on_one_group(self):
+        def reported():
+            return sorted(r["object"] for r in self.daemon.get("/nodes/localhost/doctor") if r["code"] == "VG_USED_TWICE")
+        self.daemon.settled("san", "active")
+        self.assertEqual(reported(), [])
+        self.daemon.pvesm("add", "lvm", "again", "--vgname", "import", "--shared", "1")
+        wait_until(lambda: reported() == ["again", "san"], "both are reported")
+        self.daemon.pvesm("set", "again", "--disable", "1")
+        self.assertEqual(reported(), [])
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,89 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A storage on a volume group with locks is shared. Real LVM and lvmlockd; all nodes see the same disks."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import openapi
+from cluster import ClusterTest
+from harness import DaemonTest, main, needs_program, needs_root, wait_until
+from lockd import Lockd
+
+
+def make_groups(test):
+    os.mkdir(test.tmp + "/lvm")
+    lockd = Lockd(test.tmp + "/lvm")
+    test.addCleanup(lockd.stop)
+    lockd.group("ibm")
+    lockd.group("plain", locks="none")
+    return lockd
+
+
+def findings(d, code, path="/nodes/localhost/doctor"):
+    return [row for row in d.get(path) if row["code"] == code]
+
+
+@needs_root()
+@needs_program("losetup")
+class OneNode(DaemonTest):
+    wants_daemon = False
+
+    def setUp(self):
+        super().setUp()
+        self.start_daemon(env=make_groups(self).env)
+
+    def test_locks_make_it_shared(self):
+        self.assertEqual(self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm").err, "")
+        self.d.post("/storage", type="lvm", storage="off", vgname="ibm", disable=1, force=1)
+        self.assertEqual(self.d.pvesm("add", "lvm", "plain", "--vgname", "plain").err, "")
+        self.assertEqual([self.d.get("/storage/" + s).get("shared") for s in ("ibm", "off", "plain")], [1, 1, None])
+
+    def test_not_shared_is_refused(self):
+        self.cli_refused(self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm", "--shared", 0, check=False), text="with dlm locks")
+        self.assertNotIn(b"ibm", self.d.config_text())
+        self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm")
+        before = self.d.config_text()
+        for change in ({"shared": 0}, {"shared": "no", "force": 1}, {"delete": "shared"}):
+            self.refused(self.d.request("PUT", "/storage/ibm", change), 400, "shared")
+        self.assertEqual(self.d.config_text(), before)
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--shared", 1)
+        self.d.pvesm("set", "plain", "--shared", 0)
+
+    def test_the_dry_run_of_the_form(self):
+        verdict = self.d.post("/storage", dry_run=1, type="lvm", vgname="ibm")
+        openapi.check("POST", "/storage", {"data": verdict})
+        self.assertEqual((verdict["ok"], verdict["locking"]), (1, "dlm"))
+        self.assertEqual(list(self.d.post("/storage", dry_run=1, type="lvm", vgname="ibm", shared=0)["errors"]), ["shared"])
+        self.assertNotIn("locking", self.d.post("/storage", dry_run=1, type="lvm", vgname="plain"))
+
+    def test_doctor_reports_an_old_section(self):
+        self.write_config("lvm: ibm\n\tvgname ibm\n\nlvm: plain\n\tvgname plain\n")
+        row, = wait_until(lambda: findings(self.d, "STORAGE_NOT_SHARED"), "the doctor reports it")
+        self.assertEqual((row["severity"], row["object"]), ("error", "ibm"))
+        self.d.pvesm("set", "ibm", "--content", "images,rootdir")
+        self.d.pvesm(*row["action"].split("`")[1].split()[1:])
+        self.d.settled("ibm", "active")
+        self.assertEqual(findings(self.d, "STORAGE_NOT_SHARED"), [])
+
+
+@needs_root()
+@needs_program("losetup")
+@needs_program("corosync")
+class TwoNodes(ClusterTest):
+    n_nodes = 2
+
+    def test_what_the_other_node_sees(self):
+        d = self.start_all(env=make_groups(self).env)[0].d
+        wait_until(lambda: d.request("GET", "/nodes/n2/storage").status == 200, "n2 answers")
+        d.pvesm("add", "lvm", "ibm", "--vgname", "ibm", "--nodes", "n2")
+        self.assertEqual(d.get("/storage/ibm")["shared"], 1)
+        self.assertEqual(d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--nodes", "n1").err, "")
+        self.assertIn("reach the same data", d.pvesm("set", "plain", "--delete", "nodes").err)
+        self.assertEqual([row["object"] for row in findings(d, "SAME_DATA_NOT_SHARED", "/cluster/doctor")], ["plain"])
+        d.pvesm("remove", "plain")
+        self.assertIn("reach the same data", d.pvesm("add", "lvm", "plain", "--vgname", "plain").err)
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,107 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Each line without effect, in any file that administrators edit, is in the log and in doctor."""
+import hashlib
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import BUILD, main, run, wait_until
+from logins import HASH, PASSWORD, SECRET, LoginTest, write
+
+LDAP = "ldap: office\n\tserver1 127.0.0.1\n\tport 1\n\tbase_dn o=x\n\tuser_attr uid\n"
+# The lines that begin with "!" have no effect.
+FILES = {
+    "storage.cfg": ["dir: one", "\tpath /nonexistent", "\tdisable", "!\tcontnet iso"],
+    "cluster.cfg": ["# note", "! fencing: auto", "!fencing : auto", "!Fencing: auto", "!fence_delay: 5", "!fence-delay: 5", "fence-delay: 6",
+                    "", "!watchdog-timeout: soon"],
+    "datacenter.cfg": ["#note", "keyboard: de", "crs: ha=static", "  max_workers: 4", "!bwlimt: default=1", "!bwlimit: mvoe=1", "!fencing: auto",
+                       "!http_proxy http://ann:hush@proxy"],
+    "domains.cfg": ["!pam: pam", "", "pam: pam", "\tdefault 1", "", *LDAP.splitlines(), "!\tfiltre x", "!\tport 2", "!\tmode ldpas",
+                    "!\tdefault 1", "", "openid: sso", "\tissuer-url https://sso.example", "\tclient-key hush", "!client-key hush", "",
+                    "!lpad: typo"],
+    "user.cfg": ["!user:ann@pve:0:0::::::", "user:ann@pve:1:0::::::", "!usr:bob@pve:1:0::::::", "!acl:1:/:ann@pve:NoAcess:",
+                 "!acl:1:/:@stuff:NoAccess:", "group:staff:ann@pve::", "!group:ops:anne@pve::", "!token:bob@pve!ci:0:0::",
+                 "role:old:VM.Monitor:", "!role:new:VM.Audti:", "acl:1:/:@staff:old:"],
+    "priv/shadow.cfg": [f"!ann:{HASH}:", f"ann:{HASH}:", "!bob:hush"],
+    "priv/token.cfg": [f"ann@pve!ci {SECRET}", "!ann@pve!cd=hush"],
+    "priv/storaged/notifications.cfg": ["settings: monitor", "\tfull 80", "!\tfull 90", "!\tpasword hush"],
+    "multipath.cfg": ["defaults: all", "\tno-path-retry 5", "# note", "!\tno-path-retry 9"],
+}
+
+
+class Lines(LoginTest):
+    def reported(self, name):
+        rows = [r for r in self.d.get("/nodes/localhost/doctor") if r["code"] == "CONFIG" and r["summary"].startswith(name + ":")]
+        self.assertNotIn("hush", str(rows))
+        return sorted({int(r["object"].replace(":", " ").split()[-1]) for r in rows})
+
+    def check_file(self, name):
+        numbers = [n for n, line in enumerate(FILES[name], 1) if line.startswith("!")]
+        write(self.d, name, "".join(line.removeprefix("!") + "\n" for line in FILES[name]))
+        wait_until(lambda: self.reported(name) == numbers, f"doctor reports {name}", pause=0.1)
+        for number in numbers:
+            self.assertEqual(self.d.log.count(f"{name}:{number}: "), 1, f"{name}:{number}")
+        self.assertNotIn("hush", self.d.log)
+        write(self.d, name, "".join(line + "\n" for line in FILES[name] if not line.startswith("!")))
+        wait_until(lambda: self.reported(name) == [], f"{name} is corrected", pause=0.1)
+
+    def test_every_file(self):
+        for name in FILES:
+            with self.subTest(name):
+                self.check_file(name)
+
+    def test_files_are_checked_at_the_start_unasked(self):
+        self.d.stop()
+        for name in "cluster.cfg", "datacenter.cfg", "domains.cfg", "user.cfg":
+            write(self.d, name, "nonsense\n")
+        self.start_daemon()
+        for name in "cluster.cfg", "datacenter.cfg", "domains.cfg", "user.cfg":
+            wait_until(lambda name=name: f"{name}:1: " in self.d.log, f"{name} is in the log")
+
+    def test_indented_option_counts_as_in_proxmox_ve(self):
+        write(self.d, "datacenter.cfg", "\tbwlimit: default=10\n")
+        self.assertEqual(self.d.get("/cluster/options")["bwlimit"], "default=10")
+
+    def test_realm_with_a_mistyped_protection_is_closed(self):
+        for line in ("\ttfa: type=oath", "\tTFA type=oath", "\ttfa=type=oath", "\t2fa type=oath", "tfa type=oath", "tfa: type=oath",
+                     "\n\ttfa type=oath"):
+            with self.subTest(line):
+                write(self.d, "domains.cfg", f"pve: pve\n{line}\n")
+                self.unavailable("of domains.cfg looks like a protection")
+        for line in "mode: ldaps", "verfiy 1", "verify 0\n\tverify 1", "ssl-version tlsv1_3", "sslversion tls1.3":
+            with self.subTest(line):
+                write(self.d, "domains.cfg", f"pve: pve\n\tcoment x\n\n{LDAP}\t{line}\n")
+                self.assertIn("realm 'office' is closed", self.fails(self.d.request("POST", "/access/domains/office/sync", {"scope": "both"})))
+                self.admitted()
+
+    def test_domains_cfg_in_utf_16(self):
+        data = "pve: pve\r\n\tcomment Hi\r\n".encode("utf-16")
+        Path(self.root, "etc/pve/domains.cfg").write_bytes(data)
+        digest = hashlib.sha1(data).hexdigest()
+        self.assertEqual(self.d.get("/access/domains/pve"), {"type": "pve", "comment": "Hi", "digest": digest})
+        self.d.pvesm("realm", "modify", "pve", "--default", "--digest", digest)
+        self.assertEqual(Path(self.root, "etc/pve/domains.cfg").read_text(), "pve: pve\n\tcomment Hi\n\tdefault 1\n")
+
+    def test_piped_password_is_decoded(self):
+        forms = ("utf-8-sig", "\n"), ("utf-8", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("latin-1", "\n")
+        for number, (encoding, end) in enumerate(forms):
+            with self.subTest(encoding):
+                password = f" {PASSWORD} \xe4{number} "
+                text = ("\ufeff" if encoding == "utf-16-be" else "") + (password + end) * 2
+                run("setsid", "-w", f"{BUILD}/pvesm", "passwd", "ann@pve", env=self.d.env, stdin=text.encode(encoding))
+                self.admitted(password=password)
+
+    def test_local_without_indented_properties_is_the_built_in_one(self):
+        built_in = self.d.get("/storage/local")["content"]
+        text = "dir: local\npath /var/lib/vz\ncontent iso,vztmpl,backup\n"
+        write(self.d, "storage.cfg", text)
+        self.d.add_dir("other")
+        self.assertEqual(self.d.get("/storage/local")["content"], built_in)
+        self.assertTrue(Path(self.d.config).read_text().startswith(text))
+        self.assertEqual(self.reported("storage.cfg"), [1, 2, 3])
+
+
+if __name__ == "__main__":
+    main()

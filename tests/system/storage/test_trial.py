@@ -1,0 +1,90 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The dry run of adding a storage, and the forms that use it."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import openapi
+from harness import DaemonTest, main, needs_root, run, tmpfs, tree
+
+
+class Trial(DaemonTest):
+    def trial(self, **params):
+        self.d.settled("local", "active")
+        before = self.state()
+        verdict = self.d.post("/storage", dry_run=1, **params)
+        openapi.check("POST", "/storage", {"data": verdict})
+        self.assertEqual(self.state(), before)
+        return verdict
+
+    def test_a_directory_is_tried_but_not_created(self):
+        top = self.tmp + "/top"
+        os.mkdir(top)
+        os.utime(top, (1, 1))
+        verdict = self.trial(type="dir", path=top + "/a/b")
+        row, = verdict["nodes"]
+        self.assertEqual((verdict["ok"], row["node"], row["ok"], row["tried"]), (1, "n1", 1, "write"))
+        self.assertGreater(row["avail"], 0)
+        self.assertEqual(os.listdir(top), [])
+        self.assertGreater(os.stat(top).st_mtime, 1, "a file was written there")
+        row, = self.trial(type="dir", path=top + "/a", create_base_path=0)["nodes"]
+        self.assertEqual((row["ok"], row["field"], row["reason_msg"]["values"]["reason"]["code"]), (0, "path", "DIRECTORY_UNUSABLE"))
+        row, = self.trial(type="dir", path=top, is_mountpoint="yes")["nodes"]
+        self.assertEqual(row["reason_msg"]["values"]["reason"]["code"], "NOT_A_MOUNT_POINT")
+
+    def test_all_wrong_fields_at_once(self):
+        verdict = self.trial(type="nfs", storage="1", server="no such", format="subvol", nodes="n9", colour="red")
+        self.assertEqual((verdict["ok"], verdict["nodes"]), (0, []))
+        self.assertEqual({field: m["code"] for field, m in verdict["errors_msg"].items()}, {
+            "storage": "STORAGE_ID_INVALID", "server": "VALUE_INVALID", "export": "PROPERTY_MISSING", "format": "FORMAT_UNSUPPORTED",
+            "nodes": "NODE_NOT_MEMBER", "colour": "PROPERTY_UNKNOWN"})
+        self.assertEqual(list(self.trial(type="tape")["errors"]), ["type"])
+        self.assertEqual(list(self.trial(type="nfs", server="127.0.0.1", export="/x", options="vers=9")["errors"]), ["options"])
+        self.refused(self.d.request("POST", "/storage", {"type": "dir", "path": self.tmp}), 400, "storage")
+
+    def test_the_path_of_another_storage(self):
+        self.d.add_dir("st", self.tmp + "/st", content="images")
+        for spelling in ("/st", "/st/", "//st"):
+            self.assertEqual(self.trial(type="dir", path=self.tmp + spelling)["errors_msg"]["path"]["code"], "PATH_TAKEN")
+        for other in ("/s", "/st2", "/s/t", "/st/below"):
+            self.assertEqual(self.trial(type="dir", path=self.tmp + other)["errors"], {})
+        self.assertEqual(self.trial(type="dir", path=self.tmp + "/st", content="iso")["ok"], 1)
+
+    @needs_root()
+    def test_pvesm_on_a_full_and_a_read_only_disk(self):
+        disk = self.tmp + "/disk"
+        add = ("add", "dir", "st", "--path", disk, "--dry-run")
+        with tmpfs(disk, "64k"):
+            self.assertRegex(self.d.pvesm(*add).out, f"n1 +ok +{disk}, device")
+            run("fallocate", "-l", "64k", disk + "/all")
+            before = tree(disk)
+            self.assertEqual(self.trial(type="dir", path=disk)["nodes"][0]["fix_msg"]["code"], "DO_FREE_SPACE")
+            self.assertEqual(tree(disk), before)
+            run("mount", "-o", "remount,ro", disk)
+            said = self.d.pvesm(*add, check=False)
+        self.assertEqual(said.rc, 1)
+        self.assertRegex(said.out, "n1 +failed +can't write a file there: Read-only")
+
+    def test_forms(self):
+        types = {t["type"]: t for t in self.d.get("/schema")["types"]}
+        self.assertEqual([f["property"] for f in types["nfs"]["form"]], ["server", "export", "storage", "content", "nodes"])
+        self.assertEqual(types["nfs"]["form"][1]["scan"], {"kind": "nfs", "column": "path", "params": {"server": "server"}})
+        self.assertEqual([f["property"] for f in types["example"]["form"]][:2], ["path", "storage"], "it declares no form")
+        for t in types.values():
+            shown = {f["property"] for f in t["form"]}
+            self.assertEqual({p["name"] for p in t["properties"] if not p["advanced"]} | {"storage"}, shown)
+            for scan in (f["scan"] for f in t["form"] if "scan" in f):
+                declared = types[scan["kind"]]["scan"]
+                self.assertIn(scan["column"], declared["columns"])
+                self.assertLessEqual(set(scan["params"]), {p["name"] for p in declared["params"]})
+                self.assertLessEqual(set(scan["params"].values()), shown)
+
+    def test_a_plugin_without_a_trial_is_not_activated(self):
+        row, = self.trial(type="example", path=self.tmp + "/example")["nodes"]
+        self.assertNotEqual(row.get("tried"), "write")
+        self.assertFalse(os.path.exists(self.tmp + "/example"))
+
+
+if __name__ == "__main__":
+    main(namespace=True)
