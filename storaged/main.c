@@ -46,7 +46,7 @@
 
 typedef struct Arguments {
         DaemonOptions core;
-        DoorOptions door;
+        HttpsPortOptions https_port;
         const char *once_method, *once_path, *dump_plugin;
         bool dump_schema;
         int log_level;
@@ -103,10 +103,10 @@ static void arguments_find_programs(Arguments *a)
                 (void) snprintf(a->worker_path, sizeof(a->worker_path), "%.*s/storaged-worker", PATH_MAX - 20, dir);
                 a->core.worker_path = access(a->worker_path, X_OK) == 0 ? a->worker_path : INSTALLED_WORKER;
         }
-        if (!a->door.web_dir) {
+        if (!a->https_port.web_dir) {
                 (void) snprintf(a->web_dir, sizeof(a->web_dir), "%.*s/web", PATH_MAX - 20, dir);
                 if (access(a->web_dir, R_OK) == 0)
-                        a->door.web_dir = a->web_dir;
+                        a->https_port.web_dir = a->web_dir;
         }
         if (!a->core.plugin_dir) {
                 (void) snprintf(a->plugin_dir, sizeof(a->plugin_dir), "%.*s/plugins", PATH_MAX - 20, dir);
@@ -161,9 +161,9 @@ static int parse_level(const char *text, int *ret)
         return -EINVAL;
 }
 
-static int parse_door(const char *text, DoorOptions *ret)
+static int parse_https_port(const char *text, HttpsPortOptions *ret)
 {
-        if (door_parse(ret, text) >= 0)
+        if (https_port_parse(ret, text) >= 0)
                 return 0;
         fprintf(stderr, "storaged: --https-listen takes PORT, IPV4:PORT, [IPV6]:PORT or off, not '%s'\n", text);
         return -EINVAL;
@@ -222,12 +222,12 @@ static int arguments_take(Arguments *a, int option, char **argv)
         case OPT_PORT:
                 return parse_limit("port", optarg, 65535, &a->core.port);
         case OPT_HTTPS_LISTEN:
-                return parse_door(optarg, &a->door);
+                return parse_https_port(optarg, &a->https_port);
         case OPT_TRUSTED_PROXIES:
-                a->door.trusted_proxies = optarg;
+                a->https_port.trusted_proxies = optarg;
                 return 0;
         case OPT_WEB_DIR:
-                a->door.web_dir = optarg;
+                a->https_port.web_dir = optarg;
                 return 0;
         case OPT_STOP_TIMEOUT:
                 return parse_limit("stop-timeout", optarg, LIMIT_MAX, &a->stop_timeout_s);
@@ -297,8 +297,8 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
         }
         a->core.is_passive = a->once_method || a->dump_plugin || a->dump_schema;
         arguments_find_programs(a);
-        if (!a->door.web_dir)
-                a->door.web_dir = STORAGED_WEBDIR;
+        if (!a->https_port.web_dir)
+                a->https_port.web_dir = STORAGED_WEBDIR;
         return 0;
 }
 
@@ -385,7 +385,7 @@ static int on_signal(sd_event_source *source, const struct signalfd_siginfo *inf
         return 0;
 }
 
-static int run_daemon(Core *core, sd_event *event, const DoorOptions *door, const Stop *stop)
+static int run_daemon(Core *core, sd_event *event, const HttpsPortOptions *https_port, const Stop *stop)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(api_server_freep) ApiServer *server = NULL;
@@ -395,7 +395,7 @@ static int run_daemon(Core *core, sd_event *event, const DoorOptions *door, cons
         wait_for_cluster(core, event, stop);
         r = api_server_new(&server, core, -1, &err);
         if (r >= 0)
-                r = api_server_open_door(server, door, &err);
+                r = api_server_open_https_port(server, https_port, &err);
         if (r < 0) {
                 log_error("%s", err.text);
                 return r;
@@ -408,7 +408,7 @@ static int run_daemon(Core *core, sd_event *event, const DoorOptions *door, cons
         (void) sd_notify(false, "STOPPING=1");
         log_info("stopping");
         if (stop->is_requested)
-                drain_run(core, server, stop->timeout_usec);
+                shutdown_wait(core, server, stop->timeout_usec);
         /* The modules expect a finished loop when they are freed. */
         if (sd_event_exit(event, 0) >= 0)
                 (void) sd_event_loop(event);
@@ -455,7 +455,7 @@ static int run(const Arguments *a)
                 return dump_plugin(core, a->dump_plugin);
         if (a->once_method)
                 return run_once(core, a);
-        return run_daemon(core, event, &a->door, &stop);
+        return run_daemon(core, event, &a->https_port, &stop);
 }
 
 int main(int argc, char **argv)

@@ -117,7 +117,7 @@ char *request_error_body(RequestFormat format, int status, const struct storaged
                 jsonw_string(&b, err->text);
                 jsonw_object_end(&b);
         }
-        catalog_write(&b, "msg", err->text);
+        message_code_write(&b, "msg", err->text);
         jsonw_object_end(&b);
         *ret_len = b.len;
         text = strbuf_take(&b);

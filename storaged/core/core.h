@@ -102,7 +102,7 @@ struct Core {
         struct Resumer *resumer;             /* core/guest/resume.h */
         struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
         Gather *gather;                      /* core/nodes/gather.h */
-        json_object *onsets;                 /* wire/first-seen.h */
+        json_object *first_seen;             /* wire/first-seen.h */
         json_object *pve_state;              /* core/pve/host.c */
         struct Renewal *renewal;             /* core/members/renewal.h; NULL until it is needed */
         VolumeUse *uses;                     /* core/volume/volume-busy.c */

@@ -586,7 +586,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         r = watch(c, err);
         if (r < 0)
                 return r;
-        entry_resume(c);
+        bootstrap_resume(c);
         if (c->is_late)
                 config_read_later(c);
         drains_resume(c);
@@ -620,7 +620,7 @@ Core *daemon_free(Core *c)
         fencing_close(c);
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
-        json_object_put(TAKE(c->onsets));
+        json_object_put(TAKE(c->first_seen));
         json_object_put(TAKE(c->pve_state));
         c->streams = streams_free(c->streams);
         (void) storage_table_free(c->storages);

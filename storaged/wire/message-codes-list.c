@@ -5,7 +5,7 @@
  */
 #include "wire/message-codes.h"
 
-const CatalogEntry catalog_entries[] = {
+const MessageCode message_codes[] = {
         /* sentences that only say where another one comes from */
         { "ON_STORAGE", "storage '{storage}': {reason}" },
         { "ON_FILE_STORAGE", "{type} storage \"{storage}\": {reason}" },

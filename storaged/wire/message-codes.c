@@ -42,7 +42,7 @@ static const char *find_fixed(const char *s, size_t len, const char *fixed, size
         return n <= len && memcmp(s + len - n, fixed, n) == 0 ? s + len - n : NULL;
 }
 
-static bool match(const CatalogEntry *entry, const char *s, const char *end, Match *m)
+static bool match(const MessageCode *entry, const char *s, const char *end, Match *m)
 {
         const char *t = entry->text;
 
@@ -77,7 +77,7 @@ static json_object *find(const char *s, size_t len, unsigned depth)
         AUTO_JSON *o = NULL;
         Match best = { 0 }, m = { 0 };
 
-        for (const CatalogEntry *e = catalog_entries; depth < NESTING_MAX && e->code; e++)
+        for (const MessageCode *e = message_codes; depth < NESTING_MAX && e->code; e++)
                 if (match(e, s, s + len, &m) && m.n_fixed > best.n_fixed)
                         best = m;
         if (!best.code)
@@ -95,18 +95,18 @@ static json_object *find(const char *s, size_t len, unsigned depth)
         return TAKE(o);
 }
 
-json_object *catalog_find(const char *sentence)
+json_object *message_code_find(const char *sentence)
 {
         size_t len = sentence ? strlen(sentence) : 0;
 
         if (!sentence || !json_is_utf8(sentence, len))
                 return NULL;
-        return find(sentence, str_ends_with(sentence, CATALOG_NO_STORAGE) ? len - strlen(CATALOG_NO_STORAGE) : len, 0);
+        return find(sentence, str_ends_with(sentence, MESSAGE_NO_STORAGE) ? len - strlen(MESSAGE_NO_STORAGE) : len, 0);
 }
 
-void catalog_annotate(json_object *o, const char *key)
+void message_code_annotate(json_object *o, const char *key)
 {
-        json_object *found = catalog_find(json_get_string(o, key));
+        json_object *found = message_code_find(json_get_string(o, key));
         char name[64];
 
         if (!found)
@@ -115,17 +115,17 @@ void catalog_annotate(json_object *o, const char *key)
         (void) json_add(o, name, found); /* without it the client shows the sentence */
 }
 
-int catalog_add(json_object *o, const char *key, const char *sentence)
+int message_code_add(json_object *o, const char *key, const char *sentence)
 {
         int r = json_add_text(o, key, sentence);
 
-        catalog_annotate(o, key);
+        message_code_annotate(o, key);
         return r;
 }
 
-void catalog_write(StrBuf *b, const char *key, const char *sentence)
+void message_code_write(StrBuf *b, const char *key, const char *sentence)
 {
-        AUTO_JSON *found = catalog_find(sentence);
+        AUTO_JSON *found = message_code_find(sentence);
         const char *text = found ? json_text(found) : NULL;
 
         if (!text)
@@ -134,11 +134,11 @@ void catalog_write(StrBuf *b, const char *key, const char *sentence)
         jsonw_raw(b, text, strlen(text));
 }
 
-json_object *catalog_to_json(void)
+json_object *message_codes_to_json(void)
 {
         AUTO_JSON *rows = json_object_new_array();
 
-        for (const CatalogEntry *e = catalog_entries; e->code; e++) {
+        for (const MessageCode *e = message_codes; e->code; e++) {
                 json_object *row = json_push_object(rows);
 
                 if (json_add_string(row, "code", e->code) < 0 || json_add_string(row, "text", e->text) < 0)

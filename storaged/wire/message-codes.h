@@ -12,22 +12,22 @@
  * {name} in the text stands for one word. {path}, {text} and {value} may have several, and {reason} is a sentence that
  * may have a code of its own.
  */
-typedef struct CatalogEntry {
+typedef struct MessageCode {
         const char *code, *text;
-} CatalogEntry;
+} MessageCode;
 
-extern const CatalogEntry catalog_entries[]; /* ends with code NULL */
+extern const MessageCode message_codes[]; /* ends with code NULL */
 
 /* {"code", "values": {NAME: text, or such an object}}; new reference. NULL: no sentence, or one without a code. */
-json_object *catalog_find(const char *sentence);
+json_object *message_code_find(const char *sentence);
 /* Adds the member KEY_msg if the sentence in the member `key` has a code. */
-void catalog_annotate(json_object *o, const char *key);
+void message_code_annotate(json_object *o, const char *key);
 /* Adds the sentence as `key`, then annotates it. NULL and "" add nothing. 0 or -ENOMEM. */
-int catalog_add(json_object *o, const char *key, const char *sentence);
-/* For the streaming writer: the result of catalog_find() as `key`, if there is one. */
-void catalog_write(StrBuf *b, const char *key, const char *sentence);
+int message_code_add(json_object *o, const char *key, const char *sentence);
+/* For the streaming writer: the result of message_code_find() as `key`, if there is one. */
+void message_code_write(StrBuf *b, const char *key, const char *sentence);
 /* [{"code", "text"}]; new reference, NULL: out of memory. */
-json_object *catalog_to_json(void);
+json_object *message_codes_to_json(void);
 
 /* Proxmox VE's words, by which its clients know a missing storage. They don't change the code of a sentence. */
-#define CATALOG_NO_STORAGE " (No such storage)"
+#define MESSAGE_NO_STORAGE " (No such storage)"

@@ -11,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         AUTO(freep) char *sentence = strndup((const char *) data, size);
-        AUTO_JSON *found = catalog_find(sentence);
+        AUTO_JSON *found = message_code_find(sentence);
         AUTO_JSON *again = NULL;
         const char *text;
 

@@ -59,12 +59,12 @@ static int show(Shown **shown, const LinkCerts *certs)
         return 0;
 }
 
-int gate_show(const LinkCerts *certs)
+int certificates_set_node(const LinkCerts *certs)
 {
         return show(&to_nodes, certs);
 }
 
-int gate_show_at_door(const char *pem)
+int certificates_set_https(const char *pem)
 {
         return show(&to_users, &(LinkCerts) { .cert = pem, .key = pem });
 }
@@ -79,17 +79,17 @@ static int shown_get(Shown *shown, gnutls_pcert_st **ret_cert, unsigned int *ret
         return 0;
 }
 
-int gate_on_handshake(gnutls_session_t session, const gnutls_datum_t *authorities, int n_authorities,
-                      const gnutls_pk_algorithm_t *algorithms, int n_algorithms, gnutls_pcert_st **ret_cert,
-                      unsigned int *ret_n, gnutls_privkey_t *ret_key)
+int certificates_on_node_handshake(gnutls_session_t session, const gnutls_datum_t *authorities, int n_authorities,
+                                   const gnutls_pk_algorithm_t *algorithms, int n_algorithms,
+                                   gnutls_pcert_st **ret_cert, unsigned int *ret_n, gnutls_privkey_t *ret_key)
 {
         (void) session, (void) authorities, (void) n_authorities, (void) algorithms, (void) n_algorithms;
         return shown_get(to_nodes, ret_cert, ret_n, ret_key);
 }
 
-int gate_on_door_handshake(gnutls_session_t session, const gnutls_datum_t *authorities, int n_authorities,
-                           const gnutls_pk_algorithm_t *algorithms, int n_algorithms, gnutls_pcert_st **ret_cert,
-                           unsigned int *ret_n, gnutls_privkey_t *ret_key)
+int certificates_on_https_handshake(gnutls_session_t session, const gnutls_datum_t *authorities, int n_authorities,
+                                    const gnutls_pk_algorithm_t *algorithms, int n_algorithms,
+                                    gnutls_pcert_st **ret_cert, unsigned int *ret_n, gnutls_privkey_t *ret_key)
 {
         (void) session, (void) authorities, (void) n_authorities, (void) algorithms, (void) n_algorithms;
         return shown_get(to_users, ret_cert, ret_n, ret_key);

@@ -6,8 +6,8 @@
 #include "core/nodes/links.h"
 
 /* For new handshakes; those in progress keep the old one. -EBADMSG, -ENOMEM: nothing has changed. */
-int gate_show(const LinkCerts *certs);
+int certificates_set_node(const LinkCerts *certs);
 /* The same for the HTTPS port; `pem` holds the chain and its key. */
-int gate_show_at_door(const char *pem);
+int certificates_set_https(const char *pem);
 /* For libmicrohttpd: MHD_OPTION_HTTPS_CERT_CALLBACK. */
-gnutls_certificate_retrieve_function2 gate_on_handshake, gate_on_door_handshake;
+gnutls_certificate_retrieve_function2 certificates_on_node_handshake, certificates_on_https_handshake;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A Link is a connection, its peer, and the exchange that is in progress. Invariant: a link lives as long as the
+ * A Connection is a connection, its peer, and the exchange that is in progress. Invariant: a link lives as long as the
  * library's connection, an exchange never longer than its link.
  *
  * Strangers must not keep anyone out. So when there are too many, the oldest is closed rather than the newest refused,
@@ -28,7 +28,7 @@
         "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: application/json;charset=UTF-8\r\n" \
         "Content-Length: "
 
-static void link_unpark(Link *l)
+static void connection_unpark(Connection *l)
 {
         l->is_starved = false;
         if (l->is_parked)
@@ -36,25 +36,25 @@ static void link_unpark(Link *l)
         l->is_parked = false;
 }
 
-void link_close(Link *l)
+void connection_close(Connection *l)
 {
-        link_unpark(l);
+        connection_unpark(l);
         if (l->exchange)
                 exchange_close(l->exchange);
 }
 
-static void link_drop(Link *l)
+static void connection_drop(Connection *l)
 {
         l->is_dismissed = true;
         peer_drop(l->peer); /* on_peer() follows, or the library notices it */
-        link_close(l);
+        connection_close(l);
 }
 
 static void on_peer(void *userdata)
 {
-        Link *l = userdata;
+        Connection *l = userdata;
 
-        link_unpark(l);
+        connection_unpark(l);
         l->set->has_ended |= peer_has_ended(l->peer);
         l->set->wake(l->set->userdata);
 }
@@ -62,7 +62,7 @@ static void on_peer(void *userdata)
 /* --- below TLS */
 
 /* Someone has typed http:// instead of https://. */
-static bool link_redirect(Link *l)
+static bool connection_redirect(Connection *l)
 {
         AUTO(freep) char *answer = NULL;
         char head[PLAIN_HEAD_MAX];
@@ -77,15 +77,15 @@ static bool link_redirect(Link *l)
         return true;
 }
 
-static const Throttle *link_get_throttle(const Link *l)
+static const Throttle *connection_get_throttle(const Connection *l)
 {
         return l->set->limits && !l->is_proxy ? l->set->limits->handshakes : NULL;
 }
 
 /* A handshake costs the event loop a millisecond. It counts until somebody logs in on the connection. */
-static bool link_may_shake_hands(const Link *l)
+static bool connection_may_shake_hands(const Connection *l)
 {
-        const Throttle *t = link_get_throttle(l);
+        const Throttle *t = connection_get_throttle(l);
         uint64_t key = throttle_key(&l->origin, sizeof(l->origin));
 
         if (t && throttle_is_spent(t, key, now_usec()))
@@ -97,13 +97,13 @@ static bool link_may_shake_hands(const Link *l)
 
 static ssize_t on_pull(gnutls_transport_ptr_t userdata, void *buf, size_t size)
 {
-        Link *l = userdata;
+        Connection *l = userdata;
         ssize_t n;
 
-        if (!l->has_sent && link_redirect(l))
+        if (!l->has_sent && connection_redirect(l))
                 return 0;
         n = recv(l->fd, buf, size, 0);
-        if (n > 0 && !l->has_sent && !link_may_shake_hands(l))
+        if (n > 0 && !l->has_sent && !connection_may_shake_hands(l))
                 return 0;
         l->has_sent |= n > 0;
         l->is_starved = n < 0 && errno == EAGAIN && !l->has_asked;
@@ -121,7 +121,7 @@ static int on_pull_timeout(gnutls_transport_ptr_t userdata, unsigned ms)
 static ssize_t on_push(gnutls_transport_ptr_t userdata, const giovec_t *iov, int n)
 {
         const struct msghdr message = { .msg_iov = (struct iovec *) iov, .msg_iovlen = (size_t) n };
-        const Link *l = userdata;
+        const Connection *l = userdata;
         bool has_more = l->exchange && l->exchange->has_body_ready;
 
         if (has_more)
@@ -129,7 +129,7 @@ static ssize_t on_push(gnutls_transport_ptr_t userdata, const giovec_t *iov, int
         return sendmsg(l->fd, &message, MSG_NOSIGNAL | (has_more ? MSG_MORE : 0));
 }
 
-static void link_take_transport(Link *l, gnutls_session_t session)
+static void connection_take_transport(Connection *l, gnutls_session_t session)
 {
         gnutls_transport_set_ptr(session, l);
         gnutls_transport_set_vec_push_function(session, on_push);
@@ -138,9 +138,9 @@ static void link_take_transport(Link *l, gnutls_session_t session)
 }
 
 /* The library retries an incomplete handshake in a busy loop, so the connection is suspended until there is input. */
-static void park_starved(LinkSet *set)
+static void park_starved(ConnectionSet *set)
 {
-        Link *l;
+        Connection *l;
 
         set->has_starved = false;
         LIST_FOREACH (l, &set->links, entry)
@@ -152,7 +152,7 @@ static void park_starved(LinkSet *set)
 
 /* --- strangers */
 
-static void link_set_address(Link *l, const struct sockaddr *address)
+static void connection_set_address(Connection *l, const struct sockaddr *address)
 {
         uint8_t *bytes = l->origin.s6_addr;
 
@@ -171,35 +171,35 @@ static void link_set_address(Link *l, const struct sockaddr *address)
 }
 
 /* Closes the oldest stranger beyond `max`, of one origin or of all. */
-static void limit_strangers(const LinkSet *set, const struct in6_addr *origin, unsigned max)
+static void limit_strangers(const ConnectionSet *set, const struct in6_addr *origin, unsigned max)
 {
         unsigned n = 0;
-        Link *l;
+        Connection *l;
 
         LIST_FOREACH (l, &set->links, entry)
                 if (!l->is_known && !l->is_dismissed && (!origin || IN6_ARE_ADDR_EQUAL(origin, &l->origin)) &&
                     ++n > max)
-                        link_drop(l);
+                        connection_drop(l);
 }
 
-void link_note_caller(Link *l)
+void connection_note_caller(Connection *l)
 {
         Exchange *x = l->exchange;
 
         if (x->request && x->request->user && !l->is_known) {
                 l->is_known = true;
-                if (link_get_throttle(l))
-                        throttle_forgive(link_get_throttle(l), throttle_key(&l->origin, sizeof(l->origin)));
+                if (connection_get_throttle(l))
+                        throttle_forgive(connection_get_throttle(l), throttle_key(&l->origin, sizeof(l->origin)));
         }
         /* Tell the client in time, so that it does not send a request while the connection is being closed. */
         if (!l->is_known && l->set->limits && l->begun_usec - l->opened_usec > l->set->limits->stranger_usec / 2)
                 x->is_last = true;
 }
 
-Link *link_new(LinkSet *set, struct MHD_Connection *connection)
+Connection *connection_new(ConnectionSet *set, struct MHD_Connection *connection)
 {
         int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-        AUTO(freep) Link *l = calloc(1, sizeof(*l));
+        AUTO(freep) Connection *l = calloc(1, sizeof(*l));
 
         if (!l || peer_new(&l->peer, set->core->event, fd, on_peer, l) < 0) {
                 (void) shutdown(fd, SHUT_RDWR);
@@ -211,9 +211,9 @@ Link *link_new(LinkSet *set, struct MHD_Connection *connection)
         l->opened_usec = l->begun_usec = now_usec();
         LIST_INSERT_HEAD(&set->links, l, entry);
         if (set->limits) {
-                link_set_address(l,
-                                 MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
-                link_take_transport(
+                connection_set_address(
+                        l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
+                connection_take_transport(
                         l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
                 l->is_proxy = networks_have(set->proxies, l->address);
                 if (!l->is_proxy)
@@ -223,7 +223,7 @@ Link *link_new(LinkSet *set, struct MHD_Connection *connection)
         return TAKE(l);
 }
 
-void link_free(Link *l)
+void connection_free(Connection *l)
 {
         LIST_REMOVE(l, entry);
         (void) exchange_free(l->exchange);
@@ -234,13 +234,13 @@ void link_free(Link *l)
 /* --- peers that have stopped sending */
 
 /* True until the answer begins. */
-static bool link_is_reading(const Link *l)
+static bool connection_is_reading(const Connection *l)
 {
         return !l->exchange || l->exchange->state == EXCHANGE_NEW || l->exchange->state == EXCHANGE_READING;
 }
 
 /* For a peer that has stopped sending in the middle of a request. */
-static void link_dismiss(Link *l)
+static void connection_dismiss(Connection *l)
 {
         static const char head[] = TRUNCATED_HEAD, body[] = TRUNCATED_BODY;
         char text[sizeof(head) + sizeof(body) + 32];
@@ -253,25 +253,26 @@ static void link_dismiss(Link *l)
 }
 
 /* The library does not watch a suspended stream. On the Unix socket a client may have closed only its own direction. */
-static bool link_has_lost_reader(const Link *l)
+static bool connection_has_lost_reader(const Connection *l)
 {
         const Request *r = l->exchange ? l->exchange->request : NULL;
 
         return r && r->stream.read && l->exchange->is_blocked && (r->stream.is_endless || l->set->limits);
 }
 
-static void dismiss_ended(LinkSet *set)
+static void dismiss_ended(ConnectionSet *set)
 {
-        Link *l;
+        Connection *l;
 
         set->has_ended = false;
         LIST_FOREACH (l, &set->links, entry) {
                 if (l->is_dismissed || !peer_has_ended(l->peer))
                         continue;
-                if (link_has_lost_reader(l))
-                        link_drop(l);
-                else if (link_is_reading(l) && !(l->exchange && l->exchange->is_blocked) && peer_is_exhausted(l->peer))
-                        link_dismiss(l);
+                if (connection_has_lost_reader(l))
+                        connection_drop(l);
+                else if (connection_is_reading(l) && !(l->exchange && l->exchange->is_blocked) &&
+                         peer_is_exhausted(l->peer))
+                        connection_dismiss(l);
                 else
                         set->has_ended = true;
         }
@@ -279,7 +280,7 @@ static void dismiss_ended(LinkSet *set)
 
 /* --- deadlines */
 
-static uint64_t link_get_deadline(const Link *l)
+static uint64_t connection_get_deadline(const Connection *l)
 {
         const Exchange *x = l->exchange;
         const Route *route = x && x->request ? x->request->route : NULL;
@@ -287,27 +288,27 @@ static uint64_t link_get_deadline(const Link *l)
         if (l->is_dismissed || (x && (x->state == EXCHANGE_SUSPENDED || x->is_blocked)))
                 return UINT64_MAX; /* it waits for us */
         if (!l->is_known)
-                return (link_is_reading(l) ? l->opened_usec : x->progress_usec) + l->set->limits->stranger_usec;
+                return (connection_is_reading(l) ? l->opened_usec : x->progress_usec) + l->set->limits->stranger_usec;
         if (!x)
                 return l->idle_usec + IDLE_USEC;
         if (x->refused_usec != 0)
                 return x->refused_usec + LINGER_USEC;
-        if (!link_is_reading(l) || (route && (route->flags & ROUTE_SINK)))
+        if (!connection_is_reading(l) || (route && (route->flags & ROUTE_SINK)))
                 return UINT64_MAX; /* an export may pause; the library's timeout applies */
         return x->progress_usec + PIECE_USEC;
 }
 
 /* Each gets a short extension: if this daemon itself was stopped, input may have arrived without being read. */
-static uint64_t drop_late(const LinkSet *set, uint64_t now)
+static uint64_t drop_late(const ConnectionSet *set, uint64_t now)
 {
         uint64_t next = UINT64_MAX;
-        Link *l;
+        Connection *l;
 
         LIST_FOREACH (l, &set->links, entry) {
-                uint64_t deadline = link_get_deadline(l);
+                uint64_t deadline = connection_get_deadline(l);
 
                 if (deadline <= now && l->is_late)
-                        link_drop(l);
+                        connection_drop(l);
                 l->is_late = deadline <= now;
                 if (deadline < next)
                         next = deadline;
@@ -315,7 +316,7 @@ static uint64_t drop_late(const LinkSet *set, uint64_t now)
         return next > now + GRACE_USEC ? next : now + GRACE_USEC;
 }
 
-uint64_t link_set_tend(LinkSet *set)
+uint64_t connection_set_tend(ConnectionSet *set)
 {
         uint64_t now;
 

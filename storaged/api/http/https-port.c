@@ -20,7 +20,7 @@
 #define PVEPROXY "/usr/bin/pveproxy"
 #define FILES_WANTED 16384u
 
-int door_parse(DoorOptions *o, const char *text)
+int https_port_parse(HttpsPortOptions *o, const char *text)
 {
         const char *colon = strrchr(text, ':');
         size_t len = colon ? (size_t) (colon - text) : 0;
@@ -28,8 +28,8 @@ int door_parse(DoorOptions *o, const char *text)
         struct in6_addr parsed;
         uint64_t port;
 
-        o->mode = str_eq(text, "off") ? DOOR_OFF : DOOR_GIVEN;
-        if (o->mode == DOOR_OFF)
+        o->mode = str_eq(text, "off") ? HTTPS_PORT_OFF : HTTPS_PORT_GIVEN;
+        if (o->mode == HTTPS_PORT_OFF)
                 return 0;
         if (parse_u64(colon ? colon + 1 : text, &port) < 0 || port > UINT16_MAX || len >= sizeof(o->address))
                 return -EINVAL;
@@ -38,7 +38,7 @@ int door_parse(DoorOptions *o, const char *text)
         return !colon || inet_pton(is_v6 ? AF_INET6 : AF_INET, o->address, &parsed) == 1 ? 0 : -EINVAL;
 }
 
-int door_get_proxies(const DoorOptions *o, StrList *ret, struct storaged_error *err)
+int https_port_get_proxies(const HttpsPortOptions *o, StrList *ret, struct storaged_error *err)
 {
         if (o->trusted_proxies && strlist_split(ret, o->trusted_proxies, ", ") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -87,7 +87,7 @@ static void announce(const Listener *l)
                 log_warning("can't write %s", l->path);
 }
 
-int door_listen(Listener *l, const Paths *paths, const DoorOptions *o, struct storaged_error *err)
+int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         unsigned port = o->port;
@@ -96,12 +96,12 @@ int door_listen(Listener *l, const Paths *paths, const DoorOptions *o, struct st
         if (str_printf(&path, "%s/https", paths->run) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         (void) unlink(path); /* of a daemon that was killed */
-        if (o->mode == DOOR_OFF || (o->mode == DOOR_DEFAULT && paths->root[0]))
+        if (o->mode == HTTPS_PORT_OFF || (o->mode == HTTPS_PORT_DEFAULT && paths->root[0]))
                 return 0;
-        if (o->mode == DOOR_DEFAULT)
+        if (o->mode == HTTPS_PORT_DEFAULT)
                 port = access(PVEPROXY, F_OK) == 0 ? PORT_BESIDE_PVEPROXY : DEFAULT_PORT;
         r = open_port(l, o->address, port, err);
-        if (r < 0 && o->mode == DOOR_DEFAULT) {
+        if (r < 0 && o->mode == HTTPS_PORT_DEFAULT) {
                 log_warning("%s; running without HTTPS. Choose another port with --https-listen", err->text);
                 return 0;
         }

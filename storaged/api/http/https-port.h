@@ -6,17 +6,17 @@
 #include "api/http/listen.h"
 #include "base/str.h"
 
-typedef struct DoorOptions {
-        enum { DOOR_DEFAULT, DOOR_OFF, DOOR_GIVEN } mode;
+typedef struct HttpsPortOptions {
+        enum { HTTPS_PORT_DEFAULT, HTTPS_PORT_OFF, HTTPS_PORT_GIVEN } mode;
         char address[INET6_ADDRSTRLEN]; /* "": all */
         unsigned port;                  /* 0: any free one */
         const char *web_dir;
         const char *trusted_proxies; /* addresses and networks, separated by commas; or NULL */
-} DoorOptions;
+} HttpsPortOptions;
 
 /* "off", "PORT", "IPV4:PORT" or "[IPV6]:PORT"; else -EINVAL. */
-int door_parse(DoorOptions *o, const char *text);
+int https_port_parse(HttpsPortOptions *o, const char *text);
 /* Reads o->trusted_proxies. */
-int door_get_proxies(const DoorOptions *o, StrList *ret, struct storaged_error *err);
+int https_port_get_proxies(const HttpsPortOptions *o, StrList *ret, struct storaged_error *err);
 /* Leaves `l` closed if the port is off, or if the default port can't be used. Writes "ADDRESS PORT" to <run>/https. */
-int door_listen(Listener *l, const Paths *paths, const DoorOptions *o, struct storaged_error *err);
+int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o, struct storaged_error *err);

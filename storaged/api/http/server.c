@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * libmicrohttpd on the daemon's event loop, without threads: its epoll descriptor and its next timeout are two event
- * sources. There are three servers: one on the Unix socket, where the kernel identifies the callers; the gate for other
- * nodes (TLS), where certificates do and only addresses of members can connect; and the door for users (TLS).
+ * sources. There are three servers: one on the Unix socket, where the kernel identifies the callers; the node port for
+ * other nodes (TLS), where certificates do and only addresses of members can connect; and the HTTPS port for users
+ * (TLS).
  */
 #include "api/http/server.h"
 
@@ -22,7 +23,7 @@
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 
-#define GATE_TOLD_USEC (600 * USEC_PER_SEC)
+#define NODE_PORT_TOLD_USEC (600 * USEC_PER_SEC)
 /* Key exchange on elliptic curves only: it has forward secrecy, and is fast enough for the event loop. */
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-GROUP-DH-ALL:-DHE-RSA:-RSA"
 #define FIRST_REQUEST_USEC (3 * USEC_PER_SEC) /* how long a stop waits for a new connection to send it */
@@ -31,27 +32,27 @@
 typedef struct ServerKind {
         unsigned memory; /* of a connection: request line and headers must fit */
         unsigned connections, connections_per_address, timeout_s;
-        LinkLimits limits;
+        ConnectionLimits limits;
         gnutls_certificate_retrieve_function2 *on_handshake; /* NULL: no TLS */
 } ServerKind;
 
 static const ServerKind socket_kind = { .memory = 32u << 10, .connections = 256, .timeout_s = 60 };
 
 /* A node opens up to 256 connections, waits less than 3 s for a handshake and then sends its request at once. */
-static const ServerKind gate_kind = {
+static const ServerKind node_port_kind = {
         .memory = 32u << 10,
         .connections = 1024,
         .connections_per_address = 300,
         .timeout_s = 10,
         .limits = { .strangers = 768, .strangers_per_address = 272, .stranger_usec = 3 * USEC_PER_SEC },
-        .on_handshake = gate_on_handshake,
+        .on_handshake = certificates_on_node_handshake,
 };
 
 static ThrottleSlot handshake_slots[THROTTLE_SLOTS];
 static const Throttle handshakes = { .burst = 1500, .per_second = 20, .slots = handshake_slots };
 
 /* One address may be a proxy with many users behind it. */
-static const ServerKind door_kind = {
+static const ServerKind https_port_kind = {
         .memory = 12u << 10,
         .connections = 2048,
         .connections_per_address = 1024,
@@ -60,7 +61,7 @@ static const ServerKind door_kind = {
                     .strangers_per_address = 128,
                     .stranger_usec = 10 * USEC_PER_SEC,
                     .handshakes = &handshakes },
-        .on_handshake = gate_on_door_handshake,
+        .on_handshake = certificates_on_https_handshake,
 };
 
 struct ApiServer {
@@ -69,12 +70,12 @@ struct ApiServer {
         Listener listener;
         struct MHD_Daemon *daemon;
         sd_event_source *io, *timer;
-        LinkSet set;
-        LinkLimits limits;
-        ApiServer *gate, *door; /* of the server on the socket; NULL: none */
-        const char *web_dir;    /* of the door */
-        StrList proxies;        /* that the door trusts */
-        char *address;          /* of the gate */
+        ConnectionSet set;
+        ConnectionLimits limits;
+        ApiServer *node_port, *https_port; /* of the server on the socket; NULL: none */
+        const char *web_dir;               /* of the HTTPS port */
+        StrList proxies;                   /* that the HTTPS port trusts */
+        char *address;                     /* of the node port */
         unsigned port;
         uint64_t told_usec; /* when a foreign address was last logged */
         bool is_woken;      /* the library has to run again */
@@ -98,18 +99,18 @@ static void on_connection(void *userdata, struct MHD_Connection *connection, voi
                           enum MHD_ConnectionNotificationCode what)
 {
         if (what == MHD_CONNECTION_NOTIFY_STARTED) {
-                *context = link_new(userdata, connection);
+                *context = connection_new(userdata, connection);
         } else if (*context) {
-                link_free(*context);
+                connection_free(*context);
                 *context = NULL;
         }
 }
 
-static void gate_tell_foreign(ApiServer *s, const struct sockaddr *address, socklen_t len)
+static void node_port_tell_foreign(ApiServer *s, const struct sockaddr *address, socklen_t len)
 {
         char text[NI_MAXHOST];
 
-        if ((s->told_usec != 0 && now_usec() - s->told_usec < GATE_TOLD_USEC) ||
+        if ((s->told_usec != 0 && now_usec() - s->told_usec < NODE_PORT_TOLD_USEC) ||
             getnameinfo(address, len, text, sizeof(text), NULL, 0, NI_NUMERICHOST) != 0)
                 return;
         s->told_usec = now_usec();
@@ -124,12 +125,12 @@ static enum MHD_Result on_address(void *userdata, const struct sockaddr *address
 
         if (links_is_address_known(s->core->links, address, len))
                 return MHD_YES;
-        gate_tell_foreign(s, address, len);
+        node_port_tell_foreign(s, address, len);
         return MHD_NO;
 }
 
 /* After the handshake. */
-static void link_find_node(Link *l)
+static void connection_find_node(Connection *l)
 {
         const union MHD_ConnectionInfo *info =
                 MHD_get_connection_info(l->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
@@ -144,13 +145,13 @@ static void *on_target(void *userdata, const char *target, struct MHD_Connection
 {
         ApiServer *s = userdata;
         const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-        Link *l = info ? info->socket_context : NULL;
+        Connection *l = info ? info->socket_context : NULL;
         Exchange *x = NULL;
 
         if (!l || exchange_new(&x, s->core, connection, target) < 0)
                 return NULL;
-        if (s->kind == &gate_kind) {
-                link_find_node(l);
+        if (s->kind == &node_port_kind) {
+                connection_find_node(l);
                 x->node = l->node;
         } else if (s->kind == &socket_kind) {
                 x->user = peer_get_user(l->peer);
@@ -173,7 +174,7 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
                                   const char *method, const char *version, const char *data, size_t *size,
                                   void **context)
 {
-        Link *l = *context;
+        Connection *l = *context;
         enum MHD_Result ok;
 
         (void) userdata;
@@ -182,14 +183,14 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
         if (!l || !l->exchange)
                 return MHD_NO;
         ok = exchange_step(l->exchange, method, version, data, size);
-        link_note_caller(l);
+        connection_note_caller(l);
         return ok;
 }
 
 static void on_completed(void *userdata, struct MHD_Connection *connection, void **context,
                          enum MHD_RequestTerminationCode why)
 {
-        Link *l = *context;
+        Connection *l = *context;
 
         (void) userdata;
         (void) connection;
@@ -231,7 +232,7 @@ static void server_run(ApiServer *s)
         s->is_woken = false;
         if (MHD_run(s->daemon) != MHD_YES)
                 log_warning("the HTTP library could not run its connections");
-        next = link_set_tend(&s->set);
+        next = connection_set_tend(&s->set);
         if (s->is_woken)
                 return;
         if (MHD_get_timeout(s->daemon, &ms) == MHD_YES && (ms == 0 || now_usec() + ms * USEC_PER_MSEC < next))
@@ -287,13 +288,13 @@ static int server_start(ApiServer *s, const LinkCerts *certs)
         int r;
 
         s->limits = s->kind->limits;
-        if (s->kind == &gate_kind)
+        if (s->kind == &node_port_kind)
                 s->limits.stranger_usec += s->core->node_grace_s * USEC_PER_SEC;
-        s->set = (LinkSet) { .core = s->core,
-                             .limits = is_tls ? &s->limits : NULL,
-                             .proxies = &s->proxies,
-                             .wake = server_arm_now,
-                             .userdata = s };
+        s->set = (ConnectionSet) { .core = s->core,
+                                   .limits = is_tls ? &s->limits : NULL,
+                                   .proxies = &s->proxies,
+                                   .wake = server_arm_now,
+                                   .userdata = s };
         s->daemon = MHD_start_daemon(is_tls ? flags | MHD_USE_TLS : flags, 0, certs ? on_address : NULL, s, on_request,
                                      s, MHD_OPTION_EXTERNAL_LOGGER, on_log, s, MHD_OPTION_ARRAY, options,
                                      MHD_OPTION_ARRAY, is_tls ? tls : none, MHD_OPTION_END);
@@ -308,8 +309,8 @@ static int server_start(ApiServer *s, const LinkCerts *certs)
         return r < 0 ? r : 0;
 }
 
-static int gate_new(ApiServer **ret, Core *core, const char *address, unsigned port, const LinkCerts *certs,
-                    struct storaged_error *err)
+static int node_port_new(ApiServer **ret, Core *core, const char *address, unsigned port, const LinkCerts *certs,
+                         struct storaged_error *err)
 {
         AUTO(api_server_freep) ApiServer *s = calloc(1, sizeof(*s));
         int r;
@@ -317,7 +318,7 @@ static int gate_new(ApiServer **ret, Core *core, const char *address, unsigned p
         if (!s)
                 return error_set(err, -ENOMEM, "out of memory");
         s->core = core;
-        s->kind = &gate_kind;
+        s->kind = &node_port_kind;
         s->listener = LISTENER_INIT;
         s->port = port;
         s->address = strdup(address);
@@ -326,7 +327,7 @@ static int gate_new(ApiServer **ret, Core *core, const char *address, unsigned p
         r = listener_open_tcp(&s->listener, address, port, err);
         if (r < 0)
                 return r;
-        r = gate_show(certs);
+        r = certificates_set_node(certs);
         if (r >= 0)
                 r = server_start(s, certs);
         if (r < 0)
@@ -341,13 +342,13 @@ static void on_links_ready(void *userdata, const char *address, unsigned port, c
         struct storaged_error err = STORAGED_ERROR_INIT;
         ApiServer *s = userdata;
 
-        if (s->gate && s->gate->port == port && str_eq(s->gate->address, address)) {
-                if (gate_show(certs) < 0)
+        if (s->node_port && s->node_port->port == port && str_eq(s->node_port->address, address)) {
+                if (certificates_set_node(certs) < 0)
                         log_error("can't use the new certificate: other nodes still get the old one");
                 return;
         }
-        s->gate = api_server_free(s->gate);
-        if (gate_new(&s->gate, s->core, address, port, certs, &err) < 0)
+        s->node_port = api_server_free(s->node_port);
+        if (node_port_new(&s->node_port, s->core, address, port, certs, &err) < 0)
                 log_error("other nodes can't send requests to this node: %s", err.text);
         else
                 log_info("listening for other nodes on %s port %u", address, port);
@@ -375,7 +376,7 @@ int api_server_new(ApiServer **ret, Core *core, int listen_fd, struct storaged_e
         return 0;
 }
 
-int api_server_open_door(ApiServer *server, const DoorOptions *options, struct storaged_error *err)
+int api_server_open_https_port(ApiServer *server, const HttpsPortOptions *options, struct storaged_error *err)
 {
         AUTO(api_server_freep) ApiServer *s = malloc(sizeof(*s));
         Core *core = server->core;
@@ -383,18 +384,20 @@ int api_server_open_door(ApiServer *server, const DoorOptions *options, struct s
 
         if (!s)
                 return error_set(err, -ENOMEM, "out of memory");
-        *s = (ApiServer) { .core = core, .kind = &door_kind, .listener = LISTENER_INIT, .web_dir = options->web_dir };
-        r = door_get_proxies(options, &s->proxies, err);
+        *s = (ApiServer) {
+                .core = core, .kind = &https_port_kind, .listener = LISTENER_INIT, .web_dir = options->web_dir
+        };
+        r = https_port_get_proxies(options, &s->proxies, err);
         if (r >= 0)
-                r = door_listen(&s->listener, &core->paths, options, err);
+                r = https_port_listen(&s->listener, &core->paths, options, err);
         if (r < 0 || s->listener.fd < 0)
                 return r;
-        r = https_cert_new(&core->https_cert, core, options->address, gate_show_at_door);
+        r = https_cert_new(&core->https_cert, core, options->address, certificates_set_https);
         if (r >= 0)
                 r = server_start(s, NULL);
         if (r < 0)
                 return error_set(err, r, "can't start the HTTPS server: %s", strerror(-r));
-        server->door = TAKE(s);
+        server->https_port = TAKE(s);
         return 0;
 }
 
@@ -405,16 +408,16 @@ void api_server_quiesce(ApiServer *s)
         if (s->is_quiesced)
                 return;
         s->is_quiesced = true;
-        if (s->door)
-                api_server_quiesce(s->door);
+        if (s->https_port)
+                api_server_quiesce(s->https_port);
         (void) MHD_quiesce_daemon(s->daemon); /* gives the listening socket back to us */
         listener_close(&s->listener);
-        for (Link *l = LIST_FIRST(&s->set.links); l; l = LIST_NEXT(l, entry))
+        for (Connection *l = LIST_FIRST(&s->set.links); l; l = LIST_NEXT(l, entry))
                 if (l->exchange)
                         l->exchange->is_last = true;
 }
 
-static bool link_is_busy(const Link *l)
+static bool connection_is_busy(const Connection *l)
 {
         const Request *r = l->exchange ? l->exchange->request : NULL;
 
@@ -428,18 +431,19 @@ static bool link_is_busy(const Link *l)
 
 unsigned api_server_count_requests(const ApiServer *s, uint64_t begun_usec)
 {
-        unsigned n = s->gate ? api_server_count_requests(s->gate, begun_usec) : 0;
+        unsigned n = s->node_port ? api_server_count_requests(s->node_port, begun_usec) : 0;
 
-        if (s->door)
-                n += api_server_count_requests(s->door, begun_usec);
-        for (const Link *l = LIST_FIRST(&s->set.links); l; l = LIST_NEXT(l, entry))
-                n += l->begun_usec <= begun_usec && link_is_busy(l) && (l->is_known || s->kind != &door_kind);
+        if (s->https_port)
+                n += api_server_count_requests(s->https_port, begun_usec);
+        for (const Connection *l = LIST_FIRST(&s->set.links); l; l = LIST_NEXT(l, entry))
+                n += l->begun_usec <= begun_usec && connection_is_busy(l) &&
+                     (l->is_known || s->kind != &https_port_kind);
         return n;
 }
 
 static bool server_is_waiting(const ApiServer *s)
 {
-        for (const Link *l = LIST_FIRST(&s->set.links); l; l = LIST_NEXT(l, entry))
+        for (const Connection *l = LIST_FIRST(&s->set.links); l; l = LIST_NEXT(l, entry))
                 if (l->exchange && l->exchange->state == EXCHANGE_DONE)
                         return true;
         return false;
@@ -451,8 +455,8 @@ static void server_drain(ApiServer *s)
         uint64_t deadline = now_usec() + SHUTDOWN_USEC;
 
         s->is_closing = true;
-        for (Link *l = LIST_FIRST(&s->set.links); l; l = LIST_NEXT(l, entry))
-                link_close(l);
+        for (Connection *l = LIST_FIRST(&s->set.links); l; l = LIST_NEXT(l, entry))
+                connection_close(l);
         while (server_is_waiting(s) && now_usec() < deadline)
                 if (MHD_run_wait(s->daemon, 50) != MHD_YES)
                         return;
@@ -464,8 +468,8 @@ ApiServer *api_server_free(ApiServer *s)
                 return NULL;
         if (s->core->links && s->kind == &socket_kind)
                 links_watch(s->core->links, NULL, NULL);
-        s->gate = api_server_free(s->gate);
-        s->door = api_server_free(s->door);
+        s->node_port = api_server_free(s->node_port);
+        s->https_port = api_server_free(s->https_port);
         (void) sd_event_source_disable_unref(s->io);
         s->timer = sd_event_source_disable_unref(s->timer);
         if (s->daemon) {

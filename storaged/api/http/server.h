@@ -21,7 +21,7 @@ ApiServer *api_server_free(ApiServer *s);
 DEFINE_CLEANUP(ApiServer *, api_server_free)
 
 /* Serves users over HTTPS, too, if the options say so. They must outlive the server. */
-int api_server_open_door(ApiServer *server, const DoorOptions *options, struct storaged_error *err);
+int api_server_open_https_port(ApiServer *server, const HttpsPortOptions *options, struct storaged_error *err);
 
 /* Only other nodes can still connect. If the socket is systemd's, local callers wait in its queue. */
 void api_server_quiesce(ApiServer *s);

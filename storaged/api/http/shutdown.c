@@ -52,7 +52,7 @@ static void log_unfinished(Core *core, const ApiServer *server)
                 log_warning("interrupting task %s", json_get_string(json_object_array_get_idx(tasks, i), "upid"));
 }
 
-void drain_run(Core *core, ApiServer *server, uint64_t timeout_usec)
+void shutdown_wait(Core *core, ApiServer *server, uint64_t timeout_usec)
 {
         uint64_t start = now_usec();
         unsigned n_tasks = task_store_count_running(core->tasks, start),

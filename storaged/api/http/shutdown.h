@@ -4,4 +4,4 @@
 #include "api/http/server.h"
 
 /* Runs the event loop until nothing is under way, the timeout has passed, or the loop is told to exit. */
-void drain_run(Core *core, ApiServer *server, uint64_t timeout_usec);
+void shutdown_wait(Core *core, ApiServer *server, uint64_t timeout_usec);

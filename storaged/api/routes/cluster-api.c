@@ -48,13 +48,13 @@ static void tell_identity(Request *r)
 
 static void try_storage(Request *r)
 {
-        TrialCall call = { .storage = request_get(r, "storage"),
-                           .section = request_get(r, "config"),
-                           .secrets = request_get(r, "secrets"),
-                           .mark = request_get(r, "mark"),
-                           .name = request_get(r, "name") };
+        DryRunCall call = { .storage = request_get(r, "storage"),
+                            .section = request_get(r, "config"),
+                            .secrets = request_get(r, "secrets"),
+                            .mark = request_get(r, "mark"),
+                            .name = request_get(r, "name") };
 
-        trial_run_here(r->core, &call, request_on_reply, r);
+        dry_run_here(r->core, &call, request_on_reply, r);
 }
 
 static void examine_node(Request *r)

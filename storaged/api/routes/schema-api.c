@@ -80,7 +80,7 @@ static void get_schema(Request *r)
 
 static void list_messages(Request *r)
 {
-        request_reply_take(r, catalog_to_json());
+        request_reply_take(r, message_codes_to_json());
 }
 
 /* The build makes the document: decision 0050. */

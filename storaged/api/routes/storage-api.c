@@ -55,7 +55,7 @@ static void add_storage(Request *r)
                 change.pairs = pairs.items;
                 change.n_pairs = pairs.n;
                 if (params_get_bool(&r->params, "dry-run", false))
-                        trial_run(r->core, &change, request_on_reply, r);
+                        dry_run_start(r->core, &change, request_on_reply, r);
                 else if (!change.id)
                         request_fail_status(r, 400, "storage", "property is missing and it is not optional");
                 else
@@ -108,14 +108,14 @@ static void define_storage(Request *r)
 static void remove_storage(Request *r)
 {
         if (params_get_bool(&r->params, "dry-run", false))
-                remains_query(r->core, request_get(r, "storage"), request_on_guests, r);
+                removal_preview_query(r->core, request_get(r, "storage"), request_on_guests, r);
         else
                 definition_remove(r->core, request_get(r, "storage"), request_on_storage_removed, r);
 }
 
 static void list_guests(Request *r)
 {
-        remains_query_guests(r->core, request_get(r, "storage"), request_on_guests, r);
+        removal_preview_query_guests(r->core, request_get(r, "storage"), request_on_guests, r);
 }
 
 static void get_revision(Request *r)

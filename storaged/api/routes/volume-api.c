@@ -74,7 +74,7 @@ static void get_health(Request *r)
         rows = json_object_new_array();
         row = json_push_object(rows);
         if (json_add_string(row, "severity", "info") < 0 || json_add_string(row, "code", "SERVED_BY_PVE") < 0 ||
-            catalog_add(row, "summary", FOREIGN_REASON) < 0 || json_add_bool01(row, "repairable", false) < 0)
+            message_code_add(row, "summary", FOREIGN_REASON) < 0 || json_add_bool01(row, "repairable", false) < 0)
                 request_fail(r, -ENOMEM, NULL);
         else
                 request_reply(r, rows);

@@ -24,10 +24,10 @@ void doctor_annotate(Doctor *d)
 
                 if (!doctor_is_problem(row))
                         continue;
-                catalog_annotate(row, "summary");
-                catalog_annotate(row, "action");
+                message_code_annotate(row, "summary");
+                message_code_annotate(row, "action");
                 (void) json_push(problems, json_object_get(row));
         }
         if (d->report)
-                onset_mark(&d->core->onsets, d->report, problems, keys, time(NULL));
+                first_seen_mark(&d->core->first_seen, d->report, problems, keys, time(NULL));
 }

@@ -113,7 +113,7 @@ static int add_finding(json_object *findings, const Problem *p)
 
         if (json_add_string(row, "code", p->code) < 0 ||
             json_add_string(row, "severity", severity_to_string(p->severity)) < 0 ||
-            catalog_add(row, "summary", p->summary) < 0 || catalog_add(row, "action", p->remedy) < 0)
+            message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0)
                 return -ENOMEM;
         return json_add_bool01(row, "repairable", false);
 }

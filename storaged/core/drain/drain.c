@@ -152,7 +152,7 @@ static int run_rounds(Job *j, Drain *d, json_object *first, struct storaged_erro
         }
 }
 
-/* The record of a drain that failed or was stopped keeps the storage closed, but is not resumed. */
+/* The record of a drain that failed or was stopped keeps new volumes off the storage, but is not resumed. */
 static void record_stop(Job *j, const Drain *d, const struct storaged_error *reason)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -242,7 +242,7 @@ static int begin_run(Job *j, void *data, json_object **ret, struct storaged_erro
         if (r < 0)
                 return r;
         (void) fault_point("drain.recorded");
-        /* That it is empty only counts once the storage is closed. */
+        /* That it is empty only counts once the storage takes no new volumes. */
         return carry_out(j, d, count(plan, "moves") > 0 ? plan : NULL, ret, err);
 }
 

@@ -12,7 +12,7 @@
 typedef struct Drain {
         json_object *record;        /* the request; once it runs also "state", "node", "upid", "error"? */
         const char *storage, *user; /* borrowed from the record */
-        bool is_begun;              /* the storage is closed, so kept old volumes are the drain's own */
+        bool is_begun;              /* the record exists, so kept old volumes are the drain's own */
         Limit *limit;
         MoveSurvey *survey; /* only within drain_plan(). Each move asks the guests again */
         uint64_t round;     /* likewise; tells this plan from others */

@@ -37,7 +37,7 @@ static int read_file(Core *c, void *data, struct storaged_error *err)
         AUTO(freep) char *path = NULL;
         AUTO_JSON *record = NULL;
         File *f = data;
-        int r = closed_locate(c, f->storage, &path);
+        int r = draining_locate(c, f->storage, &path);
 
         if (r >= 0)
                 r = record_read(path, &record);
@@ -66,7 +66,7 @@ static int read_all(Core *c, void *records, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, CLOSED_DIRECTORY, c->paths.priv);
+        int r = str_printf(&dir, DRAINING_DIRECTORY, c->paths.priv);
 
         if (r >= 0)
                 r = fs_list_dir(dir, &names);
@@ -91,10 +91,10 @@ static int write_file(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         const File *f = data;
-        int r = closed_locate(c, f->storage, &path);
+        int r = draining_locate(c, f->storage, &path);
 
         if (r >= 0)
-                r = f->record ? record_write(path, f->record, &f->fence) : closed_remove(c, f->storage, &f->fence);
+                r = f->record ? record_write(path, f->record, &f->fence) : draining_remove(c, f->storage, &f->fence);
         return r < 0 ? error_set(err, r, "storage '%s': can't write the record of its drain: %s", f->storage,
                                  fs_strerror(r))
                      : 0;

@@ -46,7 +46,7 @@ static int add_answer(json_object *o, const NodeAnswer *a)
 
         if (!a->data) {
                 row = json_push_object(unknown);
-                if (json_add_string(row, "node", a->node) < 0 || catalog_add(row, "reason", a->err.text) < 0)
+                if (json_add_string(row, "node", a->node) < 0 || message_code_add(row, "reason", a->err.text) < 0)
                         return -ENOMEM;
         }
         for (; r >= 0 && (r = json_scan_parse_next(&s, &volume)) > 0; n++) {
@@ -98,7 +98,7 @@ static int add_guests(const Inventory *guests, const char *storage, json_object 
         return r;
 }
 
-static int remains_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+static int removal_preview_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *o = json_object_new_object();
@@ -134,7 +134,7 @@ static int guests_run(Job *j, void *storage, json_object **ret, struct storaged_
         return 0;
 }
 
-void remains_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata)
+void removal_preview_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata)
 {
         JobSpec spec = {
                 .name = "guests", .id = storage, .run = guests_run, .data = strdup(storage), .free_data = free
@@ -143,10 +143,10 @@ void remains_query_guests(Core *c, const char *storage, reply_fn fn, void *userd
         job_begin(c, &spec, fn, userdata);
 }
 
-void remains_query(Core *c, const char *storage, reply_fn fn, void *userdata)
+void removal_preview_query(Core *c, const char *storage, reply_fn fn, void *userdata)
 {
         JobSpec spec = {
-                .name = "remains", .id = storage, .run = remains_run, .data = strdup(storage), .free_data = free
+                .name = "remains", .id = storage, .run = removal_preview_run, .data = strdup(storage), .free_data = free
         };
 
         job_begin(c, &spec, fn, userdata);

@@ -7,6 +7,6 @@
  * Reply: {"volumes", "size", "contents": {CONTENT: count}, "guests": [guest with "volumes"], "unknown": [{"node",
  * "reason"}]}. Fails as the removal would.
  */
-void remains_query(Core *c, const char *storage, reply_fn fn, void *userdata);
+void removal_preview_query(Core *c, const char *storage, reply_fn fn, void *userdata);
 /* Only the array "guests". It touches neither the storage, which need not exist, nor another node. */
-void remains_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata);
+void removal_preview_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata);

@@ -118,7 +118,7 @@ static int row_add(json_object *rows, const Task *t)
         if (r >= 0 && t->is_running && t->has_progress)
                 r = progress_add(row, t);
         if (r >= 0)
-                r = catalog_add(row, "status", t->is_running ? "RUNNING" : t->exit_status);
+                r = message_code_add(row, "status", t->is_running ? "RUNNING" : t->exit_status);
         return r < 0 ? r : json_push(rows, TAKE(row));
 }
 
@@ -166,7 +166,7 @@ int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct 
         if (r >= 0)
                 r = json_add_string(o, "status", t->is_running ? "running" : "stopped");
         if (r >= 0 && !t->is_running)
-                r = catalog_add(o, "exitstatus", t->exit_status);
+                r = message_code_add(o, "exitstatus", t->exit_status);
         if (r >= 0 && t->has_progress)
                 r = progress_add(o, t);
         if (r >= 0 && t->result)

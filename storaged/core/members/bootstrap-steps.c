@@ -41,8 +41,8 @@ static int adopt(Job *j, void *plan, struct storaged_error *err)
 
         if (!json_get_bool(plan, "was_plain", false))
                 return 0;
-        if (!member_file_exists(job_get_core(j), ENTRY_STATE_DIR "/clusterfs.db"))
-                r = job_member_write(j, ENTRY_STATE_DIR "/import", "", 0, 0600, NULL, err);
+        if (!member_file_exists(job_get_core(j), BOOTSTRAP_STATE_DIR "/clusterfs.db"))
+                r = job_member_write(j, BOOTSTRAP_STATE_DIR "/import", "", 0, 0600, NULL, err);
         return r < 0 ? r : job_service(j, "start", SERVICE_CLUSTERFS, err);
 }
 
@@ -60,7 +60,7 @@ static int back_up(Job *j, void *plan, struct storaged_error *err)
         const Core *c = job_get_core(j);
 
         job_log(j, "it is kept in %s", backup);
-        return member_file_exists(c, backup) ? 0 : member_file_rename(c, ENTRY_STATE_DIR, backup, err);
+        return member_file_exists(c, backup) ? 0 : member_file_rename(c, BOOTSTRAP_STATE_DIR, backup, err);
 }
 
 /* Without content, the file is removed. */
@@ -147,7 +147,7 @@ static int vote(Job *j, void *plan, struct storaged_error *err)
         return r < 0 ? r : job_conf_set_votes(j, c->node, (unsigned) coroconf_get_number(plan, "votes", 1), err);
 }
 
-const EntryStep create_steps[] = {
+const BootstrapStep create_steps[] = {
         { "adopt", "preparing the cluster file system", adopt },
         { "stop", "stopping clusterfs and Corosync", stop },
         { "install", "writing corosync.conf and its key", install },
@@ -160,7 +160,7 @@ const EntryStep create_steps[] = {
         { 0 },
 };
 
-const EntryStep join_steps[] = {
+const BootstrapStep join_steps[] = {
         { "adopt", "preparing the cluster file system", adopt },
         { "stop", "stopping clusterfs and Corosync", stop },
         { "backup", "setting this node's /etc/pve aside", back_up },
@@ -178,12 +178,12 @@ static int restore_tree(Job *j, const char *backup, struct storaged_error *err)
 
         if (!backup || !member_file_exists(job_get_core(j), backup))
                 return 0;
-        r = job_member_remove_dir(j, ENTRY_STATE_DIR, err);
+        r = job_member_remove_dir(j, BOOTSTRAP_STATE_DIR, err);
         (void) fault_point("join.undo.removed");
-        return r < 0 ? r : member_file_rename(job_get_core(j), backup, ENTRY_STATE_DIR, err);
+        return r < 0 ? r : member_file_rename(job_get_core(j), backup, BOOTSTRAP_STATE_DIR, err);
 }
 
-int entry_undo(Job *j, json_object *plan, struct storaged_error *err)
+int bootstrap_undo(Job *j, json_object *plan, struct storaged_error *err)
 {
         int r;
 
@@ -191,7 +191,7 @@ int entry_undo(Job *j, json_object *plan, struct storaged_error *err)
                 if (!json_get_bool(plan, "was_plain", false))
                         return 0;
                 (void) job_service(j, "stop", SERVICE_CLUSTERFS, err); /* it may not even be installed */
-                return job_member_remove_dir(j, ENTRY_STATE_DIR, err);
+                return job_member_remove_dir(j, BOOTSTRAP_STATE_DIR, err);
         }
         r = stop(j, plan, err);
         if (r >= 0)

@@ -23,10 +23,10 @@
 
 static bool is_plain(const Core *c)
 {
-        return !member_file_exists(c, ENTRY_STATE_DIR "/clusterfs.db");
+        return !member_file_exists(c, BOOTSTRAP_STATE_DIR "/clusterfs.db");
 }
 
-int job_entry_check(Job *j, struct storaged_error *err)
+int job_bootstrap_check(Job *j, struct storaged_error *err)
 {
         static const char *const unfit[] = { "(", "!",  "-type", "d",      "!", "-type",
                                              "f", "-o", "-size", "+1024k", ")", NULL };
@@ -74,7 +74,7 @@ static int roll_back(Job *j, json_object *plan, struct storaged_error *err)
 
         job_undo(j);
         job_log(j, "restoring this node's previous configuration");
-        if (entry_undo(j, plan, &why) < 0 || forget(j, &why) < 0)
+        if (bootstrap_undo(j, plan, &why) < 0 || forget(j, &why) < 0)
                 return error_set(err, -EIO, "%s. The undo failed, too: %s. Restart storaged to repeat it", failure,
                                  why.text);
         return error_set(
@@ -85,7 +85,7 @@ static int roll_back(Job *j, json_object *plan, struct storaged_error *err)
                         : "");
 }
 
-static int fail(Job *j, json_object *plan, const EntryStep *step, struct storaged_error *err)
+static int fail(Job *j, json_object *plan, const BootstrapStep *step, struct storaged_error *err)
 {
         const struct storaged_error why = *err;
         int r;
@@ -101,7 +101,7 @@ static int fail(Job *j, json_object *plan, const EntryStep *step, struct storage
         return json_get(plan, "failure") ? roll_back(j, plan, err) : r;
 }
 
-static int run_step(Job *j, json_object *plan, const EntryStep *step, struct storaged_error *err)
+static int run_step(Job *j, json_object *plan, const BootstrapStep *step, struct storaged_error *err)
 {
         unsigned timeout_s = step->is_retried ? (unsigned) coroconf_get_number(plan, "timeout", TIMEOUT_S) : 0;
         char point[32];
@@ -120,7 +120,7 @@ static int run_step(Job *j, json_object *plan, const EntryStep *step, struct sto
 
 static int proceed(Job *j, json_object *plan, struct storaged_error *err)
 {
-        const EntryStep *step = json_get(plan, "backup") ? join_steps : create_steps;
+        const BootstrapStep *step = json_get(plan, "backup") ? join_steps : create_steps;
         const char *next = json_get_string(plan, "step");
 
         while (next && step->name && !str_eq(step->name, next))
@@ -151,7 +151,7 @@ static int remember(Job *j, json_object *plan, const char *key, const char *file
         return r >= 0 && json_add_new(plan, key, join_key_to_json(bytes, len)) < 0 ? out_of_memory(err) : r;
 }
 
-int job_entry_run(Job *j, json_object *plan, struct storaged_error *err)
+int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err)
 {
         int r = remember(j, plan, "old_conf", FILE_OWN_CONF, err);
 
@@ -183,7 +183,7 @@ static void on_resumed(void *userdata, const Reply *reply, const struct storaged
                 log_error("the interrupted create or join of a cluster failed: %s", err->text);
 }
 
-void entry_resume(Core *c)
+void bootstrap_resume(Core *c)
 {
         static const MemberCommand command = { "clusterjoin", .has_task = true, .is_sync = true, .is_exclusive = true,
                                                .run = resume };

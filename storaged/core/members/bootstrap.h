@@ -8,24 +8,24 @@
  */
 #include "core/job/job.h"
 
-#define ENTRY_STATE_DIR "/var/lib/storaged/clusterfs"
+#define BOOTSTRAP_STATE_DIR "/var/lib/storaged/clusterfs"
 
 /* What create and join both refuse. Changes nothing. */
-int job_entry_check(Job *j, struct storaged_error *err);
+int job_bootstrap_check(Job *j, struct storaged_error *err);
 /* If it fails before the node has the cluster's tree, the node is put back. */
-int job_entry_run(Job *j, json_object *plan, struct storaged_error *err);
+int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err);
 /* At the start of storaged: continues what a crash has interrupted. */
-void entry_resume(Core *c);
+void bootstrap_resume(Core *c);
 
 /* --- entry-steps.c; all are idempotent, and their `data` is the plan */
 
-typedef struct EntryStep {
+typedef struct BootstrapStep {
         const char *name, *text;
         job_part run;
         const char *remedy; /* once the node is a member, a failure undoes nothing: this finishes the step */
         bool is_retried;    /* until the plan's timeout */
-} EntryStep;
+} BootstrapStep;
 
 /* They end with name NULL. */
-extern const EntryStep create_steps[], join_steps[];
-int entry_undo(Job *j, json_object *plan, struct storaged_error *err);
+extern const BootstrapStep create_steps[], join_steps[];
+int bootstrap_undo(Job *j, json_object *plan, struct storaged_error *err);

@@ -60,7 +60,7 @@ static int create(Job *j, json_object *args, json_object **ret, struct storaged_
         (void) ret;
         if (membership_is_cluster(c->members))
                 return error_set(err, -EBUSY, "node '%s' is already in a cluster: see pvecm status", c->node);
-        r = job_entry_check(j, err);
+        r = job_bootstrap_check(j, err);
         if (r >= 0)
                 r = job_link_set_resolve(j, args, &links, err);
         if (r < 0)
@@ -71,7 +71,7 @@ static int create(Job *j, json_object *args, json_object **ret, struct storaged_
         if (!conf || json_add_string(plan, "corosync_conf", conf) < 0 ||
             json_add_new(plan, "corosync_authkey", join_key_to_json(key, sizeof(key))) < 0)
                 return out_of_memory(err);
-        return job_entry_run(j, plan, err);
+        return job_bootstrap_run(j, plan, err);
 }
 
 const MemberCommand command_create = { "clustercreate",      "clustername",         .has_task = true, .is_change = true,

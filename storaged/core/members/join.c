@@ -183,7 +183,7 @@ static int join(Job *j, json_object *args, json_object **ret, struct storaged_er
         AUTO_JSON *answer = NULL, *conf = NULL, *plan = json_object_new_object();
         AUTO(freep) char *backup = NULL;
         json_object *warnings;
-        int r = job_entry_check(j, err);
+        int r = job_bootstrap_check(j, err);
 
         (void) ret;
         if (r >= 0)
@@ -199,12 +199,12 @@ static int join(Job *j, json_object *args, json_object **ret, struct storaged_er
         for (size_t i = 0; json_object_is_type(warnings, json_type_array) && i < json_object_array_length(warnings);
              i++)
                 job_log(j, "warning: %s", json_object_get_string(json_object_array_get_idx(warnings, i)) ?: "");
-        if (str_printf(&backup, ENTRY_STATE_DIR ".before-join-%" PRIu64, clock_usec(CLOCK_REALTIME)) < 0 ||
+        if (str_printf(&backup, BOOTSTRAP_STATE_DIR ".before-join-%" PRIu64, clock_usec(CLOCK_REALTIME)) < 0 ||
             json_add_string(plan, "backup", backup) < 0 || copy(plan, answer, "corosync_conf") < 0 ||
             copy(plan, answer, "corosync_authkey") < 0 || copy(plan, args, "votes") < 0 ||
             copy(plan, args, "timeout") < 0 || copy(plan, args, "force") < 0)
                 return out_of_memory(err);
-        return job_entry_run(j, plan, err);
+        return job_bootstrap_run(j, plan, err);
 }
 
 const MemberCommand command_join = { "clusterjoin",        .has_task = true,      .is_change = true,

@@ -109,13 +109,13 @@ static int remove_expired(Core *c, void *data, struct storaged_error *err)
 /* How to reach this node's HTTPS port. */
 static int add_contact(Job *j, json_object *token, struct storaged_error *err)
 {
-        AUTO(freep) char *door = NULL;
+        AUTO(freep) char *https_port = NULL;
         const Core *c = job_get_core(j);
         const Member *self;
         char address[64], port[8];
 
-        if (job_member_read(j, "/run/storaged/https", &door, NULL, err) < 0 ||
-            sscanf(door, "%63s %7s", address, port) != 2 || !https_cert_get_fingerprint(c->https_cert))
+        if (job_member_read(j, "/run/storaged/https", &https_port, NULL, err) < 0 ||
+            sscanf(https_port, "%63s %7s", address, port) != 2 || !https_cert_get_fingerprint(c->https_cert))
                 return error_set(
                         err, -EOPNOTSUPP,
                         "node '%s' has no HTTPS port for the new node to call: see --https-listen in storaged(8)",

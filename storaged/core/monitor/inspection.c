@@ -113,8 +113,8 @@ static const char *find_value(const char *from, const char *end, const char *key
 }
 
 /*
- * A tree of ten thousand volumes would double the daemon's memory, so the text of host/worker/rows.c is scanned. A key can't
- * occur inside a string, where quotes are escaped.
+ * A tree of ten thousand volumes would double the daemon's memory, so the text of host/worker/rows.c is scanned. A key
+ * can't occur inside a string, where quotes are escaped.
  */
 static void on_listed(void *call, const char *body, size_t len, const struct storaged_error *err)
 {

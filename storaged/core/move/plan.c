@@ -111,7 +111,7 @@ static bool check_storage(Plan *p)
         if (str_eq(id, p->from->id))
                 return refuse(p, "same-storage", "choose another storage", "it is on storage '%s' already", id);
         p->to = core_find_usable(p->core, id, &why);
-        if (!p->to || closed_check(p->core, id, &why) < 0 || node_check_quorum(p->core, p->to, &why) < 0 ||
+        if (!p->to || draining_check(p->core, id, &why) < 0 || node_check_quorum(p->core, p->to, &why) < 0 ||
             node_check_quorum(p->core, p->from, &why) < 0)
                 return refuse(p, "unusable", "see `pvesm status`", "%s", why.text);
         if (source_is_image(p->source))

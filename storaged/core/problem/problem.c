@@ -149,7 +149,7 @@ json_object *problem_to_json(const Problem *p, const char *node)
         for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
                 if (!row || json_add_string(row, pairs[i][0], pairs[i][1]) < 0)
                         return NULL;
-        if (catalog_add(row, "summary", p->summary) < 0 || catalog_add(row, "action", p->remedy) < 0 ||
+        if (message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0 ||
             (p->since && json_add_uint(row, "since", p->since) < 0))
                 return NULL;
         return TAKE(row);

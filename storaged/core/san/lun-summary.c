@@ -82,7 +82,7 @@ static int add_lun(json_object *rows, json_object *lun)
         if (json_copy_members(row, lun, lun_common_keys) < 0 || json_copy_members(row, lun, lun_cell_keys) < 0 ||
             json_copy_members(row, lun, map_keys) < 0)
                 return -ENOMEM;
-        catalog_annotate(row, "reason");
+        message_code_annotate(row, "reason");
         for (size_t i = 0; (path = json_get_row(json_get(lun, "paths"), i)); i++) {
                 json_object *lost;
 

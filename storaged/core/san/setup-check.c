@@ -42,12 +42,12 @@ static int check_fields(Job *j, json_object *plan, json_object *verdict, struct 
 
         if (setup_get_pairs(plan, &pairs) < 0 ||
             config_check_fields(c->config, schema_find(c->schema, "lvm"), storage, pairs.items, pairs.n,
-                                verdict_refuse_field, verdict) < 0)
+                                dry_run_result_refuse_field, verdict) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = job_check_no_setup(j, storage, err);
         if (r != -EEXIST)
                 return r;
-        verdict_refuse_field(verdict, err);
+        dry_run_result_refuse_field(verdict, err);
         return 0;
 }
 
@@ -57,7 +57,7 @@ static int check_node(json_object *plan, json_object *matrix, json_object *node,
         static const char *const shown[] = { "n_paths", "n_active", "size", NULL };
         const VgLunNeeds needs = { json_get_string(plan, "wipe"), (uint32_t) json_get_uint(plan, "paths", 0) };
         const char *name = json_get_string(node, "node"), *wwid = json_get_string(plan, "wwid");
-        json_object *row = verdict_get_node(verdict, name);
+        json_object *row = dry_run_result_get_node(verdict, name);
         AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
         AUTO_JSON *part = json_object_new_object();
 
@@ -66,7 +66,7 @@ static int check_node(json_object *plan, json_object *matrix, json_object *node,
             vg_check_lun(part, wwid, &needs, NULL, &reasons) < 0)
                 return -ENOMEM;
         if (reasons.len > 0)
-                verdict_refuse_node(row, reasons.data, NULL);
+                dry_run_result_refuse_node(row, reasons.data, NULL);
         return json_copy_members(row, json_get(json_get(luns_find_in(matrix, wwid), "nodes"), name), shown);
 }
 
@@ -105,9 +105,9 @@ static int check_locking(Job *j, json_object *plan, json_object *verdict, struct
                 const NodeAnswer *a = &answers.items[i];
 
                 if (a->err.code < 0)
-                        verdict_refuse_node(verdict_get_node(verdict, a->node), a->err.text, NULL);
+                        dry_run_result_refuse_node(dry_run_result_get_node(verdict, a->node), a->err.text, NULL);
                 if (json_get_bool(a->data, "exists", false))
-                        verdict_refuse_field(verdict, &exists);
+                        dry_run_result_refuse_field(verdict, &exists);
         }
         return answers.n > 0 ? 0 : r;
 }
@@ -115,22 +115,22 @@ static int check_locking(Job *j, json_object *plan, json_object *verdict, struct
 static int check_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO_JSON *verdict = verdict_new();
+        AUTO_JSON *verdict = dry_run_result_new();
         int r;
 
         if (json_add_string(verdict, "locking", json_get_string(plan, "locking")) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = check_fields(j, plan, verdict, err);
-        if (r >= 0 && !verdict_has_errors(verdict))
+        if (r >= 0 && !dry_run_result_has_errors(verdict))
                 r = check_lun(j, plan, verdict, err);
-        if (r >= 0 && !verdict_has_errors(verdict))
+        if (r >= 0 && !dry_run_result_has_errors(verdict))
                 r = check_locking(j, plan, verdict, err);
         if (r < 0)
                 return r;
-        if (!verdict_has_errors(verdict) &&
+        if (!dry_run_result_has_errors(verdict) &&
             job_pve_require_for_locks(j, json_get_string(plan, "vgname"), json_get_string(plan, "locking"), &why) < 0)
-                verdict_refuse_node(verdict_get_node(verdict, job_get_core(j)->node), why.text, NULL);
-        verdict_finish(verdict);
+                dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
+        dry_run_result_finish(verdict);
         *ret = TAKE(verdict);
         return 0;
 }

@@ -116,7 +116,7 @@ static int add_row(Core *c, json_object *rows, const char *storage)
         row = json_push_object(rows);
         made = json_ensure(row, "made", json_object_new_array);
         r = json_copy_members(row, journal, keys);
-        catalog_annotate(row, "error");
+        message_code_annotate(row, "error");
         if (r < 0 || !json_get(journal, "vg_uuid"))
                 return r;
         row = json_push_object(made);

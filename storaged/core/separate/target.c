@@ -183,7 +183,7 @@ static int try_storage(Job *j, json_object *request, json_object *plan, struct s
         const char *node = row_text(request, "node"), *id = row_text(request, "storage");
         AUTO_JSON *answer = NULL;
         json_object *row;
-        int r = json_get(request, "type") ? define(j, trial_run, request, request, &answer, err)
+        int r = json_get(request, "type") ? define(j, dry_run_start, request, request, &answer, err)
                                           : probe_storage(j, node, id, "none", NULL, &answer, err);
 
         if (r < 0)

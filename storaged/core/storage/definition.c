@@ -262,7 +262,7 @@ static int remove_secrets(Core *c, void *data, struct storaged_error *err)
 
         (void) err;
         secret_remove_all(&c->paths, e->type, e->id, &e->fence);
-        (void) closed_remove(c, e->id, &e->fence); /* a new storage of that name must be open */
+        (void) draining_remove(c, e->id, &e->fence); /* a new storage of that name must be open */
         return 0;
 }
 

@@ -6,19 +6,19 @@
 #include "base/guard.h"
 #include "wire/volname.h"
 
-int closed_locate(const Core *c, const char *storage, char **ret)
+int draining_locate(const Core *c, const char *storage, char **ret)
 {
         if (!storage_id_is_valid(storage, strlen(storage)))
                 return -EINVAL;
-        return str_printf(ret, CLOSED_DIRECTORY "/%s.json", c->paths.priv, storage);
+        return str_printf(ret, DRAINING_DIRECTORY "/%s.json", c->paths.priv, storage);
 }
 
 /* If the cluster file system is slow, the storage counts as open: a drain also moves what arrives late. */
-int closed_check(const Core *c, const char *storage, struct storaged_error *err)
+int draining_check(const Core *c, const char *storage, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
 
-        if (guard_get_silence_usec() > 0 || closed_locate(c, storage, &path) < 0 || fs_glance_exists(path) <= 0)
+        if (guard_get_silence_usec() > 0 || draining_locate(c, storage, &path) < 0 || fs_glance_exists(path) <= 0)
                 return 0;
         return error_set(
                 err, -EBUSY,
@@ -26,10 +26,10 @@ int closed_check(const Core *c, const char *storage, struct storaged_error *err)
                 storage, storage);
 }
 
-int closed_remove(const Core *c, const char *storage, const Fence *fence)
+int draining_remove(const Core *c, const char *storage, const Fence *fence)
 {
         AUTO(freep) char *path = NULL;
-        int r = closed_locate(c, storage, &path);
+        int r = draining_locate(c, storage, &path);
 
         if (r >= 0)
                 r = fs_exists(path);

@@ -3,11 +3,11 @@
 /* A storage takes no new volumes while the record of a drain (core/drain) exists. */
 #include "core/core.h"
 
-#define CLOSED_DIRECTORY "%s/storaged/drains" /* below priv; a file for each storage */
+#define DRAINING_DIRECTORY "%s/storaged/drains" /* below priv; a file for each storage */
 
 /* The caller frees *ret. -EINVAL: that is not a storage id. */
-int closed_locate(const Core *c, const char *storage, char **ret);
+int draining_locate(const Core *c, const char *storage, char **ret);
 /* -EBUSY if the storage is being drained. */
-int closed_check(const Core *c, const char *storage, struct storaged_error *err);
+int draining_check(const Core *c, const char *storage, struct storaged_error *err);
 /* Removes the record; this blocks. */
-int closed_remove(const Core *c, const char *storage, const Fence *fence);
+int draining_remove(const Core *c, const char *storage, const Fence *fence);

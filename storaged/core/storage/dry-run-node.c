@@ -80,7 +80,7 @@ static void attempt_free(void *data)
         free(a);
 }
 
-static int attempt_init(Attempt *a, Core *c, const TrialCall *call, struct storaged_error *err)
+static int attempt_init(Attempt *a, Core *c, const DryRunCall *call, struct storaged_error *err)
 {
         AUTO(config_freep) Config *parsed = NULL;
         AUTO_JSON *secrets = NULL;
@@ -103,7 +103,7 @@ static int attempt_init(Attempt *a, Core *c, const TrialCall *call, struct stora
         return 0;
 }
 
-void trial_run_here(Core *c, const TrialCall *call, reply_fn fn, void *userdata)
+void dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         Attempt *a = calloc(1, sizeof(*a));

@@ -5,7 +5,7 @@
 #include "wire/message-codes.h"
 #include "wire/json-rows.h"
 
-json_object *verdict_new(void)
+json_object *dry_run_result_new(void)
 {
         AUTO_JSON *o = json_object_new_object();
 
@@ -16,20 +16,20 @@ json_object *verdict_new(void)
         return TAKE(o);
 }
 
-void verdict_refuse_field(void *verdict, const struct storaged_error *err)
+void dry_run_result_refuse_field(void *verdict, const struct storaged_error *err)
 {
         if (json_get(json_get(verdict, "errors"), err->param))
                 return;
         (void) json_add_string(json_get(verdict, "errors"), err->param, err->text);
-        (void) json_add_new(json_get(verdict, "errors_msg"), err->param, catalog_find(err->text));
+        (void) json_add_new(json_get(verdict, "errors_msg"), err->param, message_code_find(err->text));
 }
 
-bool verdict_has_errors(json_object *verdict)
+bool dry_run_result_has_errors(json_object *verdict)
 {
         return json_object_object_length(json_get(verdict, "errors")) > 0;
 }
 
-json_object *verdict_get_node(json_object *verdict, const char *node)
+json_object *dry_run_result_get_node(json_object *verdict, const char *node)
 {
         json_object *rows = json_get(verdict, "nodes"), *row;
 
@@ -40,16 +40,16 @@ json_object *verdict_get_node(json_object *verdict, const char *node)
         return json_add_string(row, "node", node) < 0 || json_add_bool01(row, "ok", true) < 0 ? NULL : row;
 }
 
-void verdict_refuse_node(json_object *row, const char *reason, const char *fix)
+void dry_run_result_refuse_node(json_object *row, const char *reason, const char *fix)
 {
         if (!json_get_bool(row, "ok", false))
                 return;
         (void) json_object_set_int(json_get(row, "ok"), 0);
-        (void) catalog_add(row, "reason", reason);
-        (void) catalog_add(row, "fix", fix);
+        (void) message_code_add(row, "reason", reason);
+        (void) message_code_add(row, "fix", fix);
 }
 
-void verdict_finish(json_object *verdict)
+void dry_run_result_finish(json_object *verdict)
 {
         json_object *rows = json_get(verdict, "nodes");
         size_t n = json_count_rows(rows), n_ok = 0, n_offline = 0;
@@ -58,5 +58,5 @@ void verdict_finish(json_object *verdict)
                 n_ok += json_get_bool(json_get_row(rows, i), "ok", false);
                 n_offline += json_get_bool(json_get_row(rows, i), "offline", false);
         }
-        (void) json_add_bool01(verdict, "ok", !verdict_has_errors(verdict) && n_ok > 0 && n_ok + n_offline == n);
+        (void) json_add_bool01(verdict, "ok", !dry_run_result_has_errors(verdict) && n_ok > 0 && n_ok + n_offline == n);
 }

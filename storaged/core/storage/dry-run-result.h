@@ -7,13 +7,13 @@
 #include <storaged/error.h>
 
 /* NULL: out of memory. */
-json_object *verdict_new(void);
+json_object *dry_run_result_new(void);
 /* Notes the first error of the field err->param. */
-void verdict_refuse_field(void *verdict, const struct storaged_error *err);
-bool verdict_has_errors(json_object *verdict);
+void dry_run_result_refuse_field(void *verdict, const struct storaged_error *err);
+bool dry_run_result_has_errors(json_object *verdict);
 /* The node's row, borrowed; a new one is ok. NULL: out of memory. */
-json_object *verdict_get_node(json_object *verdict, const char *node);
+json_object *dry_run_result_get_node(json_object *verdict, const char *node);
 /* Notes the first reason against a node. `fix` may be NULL. */
-void verdict_refuse_node(json_object *row, const char *reason, const char *fix);
+void dry_run_result_refuse_node(json_object *row, const char *reason, const char *fix);
 /* Sets "ok": no field is wrong, some node is ok, and all others are ok or "offline". */
-void verdict_finish(json_object *verdict);
+void dry_run_result_finish(json_object *verdict);

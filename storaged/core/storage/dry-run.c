@@ -27,7 +27,7 @@
 #define NO_ID "new-storage"
 #define TWIN_TEXT "storage '%s' already keeps the same content in %s"
 
-typedef struct Trial {
+typedef struct DryRun {
         Config *after;                /* storage.cfg as it would be */
         const StorageConfig *storage; /* in it; NULL: a field is wrong */
         json_object *secrets, *verdict;
@@ -35,11 +35,11 @@ typedef struct Trial {
         Sharing sharing;
         Pairs given; /* without the secrets */
         bool is_forced;
-} Trial;
+} DryRun;
 
-static void trial_free(void *data)
+static void dry_run_free(void *data)
 {
-        Trial *t = data;
+        DryRun *t = data;
 
         if (!t)
                 return;
@@ -52,7 +52,7 @@ static void trial_free(void *data)
 
 /* --- the fields */
 
-static void check_members(const Core *c, const Trial *t, const char *list)
+static void check_members(const Core *c, const DryRun *t, const char *list)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
@@ -62,7 +62,7 @@ static void check_members(const Core *c, const Trial *t, const char *list)
                 if (!membership_find(c->members, nodes.items[i])) {
                         (void) error_set_param(&why, -EINVAL, "nodes", "node '%s' is not a member of the cluster",
                                                nodes.items[i]);
-                        verdict_refuse_field(t->verdict, &why);
+                        dry_run_result_refuse_field(t->verdict, &why);
                 }
 }
 
@@ -94,7 +94,7 @@ static bool is_same_name(const char *a, const char *b)
  * Another storage with the same content and the same values for `keys`. Each volume would have two ids, and a lease
  * under one does not protect the other.
  */
-static const StorageConfig *find_twin(const Trial *t, const char *const *keys)
+static const StorageConfig *find_twin(const DryRun *t, const char *const *keys)
 {
         for (size_t i = 0; i < t->after->n_storages; i++) {
                 const StorageConfig *other = t->after->storages[i];
@@ -109,7 +109,7 @@ static const StorageConfig *find_twin(const Trial *t, const char *const *keys)
         return NULL;
 }
 
-static void check_path(const Trial *t)
+static void check_path(const DryRun *t)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const char *path = storage_config_get(t->storage, "path");
@@ -118,11 +118,11 @@ static void check_path(const Trial *t)
         if (!twin)
                 return;
         (void) error_set_param(&why, -EEXIST, "path", TWIN_TEXT, twin->id, path);
-        verdict_refuse_field(t->verdict, &why);
+        dry_run_result_refuse_field(t->verdict, &why);
 }
 
 /* Only a warning: two storages on one pool or export may be meant to differ in their options. */
-static void warn_of_twin(const Trial *t, json_object *row)
+static void warn_of_twin(const DryRun *t, json_object *row)
 {
         static const char *const places[][4] = {
                 { "vgname", "thinpool" },
@@ -143,7 +143,7 @@ static void warn_of_twin(const Trial *t, json_object *row)
         }
 }
 
-static int take_secrets(Trial *t, const Type *type, const DefinitionChange *change, Pairs *ret_rest)
+static int take_secrets(DryRun *t, const Type *type, const DefinitionChange *change, Pairs *ret_rest)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = 0;
@@ -156,7 +156,7 @@ static int take_secrets(Trial *t, const Type *type, const DefinitionChange *chan
                 if (!p || !(p->flags & STORAGED_PROPERTY_SECRET))
                         r = pairs_add(ret_rest, pair->key, pair->value);
                 else if (secret_to_text(type->name, pair->key, pair->value, &text, &why) < 0)
-                        verdict_refuse_field(t->verdict, &why);
+                        dry_run_result_refuse_field(t->verdict, &why);
                 else
                         r = json_add_string(t->secrets, pair->key, text);
         }
@@ -164,15 +164,15 @@ static int take_secrets(Trial *t, const Type *type, const DefinitionChange *chan
 }
 
 /* An error about a field belongs in the verdict; any other ends the trial. */
-static int take_error(const Trial *t, int r, const struct storaged_error *err)
+static int take_error(const DryRun *t, int r, const struct storaged_error *err)
 {
         if (r >= 0 || !err->param[0])
                 return r;
-        verdict_refuse_field(t->verdict, err);
+        dry_run_result_refuse_field(t->verdict, err);
         return 0;
 }
 
-static int trial_init(Trial *t, const Core *c, const DefinitionChange *change, struct storaged_error *err)
+static int dry_run_init(DryRun *t, const Core *c, const DefinitionChange *change, struct storaged_error *err)
 {
         const Type *type = schema_find(c->schema, change->type);
         Pairs *pairs = &t->given;
@@ -183,13 +183,13 @@ static int trial_init(Trial *t, const Core *c, const DefinitionChange *change, s
         stream_make_token(t->mark);
         t->is_forced = change->is_forced;
         t->secrets = json_object_new_object();
-        t->verdict = verdict_new();
+        t->verdict = dry_run_result_new();
         if (!t->secrets || !t->verdict || take_secrets(t, type, change, pairs) < 0)
                 return -ENOMEM;
         if (!id)
                 id = NO_ID;
-        if (type &&
-            config_check_fields(c->config, type, id, pairs->items, pairs->n, verdict_refuse_field, t->verdict) < 0)
+        if (type && config_check_fields(c->config, type, id, pairs->items, pairs->n, dry_run_result_refuse_field,
+                                        t->verdict) < 0)
                 return -ENOMEM;
         check_members(c, t, pairs_get(pairs, "nodes"));
         r = config_add(c->config, c->schema, change->type, id, pairs->items, pairs->n, &text, err);
@@ -202,7 +202,7 @@ static int trial_init(Trial *t, const Core *c, const DefinitionChange *change, s
         return 0;
 }
 
-static int check_by_plugin(Job *j, const Trial *t, struct storaged_error *err)
+static int check_by_plugin(Job *j, const DryRun *t, struct storaged_error *err)
 {
         AUTO_JSON *args = storage_start_args(job_get_core(j), t->storage);
         StorageCall call = { .op = "check_config", .args = args, .fd = -1, .timeout_usec = CHECK_TIMEOUT_USEC };
@@ -213,7 +213,7 @@ static int check_by_plugin(Job *j, const Trial *t, struct storaged_error *err)
 }
 
 /* As when it is added: a storage with locks becomes shared, unless the caller objects. */
-static int check_sharing(Job *j, Trial *t, struct storaged_error *err)
+static int check_sharing(Job *j, DryRun *t, struct storaged_error *err)
 {
         int r = t->storage->is_shared ? 0 : job_ask_sharing(j, t->storage, &t->sharing, err);
 
@@ -226,7 +226,7 @@ static int check_sharing(Job *j, Trial *t, struct storaged_error *err)
         return take_error(t, sharing_refuse(&t->sharing, t->storage->id, err), err);
 }
 
-static int check_by_event(Job *j, Trial *t, struct storaged_error *err)
+static int check_by_event(Job *j, DryRun *t, struct storaged_error *err)
 {
         const CoreEvents *events = job_get_core(j)->events;
         Defining d = { .id = t->storage->id,
@@ -246,14 +246,14 @@ static int check_by_event(Job *j, Trial *t, struct storaged_error *err)
 
 static void ask_here(Core *c, void *call, reply_fn fn, void *userdata)
 {
-        trial_run_here(c, call, fn, userdata);
+        dry_run_here(c, call, fn, userdata);
 }
 
 /* 0: there are answers, each of which may be an error. */
-static int ask(Job *j, const Trial *t, char *const *nodes, const char *mark, Answers *ret, struct storaged_error *err)
+static int ask(Job *j, const DryRun *t, char *const *nodes, const char *mark, Answers *ret, struct storaged_error *err)
 {
         AUTO(freep) char *section = identity_section(t->storage);
-        TrialCall call = { t->storage->id, section, json_text(t->secrets), mark, t->mark };
+        DryRunCall call = { t->storage->id, section, json_text(t->secrets), mark, t->mark };
         EverywhereCall all = { .nodes = (const char *const *) nodes,
                                .method = "POST",
                                .path = "/trial",
@@ -277,21 +277,21 @@ static int ask(Job *j, const Trial *t, char *const *nodes, const char *mark, Ans
 }
 
 /* Notes a failure in the node's row. */
-static bool has_worked(const Trial *t, const NodeAnswer *a)
+static bool has_worked(const DryRun *t, const NodeAnswer *a)
 {
-        json_object *row = verdict_get_node(t->verdict, a->node);
+        json_object *row = dry_run_result_get_node(t->verdict, a->node);
         const char *reason = json_get_string(a->data, "reason");
         char text[400];
 
         if (!a->data && a->err.code == -ENOENT) { /* adding checks it anyway */
                 (void) snprintf(text, sizeof(text), "node '%s' runs an older storaged, which can't try a storage",
                                 a->node);
-                (void) catalog_add(row, "warning", text);
+                (void) message_code_add(row, "warning", text);
                 (void) json_add_string(row, "tried", "config");
         } else if (!a->data) {
-                verdict_refuse_node(row, a->err.text, "remove the cause, or leave this node out");
+                dry_run_result_refuse_node(row, a->err.text, "remove the cause, or leave this node out");
         } else if (reason) {
-                verdict_refuse_node(row, reason, json_get_string(a->data, "fix"));
+                dry_run_result_refuse_node(row, reason, json_get_string(a->data, "fix"));
         }
         return a->data && !reason;
 }
@@ -301,27 +301,27 @@ static bool is_equal(json_object *a, json_object *b, const char *key)
         return str_eq(json_get_string(a, key), json_get_string(b, key));
 }
 
-static void compare(const Trial *t, const NodeAnswer *reference, const NodeAnswer *a)
+static void compare(const DryRun *t, const NodeAnswer *reference, const NodeAnswer *a)
 {
         bool is_marked = str_eq(json_get_string(reference->data, "mark"), "write");
         bool is_same = is_equal(reference->data, a->data, "kind") && is_equal(reference->data, a->data, "id") &&
                        (!is_marked || str_eq(json_get_string(a->data, "mark"), "look"));
         const char *id = json_get_string(a->data, "id");
-        json_object *row = verdict_get_node(t->verdict, a->node);
+        json_object *row = dry_run_result_get_node(t->verdict, a->node);
         char text[400];
 
         if (is_same && !is_marked && (!id || !*id))
                 return;
-        (void) json_add_string(verdict_get_node(t->verdict, reference->node), "identity", "same");
+        (void) json_add_string(dry_run_result_get_node(t->verdict, reference->node), "identity", "same");
         (void) json_add_string(row, "identity", is_same ? "same" : "differs");
         (void) json_add_bool01(t->verdict, "shared", is_same && json_get_bool(t->verdict, "shared", true));
         if (is_same || !(t->storage->is_shared || t->sharing.locking[0]))
                 return;
         (void) snprintf(text, sizeof(text), "it reaches other data than node '%s'", reference->node);
-        verdict_refuse_node(row, text, "compare the nodes: cabling, exports, host names, monitors");
+        dry_run_result_refuse_node(row, text, "compare the nodes: cabling, exports, host names, monitors");
 }
 
-static int prove(Job *j, const Trial *t, const StrList *nodes, struct storaged_error *err)
+static int prove(Job *j, const DryRun *t, const StrList *nodes, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers written = { 0 }, seen = { 0 }, removed = { 0 };
         char *const reference[] = { nodes->items[0], NULL };
@@ -342,7 +342,7 @@ static int prove(Job *j, const Trial *t, const StrList *nodes, struct storaged_e
 }
 
 /* `disable` does not count: whoever asks for a trial wants to know whether the storage works. */
-static int choose_nodes(const Core *c, const Trial *t, StrList *ret)
+static int choose_nodes(const Core *c, const DryRun *t, StrList *ret)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
@@ -354,17 +354,17 @@ static int choose_nodes(const Core *c, const Trial *t, StrList *ret)
 
                 if (t->storage->nodes.n > 0 && !strlist_has(&t->storage->nodes, m->name))
                         continue;
-                row = verdict_get_node(t->verdict, m->name);
+                row = dry_run_result_get_node(t->verdict, m->name);
                 r = m->is_online ? strlist_adds(ret, m->name) : json_add_bool01(row, "offline", true);
                 if (m->is_online)
                         continue;
                 (void) snprintf(text, sizeof(text), "node '%s' is offline", m->name);
-                verdict_refuse_node(row, text, NULL);
+                dry_run_result_refuse_node(row, text, NULL);
         }
         return r;
 }
 
-static int try_on_nodes(Job *j, const Trial *t, struct storaged_error *err)
+static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
 {
         static const char *const shown[] = { "tried", "ms", "total", "avail", "detail", "warning", "field", NULL };
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, able = STRLIST_INIT;
@@ -376,7 +376,7 @@ static int try_on_nodes(Job *j, const Trial *t, struct storaged_error *err)
         r = nodes.n > 0 ? ask(j, t, nodes.items, "none", &answers, err) : 0;
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
-                json_object *row = verdict_get_node(t->verdict, a->node);
+                json_object *row = dry_run_result_get_node(t->verdict, a->node);
 
                 if (json_copy_members(row, a->data, shown) < 0 ||
                     (has_worked(t, a) &&
@@ -385,44 +385,46 @@ static int try_on_nodes(Job *j, const Trial *t, struct storaged_error *err)
                 if (!t->storage->is_shared && t->sharing.is_known && t->sharing.warning[0])
                         (void) json_add_string(row, "warning", t->sharing.warning);
                 warn_of_twin(t, row);
-                catalog_annotate(row, "warning");
+                message_code_annotate(row, "warning");
         }
         return able.n > 1 && t->storage->type->sharing != STORAGED_SHARED_NO ? prove(j, t, &able, err) : r;
 }
 
-static int trial_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int dry_run_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        Trial *t = data;
+        DryRun *t = data;
         int r = t->storage && t->storage->type->has_check_config ? check_by_plugin(j, t, err) : 0;
 
-        if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
+        if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
                 r = check_sharing(j, t, err);
-        if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
+        if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
                 r = check_by_event(j, t, err);
-        if (r >= 0 && t->storage && !verdict_has_errors(t->verdict))
+        if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
                 r = try_on_nodes(j, t, err);
         if (r < 0)
                 return r;
-        verdict_finish(t->verdict);
+        dry_run_result_finish(t->verdict);
         *ret = json_object_get(t->verdict);
         return 0;
 }
 
-void trial_run(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)
+void dry_run_start(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        Trial *t = calloc(1, sizeof(*t));
-        JobSpec spec = { .name = "trial", .id = change->type, .run = trial_job, .data = t, .free_data = trial_free };
+        DryRun *t = calloc(1, sizeof(*t));
+        JobSpec spec = {
+                .name = "trial", .id = change->type, .run = dry_run_job, .data = t, .free_data = dry_run_free
+        };
         int r = membership_check_quorum(c->members, &err);
 
         if (r >= 0)
-                r = t ? trial_init(t, c, change, &err) : -ENOMEM;
+                r = t ? dry_run_init(t, c, change, &err) : -ENOMEM;
         if (r >= 0) {
                 job_begin(c, &spec, fn, userdata);
                 return;
         }
         if (r == -ENOMEM)
                 (void) error_set(&err, r, "out of memory");
-        trial_free(t);
+        dry_run_free(t);
         fn(userdata, NULL, &err);
 }

@@ -4,17 +4,17 @@
 #include "core/storage/definition.h"
 
 /*
- * Reply: a verdict (verdict.h), also if the storage would be refused. Copies everything; `fn` may be called before this
- * returns. Without an id the storage is tried under a made-up one.
+ * Reply: a result (dry-run-result.h), also if the storage would be refused. Copies everything; `fn` may be called
+ * before this returns. Without an id the storage is tried under a made-up one.
  */
-void trial_run(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
+void dry_run_start(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
 
 /* One node's part. */
-typedef struct TrialCall {
+typedef struct DryRunCall {
         const char *storage, *section; /* as identity_section() writes it */
         const char *secrets;           /* JSON: {property: text of its file} */
         const char *mark, *name;       /* as in IdentityCall */
-} TrialCall;
+} DryRunCall;
 
 /* Reply: that of the worker's "try", or {"reason", "fix", "field"?}; both with "ms". Copies everything. */
-void trial_run_here(Core *c, const TrialCall *call, reply_fn fn, void *userdata);
+void dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata);

@@ -33,7 +33,7 @@ static int add_said(json_object *rows, const char *node, const Gathered *s, json
         if (r >= 0)
                 r = add_age(row, said, now_usec() - s->usec);
         if (r >= 0 && s->err.code)
-                r = catalog_add(row, "node_reason", s->err.text);
+                r = message_code_add(row, "node_reason", s->err.text);
         if (r >= 0 && s->err.code)
                 r = json_add_uint(row, "node_since",
                                   (clock_usec(CLOCK_REALTIME) - (now_usec() - s->usec)) / USEC_PER_SEC);
@@ -63,7 +63,7 @@ static int add_unknown(json_object *rows, const Core *c, const char *node, const
                 if (r >= 0)
                         r = json_add_string(row, "state", "unknown");
                 if (r >= 0)
-                        r = catalog_add(row, "node_reason", reason);
+                        r = message_code_add(row, "node_reason", reason);
                 if (r >= 0)
                         r = json_push(rows, TAKE(row));
         }

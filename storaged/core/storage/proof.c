@@ -56,7 +56,7 @@ void proof_add_to_row(const Core *c, const char *storage, StrBuf *row)
         }
         jsonw_add_string(row, "identity", state);
         jsonw_add_string(row, "identity_reason", reason);
-        catalog_write(row, "identity_reason_msg", reason);
+        message_code_write(row, "identity_reason_msg", reason);
 }
 
 /* --- after joining */

@@ -211,7 +211,7 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
         if (reason && *reason) {
                 reason = reason_without_name(reason, s->id);
                 jsonw_add_string(row, "reason", reason);
-                catalog_write(row, "reason_msg", reason);
+                message_code_write(row, "reason_msg", reason);
         }
         if (asked && trouble.since)
                 jsonw_add_uint(row, "since", trouble.since);

@@ -5,7 +5,7 @@
 #include "wire/message-codes.h"
 
 /* The CSI plugin looks for the last words, which are those of Proxmox VE. */
-#define STATUS_NO_STORAGE "storage '%s' does not exist" CATALOG_NO_STORAGE
+#define STATUS_NO_STORAGE "storage '%s' does not exist" MESSAGE_NO_STORAGE
 
 typedef struct StatusFilter {
         uint32_t contents;   /* 0: any */

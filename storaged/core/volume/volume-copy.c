@@ -212,7 +212,7 @@ static int plan(Job *j, Copy *copy, json_object *row, struct storaged_error *err
         int r = to ? node_check_quorum(c, to, err) : err->code;
 
         if (r >= 0)
-                r = closed_check(c, copy->target_storage, err);
+                r = draining_check(c, copy->target_storage, err);
         if (r >= 0)
                 r = pick_stream(copy, from->type, to->type, row, err);
         if (r >= 0 && !copy->target_volname)

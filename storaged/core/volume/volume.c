@@ -616,7 +616,7 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         if (r >= 0 && s->is_shared && volume_op_has(j->op, OP_DATA) && !volume_op_has(j->op, OP_READS))
                 r = node_check_name(j->core, err);
         if (r >= 0 && volume_op_has(j->op, OP_GIVES_VOLUME) && !volume_op_has(j->op, OP_WRITES))
-                r = closed_check(j->core, j->storage, err);
+                r = draining_check(j->core, j->storage, err);
         if (r < 0)
                 return r;
         if (call->op == VOLUME_ALLOC)

@@ -119,8 +119,8 @@ static int finding_row(void *userdata, const struct storaged_finding *f)
         call_add_text(b, "severity", f->severity);
         call_add_text(b, "summary", f->summary);
         call_add_text(b, "action", f->action);
-        catalog_write(b, "summary_msg", f->summary);
-        catalog_write(b, "action_msg", f->action);
+        message_code_write(b, "summary_msg", f->summary);
+        message_code_write(b, "action_msg", f->action);
         call_add_int(b, "repairable", f->is_repairable);
         jsonw_object_end(b);
         return strbuf_error(b);

@@ -183,7 +183,7 @@ print(time.monotonic() - begun, flush=True)
 
 
 @needs_corosync
-class Door(Identity):
+class HttpsPort(Identity):
     """Port 8016 of a node, and who else reaches it."""
 
     def test_silent_connections_cost_the_other_nodes_nothing(self):

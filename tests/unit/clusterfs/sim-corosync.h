@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Corosync, simulated: the functions of clusterfs/engine/corosync.h for many daemons in one process, and what a test does to
- * their network. One thread, one seed, no clock: the same seed gives the same run.
+ * Corosync, simulated: the functions of clusterfs/engine/corosync.h for many daemons in one process, and what a test
+ * does to their network. One thread, one seed, no clock: the same seed gives the same run.
  */
 #include <stdbool.h>
 #include <stdint.h>

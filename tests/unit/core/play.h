@@ -278,7 +278,7 @@ static int play_teardown(void **state)
         Core *c = &play->core;
 
         inventory_end(c);
-        json_object_put(c->onsets);
+        json_object_put(c->first_seen);
         (void) task_store_free(c->tasks);
         (void) cluster_locks_free(c->locks);
         (void) membership_free(c->members);

@@ -15,7 +15,7 @@
 #include "tests/unit/core/play.h"
 
 #define JOURNAL "/var/lib/storaged/join.json"
-#define TREE ENTRY_STATE_DIR "/clusterfs.db"
+#define TREE BOOTSTRAP_STATE_DIR "/clusterfs.db"
 #define BACKUP "/var/lib/storaged/before"
 #define STOP "disable clusterfs\nstop clusterfs\ndisable corosync\nstop corosync\n"
 #define START "enable corosync\nstart corosync\nenable clusterfs\nstart clusterfs\n"
@@ -127,7 +127,7 @@ static int join(Job *j, void *data, json_object **ret, struct storaged_error *er
                 "{'corosync_conf':'new','corosync_authkey':'new key','timeout':'0','force':'1','backup':'" BACKUP "'}");
 
         (void) data, (void) ret;
-        return job_entry_run(j, plan, err);
+        return job_bootstrap_run(j, plan, err);
 }
 
 static const char *restart(void)

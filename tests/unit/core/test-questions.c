@@ -33,8 +33,8 @@ static char *nodes_answer(unsigned node, const char *request)
         return strdup(strstr(request, "mark=write") ? "{\"mark\":\"write\"}" : "{}");
 }
 
-void __wrap_trial_run_here(Core *c, const TrialCall *call, reply_fn fn, void *userdata);
-void __wrap_trial_run_here(Core *c, const TrialCall *call, reply_fn fn, void *userdata)
+void __wrap_dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata);
+void __wrap_dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata)
 {
         char request[32];
 
@@ -63,17 +63,17 @@ static void trial(Core *c)
         const struct storaged_pair pairs[] = { { "vgname", "vg2" }, { "shared", "1" } };
 
         play->fail_code = fail_code;
-        trial_run(c, &(DefinitionChange) { .type = "lvm", .pairs = pairs, .n_pairs = 2 }, play_on_end, NULL);
+        dry_run_start(c, &(DefinitionChange) { .type = "lvm", .pairs = pairs, .n_pairs = 2 }, play_on_end, NULL);
 }
 
-static void remains_of_local(Core *c)
+static void removal_preview_of_local(Core *c)
 {
-        remains_query(c, "local", play_on_end, NULL);
+        removal_preview_query(c, "local", play_on_end, NULL);
 }
 
-static void remains_of_shared(Core *c)
+static void removal_preview_of_shared(Core *c)
 {
-        remains_query(c, "ibm", play_on_end, NULL);
+        removal_preview_query(c, "ibm", play_on_end, NULL);
 }
 
 static int list_summaries(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -126,10 +126,10 @@ static void older_nodes(void **state)
 static void volumes_are_counted_once(void **state)
 {
         (void) state;
-        assert_contains(result_of(remains_of_shared), "\"volumes\":1,\"size\":5");
-        assert_contains(result_of(remains_of_local), "\"volumes\":2,\"size\":10");
+        assert_contains(result_of(removal_preview_of_shared), "\"volumes\":1,\"size\":5");
+        assert_contains(result_of(removal_preview_of_local), "\"volumes\":2,\"size\":10");
         nodes_refuse = "n2";
-        assert_contains(result_of(remains_of_local), "[{\"node\":\"n2\",\"reason\":\"played\"}],\"volumes\":1");
+        assert_contains(result_of(removal_preview_of_local), "[{\"node\":\"n2\",\"reason\":\"played\"}],\"volumes\":1");
 }
 
 static void check_ended(Core *c)
@@ -142,7 +142,7 @@ static void storaged_ends_at_each_wait(void **state)
 {
         (void) state;
         assert_true(nodes_cuts(PLAY_END, trial, check_ended) >= 8);
-        assert_true(nodes_cuts(PLAY_END, remains_of_local, check_ended) >= 3);
+        assert_true(nodes_cuts(PLAY_END, removal_preview_of_local, check_ended) >= 3);
         assert_true(nodes_cuts(PLAY_END, summary, check_ended) >= 3);
 }
 

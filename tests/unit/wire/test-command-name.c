@@ -52,7 +52,7 @@ static void commands_of_proxmox_stay(void **state)
 static void every_coded_sentence_is_renamed(void **state)
 {
         (void) state;
-        for (const CatalogEntry *e = catalog_entries; e->code; e++) {
+        for (const MessageCode *e = message_codes; e->code; e++) {
                 AUTO(strbuf_deinit) StrBuf got = STRBUF_INIT;
                 AUTO_JSON *o = json_object_new_object();
                 const char *text;
