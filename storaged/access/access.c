@@ -4,7 +4,7 @@
 
 #include <time.h>
 
-#include "access/file.h"
+#include "core/config/cluster-file.h"
 #include "access/login.h"
 #include "access/names.h"
 #include "access/rights.h"
@@ -34,21 +34,21 @@ static void free_users(void *value)
         (void) users_free(value);
 }
 
-static const AccessFileType users_file = { "user.cfg", "file-user_cfg", parse_users, free_users, login_on_users };
+static const ClusterFileType users_file = { "user.cfg", "file-user_cfg", parse_users, free_users, login_on_users };
 
 int access_open(Core *c)
 {
-        static const AccessFileType *const files[] = {
+        static const ClusterFileType *const files[] = {
                 &users_file,     &login_domains_file, &login_shadow_file,   &login_token_file,
                 &login_tfa_file, &login_keys_file,    &login_sessions_file, NULL,
         };
 
-        return access_files_open(c, files);
+        return cluster_files_open(c, files);
 }
 
 const UserConfig *access_get_users(Core *c)
 {
-        return access_file_get(c, &users_file);
+        return cluster_file_get(c, &users_file);
 }
 
 int access_check_known(Core *c, struct storaged_error *err)
@@ -266,7 +266,7 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
         if (r < 0)
                 return error_set(err, r, "can't read user.cfg: %s",
                                  r == -EBADMSG ? "it contains NUL bytes; repair or restore it" : strerror(-r));
-        (void) access_file_refresh(job_get_core(j), &users_file); /* this change must not hide the last one */
+        (void) cluster_file_refresh(job_get_core(j), &users_file); /* this change must not hide the last one */
         r = users_format(u, &before);
         if (r >= 0)
                 r = e->edit(j, u, e->data, err);

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Who is calling: passwords, second factors, tickets and API tokens. The parts are in access/login/. */
-#include "access/file.h"
+#include "core/config/cluster-file.h"
 #include "access/users.h"
 
 #define LOGIN_ID_SIZE (USER_ID_MAX + 256) /* of a user or token */
 #define LOGIN_SECRET_SIZE 37
 
-extern const AccessFileType login_domains_file, login_shadow_file, login_token_file, login_tfa_file, login_keys_file,
+extern const ClusterFileType login_domains_file, login_shadow_file, login_token_file, login_tfa_file, login_keys_file,
         login_sessions_file;
 
 /* Sets Core.login. storaged-login is expected in the directory of storaged-worker. */
@@ -34,7 +34,7 @@ int login_authenticate(Core *c, const LoginHeaders *h, char ret[static LOGIN_ID_
 
 /* --- sessions, which end when their user is deleted or disabled */
 
-/* AccessFileType.changed of user.cfg. */
+/* ClusterFileType.changed of user.cfg. */
 void login_on_users(Core *c, const void *before, const void *users);
 /* Stores what this node has noticed about users, for the other nodes. If that fails, it is repeated later. */
 void job_login_store_sessions(Job *j);

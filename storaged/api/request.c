@@ -11,7 +11,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "access/file.h"
+#include "core/config/cluster-file.h"
 #include "api/http/caller.h"
 #include "api/hidden.h"
 #include "api/http/upload.h"
@@ -39,7 +39,7 @@ int request_new(Request **ret, Core *core, const char *method, const char *targe
         r->n_refs = 1;
         r->stream_fd = -EBADF;
         r->core = core;
-        access_files_expire(core);
+        cluster_files_expire(core);
         r->begun_usec = now_usec();
         r->method = strdup(method);
         r->target = strdup(target);

@@ -79,7 +79,7 @@ struct Core {
         WorkerPool *workers;
         struct OneShot *spare;      /* core/storage/oneshot.c */
         StorageTable *storages;     /* core/storage/storage.h */
-        struct Access *access;      /* access/file.h */
+        struct ClusterFiles *files; /* core/config/cluster-file.h */
         struct Login *login;        /* access/login.h */
         TaskStore *tasks;           /* core/job/task.h */
         Membership *members;        /* cluster/membership.h */

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 
 #include "access/access.h"
-#include "access/file.h"
+#include "core/config/cluster-file.h"
 #include "access/login.h"
 #include "base/clock.h"
 #include "base/cluster-id.h"
@@ -154,7 +154,7 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
         check_options(c, event->len > 0 ? event->name : NULL);
         if (event->len > 0 && str_skip(event->name, "multipath"))
                 multipath_config_freshen(c);
-        access_files_changed(c, event->len > 0 ? event->name : NULL);
+        cluster_files_changed(c, event->len > 0 ? event->name : NULL);
         if (event->len == 0 || str_eq(event->name, "storage.cfg"))
                 config_read_begin(c, on_read, c);
         return 0;
@@ -196,7 +196,7 @@ static void on_cluster_change(void *userdata, const char *path)
                 multipath_config_freshen(c);
         else if (str_skip(path, "multipath"))
                 multipath_config_changed(c);
-        access_files_changed(c, path);
+        cluster_files_changed(c, path);
         monitor_on_file(c, path);
         renewal_on_file(c, path);
         if (!path || str_eq(path, CLUSTER_ID_FILE))
@@ -362,7 +362,7 @@ static void on_cluster_answers(Core *c)
                 log_error("%s", err.text);
         membership_refresh(c->members);
         multipath_config_freshen(c);
-        access_files_changed(c, NULL);
+        cluster_files_changed(c, NULL);
         links_look(c->links);
         monitor_on_file(c, NULL);
         fencing_on_file(c, NULL);
@@ -632,7 +632,7 @@ Core *daemon_free(Core *c)
         guest_agents_end(c);
         inventory_end(c);
         login_close(c);
-        access_files_close(c);
+        cluster_files_close(c);
         ignored_forget_all();
         (void) cluster_locks_free(c->locks);
         (void) membership_free(c->members);

@@ -173,7 +173,7 @@ static int check_same_user(Core *c, Outcome *o, struct storaged_error *err)
 {
         int r;
 
-        access_files_expire(c);
+        cluster_files_expire(c);
         r = check_user(c, o->user, err);
         return r < 0 ? r : login_check_session(c, o->user, o->since, err);
 }

@@ -34,7 +34,7 @@ static int check_ticket(Core *c, const LoginHeaders *h, Slice ticket, char *user
 
 static int check_secret(Core *c, Slice token, char *id, struct storaged_error *err)
 {
-        const SecretIndex *secrets = access_file_get(c, &login_token_file);
+        const SecretIndex *secrets = cluster_file_get(c, &login_token_file);
         char *secret;
         Slice stored;
 

@@ -39,9 +39,9 @@ static void free_index(void *index)
         (void) secret_index_free(index);
 }
 
-const AccessFileType login_shadow_file = { "priv/shadow.cfg", "file-priv_shadow_cfg", parse_shadow, free_index,
-                                           login_on_shadow };
-const AccessFileType login_token_file = { "priv/token.cfg", "file-priv_token_cfg", parse_tokens, free_index };
+const ClusterFileType login_shadow_file = { "priv/shadow.cfg", "file-priv_shadow_cfg", parse_shadow, free_index,
+                                            login_on_shadow };
+const ClusterFileType login_token_file = { "priv/token.cfg", "file-priv_token_cfg", parse_tokens, free_index };
 
 Slice login_find_hash(const SecretIndex *shadow, const char *userid)
 {
@@ -75,7 +75,7 @@ static int make_args(Core *c, const char *userid, const char *password, json_obj
 
 static int add_hash(Core *c, json_object *args, struct storaged_error *err)
 {
-        const SecretIndex *shadow = access_file_get(c, &login_shadow_file);
+        const SecretIndex *shadow = cluster_file_get(c, &login_shadow_file);
         Slice hash;
 
         if (!shadow)

@@ -47,11 +47,11 @@ static int parse_file(const char *bytes, size_t len, void **ret)
         return 0;
 }
 
-const AccessFileType login_domains_file = { "domains.cfg", "file-domains_cfg", parse_file, free_file };
+const ClusterFileType login_domains_file = { "domains.cfg", "file-domains_cfg", parse_file, free_file };
 
 json_object *realm_get_all(Core *c, struct storaged_error *err)
 {
-        const Realms *realms = access_file_get(c, &login_domains_file);
+        const Realms *realms = cluster_file_get(c, &login_domains_file);
 
         if (!realms)
                 (void) login_fail_unread(&login_domains_file, err);
@@ -74,7 +74,7 @@ json_object *realm_find(Core *c, const char *name, struct storaged_error *err)
 
 int realm_check_protected(Core *c, const char *name, struct storaged_error *err)
 {
-        const Realms *realms = access_file_get(c, &login_domains_file);
+        const Realms *realms = cluster_file_get(c, &login_domains_file);
         uint64_t line = realms ? json_get_uint(realms->unprotected, name, 0) : 0;
 
         if (line > 0)
@@ -87,7 +87,7 @@ int realm_check_protected(Core *c, const char *name, struct storaged_error *err)
 
 const char *realm_get_digest(Core *c)
 {
-        return ((const Realms *) access_file_get(c, &login_domains_file))->digest;
+        return ((const Realms *) cluster_file_get(c, &login_domains_file))->digest;
 }
 
 const char *login_get_realm_type(Core *c, const char *realm)

@@ -41,7 +41,7 @@ static int parse_table(const char *text, size_t len, void **ret)
         return r;
 }
 
-const AccessFileType login_sessions_file = { "priv/storaged/sessions", "storaged-sessions", parse_table, free_table };
+const ClusterFileType login_sessions_file = { "priv/storaged/sessions", "storaged-sessions", parse_table, free_table };
 
 static int64_t get_stored_since(const Records *table, const char *user)
 {
@@ -119,7 +119,7 @@ static int store(Job *j, void *data, json_object **ret, struct storaged_error *e
         if (r >= 0 && !str_eq(text, next.data))
                 r = job_write_file(j, &login_sessions_file, lock, next.data, err);
         if (r >= 0) {
-                (void) access_file_refresh(job_get_core(j), &login_sessions_file); /* another node may have written */
+                (void) cluster_file_refresh(job_get_core(j), &login_sessions_file); /* another node may have written */
                 forget_stored(unstored, &table);
         }
         (void) cluster_lock_release(lock);
@@ -215,7 +215,7 @@ static int see(Core *c, const Records *table, const char *user, const UserConfig
 
 static void see_all(Core *c, const UserConfig *before, const UserConfig *users, const SecretIndex *shadow)
 {
-        const Records *table = c->login ? access_file_refresh(c, &login_sessions_file) : NULL;
+        const Records *table = c->login ? cluster_file_refresh(c, &login_sessions_file) : NULL;
         int r = 0;
 
         if (!table)
@@ -250,8 +250,8 @@ void login_on_shadow(Core *c, const void *before, const void *shadow)
 int login_get_valid_since(Core *c, const char *user, int64_t *ret, struct storaged_error *err)
 {
         const UserConfig *users = access_get_users(c);
-        const SecretIndex *shadow = str_ends_with(user, "@pve") ? access_file_get(c, &login_shadow_file) : NULL;
-        const Records *table = access_file_get(c, &login_sessions_file);
+        const SecretIndex *shadow = str_ends_with(user, "@pve") ? cluster_file_get(c, &login_shadow_file) : NULL;
+        const Records *table = cluster_file_get(c, &login_sessions_file);
 
         if (!table)
                 return login_fail_unread(&login_sessions_file, err);
@@ -274,8 +274,8 @@ int login_check_session(Core *c, const char *user, int64_t issued, struct storag
 void job_login_announce_hash(Job *j, const char *user, const char *hash)
 {
         Core *c = job_get_core(j);
-        const SecretIndex *shadow = access_file_refresh(c, &login_shadow_file);
-        const Records *table = access_file_refresh(c, &login_sessions_file);
+        const SecretIndex *shadow = cluster_file_refresh(c, &login_shadow_file);
+        const Records *table = cluster_file_refresh(c, &login_sessions_file);
         char digest[DIGEST_SHA1_HEX];
         Sessions s;
 

@@ -26,11 +26,11 @@ static int parse_keys(const char *text, size_t len, void **ret)
         return 0;
 }
 
-const AccessFileType login_keys_file = { "priv/storaged/ticket.keys", "storaged-ticket-keys", parse_keys, free };
+const ClusterFileType login_keys_file = { "priv/storaged/ticket.keys", "storaged-ticket-keys", parse_keys, free };
 
 KeyRing login_get_keys(Core *c)
 {
-        const KeyRing *stored = access_file_get(c, &login_keys_file);
+        const KeyRing *stored = cluster_file_get(c, &login_keys_file);
         KeyRing ring = stored ? *stored : (KeyRing) { 0 };
 
         ring.local = c->login->local_key;
@@ -55,7 +55,7 @@ static int rotate(Job *j, void *data, json_object **ret, struct storaged_error *
                         r = job_write_file(j, &login_keys_file, lock, next.data, err);
         }
         (void) cluster_lock_release(lock);
-        access_files_expire(job_get_core(j)); /* another node may have been faster */
+        cluster_files_expire(job_get_core(j)); /* another node may have been faster */
         if (r < 0 && r != -ECANCELED)
                 log_warning("can't store a new key for tickets: %s", err->text[0] ? err->text : strerror(-r));
         return r;
@@ -158,7 +158,7 @@ void login_log_failure(int code, const char *address, const char *user, const ch
                   name, str_show(reason, strlen(reason), why, sizeof(why)));
 }
 
-int login_fail_unread(const AccessFileType *type, struct storaged_error *err)
+int login_fail_unread(const ClusterFileType *type, struct storaged_error *err)
 {
         return error_set(err, -EAGAIN, "%s is damaged or could not be read yet: see the log of storaged", type->name);
 }

@@ -25,8 +25,8 @@ KeyRing login_get_keys(Core *c);
 void job_login_prepare_key(Job *j);
 /* One line. dist/fail2ban.conf matches it only if `code` says that the credentials were checked and are bad. */
 void login_log_failure(int code, const char *address, const char *user, const char *reason);
-/* -EAGAIN, for a file of which access_file_get() has no content. */
-int login_fail_unread(const AccessFileType *type, struct storaged_error *err);
+/* -EAGAIN, for a file of which cluster_file_get() has no content. */
+int login_fail_unread(const ClusterFileType *type, struct storaged_error *err);
 /* password.c: asks the user's realm. `err` is for the log only. */
 int job_check_password(Job *j, const char *userid, const char *password, const char *address,
                        struct storaged_error *err);

@@ -41,11 +41,11 @@ static void free_file(void *file)
         (void) json_object_put(file);
 }
 
-const AccessFileType login_tfa_file = { "priv/tfa.cfg", "file-priv_tfa_cfg", parse_file, free_file };
+const ClusterFileType login_tfa_file = { "priv/tfa.cfg", "file-priv_tfa_cfg", parse_file, free_file };
 
 json_object *tfa_get_users(Core *c, struct storaged_error *err)
 {
-        json_object *users = json_get((json_object *) access_file_get(c, &login_tfa_file), "users");
+        json_object *users = json_get((json_object *) cluster_file_get(c, &login_tfa_file), "users");
 
         if (!users)
                 (void) login_fail_unread(&login_tfa_file, err);

@@ -2,7 +2,7 @@
 /* Questions about all nodes: their storages, whether they reach the same ones, the doctor. */
 #include <errno.h>
 
-#include "access/file.h"
+#include "core/config/cluster-file.h"
 #include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
@@ -59,13 +59,13 @@ static void try_storage(Request *r)
 
 static void examine_node(Request *r)
 {
-        access_files_check(r->core);
+        cluster_files_check(r->core);
         doctor_run(r->core, request_on_problems, r);
 }
 
 static void examine_cluster(Request *r)
 {
-        access_files_check(r->core);
+        cluster_files_check(r->core);
         doctor_run_all(r->core, request_on_problems, r);
 }
 

@@ -4,7 +4,7 @@
  * event is sent, not when it happens.
  */
 #include "access/access.h"
-#include "access/file.h"
+#include "core/config/cluster-file.h"
 #include "api/http/caller.h"
 #include "api/hidden.h"
 #include "base/pages.h"
@@ -88,7 +88,7 @@ static void fill(EventStream *s, size_t size)
 
         if (s->position == log->next && !l->is_ping_due)
                 return;
-        access_files_expire(s->request->core);
+        cluster_files_expire(s->request->core);
         if (!caller_is_still_valid(s->request)) {
                 add_own(s, "bye", ",\"reason\":\"unauthorized\"");
                 s->is_over = true;

@@ -213,7 +213,7 @@ static void add_user(Request *r)
         const JobSpec spec = { .name = "add",
                                .id = request_get(r, "userid"),
                                .lock = r->core->locks ? "storaged-new-user" : NULL,
-                               .lock_wait_usec = ACCESS_LOCK_WAIT_USEC,
+                               .lock_wait_usec = CLUSTER_FILE_LOCK_WAIT_USEC,
                                .run = run_add,
                                .data = r };
 

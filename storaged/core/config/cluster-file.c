@@ -4,7 +4,7 @@
  * that was revoked must be gone for the very next request. That check waits only for a moment (base/guard.h). If the
  * file can't be read, the last content stays in force, and it is tried again each second.
  */
-#include "access/file.h"
+#include "core/config/cluster-file.h"
 
 #include <assert.h>
 
@@ -17,8 +17,8 @@
 
 #define FILE_SIZE_MAX (16u << 20)
 
-typedef struct AccessFile {
-        const AccessFileType *type;
+typedef struct ClusterFile {
+        const ClusterFileType *type;
         Core *core;
         char *path;
         void *value;
@@ -28,17 +28,17 @@ typedef struct AccessFile {
         bool is_checked;               /* since the last request began */
         bool is_reading, is_overtaken; /* in the background; and what it reads may be out of date */
         sd_event_source *retry;
-} AccessFile;
+} ClusterFile;
 
-struct Access {
+struct ClusterFiles {
         size_t n_files;
-        AccessFile files[];
+        ClusterFile files[];
 };
 
 /* What a thread reads or writes. It owns its path, because a thread that hangs outlives the files. */
 typedef struct Content {
         Aside work;
-        AccessFile *file;
+        ClusterFile *file;
         char *path, *text;
         size_t len;
         FsSeen seen;
@@ -58,7 +58,7 @@ static Content *content_free(Content *x)
 }
 DEFINE_CLEANUP(Content *, content_free)
 
-static Content *content_new(AccessFile *f)
+static Content *content_new(ClusterFile *f)
 {
         Content *x = calloc(1, sizeof(*x));
 
@@ -69,19 +69,19 @@ static Content *content_new(AccessFile *f)
         return x->path ? x : content_free(x);
 }
 
-static AccessFile *find_file(const Core *c, const AccessFileType *type)
+static ClusterFile *find_file(const Core *c, const ClusterFileType *type)
 {
         size_t i = 0;
 
-        while (i < c->access->n_files && c->access->files[i].type != type)
+        while (i < c->files->n_files && c->files->files[i].type != type)
                 i++;
-        assert(i < c->access->n_files);
-        return &c->access->files[i];
+        assert(i < c->files->n_files);
+        return &c->files->files[i];
 }
 
 /* --- reading */
 
-static void read_in_background(AccessFile *f);
+static void read_in_background(ClusterFile *f);
 
 static int on_retry(sd_event_source *source, uint64_t usec, void *userdata)
 {
@@ -90,7 +90,7 @@ static int on_retry(sd_event_source *source, uint64_t usec, void *userdata)
         return 0;
 }
 
-static int parse_content(AccessFile *f, const Content *x)
+static int parse_content(ClusterFile *f, const Content *x)
 {
         const char *text = x->text ? x->text : "";
         char digest[DIGEST_SHA1_HEX];
@@ -114,7 +114,7 @@ static int parse_content(AccessFile *f, const Content *x)
 
 static void put_in_force(const Content *x)
 {
-        AccessFile *f = x->file;
+        ClusterFile *f = x->file;
         int r = x->r < 0 ? x->r : parse_content(f, x);
 
         if (r < 0 && r != f->error)
@@ -158,7 +158,7 @@ static void background_done(Aside *work)
                 put_in_force(x);
 }
 
-static void read_in_background(AccessFile *f)
+static void read_in_background(ClusterFile *f)
 {
         Content *x;
 
@@ -173,7 +173,7 @@ static void read_in_background(AccessFile *f)
         aside_begin(f->core, &x->work);
 }
 
-static void check_file(AccessFile *f)
+static void check_file(ClusterFile *f)
 {
         AUTO(content_freep) Content *x = NULL;
         FsSeen now;
@@ -196,11 +196,11 @@ static void check_file(AccessFile *f)
                 read_in_background(f);
 }
 
-const void *access_file_get(Core *c, const AccessFileType *type)
+const void *cluster_file_get(Core *c, const ClusterFileType *type)
 {
-        AccessFile *f;
+        ClusterFile *f;
 
-        if (!c->access)
+        if (!c->files)
                 return NULL;
         f = find_file(c, type);
         if (!f->is_checked) {
@@ -210,78 +210,88 @@ const void *access_file_get(Core *c, const AccessFileType *type)
         return f->value;
 }
 
-const void *access_file_refresh(Core *c, const AccessFileType *type)
+const void *cluster_file_refresh(Core *c, const ClusterFileType *type)
 {
-        if (c->access)
+        if (c->files)
                 find_file(c, type)->is_checked = false;
-        return access_file_get(c, type);
+        return cluster_file_get(c, type);
 }
 
-void access_files_check(Core *c)
+void cluster_files_check(Core *c)
 {
-        for (size_t i = 0; c->access && i < c->access->n_files; i++)
-                (void) access_file_get(c, c->access->files[i].type);
+        for (size_t i = 0; c->files && i < c->files->n_files; i++)
+                (void) cluster_file_get(c, c->files->files[i].type);
 }
 
-void access_files_expire(Core *c)
+void cluster_files_expire(Core *c)
 {
-        for (size_t i = 0; c->access && i < c->access->n_files; i++)
-                c->access->files[i].is_checked = false;
+        for (size_t i = 0; c->files && i < c->files->n_files; i++)
+                c->files->files[i].is_checked = false;
 }
 
-void access_files_changed(Core *c, const char *name)
+void cluster_files_changed(Core *c, const char *name)
 {
-        for (size_t i = 0; c->access && i < c->access->n_files; i++)
-                if (!name || str_eq(name, c->access->files[i].type->name))
-                        read_in_background(&c->access->files[i]);
+        for (size_t i = 0; c->files && i < c->files->n_files; i++)
+                if (!name || str_eq(name, c->files->files[i].type->name))
+                        read_in_background(&c->files->files[i]);
 }
 
-int access_files_open(Core *c, const AccessFileType *const *types)
+int cluster_files_open(Core *c, const ClusterFileType *const *types)
 {
         size_t n = 0;
 
         while (types[n])
                 n++;
-        c->access = calloc(1, sizeof(*c->access) + n * sizeof(AccessFile));
-        if (!c->access)
+        c->files = calloc(1, sizeof(*c->files) + n * sizeof(ClusterFile));
+        if (!c->files)
                 return -ENOMEM;
         for (size_t i = 0; i < n; i++) {
-                AccessFile *f = &c->access->files[c->access->n_files++];
+                ClusterFile *f = &c->files->files[c->files->n_files++];
 
-                *f = (AccessFile) { .type = types[i], .core = c };
+                *f = (ClusterFile) { .type = types[i], .core = c };
                 if (str_printf(&f->path, "%s/%s", c->paths.cluster, f->type->name) < 0)
                         return -ENOMEM;
         }
         if (!c->is_passive && !c->is_late)
-                access_files_changed(c, NULL);
+                cluster_files_changed(c, NULL);
         return 0;
 }
 
-void access_files_close(Core *c)
+void cluster_files_close(Core *c)
 {
-        for (size_t i = 0; c->access && i < c->access->n_files; i++) {
-                AccessFile *f = &c->access->files[i];
+        for (size_t i = 0; c->files && i < c->files->n_files; i++) {
+                ClusterFile *f = &c->files->files[i];
 
                 (void) sd_event_source_disable_unref(f->retry);
                 if (f->value)
                         f->type->free(f->value);
                 free(f->path);
         }
-        free(TAKE(c->access));
+        free(TAKE(c->files));
 }
 
 /* --- changing */
 
-int job_lock_file(Job *j, const AccessFileType *type, ClusterLock **ret, struct storaged_error *err)
+static Content *content_new_for(const Core *c, const ClusterFileType *type)
+{
+        Content *x;
+
+        if (type->parse)
+                return content_new(find_file(c, type));
+        x = calloc(1, sizeof(*x));
+        return !x || str_printf(&x->path, "%s/%s", c->paths.cluster, type->name) >= 0 ? x : content_free(x);
+}
+
+int job_lock_file(Job *j, const ClusterFileType *type, ClusterLock **ret, struct storaged_error *err)
 {
         if (!job_get_core(j)->locks)
                 return error_set(err, -EOPNOTSUPP, "changing %s needs a running storaged", type->name);
-        return job_lock(j, type->lock, false, ACCESS_LOCK_WAIT_USEC, ret, err);
+        return job_lock(j, type->lock, false, CLUSTER_FILE_LOCK_WAIT_USEC, ret, err);
 }
 
-int job_read_file(Job *j, const AccessFileType *type, char **ret, size_t *ret_len, struct storaged_error *err)
+int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_len, struct storaged_error *err)
 {
-        AUTO(content_freep) Content *x = content_new(find_file(job_get_core(j), type));
+        AUTO(content_freep) Content *x = content_new_for(job_get_core(j), type);
         int r;
 
         if (!x)
@@ -315,10 +325,10 @@ static int content_write(Core *c, void *data, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't write %s: %s", x->path, fs_strerror(r)) : 0;
 }
 
-int job_write_file(Job *j, const AccessFileType *type, const ClusterLock *lock, const char *text,
+int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock, const char *text,
                    struct storaged_error *err)
 {
-        AUTO(content_freep) Content *x = content_new(find_file(job_get_core(j), type));
+        AUTO(content_freep) Content *x = content_new_for(job_get_core(j), type);
         int r;
 
         if (x)
@@ -331,14 +341,15 @@ int job_write_file(Job *j, const AccessFileType *type, const ClusterLock *lock, 
         r = cluster_lock_prove(lock, &x->fence, err);
         if (r >= 0)
                 r = job_aside(j, content_write, x, err);
-        if (r < 0)
+        if (r < 0 || !x->file)
                 return r;
         x->seen.bytes = UINT64_MAX; /* not known: differs from any file, and from none */
         put_in_force(x);
         return 0;
 }
 
-int job_edit_file(Job *j, const AccessFileType *type, access_edit_fn edit, void *data, struct storaged_error *err)
+int job_edit_file(Job *j, const ClusterFileType *type, cluster_file_edit_fn edit, void *data,
+                  struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf next = STRBUF_INIT;
         AUTO(freep) char *text = NULL;

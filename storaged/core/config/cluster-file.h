@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Text files in the cluster directory that people may edit too, such as user.cfg. Jobs change them under a lock, the
+ * one that Proxmox VE takes if it knows the file. A file with `parse` is also kept in memory in its parsed form, so
+ * logins and permission checks go on while that directory hangs.
+ */
+#include "core/job/job.h"
+
+#define CLUSTER_FILE_LOCK_WAIT_USEC UINT64_C(10000000)
+
+/* A constant for each file. Those with `parse` are listed in access/access.c. */
+typedef struct ClusterFileType {
+        const char *name; /* below the cluster directory: "priv/token.cfg" */
+        const char *lock; /* "file-priv_token_cfg" */
+        /* The text is NUL-terminated, and empty if there is no file. After a failure the last value stays in force. */
+        int (*parse)(const char *text, size_t len, void **ret);
+        void (*free)(void *value);
+        /* A new content is in force; `before` is NULL for the first. May be NULL. */
+        void (*changed)(Core *c, const void *before, const void *value);
+} ClusterFileType;
+
+/* `types` ends with NULL. Sets Core.files and reads the files. */
+int cluster_files_open(Core *c, const ClusterFileType *const *types);
+void cluster_files_close(Core *c);
+/* A request begins: the next use of each file checks whether it has changed. */
+void cluster_files_expire(Core *c);
+/* Uses all files, so that what is reported of their lines is current. */
+void cluster_files_check(Core *c);
+/* A file in the cluster directory has changed; NULL: any file may have. */
+void cluster_files_changed(Core *c, const char *name);
+
+/* The parsed file; borrowed until the caller waits or returns to the event loop. NULL: it could never be read. */
+const void *cluster_file_get(Core *c, const ClusterFileType *type);
+/* The same, but checks again whether the file has changed. That ends what was borrowed of this file. */
+const void *cluster_file_refresh(Core *c, const ClusterFileType *type);
+
+/* Takes the file's lock; release it with cluster_lock_release(). Order: tfa.cfg, user.cfg, the others. */
+int job_lock_file(Job *j, const ClusterFileType *type, ClusterLock **ret, struct storaged_error *err);
+/* The current text, "" if there is no file; the caller frees it. ret_len may be NULL. */
+int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_len, struct storaged_error *err);
+/* Replaces the file in one step and puts the text in force. Files below priv/ get mode 0600. */
+int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock, const char *text,
+                   struct storaged_error *err);
+
+/* Appends the new text to `to`. May wait. */
+typedef int (*cluster_file_edit_fn)(Job *j, const char *text, size_t len, void *data, StrBuf *to,
+                                    struct storaged_error *err);
+/* Locks, reads, edits, writes unless nothing has changed, and unlocks. */
+int job_edit_file(Job *j, const ClusterFileType *type, cluster_file_edit_fn edit, void *data,
+                  struct storaged_error *err);
