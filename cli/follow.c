@@ -252,6 +252,7 @@ static int follow_run(Follow *f, json_object **ret_result)
                 progress = json_get(a.data, "progress");
                 f->progress.speed = json_get_uint(a.data, "speed", 0);
                 f->progress.eta = json_get_uint(a.data, "eta", 0);
+                progress_set_phase(&f->progress, json_get_string(progress, "phase"));
                 if (progress)
                         progress_update(&f->progress, json_get_uint(progress, "done", 0),
                                         json_get_uint(progress, "total", 0));

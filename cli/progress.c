@@ -10,10 +10,23 @@
 
 #define REDRAW_USEC (50 * USEC_PER_MSEC)
 #define BAR_MAX 40u
+#define PHASE_COLUMNS 9 /* so that the bar stays in its place */
 
 void progress_init(Progress *p, FILE *file)
 {
         *p = (Progress) { .file = isatty(fileno(file)) ? file : NULL };
+}
+
+void progress_set_phase(Progress *p, const char *phase)
+{
+        char words[sizeof(p->phase)];
+
+        /* The text may come from another node: no control characters go to the terminal. */
+        (void) snprintf(words, sizeof(words), "%.*s", (int) strspn(phase ?: "", "abcdefghijklmnopqrstuvwxyz "),
+                        phase ?: "");
+        if (strcmp(words, p->phase) != 0)
+                p->drawn_usec = 0;
+        memcpy(p->phase, words, sizeof(words));
 }
 
 void progress_format_bytes(char *buf, size_t size, uint64_t bytes)
@@ -55,7 +68,7 @@ void progress_update(Progress *p, uint64_t done, uint64_t total)
 {
         struct winsize ws = { .ws_col = 80 };
         uint64_t now;
-        char line[256], speed[32], tail[80] = "";
+        char line[256], speed[32], tail[80] = "", head[32] = "";
 
         if (!p->file || total == 0)
                 return;
@@ -68,8 +81,11 @@ void progress_update(Progress *p, uint64_t done, uint64_t total)
         if (p->speed > 0 && ws.ws_col >= 72)
                 (void) snprintf(tail, sizeof(tail), ", %s/s, %u:%02u left", speed, (unsigned) (p->eta / 60),
                                 (unsigned) (p->eta % 60));
-        (void) progress_format(line, sizeof(line), ws.ws_col - 1u - (unsigned) strlen(tail), done, total);
-        (void) fprintf(p->file, "\r%s%s\033[K", line, tail);
+        if (p->phase[0] && ws.ws_col >= 32)
+                (void) snprintf(head, sizeof(head), "%-*s ", PHASE_COLUMNS, p->phase);
+        (void) progress_format(line, sizeof(line), ws.ws_col - 1u - (unsigned) (strlen(head) + strlen(tail)), done,
+                               total);
+        (void) fprintf(p->file, "\r%s%s%s\033[K", head, line, tail);
         (void) fflush(p->file);
         p->is_drawn = true;
         p->drawn_usec = now;

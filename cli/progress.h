@@ -11,10 +11,13 @@ typedef struct Progress {
         bool is_drawn; /* it is on the screen now */
         uint64_t drawn_usec;
         uint64_t speed, eta; /* bytes a second, 0: unknown; seconds left */
+        char phase[24];      /* stands before the bar; or "" */
 } Progress;
 
 /* Nothing is drawn if `file` is not a terminal. */
 void progress_init(Progress *p, FILE *file);
+/* Names the phase that the next update shows. NULL: none. */
+void progress_set_phase(Progress *p, const char *phase);
 /* Draws the bar, at most 20 times a second. */
 void progress_update(Progress *p, uint64_t done, uint64_t total);
 /* Removes the bar from the screen. Call it before any other output and at the end. */

@@ -67,6 +67,8 @@ static int progress_add(json_object *o, const Task *t)
         if (r >= 0)
                 r = json_add_uint(p, "total", t->total);
         if (r >= 0)
+                r = json_add_text(p, "phase", t->phase);
+        if (r >= 0)
                 r = speed_add(o, t);
         return r < 0 ? r : json_add(o, "progress", TAKE(p));
 }

@@ -31,6 +31,7 @@ struct Task {
                 uint64_t usec, done;
         } samples[2]; /* the speed is measured from the first, the older one */
         uint64_t done, total;
+        char phase[24]; /* of the progress, or "" */
         json_object *result;
         const char *step;    /* borrowed; NULL: unknown */
         json_object *object; /* {"type", "id"}; NULL: what its type and id imply */

@@ -284,6 +284,14 @@ void task_progress(Task *t, uint64_t done, uint64_t total)
         task_news(t);
 }
 
+void task_set_phase(Task *t, const char *phase)
+{
+        if (!t || strncmp(t->phase, phase ?: "", sizeof(t->phase) - 1) == 0)
+                return;
+        (void) snprintf(t->phase, sizeof(t->phase), "%s", phase ?: "");
+        task_news(t);
+}
+
 void task_set_step(Task *t, const char *step)
 {
         t->step = step;

@@ -32,6 +32,8 @@ int task_new(TaskStore *s, const char *type, const char *id, const char *user, T
 const char *task_get_upid(const Task *t);
 void task_log(Task *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void task_progress(Task *t, uint64_t done, uint64_t total);
+/* Names the phase that the progress is in, such as "copying"; the text is copied. NULL: none. `t` may be NULL. */
+void task_set_phase(Task *t, const char *phase);
 /* The result (a JSON value, or NULL) is shown by the status as "result". Set it before task_finish(). */
 void task_set_result(Task *t, json_object *result);
 /* What the work is doing, shown by status as "step". The text stays the caller's and is read until the task ends. */
