@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/timer.h"
 #include "cluster/membership.h"
 #include "core/fencing/aftercare.h"
 #include "core/fencing/dlm-wait.h"
@@ -20,7 +21,6 @@
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/fencing/watchdog.h"
-#include "core/monitor/timer.h"
 #include "core/volume/lease.h"
 #include "host/uevents.h"
 #include "wire/json-rows.h"

@@ -3,12 +3,12 @@
 #include "core/monitor/changes.h"
 
 #include "base/clock.h"
+#include "base/timer.h"
 #include "cluster/lock.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/job/task.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/timer.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 

@@ -3,8 +3,8 @@
 #include "core/monitor/events.h"
 
 #include "base/clock.h"
+#include "base/timer.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/timer.h"
 #include "wire/json.h"
 
 #define WAKE_USEC (10 * USEC_PER_MSEC) /* a burst of events costs each listener one write */

@@ -5,9 +5,9 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "base/timer.h"
 #include "core/guest/records.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/timer.h"
 #include "core/storage/group.h"
 #include "core/storage/sharing.h"
 #include "core/volume/unleased.h"

@@ -3,9 +3,9 @@
 #include "core/monitor/holders.h"
 
 #include "base/clock.h"
+#include "base/timer.h"
 #include "cluster/membership.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/timer.h"
 #include "core/volume/held.h"
 
 #define SETTLE_USEC (200 * USEC_PER_MSEC)

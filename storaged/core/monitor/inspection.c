@@ -6,10 +6,10 @@
 #include "core/monitor/inspection.h"
 
 #include "base/clock.h"
+#include "base/timer.h"
 #include "core/monitor/group-problems.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/reason.h"
-#include "core/monitor/timer.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
 

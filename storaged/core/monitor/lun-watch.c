@@ -5,9 +5,9 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/timer.h"
 #include "core/monitor/fingerprint.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/timer.h"
 #include "core/san/lun.h"
 #include "wire/json.h"
 

@@ -11,9 +11,9 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/timer.h"
 #include "cluster/membership.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/timer.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "wire/json.h"

@@ -3,9 +3,9 @@
 #include "core/monitor/rounds.h"
 
 #include "base/clock.h"
+#include "base/timer.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/notify-file.h"
-#include "core/monitor/timer.h"
 #include "core/storage/storage.h"
 
 #define PATIENCE_USEC (4 * USEC_PER_SEC) /* longer than the timeout of a status call */

@@ -3,9 +3,9 @@
 #include "core/monitor/storage-watch.h"
 
 #include "base/clock.h"
+#include "base/timer.h"
 #include "core/monitor/fingerprint.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/timer.h"
 #include "core/san/lun-storages.h"
 #include "core/san/lun.h"
 #include "core/storage/status.h"
