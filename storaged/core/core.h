@@ -94,6 +94,8 @@ struct Core {
         Luns *luns;                 /* core/san/lun.h; NULL: passive */
         LIST_HEAD(, Job) jobs;      /* core/job/job.h; the newest first */
         unsigned n_jobs;
+        const struct Duty *const *duties;    /* core/job/duty.h; NULL ends; NULL: passive */
+        LIST_HEAD(, DutyState) duty_states;  /* core/job/duty.c */
         Streams *streams;                    /* core/nodes/stream.h */
         Proofs *proofs;                      /* core/storage/proof.h */
         struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */

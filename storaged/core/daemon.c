@@ -38,6 +38,7 @@
 #include "core/guest/guard.h"
 #include "core/guest/resume.h"
 #include "core/job/aside.h"
+#include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/members/renewal.h"
@@ -66,6 +67,11 @@
 
 #define DESCRIBE_TIMEOUT_MS 10000
 #define MEMBERS_FILE_MAX (1u << 20)
+
+/* Every duty that an event wakes. */
+static const Duty *const duties[] = {
+        NULL,
+};
 
 /* --- plugins */
 
@@ -149,6 +155,7 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
         Core *c = userdata;
 
         (void) source;
+        duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = event->len > 0 ? event->name : NULL, .is_local = true });
         monitor_on_file(c, event->len > 0 ? event->name : NULL);
         fencing_on_file(c, event->len > 0 ? event->name : NULL);
         check_options(c, event->len > 0 ? event->name : NULL);
@@ -196,6 +203,7 @@ static void on_cluster_change(void *userdata, const char *path)
                 multipath_config_freshen(c);
         else if (str_skip(path, "multipath"))
                 multipath_config_changed(c);
+        duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = path });
         cluster_files_changed(c, path);
         monitor_on_file(c, path);
         renewal_on_file(c, path);
@@ -368,6 +376,8 @@ static void on_cluster_answers(Core *c)
         fencing_on_file(c, NULL);
         check_options(c, NULL);
         recovery_look(c->recovery);
+        duties_notify(c, &(DutyEvent) { DUTY_ON_FILE });
+        duties_notify(c, &(DutyEvent) { DUTY_ON_READY });
         drains_resume(c);
 }
 
@@ -375,6 +385,7 @@ static void on_config_changed(Core *c)
 {
         if (c->storages)
                 storage_table_sync(c->storages);
+        duties_notify(c, &(DutyEvent) { DUTY_ON_CONFIG });
         group_on_config(c);
         monitor_on_config(c);
         fencing_look(c);
@@ -395,6 +406,7 @@ static void on_job_waited(Core *c)
 
 static void on_members_changed(Core *c)
 {
+        duties_notify(c, &(DutyEvent) { DUTY_ON_MEMBERS });
         proof_members_changed(c);
         monitor_on_members(c);
         renewal_look(c);
@@ -404,12 +416,14 @@ static void on_members_changed(Core *c)
 
 static void on_status_known(Core *c, const char *storage)
 {
+        duties_notify(c, &(DutyEvent) { DUTY_ON_STATUS, .storage = storage });
         monitor_on_status(c, storage);
         resume_watch_on_status(c, storage);
 }
 
 static void on_volume_changed(Core *c, const char *storage, const char *action, const char *volname)
 {
+        duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = storage, .action = action, .volname = volname });
         monitor_on_volume(c, storage, action, volname);
         if (str_skip(action, "activate"))
                 resume_watch_expect(c);
@@ -417,6 +431,7 @@ static void on_volume_changed(Core *c, const char *storage, const char *action, 
 
 static void on_luns_changed(Core *c, json_object *inventory)
 {
+        duties_notify(c, &(DutyEvent) { DUTY_ON_LUNS, .inventory = inventory });
         monitor_on_luns(c, inventory);
         if (!inventory)
                 resume_watch_wake(c);
@@ -553,6 +568,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         c->events = &events;
         c->event = sd_event_ref(event);
         c->is_passive = o->is_passive;
+        c->duties = o->is_passive ? NULL : duties;
         c->gone_after_s = o->gone_after_s > 0 ? o->gone_after_s : GONE_AFTER_S;
         c->node_grace_s = o->node_grace_s;
         c->root_lock = -EBADF;
@@ -587,8 +603,11 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         if (r < 0)
                 return r;
         bootstrap_resume(c);
+        duties_notify(c, &(DutyEvent) { DUTY_ON_START });
         if (c->is_late)
                 config_read_later(c);
+        else
+                duties_notify(c, &(DutyEvent) { DUTY_ON_READY });
         drains_resume(c);
         *ret = TAKE(c);
         return 0;
@@ -609,6 +628,7 @@ Core *daemon_free(Core *c)
         config_file_end(c);
         is_hanging = !aside_end(c);
         jobs_end(c);
+        duties_end(c);
         if (c->locks)
                 cluster_locks_stop(c->locks); /* ends all waits for locks */
         c->https_cert = https_cert_free(c->https_cert);

@@ -19,6 +19,16 @@
  * More waits are declared where their subject is: job_read_config(), job_write_config() (config/config-file.h);
  * job_ask() (nodes/everywhere.h); job_worker(), job_storage() (storage/storage.h); job_act() (storage/action.h);
  * job_lock_storage() (storage/call-lock.h); job_preflight() (storage/preflight.h).
+ *
+ * Nothing may block the event loop. Choose by what the work touches:
+ *   a storage                            job_storage(), job_worker(): a worker process, which may hang for good
+ *   a guest, PAM, a directory server     job_helper_call() (job/helper.h): a helper process, likewise
+ *   the cluster directory                job_aside(), or aside_begin() outside a job: one thread, in order
+ *   a program, a name lookup             job_run(), job_thread() (job/thread.h): a thread of its own, with a time limit
+ *   local files that must keep an order  an Offload (base/offload.h) of the room's own
+ * Only job_write_config() has a thread to itself (Core.writes), so that a write that hangs delays no read.
+ *
+ * Work that nobody has requested, and that starts on an event or a timer, is a duty (job/duty.h).
  */
 #include <storaged/error.h>
 

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * A duty is background work: a job that runs when something has changed, and never twice at a time. A wake-up that
+ * comes during a run leads to one more run. After a failure it runs again, with pauses that double.
+ *
+ * To add one, define a `const Duty` in its room, and add a row to the table in core/daemon.c:
+ *
+ *      const Duty quota_duty = {
+ *              .name = "apply", .id = "quotas",
+ *              .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG, .files = DUTY_FILES("quota.cfg"),
+ *              .run = apply_quotas, .failure = "can't apply the quotas",
+ *              .retry_first_usec = 5 * USEC_PER_SEC, .retry_max_usec = 60 * USEC_PER_SEC,
+ *      };
+ *
+ * A duty that only its own room wakes, with duty_want(), needs no row. No duty runs in a passive core.
+ */
+#include "base/clock.h"
+#include "core/job/job.h"
+
+enum duty_trigger {
+        DUTY_ON_START = 1 << 0,   /* the daemon has started */
+        DUTY_ON_READY = 1 << 1,   /* the cluster directory answers: at the start or later, and after it was replaced */
+        DUTY_ON_MEMBERS = 1 << 2, /* the members or the quorum have changed */
+        DUTY_ON_CONFIG = 1 << 3,  /* a new storage.cfg is in force */
+        DUTY_ON_STATUS = 1 << 4,  /* the status of a storage was refreshed, or its state has changed */
+        DUTY_ON_VOLUME = 1 << 5,  /* a volume has changed */
+        DUTY_ON_LUNS = 1 << 6,    /* there is a new inventory of LUNs, or the last one is outdated */
+        DUTY_ON_FILE = 1 << 7,    /* a file in the cluster directory has changed; Duty.files asks for this */
+};
+
+/* All of it is borrowed. Events may also come while the daemon starts or stops. */
+typedef struct DutyEvent {
+        enum duty_trigger trigger;
+        const char *path;    /* FILE: relative to the cluster directory; NULL: any file may have changed */
+        bool is_local;       /* FILE: this node's kernel reported it, so the file's size and time are current */
+        const char *storage; /* STATUS, VOLUME */
+        const char *action, *volname; /* VOLUME */
+        json_object *inventory;       /* LUNS; NULL: outdated */
+} DutyEvent;
+
+#define DUTY_FILES(...) ((const char *const[]) { __VA_ARGS__, NULL })
+
+/* Nothing has failed, but work is left: run again after the next pause. No other module's answer has this value. */
+enum { DUTY_E_AGAIN = 1000 };
+
+typedef struct Duty {
+        const char *name, *id; /* of its job, as in JobSpec; id NULL: this node's name */
+
+        unsigned wake_on;         /* enum duty_trigger */
+        const char *const *files; /* in the cluster directory; "name*" matches all that begin with "name" */
+        uint64_t delay_usec;      /* from such an event to the run */
+        uint64_t period_usec;     /* from a successful run to the next one; 0: only events wake it */
+        /*
+         * If set, it gets those events instead, and calls duty_want() if they matter. It must not wait. A duty that
+         * has nothing to wait for does its work here, and has no `run`.
+         */
+        void (*on_event)(Core *c, const DutyEvent *e);
+
+        job_part run;                  /* 0, DUTY_E_AGAIN or an error. `data` is NULL, except after duty_add() */
+        void (*on_done)(Core *c);      /* after each run, when it no longer counts as running; or NULL */
+        void (*free_data)(void *data); /* for duty_add(); or NULL */
+
+        uint64_t retry_first_usec, retry_max_usec; /* 0: a failure waits for the next event or period */
+        /* "FAILURE: reason" is logged as a warning, once while the reason stays. "%s" is the id. NULL: no warning. */
+        const char *failure;
+} Duty;
+
+/* Runs the duty after `usec`, unless it is due earlier. */
+void duty_want(Core *c, const Duty *d, uint64_t usec);
+/* Begins its job before this returns, or after the run that is under way. */
+void duty_begin(Core *c, const Duty *d);
+/* Drops the run that is due. One that is under way continues. */
+void duty_cancel(Core *c, const Duty *d);
+/* The next pause is the first one again. */
+void duty_reset_pause(Core *c, const Duty *d);
+/* The pause after the last run; 0 if that succeeded, or after duty_reset_pause(). */
+uint64_t duty_get_pause(const Core *c, const Duty *d);
+/* Whether a run is under way. */
+bool duty_is_running(const Core *c, const Duty *d);
+
+/*
+ * For a duty that runs once for each of several objects, independently: begins it for the object `id`, and repeats it
+ * until `run` returns 0. Takes `data` in any case. 0, -ENOMEM or -ECANCELED (storaged ends).
+ */
+int duty_add(Core *c, const Duty *d, const char *id, void *data);
+/* Whether that object's work has not ended yet. */
+bool duty_has(const Core *c, const Duty *d, const char *id);
+
+/* Passes an event to the duties in Core.duties that ask for it, in their order. */
+void duties_notify(Core *c, const DutyEvent *e);
+/* After jobs_end(). */
+void duties_end(Core *c);
