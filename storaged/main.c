@@ -437,6 +437,7 @@ static int run(const Arguments *a)
                 r = sd_event_add_signal(event, NULL, SIGINT, on_signal, &stop);
         if (r < 0)
                 return log_error_errno(r, "can't make an event loop");
+        api_serve_core();
         r = routes_verify(&err);
         if (r >= 0)
                 r = daemon_new(&core, &a->core, event, &err);

@@ -386,7 +386,7 @@ bool hidden_applies(const Request *r)
         const char *path = r->route ? r->route->path : "";
 
         /* ACLs name what they hide, the API's description has only examples, and a check repeats its text. */
-        return r->route && r->user && !str_skip(path, "/access") &&
+        return r->route && r->user && !r->is_internal && !str_skip(path, "/access") &&
                !IS_ONE_OF(path, "/schema", "/openapi.json", "/messages", "/nodes/{node}/config/check") &&
                access_has_denials(r->core, r->user);
 }

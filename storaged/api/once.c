@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One request without sockets, for `storaged --once` and for tests. It takes the same way as the server's requests. The
- * caller has started the process, so it may do whatever the process may do.
+ * Requests without sockets, which take the same way as the server's: core's calls to its own node, and the one of
+ * `storaged --once`, whose caller has started the process and so may do whatever the process may do.
  */
 #include "api/http/server.h"
 
@@ -10,6 +10,31 @@
 
 #include "api/request.h"
 #include "base/str.h"
+#include "core/nodes/everywhere.h"
+
+static void route_internal(Core *c, const EverywhereCall *call, const char *target, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(request_unrefp) Request *r = NULL;
+
+        if (request_new(&r, c, call->method, target) < 0 || request_set_user(r, call->user ?: "root@pam") < 0) {
+                (void) error_set(&err, -ENOMEM, "out of memory");
+                fn(userdata, NULL, &err);
+                return;
+        }
+        r->is_internal = true;
+        r->on_reply = fn;
+        r->userdata = userdata;
+        request_begin(r);
+        if (call->form)
+                (void) request_feed(r, call->form, strlen(call->form)); /* a refusal is the answer */
+        request_dispatch(r, NULL);
+}
+
+void api_serve_core(void)
+{
+        everywhere_set_router(route_internal);
+}
 
 int api_once(Core *c, const char *method, const char *target, const char *body, size_t len, const char *content_type,
              int *ret_status, char **ret_body)

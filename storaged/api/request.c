@@ -131,7 +131,7 @@ static void rename_command(Request *r)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
-        if (r->is_raw || r->from_node || !command_name_occurs(r->body, r->body_len) ||
+        if (r->is_raw || r->from_node || r->is_internal || !command_name_occurs(r->body, r->body_len) ||
             !schema_is_beside_pve(r->core->schema))
                 return;
         /* Below /access, descriptions are by users. */
@@ -146,6 +146,7 @@ static void rename_command(Request *r)
 void request_finish(Request *r, int status, char *body, size_t len)
 {
         assert(!r->is_done);
+        assert(!r->on_reply); /* core calls no route that answers with a file or a stream */
         if (r->from_node && r->from_node[0])
                 links_pass_fault(r->method, r->target, true);
         r->is_done = true;
@@ -157,6 +158,15 @@ void request_finish(Request *r, int status, char *body, size_t len)
                 r->on_done(r, r->userdata);
         if (r->is_dispatched)
                 (void) request_unref(r);
+}
+
+static void finish_internal(Request *r, const Reply *reply, const struct storaged_error *err)
+{
+        reply_fn fn = r->on_reply;
+
+        r->on_reply = NULL;
+        fn(r->userdata, reply, err);
+        request_finish(r, err ? request_status_of(err->code) : 200, NULL, 0);
 }
 
 /* For logs: without the query, which may contain secrets. */
@@ -172,6 +182,10 @@ static void fail(Request *r, int status, const struct storaged_error *err)
         size_t len = 0;
         char *body;
 
+        if (r->is_internal) {
+                finish_internal(r, NULL, err);
+                return;
+        }
         /* These three only repeat what the caller has sent. */
         if (status != 400 && status != 403 && status != 404 && hidden_applies(r) && hidden_is_in_text(r, err->text))
                 (void) snprintf(shown.text, sizeof(shown.text), HIDDEN_TEXT);
@@ -199,7 +213,7 @@ void request_fail_status(Request *r, int status, const char *param, const char *
         va_list ap;
 
         va_start(ap, fmt);
-        (void) storaged_error_setv(&err, -EINVAL, param, fmt, ap);
+        (void) storaged_error_setv(&err, everywhere_code_of_status(status), param, fmt, ap);
         va_end(ap);
         fail(r, status, &err);
 }
@@ -211,6 +225,10 @@ static void reply_buffer(Request *r, StrBuf *b, const uint64_t *total)
         size_t n = b->len;
         char *body;
 
+        if (r->is_internal && strbuf_error(b) >= 0) {
+                finish_internal(r, &(Reply) { .raw = b->data, .raw_len = n }, NULL);
+                return;
+        }
         strbuf_adds(b, head);
         if (strbuf_error(b) >= 0) {
                 (void) memmove(b->data + strlen(head), b->data, n);
@@ -267,8 +285,13 @@ void request_reply_written(Request *r, StrBuf *b)
 
 static void reply_json(Request *r, json_object *data, const uint64_t *total)
 {
-        const char *text = data ? json_text(data) : "null";
+        const char *text;
 
+        if (r->is_internal) {
+                finish_internal(r, &(Reply) { .data = data }, NULL);
+                return;
+        }
+        text = data ? json_text(data) : "null";
         if (text)
                 reply_text(r, text, strlen(text), total);
         else
@@ -530,7 +553,7 @@ void request_begin(Request *r)
         r->params.n_path = r->params.n;
         if (r->from_node)
                 links_pass_fault(r->method, r->target, false);
-        n = permission_check_path(r, &err);
+        n = r->is_internal ? 0 : permission_check_path(r, &err);
         if (n >= 0 && request_get(r, "node"))
                 n = request_find_node(r, &err);
         if (n >= 0 && (!r->to_node || r->is_https || (r->route->flags & ROUTE_RELAY)))
@@ -736,7 +759,8 @@ void request_dispatch(Request *r, const char *content_type)
 
         if (r->is_done || r->is_dispatched)
                 return;
-        freshen(r);
+        if (!r->is_internal) /* core may be walking the members or the storages */
+                freshen(r);
         if (r->to_node && (r->route->flags & ROUTE_HERE)) {
                 request_bridge(r, content_type);
                 return;
@@ -752,10 +776,10 @@ void request_dispatch(Request *r, const char *content_type)
                 return;
         if (!(r->route->flags & ROUTE_BYTES))
                 strbuf_deinit(&r->input);
-        n = strstr(r->route->path, "storage") ? config_check_known(r->core, &err) : 0;
+        n = !r->is_internal && strstr(r->route->path, "storage") ? config_check_known(r->core, &err) : 0;
         if (n >= 0)
                 n = check_params(r, &err);
-        if (n >= 0)
+        if (n >= 0 && !r->is_internal)
                 n = permission_check(r, &err);
         if (n < 0) {
                 request_fail(r, n, &err);

@@ -34,3 +34,5 @@ unsigned api_server_count_requests(const ApiServer *s, uint64_t begun_usec);
  */
 int api_once(Core *c, const char *method, const char *target, const char *body, size_t len, const char *content_type,
              int *ret_status, char **ret_body);
+/* Lets core call the routes of its own node. Call it before daemon_new(). */
+void api_serve_core(void);

@@ -5,6 +5,7 @@
  */
 #include "core/nodes/everywhere.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -29,6 +30,13 @@ struct Asked {
         everywhere_fn fn;
         void *userdata;
 };
+
+static router_fn route_here; /* like the route table, there is one for the process */
+
+void everywhere_set_router(router_fn router)
+{
+        route_here = router;
+}
 
 static void asked_free(Asked *a)
 {
@@ -72,7 +80,7 @@ static void on_here(void *userdata, const Reply *reply, const struct storaged_er
         one_done(n->asked);
 }
 
-static int code_of(int status)
+int everywhere_code_of_status(int status)
 {
         switch (status) {
         case 404:
@@ -119,8 +127,8 @@ static void take_answer(NodeAnswer *answer, int status, const char *body, size_t
         if (status == 200)
                 answer->data = json_object_get(json_get(o, "data"));
         else
-                (void) error_set(&answer->err, code_of(status), "%.*s", message ? (int) strcspn(message, "\n") : 12,
-                                 message ? message : "it refused  ");
+                (void) error_set(&answer->err, everywhere_code_of_status(status), "%.*s",
+                                 message ? (int) strcspn(message, "\n") : 12, message ? message : "it refused  ");
 }
 
 static void on_there(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
@@ -138,7 +146,7 @@ static void on_there(void *userdata, int status, const char *body, size_t len, c
         one_done(n->asked);
 }
 
-static void ask_there(Core *c, const EverywhereCall *call, AskedNode *n)
+static void ask_node(Core *c, const EverywhereCall *call, AskedNode *n)
 {
         NodeAnswer *answer = &n->asked->answers[n->index];
         AUTO(freep) char *target = NULL;
@@ -151,9 +159,12 @@ static void ask_there(Core *c, const EverywhereCall *call, AskedNode *n)
                           .len = call->form ? strlen(call->form) : 0 };
         int r = str_printf(&target, "/api2/json/nodes/%s%s", answer->node, call->path);
 
+        assert(!answer->is_local || route_here);
         link.target = target;
         if (r < 0)
                 r = error_set(&answer->err, r, "out of memory");
+        else if (answer->is_local)
+                route_here(c, call, target, on_here, n);
         else if (!c->links)
                 r = error_set(&answer->err, -EHOSTDOWN, "can't connect to node '%s'", answer->node);
         else
@@ -211,10 +222,10 @@ int everywhere_ask(Core *c, const EverywhereCall *call)
                         add_node(a, call->nodes[i], false);
         a->n_open = a->n + 1; /* one more, so that no answer ends it while we still ask */
         for (size_t i = 0, n = a->n; i < n; i++)
-                if (a->answers[i].is_local)
+                if (a->answers[i].is_local && call->here)
                         call->here(c, call->here_data, on_here, &a->nodes[i]);
                 else
-                        ask_there(c, call, &a->nodes[i]);
+                        ask_node(c, call, &a->nodes[i]);
         one_done(a);
         return 0;
 }

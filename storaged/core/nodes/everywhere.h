@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Asks several nodes the same question at once: this node by a function, the others by a request. */
+/* Asks several nodes the same question at once. To ask one node, see core/nodes/node-call.h. */
 #include "core/core.h"
 
 typedef struct NodeAnswer {
@@ -19,6 +19,7 @@ typedef struct EverywhereCall {
         const char *method, *path; /* path: follows /nodes/{node}; percent-encoded */
         const char *form;          /* name=value&…, or NULL */
         const char *user;          /* NULL: root@pam */
+        /* This node's answer, if it differs from what the route would answer; NULL: the route is called. */
         void (*here)(Core *c, void *here_data, reply_fn fn, void *userdata);
         void *here_data;
         everywhere_fn fn; /* called once, maybe before everywhere_ask() returns */
@@ -26,6 +27,16 @@ typedef struct EverywhereCall {
         bool tries_offline; /* also asks members that Corosync does not see */
         bool keeps_text;    /* for long answers: data that arrives as JSON text becomes a string, unchecked */
 } EverywhereCall;
+
+/*
+ * How this node asks itself: the API's function that passes a request to its route. `target` is what another node would
+ * get. The handler sees the user, but no permission is checked and nothing is hidden, because the request that started
+ * the work was checked. Errors keep their code and text. fn is called once, maybe before the router returns.
+ */
+typedef void (*router_fn)(Core *c, const EverywhereCall *call, const char *target, reply_fn fn, void *userdata);
+void everywhere_set_router(router_fn router);
+/* The error code that an HTTP status of a node's answer stands for. */
+int everywhere_code_of_status(int status);
 
 /* Copies everything but here_data. -ENOMEM: fn is not called. */
 int everywhere_ask(Core *c, const EverywhereCall *call);

@@ -25,16 +25,16 @@ static inline void assert_contains(const char *text, const char *part)
 
 /* --- requests */
 
-typedef struct NodeCall {
+typedef struct PlayedCall {
         link_fn link;          /* n2 */
         worker_done_fn worker; /* n1 */
         void *userdata;
-} NodeCall;
+} PlayedCall;
 
 static void nodes_on_reply(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         const char *text = err ? "" : json_text(reply->data);
-        AUTO(freep) NodeCall *n = userdata;
+        AUTO(freep) PlayedCall *n = userdata;
         AUTO(freep) char *body = NULL;
 
         if (str_printf(&body, n->link && !err ? "{\"data\":%s}" : "%s", text) < 0)
@@ -62,9 +62,9 @@ static void nodes_request(unsigned node, const char *request, reply_fn fn, void 
 }
 
 /* "action a=1 b=2": the arguments in the order of their names, with | for line ends. */
-static void nodes_act(unsigned node, const char *action, StrList *args, NodeCall call)
+static void nodes_act(unsigned node, const char *action, StrList *args, PlayedCall call)
 {
-        NodeCall *n = malloc(sizeof(*n));
+        PlayedCall *n = malloc(sizeof(*n));
         AUTO(freep) char *text = NULL, *request = NULL;
 
         strlist_sort(args);
@@ -104,7 +104,7 @@ int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userd
         if (str_eq(action, "luns"))
                 strlist_deinit(&args);
         nodes_act(2, strrchr(action, '/') ? strrchr(action, '/') + 1 : action, &args,
-                  (NodeCall) { fn, NULL, userdata });
+                  (PlayedCall) { fn, NULL, userdata });
         return 0;
 }
 
@@ -129,7 +129,7 @@ int __wrap_oneshot_run(Core *c, const Type *type, const StorageConfig *s, const 
                 if (str_printf(&arg, "%s=%s", key, json_object_get_string(value)) < 0 || strlist_adds(&args, arg) < 0)
                         abort();
         }
-        nodes_act(1, json_get_string(call->args, "action"), &args, (NodeCall) { NULL, call->done, call->userdata });
+        nodes_act(1, json_get_string(call->args, "action"), &args, (PlayedCall) { NULL, call->done, call->userdata });
         return 0;
 }
 

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Calls to one node, and to its tasks. Nodes of earlier releases understand all requests that are made up here. */
+#include "core/nodes/node-call.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "core/job/task.h"
+#include "core/nodes/everywhere.h"
+#include "wire/json-rows.h"
+
+#define NEWS_WAIT_S "10" /* how long a node holds back its answer while the task has no news */
+#define LOG_LINES_MAX "200"
+#define NUMBER_SIZE 24
+
+static void add_pairs(StrBuf *b, const struct storaged_pair *pairs, size_t n)
+{
+        for (size_t i = 0; i < n; i++)
+                if (pairs[i].value)
+                        everywhere_add_param(b, pairs[i].key, pairs[i].value);
+}
+
+static int make_path(const NodeCall *call, StrBuf *path)
+{
+        AUTO(strbuf_deinit) StrBuf query = STRBUF_INIT;
+
+        for (size_t i = 0; i < sizeof(call->path) / sizeof(call->path[0]); i++)
+                if (call->path[i]) {
+                        assert(i == 0 || call->path[i - 1]); /* a gap would name another object */
+                        strbuf_addc(path, '/');
+                        everywhere_encode(path, call->path[i]);
+                }
+        add_pairs(&query, call->query, sizeof(call->query) / sizeof(call->query[0]));
+        if (query.len > 0)
+                strbuf_addf(path, "?%s", query.data);
+        return strbuf_error(&query) < 0 ? -ENOMEM : strbuf_error(path);
+}
+
+int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, form = STRBUF_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const char *const nodes[] = { call->node, NULL };
+        EverywhereCall ask = { .nodes = nodes, .method = call->method, .user = call->user };
+        int r;
+
+        assert(call->path[0]);
+        if (!call->node)
+                return error_set(err, -EINVAL, "%s: no node to ask", job_get_name(j));
+        add_pairs(&form, call->form, sizeof(call->form) / sizeof(call->form[0]));
+        if (make_path(call, &path) < 0 || strbuf_error(&form) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        ask.path = path.data;
+        ask.form = form.data;
+        r = job_ask(j, &ask, &answers, err);
+        if (r < 0)
+                return r;
+        assert(answers.n == 1);
+        if (ret)
+                *ret = TAKE(answers.items[0].data);
+        return 0;
+}
+
+/* --- tasks */
+
+int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storaged_error *err)
+{
+        AUTO_JSON *upid = NULL;
+        int r = job_node_call(j, call, &upid, err);
+
+        if (r < 0)
+                return r;
+        if (!json_object_is_type(upid, json_type_string))
+                return error_set(err, -EPROTO, "node '%s' did not start a task", call->node);
+        *ret_upid = strdup(json_object_get_string(upid));
+        return *ret_upid ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
+void task_status_deinit(TaskStatus *s)
+{
+        free(s->exit_status);
+        json_object_put(s->result);
+        *s = (TaskStatus) { 0 };
+}
+
+static bool is_measurable(const TaskStatus *s)
+{
+        return s->total > 0 && s->done <= s->total;
+}
+
+uint64_t task_status_scale(const TaskStatus *s, uint64_t size)
+{
+        return is_measurable(s) ? (uint64_t) ((double) size * ((double) s->done / (double) s->total)) : 0;
+}
+
+static int task_status_from_json(json_object *o, TaskStatus *s)
+{
+        const char *exit_status = json_get_string(o, "exitstatus");
+        json_object *progress = json_get(o, "progress");
+        uint64_t seq = json_get_uint(o, "seq", s->seq);
+
+        task_status_deinit(s);
+        if (!str_eq(json_get_string(o, "status"), "running"))
+                s->state = str_eq(exit_status, "OK") ? TASK_SUCCEEDED : TASK_FAILED;
+        s->seq = seq;
+        s->has_progress = progress != NULL;
+        s->done = json_get_uint(progress, "done", 0);
+        s->total = json_get_uint(progress, "total", 0);
+        (void) snprintf(s->phase, sizeof(s->phase), "%s", json_get_string(progress, "phase") ?: "");
+        s->result = json_object_get(json_get(o, "result"));
+        s->exit_status = exit_status ? strdup(exit_status) : NULL;
+        return exit_status && !s->exit_status ? -ENOMEM : 0;
+}
+
+/* `call` has the method and the query; `part` follows the task in the path, or is NULL. */
+static int call_task(Job *j, const NodeTask *task, const char *part, NodeCall *call, json_object **ret,
+                     struct storaged_error *err)
+{
+        if (!task->upid)
+                return error_set(err, -EPROTO, "node '%s' did not start a task", task->node);
+        call->node = task->node;
+        call->user = task->user;
+        call->path[0] = "tasks";
+        call->path[1] = task->upid;
+        call->path[2] = part;
+        return job_node_call(j, call, ret, err);
+}
+
+static int read_status(Job *j, const NodeTask *task, NodeCall *call, TaskStatus *status, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = call_task(j, task, "status", call, &answer, err);
+
+        if (r < 0)
+                return r;
+        return task_status_from_json(answer, status) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+int job_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err)
+{
+        return read_status(j, task, &(NodeCall) { .method = "GET" }, status, err);
+}
+
+/* Waits for a status that is newer than *status, or for NEWS_WAIT_S. */
+static int next_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err)
+{
+        char seen[NUMBER_SIZE];
+        NodeCall call = { .method = "GET", .query = { { "wait", NEWS_WAIT_S }, { "seen", seen } } };
+
+        (void) snprintf(seen, sizeof(seen), "%" PRIu64, status->seq);
+        return read_status(j, task, &call, status, err);
+}
+
+int job_task_limit(Job *j, const NodeTask *task, uint64_t kib, struct storaged_error *err)
+{
+        char number[NUMBER_SIZE];
+
+        (void) snprintf(number, sizeof(number), "%" PRIu64, kib);
+        return call_task(j, task, NULL, &(NodeCall) { .method = "PUT", .query = { { "bwlimit", number } } }, NULL, err);
+}
+
+int job_task_stop(Job *j, const NodeTask *task, struct storaged_error *err)
+{
+        return call_task(j, task, NULL, &(NodeCall) { .method = "DELETE" }, NULL, err);
+}
+
+int job_task_wait(Job *j, const NodeTask *task, struct storaged_error *err)
+{
+        AUTO(task_status_deinit) TaskStatus status = { 0 };
+        int r = 0;
+
+        while (r >= 0 && status.state == TASK_RUNNING)
+                r = next_status(j, task, &status, err);
+        return r;
+}
+
+/* A failure does not matter: the log is still on that node. */
+static void copy_log(Job *j, const NodeTask *task)
+{
+        NodeCall call = { .method = "GET", .query = { { "limit", LOG_LINES_MAX } } };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *lines = NULL;
+
+        (void) call_task(j, task, "log", &call, &lines, &why);
+        for (size_t i = 0; i < json_count_rows(lines); i++) {
+                const char *line = json_get_string(json_get_row(lines, i), "t") ?: "";
+
+                if (!str_skip(line, "TASK "))
+                        job_log(j, "    %s", line);
+        }
+}
+
+static int watch(Job *j, const NodeTask *task, const TaskShare *share, TaskStatus *status, struct storaged_error *err)
+{
+        uint64_t most = 0; /* a share never shrinks */
+
+        while (status->state == TASK_RUNNING) {
+                int r = next_status(j, task, status, err);
+
+                if (r < 0)
+                        return r;
+                if (share && is_measurable(status)) {
+                        most = MAX(most, task_status_scale(status, share->size));
+                        job_progress(j, share->before + most, share->total);
+                } else if (!share && status->has_progress) {
+                        job_progress(j, status->done, status->total);
+                }
+                if (share)
+                        task_set_phase(job_get_task(j), status->state == TASK_RUNNING ? status->phase : NULL);
+        }
+        return 0;
+}
+
+int job_task_follow(Job *j, const NodeTask *task, const TaskFollow *how, TaskStatus *status, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = watch(j, task, how->share, status, &why);
+        bool is_stopped = r == -ECANCELED;
+
+        if (is_stopped) {
+                job_undo(j);
+                (void) job_task_stop(j, task, &(struct storaged_error) STORAGED_ERROR_INIT); /* it may have ended */
+                if (how->outlasts_stop)
+                        r = watch(j, task, how->share, status, &why);
+        }
+        if (r < 0) {
+                *err = why;
+                return r;
+        }
+        if (how->copies_log)
+                copy_log(j, task);
+        if (status->state == TASK_SUCCEEDED)
+                return 0;
+        return error_set(err, is_stopped ? -ECANCELED : -EIO, "node '%s': %s", task->node,
+                         status->exit_status ?: "its task ended without a status");
+}

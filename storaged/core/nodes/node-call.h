@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * A job's call to one node, and the task that such a call starts. The node may be this one: the call then reaches the
+ * same route without a connection (see everywhere_set_router()). To ask several nodes at once, use job_ask().
+ */
+#include <storaged/types.h>
+
+#include "core/job/job.h"
+
+typedef struct NodeCall {
+        const char *node, *method;
+        const char *path[6];                    /* the segments after /nodes/{node}, not encoded */
+        struct storaged_pair query[6], form[8]; /* not encoded; a pair whose value is NULL is left out */
+        const char *user;                       /* NULL: root@pam */
+} NodeCall;
+
+/*
+ * *ret, unless ret is NULL, is a new reference to the answer. A stopped task still waits for the answer, unless the
+ * method is GET. The call is not repeated: after -ETIMEDOUT or -EHOSTDOWN it may have been carried out or not.
+ */
+int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storaged_error *err);
+/* The same for a call that starts a task. The caller frees *ret_upid. -EPROTO: the answer is not a UPID. */
+int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storaged_error *err);
+
+typedef struct NodeTask {
+        const char *node, *upid;
+        const char *user; /* who asks; NULL: root@pam */
+} NodeTask;
+
+typedef struct TaskStatus {
+        enum { TASK_RUNNING, TASK_SUCCEEDED, TASK_FAILED } state;
+        uint64_t seq; /* grows with each change */
+        bool has_progress;
+        uint64_t done, total;
+        char phase[24];      /* of the progress, or ""; `done` may start again with each phase */
+        char *exit_status;   /* "OK", or why it failed; NULL: it runs, or ended without one */
+        json_object *result; /* or NULL */
+} TaskStatus;
+
+/* Frees the members and zeroes the status. */
+void task_status_deinit(TaskStatus *s);
+/* The part of `size` that the task has done; 0 if that is not known. */
+uint64_t task_status_scale(const TaskStatus *s, uint64_t size);
+
+/* Replaces *status, which is zeroed or an earlier status, with the current one. */
+int job_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err);
+/* Changes its bandwidth limit, in KiB/s; 0: none. */
+int job_task_limit(Job *j, const NodeTask *task, uint64_t kib, struct storaged_error *err);
+/* Asks it to stop. If the job itself was stopped, call job_undo() first. */
+int job_task_stop(Job *j, const NodeTask *task, struct storaged_error *err);
+/* Waits until it has ended, with whatever result. */
+int job_task_wait(Job *j, const NodeTask *task, struct storaged_error *err);
+
+/* A task's share of the job's progress: it begins at `before` and counts for `size` of `total`. */
+typedef struct TaskShare {
+        uint64_t before, size, total;
+} TaskShare;
+
+typedef struct TaskFollow {
+        const TaskShare *share; /* the job also shows the task's phase; NULL: the task's progress is the job's */
+        bool copies_log;        /* once the task has ended, into the job's log */
+        bool outlasts_stop;     /* a stopped job waits for the task's end, and succeeds if the task still does */
+} TaskFollow;
+
+/*
+ * Waits for the task's end and shows its progress. Stopping the job stops the task, and calls job_undo(). Returns 0 if
+ * the task succeeded. *status, which is zeroed before, is the last one seen. If that is still TASK_RUNNING, the job was
+ * stopped (-ECANCELED) or an answer was lost, and the task may go on. A restart of its node makes a task fail.
+ */
+int job_task_follow(Job *j, const NodeTask *task, const TaskFollow *how, TaskStatus *status,
+                    struct storaged_error *err);
