@@ -6,27 +6,7 @@
 
 #include "base/parse.h"
 #include "wire/http.h"
-#include "wire/section.h"
-
-typedef struct Parsed {
-        const char *bytes; /* what the offsets of the lines refer to */
-        TextFile text;
-        SectionFile file;
-} Parsed;
-
-static void parsed_deinit(Parsed *p)
-{
-        section_file_deinit(&p->file);
-        textfile_deinit(&p->text);
-}
-
-static int parsed_init(Parsed *p, const char *text)
-{
-        int r = textfile_read(text, strlen(text), 0, &p->text);
-
-        p->bytes = str_eq(p->text.encoding, "UTF-8") ? text : p->text.text;
-        return r < 0 ? r : section_file_parse(&p->text, &p->file);
-}
+#include "wire/section-edit.h"
 
 static int add_section(json_object *realms, const Section *s)
 {
@@ -57,13 +37,13 @@ static int add_builtin(json_object *realms, const char *name, const char *commen
 
 int domains_parse(const char *text, json_object **ret)
 {
-        AUTO(parsed_deinit) Parsed p = { 0 };
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
         AUTO_JSON *realms = json_object_new_object();
         bool has_default = false;
-        int r = parsed_init(&p, text);
+        int r = section_edit_begin(&e, text, strlen(text), 0);
 
-        for (size_t i = 0; r >= 0 && i < p.file.n_sections; i++)
-                r = add_section(realms, &p.file.sections[i]);
+        for (size_t i = 0; r >= 0 && i < e.file.n_sections; i++)
+                r = add_section(realms, &e.file.sections[i]);
         if (r >= 0)
                 r = add_builtin(realms, "pam", "Linux PAM standard authentication");
         if (r >= 0)
@@ -91,9 +71,10 @@ int domains_decode(const char *bytes, size_t len, char **ret)
         return *ret ? 0 : -ENOMEM;
 }
 
-static void print_changes(json_object *changes, StrBuf *ret)
+static void set_pairs(SectionEdit *e, const Section *s, json_object *changes, StrBuf *ret)
 {
         json_object_object_foreach (changes, key, value) {
+                section_edit_unset(e, s, key);
                 if (!value)
                         continue;
                 strbuf_addf(ret, "\t%s ", key);
@@ -106,82 +87,38 @@ static void print_changes(json_object *changes, StrBuf *ret)
         }
 }
 
-/* Copies the lines after *done, up to and including line `last`. */
-static void copy_lines(const Parsed *p, size_t *done, size_t last, StrBuf *ret)
-{
-        for (; *done < last; (*done)++) {
-                const char *line = p->bytes + p->text.lines[*done].offset;
-                size_t len = p->text.lines[*done].size;
-
-                while (len > 0 && (line[len - 1] == '\n' || line[len - 1] == '\r'))
-                        len--;
-                strbuf_add(ret, line, len);
-                strbuf_addc(ret, '\n');
-        }
-}
-
-static void drop_line(const Parsed *p, size_t *done, size_t line, StrBuf *ret)
-{
-        copy_lines(p, done, line - 1, ret);
-        *done = line;
-}
-
 int domains_set(const char *text, const char *realm, const char *type, json_object *changes, StrBuf *ret)
 {
-        AUTO(parsed_deinit) Parsed p = { 0 };
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
         bool is_default = domain_get_flag(changes, "default", false), is_found = false;
-        size_t done = 0;
-        int r = parsed_init(&p, text);
+        int r = section_edit_begin(&e, text, strlen(text), 0);
 
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < p.file.n_sections; i++) {
-                const Section *s = &p.file.sections[i];
-                bool is_ours = str_eq(s->id, realm);
+        for (size_t i = 0; i < e.file.n_sections; i++) {
+                const Section *s = &e.file.sections[i];
 
-                for (size_t k = 0; k < s->n_pairs; k++)
-                        if ((is_ours && json_object_object_get_ex(changes, s->pairs[k].key, NULL)) ||
-                            (is_default && str_eq(s->pairs[k].key, "default")))
-                                drop_line(&p, &done, s->pairs[k].line, ret);
-                if (!is_ours)
+                if (is_default)
+                        section_edit_unset(&e, s, "default");
+                if (!str_eq(s->id, realm))
                         continue;
-                copy_lines(&p, &done, s->n_pairs > 0 ? s->pairs[s->n_pairs - 1].line : s->line, ret);
-                print_changes(changes, ret);
+                set_pairs(&e, s, changes, section_edit_extend(&e, s, type, realm));
                 is_found = true;
         }
-        copy_lines(&p, &done, p.text.n_lines, ret);
-        if (!is_found) {
-                strbuf_addf(ret, "%s%s: %s\n", ret->len == 0 || str_ends_with(ret->data, "\n\n") ? "" : "\n", type,
-                            realm);
-                print_changes(changes, ret);
-                strbuf_addc(ret, '\n');
-        }
-        return strbuf_error(ret);
+        if (!is_found)
+                set_pairs(&e, NULL, changes, section_edit_extend(&e, NULL, type, realm));
+        return section_edit_finish(&e, ret);
 }
 
 int domains_remove(const char *text, const char *realm, StrBuf *ret)
 {
-        AUTO(parsed_deinit) Parsed p = { 0 };
-        size_t done = 0;
-        int r = parsed_init(&p, text);
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
+        int r = section_edit_begin(&e, text, strlen(text), 0);
 
-        if (r < 0)
-                return r;
-        strbuf_adds(ret, "");
-        for (size_t i = 0; i < p.file.n_sections; i++) {
-                const Section *s = &p.file.sections[i];
-
-                if (!str_eq(s->id, realm))
-                        continue;
-                drop_line(&p, &done, s->line, ret);
-                if (s->n_pairs > 0)
-                        done = s->pairs[s->n_pairs - 1].line;
-                if (done < p.text.n_lines && p.text.lines[done].len == 0 &&
-                    (ret->len == 0 || str_ends_with(ret->data, "\n\n")))
-                        done++;
-        }
-        copy_lines(&p, &done, p.text.n_lines, ret);
-        return strbuf_error(ret);
+        for (size_t i = 0; r >= 0 && i < e.file.n_sections; i++)
+                if (str_eq(e.file.sections[i].id, realm))
+                        section_edit_remove(&e, &e.file.sections[i]);
+        return r < 0 ? r : section_edit_finish(&e, ret);
 }
 
 bool domain_is_type(json_object *realm, const char *type)

@@ -2,6 +2,7 @@
 #pragma once
 /* Shared by config*.c only. */
 #include "core/config/config.h"
+#include "wire/section-edit.h"
 
 #define CONFIG_LOCAL_ID "local"
 #define CONFIG_LOCAL_PATH "/var/lib/vz"
@@ -29,8 +30,8 @@ int storage_config_finish(StorageConfig *s, bool keep_empty);
 
 /* --- config-text.c: changing the text */
 
-/* Sets c->text, c->sections (taken from `f`) and c->foreign. 0 or -ENOMEM. */
-int config_text_take(Config *c, const Schema *schema, const TextFile *t, const char *bytes, SectionFile *f);
+/* Sets c->text and c->foreign; a warning goes to e->file. 0 or -ENOMEM. */
+int config_text_take(Config *c, const Schema *schema, SectionEdit *e);
 /*
  * Each returns the whole new text (the caller frees it) or -ENOMEM. Never call them for a foreign file. The first one
  * changes nothing but line ends and missing empty lines.

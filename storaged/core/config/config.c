@@ -601,47 +601,44 @@ static void sort_warnings(SectionFile *f)
 int config_parse(const Schema *schema, const char *text, size_t len, Config **ret)
 {
         AUTO(config_freep) Config *c = calloc(1, sizeof(*c));
-        AUTO(textfile_deinit) TextFile t = TEXTFILE_INIT;
-        SectionFile f = SECTION_FILE_INIT;
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
+        SectionFile *f = &e.file;
         int r;
 
         if (!c)
                 return -ENOMEM;
         text = text ? text : "";
         digest_sha1_hex(text, len, c->digest);
-        r = textfile_read(text, len, 0, &t);
-        if (r == 0)
-                r = section_file_parse(&t, &f);
+        r = section_edit_begin(&e, text, len, 0);
         if (r < 0)
                 return r;
-        c->storages = calloc(f.n_sections + 1, sizeof(*c->storages)); /* one more for `local` */
+        c->storages = calloc(f->n_sections + 1, sizeof(*c->storages)); /* one more for `local` */
         if (!c->storages)
                 r = -ENOMEM;
-        for (size_t i = 0; r == 0 && i < f.n_sections; i++) {
+        for (size_t i = 0; r == 0 && i < f->n_sections; i++) {
                 StorageConfig *s = NULL;
 
-                r = read_section(&s, schema, &f.sections[i], &f);
+                r = read_section(&s, schema, &f->sections[i], f);
                 if (r == 0 && s)
                         c->storages[c->n_storages++] = s;
         }
         if (r == 0)
-                r = drop_duplicates(c, &f);
+                r = drop_duplicates(c, f);
         if (r == 0)
-                r = ensure_local(c, schema, &f);
+                r = ensure_local(c, schema, f);
         for (size_t i = 0; r == 0 && i < c->n_storages; i++)
                 strmap_add(&c->by_id, &c->storages[i]->by_id, c->storages[i]->id, c->storages[i]);
         for (size_t i = 0; r == 0 && i < c->n_storages; i++)
-                r = check_base(c, c->storages[i], &f);
+                r = check_base(c, c->storages[i], f);
         if (r == 0)
-                r = config_text_take(c, schema, &t, text, &f);
+                r = config_text_take(c, schema, &e);
         if (r == 0) {
-                sort_warnings(&f);
-                c->warnings = f.warnings;
-                c->n_warnings = f.n_warnings;
-                f.warnings = NULL;
-                f.n_warnings = 0;
+                sort_warnings(f);
+                c->warnings = f->warnings;
+                c->n_warnings = f->n_warnings;
+                f->warnings = NULL;
+                f->n_warnings = 0;
         }
-        section_file_deinit(&f);
         if (r < 0)
                 return r;
 
@@ -651,8 +648,6 @@ int config_parse(const Schema *schema, const char *text, size_t len, Config **re
 
 Config *config_free(Config *c)
 {
-        SectionFile sections;
-
         if (!c)
                 return NULL;
         for (size_t i = 0; i < c->n_storages; i++)
@@ -662,8 +657,6 @@ Config *config_free(Config *c)
         for (size_t i = 0; i < c->n_warnings; i++)
                 free(c->warnings[i].text);
         free(c->warnings);
-        sections = (SectionFile) { .sections = c->sections, .n_sections = c->n_sections };
-        section_file_deinit(&sections);
         free(c->text);
         free(c->foreign);
         free(c);

@@ -48,9 +48,7 @@ typedef struct Config {
         SectionWarning *warnings;
         size_t n_warnings;
         char digest[DIGEST_SHA1_HEX];
-        char *text;        /* the file's text as the next change starts from it, UTF-16 converted to UTF-8 */
-        Section *sections; /* all sections of the file, including those that are no storage */
-        size_t n_sections;
+        char *text;    /* the file's text as the next change starts from it, UTF-16 converted to UTF-8 */
         char *foreign; /* why storaged must not write the file: it does not look like a storage.cfg; else NULL */
 } Config;
 

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Works line by line, so comments and the sections of later releases survive. The result is parsed again to check it.
- */
+/* Comments and the sections of later releases survive an edit. The result is parsed again to check it. */
 #include "core/monitor/notify-edit.h"
 
 #include <errno.h>
 
 #include "wire/json.h"
-#include "wire/section.h"
+#include "wire/section-edit.h"
 
 static const Section *find_section(const SectionFile *file, const NotifyEdit *edit)
 {
@@ -40,39 +39,12 @@ static int check_edit(const NotifyEdit *edit, const Section *s, const char *type
         return 0;
 }
 
-static void add_pairs(const NotifyEdit *edit, StrBuf *to)
+static void set_pairs(SectionEdit *e, const Section *s, json_object *pairs, StrBuf *to)
 {
-        json_object_object_foreach (edit->pairs, key, value) {
+        json_object_object_foreach (pairs, key, value) {
+                section_edit_unset(e, s, key);
                 if (value)
                         strbuf_addf(to, "\t%s %s\n", key, json_object_get_string(value));
-        }
-}
-
-/* With its own bytes, because a password must not be converted. */
-static void copy_line(const char *text, const TextLine *line, StrBuf *to)
-{
-        const char *bytes = text + line->offset;
-
-        strbuf_add(to, bytes, line->size);
-        if (line->size == 0 || bytes[line->size - 1] != '\n')
-                strbuf_addc(to, '\n');
-}
-
-static void rewrite(const NotifyEdit *edit, const char *text, const TextFile *lines, const Section *s, StrBuf *to)
-{
-        size_t last = s->n_pairs > 0 ? s->pairs[s->n_pairs - 1].line : s->line, pair = 0;
-        bool is_removal = edit->op == NOTIFY_REMOVE;
-
-        for (size_t n = 1; n <= lines->n_lines; n++) {
-                const TextLine *line = &lines->lines[n - 1];
-                bool is_dropped = is_removal && ((n >= s->line && n <= last) || (n + 1 == s->line && line->len == 0));
-
-                if (pair < s->n_pairs && s->pairs[pair].line == n)
-                        is_dropped |= json_object_object_get_ex(edit->pairs, s->pairs[pair++].key, NULL);
-                if (!is_dropped)
-                        copy_line(text, line, to);
-                if (n == last && !is_removal)
-                        add_pairs(edit, to);
         }
 }
 
@@ -99,35 +71,27 @@ static int check_result(const NotifyEdit *edit, const StrBuf *text, struct stora
 
 int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err)
 {
-        AUTO(section_file_deinit) SectionFile file = SECTION_FILE_INIT;
-        AUTO(textfile_deinit) TextFile lines = TEXTFILE_INIT;
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
         bool is_settings = edit->op == NOTIFY_SETTINGS;
         const Section *s;
         const char *type;
-        int r = textfile_read(text, len, 0, &lines);
+        int r = section_edit_begin(&e, text, len, SECTION_EDIT_KEEP_NEWLINES | SECTION_EDIT_TIGHT);
 
-        if (r >= 0)
-                r = section_file_parse(&lines, &file);
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
-        if (lines.nul_line || !str_eq(lines.encoding, "UTF-8"))
+        if (e.text.nul_line || !str_eq(e.text.encoding, "UTF-8"))
                 return error_set(err, -EINVAL, "can't change notifications.cfg: save it as UTF-8 text first");
-        s = find_section(&file, edit);
+        s = find_section(&e.file, edit);
         type = s ? s->type : is_settings ? NOTIFY_SETTINGS_TYPE : edit->type;
         r = check_edit(edit, s, type, err);
         if (r < 0)
                 return r;
-        strbuf_adds(to, ""); /* an empty file is a text, too */
-        if (s) {
-                rewrite(edit, text, &lines, s, to);
-        } else {
-                for (size_t i = 0; i < lines.n_lines; i++)
-                        copy_line(text, &lines.lines[i], to);
-                strbuf_addf(to, "%s%s: %s\n", lines.len > 0 ? "\n" : "", type,
-                            is_settings ? NOTIFY_SETTINGS_NAME : edit->name);
-                add_pairs(edit, to);
-        }
-        if (strbuf_error(to) < 0)
+        if (edit->op == NOTIFY_REMOVE)
+                section_edit_remove(&e, s);
+        else
+                set_pairs(&e, s, edit->pairs,
+                          section_edit_extend(&e, s, type, is_settings ? NOTIFY_SETTINGS_NAME : edit->name));
+        if (section_edit_finish(&e, to) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return is_settings || edit->op == NOTIFY_REMOVE ? 0 : check_result(edit, to, err);
 }

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/monitor/notify-file.h"
 
+#include "core/config/cluster-file.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/shared-file.h"
 #include "core/nodes/everywhere.h"
 
-static int take_text(Monitor *m, const StrBuf *text, struct storaged_error *err)
+static const ClusterFileType notify_file = { .name = NOTIFY_FILE, .lock = "storaged-notifications" };
+
+static int take_text(Monitor *m, const char *text, size_t len, struct storaged_error *err)
 {
         bool was_wanted = rounds_are_wanted(m);
         NotifyConfig config;
-        int r = notify_config_parse(text->data, text->len, &config);
+        int r = notify_config_parse(text, len, &config);
 
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
@@ -24,10 +26,14 @@ static int take_text(Monitor *m, const StrBuf *text, struct storaged_error *err)
 
 int job_notify_file_read(Job *j, struct storaged_error *err)
 {
-        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
-        int r = job_shared_file_read(j, NOTIFY_FILE, &text, err);
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+        int r;
 
-        return r < 0 ? r : take_text(job_get_core(j)->monitor, &text, err);
+        if (job_get_core(j)->is_stopping) /* a file system that hangs must not delay the stop */
+                return error_set(err, -ECANCELED, "storaged is stopping");
+        r = job_read_file(j, &notify_file, &text, &len, err);
+        return r < 0 ? r : take_text(job_get_core(j)->monitor, text, len, err);
 }
 
 static void check_here(Core *c, void *here_data, reply_fn fn, void *userdata)
@@ -43,23 +49,32 @@ static void on_told(void *userdata, const NodeAnswer *answers, size_t n)
         (void) userdata, (void) answers, (void) n;
 }
 
+typedef struct Change {
+        const NotifyEdit *edit;
+        StrBuf *result;
+} Change;
+
+static int apply_change(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+{
+        const Change *change = data;
+        int r = notify_edit_apply(change->edit, text, len, to, err);
+
+        (void) j;
+        if (r < 0)
+                return r;
+        strbuf_add(change->result, to->data, to->len);
+        return strbuf_error(change->result);
+}
+
 int job_notify_file_edit(Job *j, const NotifyEdit *edit, struct storaged_error *err)
 {
         const EverywhereCall tell = { .method = "POST", .path = "/monitor/check", .here = check_here, .fn = on_told };
-        AUTO(strbuf_deinit) StrBuf old = STRBUF_INIT, new = STRBUF_INIT;
+        AUTO(strbuf_deinit) StrBuf new = STRBUF_INIT;
         Core *c = job_get_core(j);
-        ClusterLock *lock = NULL;
-        int r = job_lock(j, "storaged-notifications", false, SHARED_FILE_LOCK_WAIT_USEC, &lock, err);
+        int r = job_edit_file(j, &notify_file, apply_change, &(Change) { edit, &new }, err);
 
-        if (r >= 0)
-                r = job_shared_file_read(j, NOTIFY_FILE, &old, err);
-        if (r >= 0)
-                r = notify_edit_apply(edit, old.data, old.len, &new, err);
-        if (r >= 0)
-                r = job_shared_file_write(j, NOTIFY_FILE, lock, new.data, new.len, err);
-        (void) cluster_lock_release(lock);
         if (r < 0 || c->is_stopping)
                 return r;
         (void) everywhere_ask(c, &tell); /* pmxcfs reports changes only of files that it knows */
-        return take_text(c->monitor, &new, err);
+        return take_text(c->monitor, new.data, new.len, err);
 }

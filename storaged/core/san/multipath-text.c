@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdbool.h>
 
-#include "base/textfile.h"
+#include "wire/section-edit.h"
 #include "wire/wwid.h"
 
 #define BLANKS " \t\r"
@@ -161,52 +161,7 @@ int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored)
         return r;
 }
 
-/* --- changed */
-
-typedef struct Edit {
-        TextFile text;
-        const char *bytes; /* the lines' offsets refer to it */
-        size_t len;
-        const char *newline; /* of this file */
-        StrBuf *out;
-} Edit;
-
-static int edit_begin(Edit *e, const char *bytes, size_t len, StrBuf *out)
-{
-        int r = textfile_read(bytes, len, 0, &e->text);
-
-        if (r < 0)
-                return r;
-        e->out = out;
-        e->bytes = str_eq(e->text.encoding, "UTF-8") ? bytes : e->text.text;
-        e->len = e->bytes == bytes ? len : e->text.len;
-        e->newline = memmem(e->bytes, e->len, "\r\n", 2)                                 ? "\r\n"
-                     : memchr(e->bytes, '\r', e->len) && !memchr(e->bytes, '\n', e->len) ? "\r"
-                                                                                         : "\n";
-        if (e->text.n_lines > 0) /* a byte order mark */
-                strbuf_add(out, e->bytes, e->text.lines[0].offset);
-        return 0;
-}
-
-static void keep_line(Edit *e, const TextLine *l)
-{
-        size_t size = l->offset + l->size <= e->len ? l->size : e->len - l->offset;
-
-        strbuf_add(e->out, e->bytes + l->offset, size);
-}
-
-static void put_alias(Edit *e, const char *alias)
-{
-        strbuf_addf(e->out, "\talias %s%s", alias, e->newline);
-}
-
-static void end_line(Edit *e)
-{
-        size_t n = strlen(e->newline);
-
-        if (e->out->len > 0 && e->out->data[e->out->len - 1] != e->newline[n - 1])
-                strbuf_adds(e->out, e->newline);
-}
+/* --- changed; by lines, because an empty line does not end a section here */
 
 static bool is_alias(const TextLine *l)
 {
@@ -234,42 +189,36 @@ static void find_section(const TextFile *t, const char *wwid, size_t *ret_head, 
 
 int multipath_text_allow(const char *bytes, size_t len, const char *wwid, const char *alias, StrBuf *ret)
 {
-        Edit e = { 0 };
-        size_t head = 0, old = 0;
-        int r = edit_begin(&e, bytes, len, ret);
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
+        int r = section_edit_begin(&e, bytes, len, SECTION_EDIT_KEEP_NEWLINES);
+        size_t head = 0, old = 0, n = e.text.n_lines;
+        StrBuf *to;
 
         if (r < 0)
                 return r;
         find_section(&e.text, wwid, &head, &old);
-        for (size_t i = 0; i < e.text.n_lines; i++) {
-                if (i != old || !alias)
-                        keep_line(&e, &e.text.lines[i]);
-                if (alias && (i == old || (i == head && old == e.text.n_lines))) {
-                        end_line(&e);
-                        put_alias(&e, alias);
-                }
-        }
-        if (head == e.text.n_lines) {
-                end_line(&e);
-                strbuf_addf(ret, "wwid: %s%s", wwid, e.newline);
-                if (alias)
-                        put_alias(&e, alias);
-                strbuf_adds(ret, e.newline);
-        }
-        r = head < e.text.n_lines && !alias ? 0 : 1;
-        textfile_deinit(&e.text);
-        return strbuf_error(ret) < 0 ? -ENOMEM : r;
+        to = section_edit_after(&e, (unsigned) (old < n ? old + 1 : head < n ? head + 1 : n));
+        if (head == n)
+                strbuf_addf(to, "wwid: %s\n", wwid);
+        if (alias)
+                strbuf_addf(to, "\talias %s\n", alias);
+        if (alias && old < n)
+                section_edit_drop(&e, (unsigned) old + 1);
+        if (head == n)
+                strbuf_addc(to, '\n');
+        r = section_edit_finish(&e, ret);
+        return r < 0 ? r : head == n || alias;
 }
 
 int multipath_text_disallow(const char *bytes, size_t len, const char *wwid, StrBuf *ret)
 {
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
         bool is_in = false, is_there = false, was_blank = true;
-        Edit e = { 0 };
-        int r = edit_begin(&e, bytes, len, ret);
+        int r = section_edit_begin(&e, bytes, len, SECTION_EDIT_KEEP_NEWLINES);
 
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < e.text.n_lines; i++) {
+        for (unsigned i = 0; i < e.text.n_lines; i++) {
                 const TextLine *l = &e.text.lines[i];
 
                 if (is_head(l))
@@ -277,12 +226,10 @@ int multipath_text_disallow(const char *bytes, size_t len, const char *wwid, Str
                 is_there |= is_in;
                 /* The blank line after a section is removed with it. */
                 if (is_in && (is_blank(l) ? was_blank : is_head(l) || strchr(BLANKS, l->s[0])))
-                        continue;
-                was_blank = is_blank(l);
-                keep_line(&e, l);
+                        section_edit_drop(&e, i + 1);
+                else
+                        was_blank = is_blank(l);
         }
-        textfile_deinit(&e.text);
-        if (strbuf_error(ret) < 0)
-                return -ENOMEM;
-        return is_there ? 1 : -ENOENT;
+        r = section_edit_finish(&e, ret);
+        return r < 0 ? r : is_there ? 1 : -ENOENT;
 }

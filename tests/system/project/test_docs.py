@@ -56,7 +56,7 @@ class Docs(unittest.TestCase):
         absent = []
         for page in PAGES:
             for path in re.findall(rf"`((?:{TREES})/[\w./*-]+)`", read(page)):
-                if not any(exists(top + re.sub("NAME|TYPE", "*", path)) for top in ("", "storaged/", "tests/")):
+                if not any(exists(top + re.sub("NAME|ROOM|TYPE", "*", path)) for top in ("", "storaged/", "tests/")):
                     absent.append(f"{page}: {path}")
         self.assertEqual(absent, [])
 
