@@ -482,6 +482,16 @@ static const struct storaged_field form[] = {
         { 0 },
 };
 
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_TRIAL_WRITE,
+        .location = "{path}",
+        .source = "fs-name subdir monhost",
+        .revoke_remedy = "limit the storage's Ceph user to the other side's addresses, with 'network' in its osd caps",
+        .health_remedy = "run `pvesm ceph health` for details",
+        .cluster_id_length = 36,
+};
+
 static struct storaged_plugin cephfs_plugin = {
         .name = "cephfs",
         .version = "1.0",
@@ -497,6 +507,7 @@ static struct storaged_plugin cephfs_plugin = {
         .properties = properties,
         .form = form,
         .features = filestore_features_no_subvol,
+        .traits = &traits,
         .scan_schema = &cephfs_scan_schema,
 
         .check_config = cephstore_check_config,

@@ -344,6 +344,12 @@ static const struct storaged_field form[] = {
         { .property = "nodes" }, { .property = "shared" },  { 0 },
 };
 
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_LOCAL_PATH | STORAGED_TRAIT_SECTOR_SIZES,
+        .location = "{path}",
+};
+
 static struct storaged_plugin dir_plugin = {
         .name = "dir",
         .version = "1.0",
@@ -358,6 +364,7 @@ static struct storaged_plugin dir_plugin = {
         .properties = dir_properties,
         .form = form,
         .features = filestore_features,
+        .traits = &traits,
         .check_config = dir_check_config,
         .start = dir_start,
         .stop = dir_stop,

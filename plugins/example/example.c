@@ -97,6 +97,31 @@ static int example_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         return 0;
 }
 
+/* A directory has no id that all nodes could compare, so one node leaves a mark, and the others look for it. */
+static int example_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
+                            STORAGED_ERR)
+{
+        const struct example *e = self;
+        AUTO(closep) int dir = -EBADF;
+        char name[64];
+        int r = open_dir(e, &dir, err);
+
+        if (r < 0)
+                return r;
+        (void) snprintf(name, sizeof(name), ".mark-%s", spec->name ? spec->name : "");
+        if (spec->mark == STORAGED_MARK_WRITE && mknodat(dir, name, S_IFREG | 0600, 0) < 0 && errno != EEXIST)
+                return error_errno(err, -errno, "write a mark in", e->path);
+        if (spec->mark == STORAGED_MARK_REMOVE && unlinkat(dir, name, 0) < 0 && errno != ENOENT)
+                return error_errno(err, -errno, "remove a mark from", e->path);
+        r = spec->mark == STORAGED_MARK_LOOK ? faccessat(dir, name, F_OK, 0) : 0;
+        if (r < 0 && errno != ENOENT)
+                return error_errno(err, -errno, "look for a mark in", e->path);
+        ret->mark = r < 0 ? STORAGED_MARK_MISSING : spec->mark;
+        (void) snprintf(ret->kind, sizeof(ret->kind), "directory");
+        (void) snprintf(ret->detail, sizeof(ret->detail), "%s", e->path);
+        return 0;
+}
+
 /* --- listing */
 
 struct listing {
@@ -212,6 +237,14 @@ static const struct storaged_feature_row features[] = {
         { 0 },
 };
 
+/* With these, the core finds the guests that use a volume, and can move it. */
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_LOCAL_PATH,
+        .location = "{path}",
+        .revoke_remedy = "unmount the storage's directory on that node",
+};
+
 static struct storaged_plugin example_plugin = {
         .name = "example",
         .version = "1",
@@ -224,12 +257,14 @@ static struct storaged_plugin example_plugin = {
         .default_format = STORAGED_FORMAT_RAW,
         .properties = properties,
         .features = features,
+        .traits = &traits,
 
         .check_config = example_check_config,
         .start = example_start,
         .stop = example_stop,
         .activate_storage = example_activate_storage,
         .status = example_status,
+        .identify = example_identify,
         .list = example_list,
         .stat = example_stat,
         .alloc = example_alloc,

@@ -332,6 +332,14 @@ static const struct storaged_field form[] = {
         { 0 },
 };
 
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_CHAIN_ONLY | STORAGED_TRAIT_GROUP_LOCKS,
+        .location = "/dev/{vgname}",
+        .source = "vgname thinpool",
+        .revoke_remedy = "unmap the LUNs from that node on the array",
+};
+
 static struct storaged_plugin lvm_plugin = {
         .name = "lvm",
         .version = "1",
@@ -345,6 +353,7 @@ static struct storaged_plugin lvm_plugin = {
         .properties = properties,
         .form = form,
         .features = features,
+        .traits = &traits,
         .scan_schema = &lvm_scan_schema,
 
         .check_config = lvm_check_config,

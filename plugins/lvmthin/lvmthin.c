@@ -266,6 +266,14 @@ static const struct storaged_field form[] = {
         { 0 },
 };
 
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_ZEROES_ALLOCATE,
+        .location = "/dev/{vgname}",
+        .source = "vgname thinpool",
+        .revoke_remedy = "unmap the LUNs from that node on the array",
+};
+
 static struct storaged_plugin lvmthin_plugin = {
         .name = "lvmthin",
         .version = "1",
@@ -279,6 +287,7 @@ static struct storaged_plugin lvmthin_plugin = {
         .properties = properties,
         .form = form,
         .features = features,
+        .traits = &traits,
         .scan_schema = &thin_scan_schema,
 
         .scan = thin_scan,

@@ -175,6 +175,11 @@ static const struct storaged_feature_row features[] = {
         { 0 },
 };
 
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_LUNS,
+};
+
 static struct storaged_plugin multipath_plugin = {
         .name = "multipath",
         .version = "1",
@@ -187,6 +192,7 @@ static struct storaged_plugin multipath_plugin = {
         .default_format = STORAGED_FORMAT_RAW,
         .properties = properties,
         .features = features,
+        .traits = &traits,
 
         .start = store_start,
         .stop = store_stop,

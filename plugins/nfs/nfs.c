@@ -657,6 +657,16 @@ static const struct storaged_field form[] = {
         { .property = "nodes" },   { 0 },
 };
 
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_TRIAL_WRITE |
+                 STORAGED_TRAIT_SECTOR_SIZES,
+        .location = "{path}",
+        .source = "export server",
+        .no_holes_options = "vers=3 vers=4.0 vers=4.1",
+        .revoke_remedy = "remove all addresses of that node from the export on the server",
+};
+
 static struct storaged_plugin nfs_plugin = {
         .name = "nfs",
         .version = "1.0",
@@ -672,6 +682,7 @@ static struct storaged_plugin nfs_plugin = {
         .properties = properties,
         .form = form,
         .features = filestore_features_no_subvol,
+        .traits = &traits,
         .scan_schema = &scan_schema,
 
         .check_config = nfs_check_config,

@@ -426,6 +426,18 @@ static const struct storaged_field form[] = {
         { 0 },
 };
 
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_TRIAL_WRITE,
+        .location = "rbd:{pool=rbd}/{namespace=}",
+        .servers = "{monhost=/ceph.conf}",
+        .qemu_protocol = "rbd",
+        .source = "pool namespace monhost",
+        .revoke_remedy = "limit the storage's Ceph user to the other side's addresses, with 'network' in its osd caps",
+        .health_remedy = "run `pvesm ceph health` for details",
+        .cluster_id_length = 36,
+};
+
 static struct storaged_plugin rbd_plugin = {
         .name = "rbd",
         .version = "1.0",
@@ -440,6 +452,7 @@ static struct storaged_plugin rbd_plugin = {
         .properties = properties,
         .form = form,
         .features = features,
+        .traits = &traits,
         .scan_schema = &rbdstore_scan_schema,
 
         .check_config = rbdstore_check_config,

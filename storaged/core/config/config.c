@@ -13,6 +13,7 @@
 #include "base/parse.h"
 #include "core/config/config-parts.h"
 #include "core/config/foreign.h"
+#include "core/config/traits.h"
 #include "wire/volname.h"
 
 int storage_config_new(StorageConfig **ret, const char *id, const char *type_name, const Type *type, unsigned line)
@@ -172,20 +173,15 @@ static int derive(StorageConfig *s)
 
 int storage_config_add_path(StorageConfig *s, unsigned flags)
 {
-        static const char *const mounted[] = { "nfs", "cifs", "cephfs" };
+        AUTO(freep) char *path = NULL;
 
         if (str_eq(s->id, CONFIG_LOCAL_ID) && str_eq(s->type_name, "dir"))
                 return storage_config_add(s, "path", CONFIG_LOCAL_PATH, 0, flags);
-        for (size_t i = 0; i < sizeof(mounted) / sizeof(mounted[0]); i++) {
-                AUTO(freep) char *path = NULL;
-
-                if (!str_eq(s->type_name, mounted[i]))
-                        continue;
-                if (str_printf(&path, "/mnt/pve/%s", s->id) < 0)
-                        return -ENOMEM;
-                return storage_config_add(s, "path", path, 0, flags);
-        }
-        return 0;
+        if (!storage_has_trait(s, STORAGED_TRAIT_MOUNTED))
+                return 0;
+        if (str_printf(&path, "/mnt/pve/%s", s->id) < 0)
+                return -ENOMEM;
+        return storage_config_add(s, "path", path, 0, flags);
 }
 
 int storage_config_finish(StorageConfig *s, bool keep_empty)

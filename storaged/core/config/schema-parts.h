@@ -20,6 +20,7 @@ typedef struct TypeEntry {
         Type type;
         const char ***values; /* the values of enumerations that a plugin has declared */
         size_t n_values;
+        struct storaged_traits traits; /* as a plugin has declared them */
 } TypeEntry;
 
 struct Schema {
@@ -49,7 +50,8 @@ typedef struct PveType {
         const char *required_fixed, *required, *fixed, *optional;
         const char *secrets; /* properties whose values are kept out of storage.cfg */
         const char *contents, *default_contents;
-        const char *formats; /* the first one is the default */
+        const char *formats;                  /* the first one is the default */
+        const struct storaged_traits *traits; /* for a node without the plugin, or with one that declares none */
 } PveType;
 
 /* Both end with name NULL. Properties are sorted by name, and their type is never STANDARD. */

@@ -11,6 +11,7 @@
 
 #include "base/str.h"
 #include "wire/json.h"
+#include "wire/traits.h"
 #include "wire/volname.h"
 
 static const char *const feature_names[] = {
@@ -272,6 +273,16 @@ static int read_masks(Type *t, const char *path, json_object *d, struct storaged
         return 0;
 }
 
+static int read_traits(TypeEntry *e, const char *path, json_object *d, struct storaged_error *err)
+{
+        json_object *traits = json_get(d, "traits");
+        const char *key = NULL;
+        int r = traits_from_json(traits, &e->traits, &key);
+
+        e->type.traits = traits ? &e->traits : NULL;
+        return r == -EINVAL ? unusable(err, path, "trait", key) : r;
+}
+
 static bool is_type_name(const char *s)
 {
         size_t n = s ? strlen(s) : 0;
@@ -310,6 +321,8 @@ int type_new_plugin(Type **ret, const Schema *s, const char *path, json_object *
                 r = read_properties((TypeEntry *) t, s, path, d, err);
         if (r == 0)
                 r = read_features(t, path, d, err);
+        if (r == 0)
+                r = read_traits((TypeEntry *) t, path, d, err);
         if (r < 0)
                 return r;
         read_operations(t, d);

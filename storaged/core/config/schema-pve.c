@@ -6,6 +6,64 @@
  */
 #include "core/config/schema-parts.h"
 
+/* Where a plugin of ours has the type, a test compares its traits with these. */
+static const struct storaged_traits cephfs_traits = {
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_TRIAL_WRITE,
+        .location = "{path}",
+        .source = "fs-name subdir monhost",
+        .revoke_remedy = "limit the storage's Ceph user to the other side's addresses, with 'network' in its osd caps",
+        .health_remedy = "run `pvesm ceph health` for details",
+        .cluster_id_length = 36,
+};
+
+static const struct storaged_traits cifs_traits = {
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED,
+        .location = "{path}",
+};
+
+static const struct storaged_traits dir_traits = {
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_LOCAL_PATH | STORAGED_TRAIT_SECTOR_SIZES,
+        .location = "{path}",
+};
+
+static const struct storaged_traits lvm_traits = {
+        .flags = STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_CHAIN_ONLY | STORAGED_TRAIT_GROUP_LOCKS,
+        .location = "/dev/{vgname}",
+        .source = "vgname thinpool",
+        .revoke_remedy = "unmap the LUNs from that node on the array",
+};
+
+static const struct storaged_traits lvmthin_traits = {
+        .flags = STORAGED_TRAIT_ZEROES_ALLOCATE,
+        .location = "/dev/{vgname}",
+        .source = "vgname thinpool",
+        .revoke_remedy = "unmap the LUNs from that node on the array",
+};
+
+static const struct storaged_traits nfs_traits = {
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_TRIAL_WRITE |
+                 STORAGED_TRAIT_SECTOR_SIZES,
+        .location = "{path}",
+        .source = "export server",
+        .no_holes_options = "vers=3 vers=4.0 vers=4.1",
+        .revoke_remedy = "remove all addresses of that node from the export on the server",
+};
+
+static const struct storaged_traits rbd_traits = {
+        .flags = STORAGED_TRAIT_TRIAL_WRITE,
+        .location = "rbd:{pool=rbd}/{namespace=}",
+        .servers = "{monhost=/ceph.conf}",
+        .qemu_protocol = "rbd",
+        .source = "pool namespace monhost",
+        .revoke_remedy = "limit the storage's Ceph user to the other side's addresses, with 'network' in its osd caps",
+        .health_remedy = "run `pvesm ceph health` for details",
+        .cluster_id_length = 36,
+};
+
+static const struct storaged_traits zfs_traits = {
+        .source = "pool",
+};
+
 const PveType pve_types[] = {
         {
                 .name = "btrfs",
@@ -33,6 +91,7 @@ const PveType pve_types[] = {
                 .contents = "backup import iso snippets vztmpl",
                 .default_contents = "backup",
                 .formats = "raw",
+                .traits = &cephfs_traits,
         },
         {
                 .name = "cifs",
@@ -49,6 +108,7 @@ const PveType pve_types[] = {
                 .contents = "backup images import iso rootdir snippets vztmpl",
                 .default_contents = "images",
                 .formats = "raw qcow2 vmdk",
+                .traits = &cifs_traits,
         },
         {
                 .name = "dir",
@@ -62,6 +122,7 @@ const PveType pve_types[] = {
                 .contents = "backup images import iso none rootdir snippets vztmpl",
                 .default_contents = "images rootdir",
                 .formats = "raw qcow2 subvol vmdk",
+                .traits = &dir_traits,
         },
         {
                 .name = "esxi",
@@ -108,6 +169,7 @@ const PveType pve_types[] = {
                 .contents = "images rootdir",
                 .default_contents = "images",
                 .formats = "raw qcow2",
+                .traits = &lvm_traits,
         },
         {
                 .name = "lvmthin",
@@ -119,6 +181,7 @@ const PveType pve_types[] = {
                 .contents = "images rootdir",
                 .default_contents = "images rootdir",
                 .formats = "raw",
+                .traits = &lvmthin_traits,
         },
         {
                 .name = "nfs",
@@ -133,6 +196,7 @@ const PveType pve_types[] = {
                 .contents = "backup images import iso rootdir snippets vztmpl",
                 .default_contents = "images",
                 .formats = "raw qcow2 vmdk",
+                .traits = &nfs_traits,
         },
         {
                 .name = "pbs",
@@ -158,6 +222,7 @@ const PveType pve_types[] = {
                 .contents = "images rootdir",
                 .default_contents = "images",
                 .formats = "raw",
+                .traits = &rbd_traits,
         },
         {
                 .name = "zfs",
@@ -170,6 +235,7 @@ const PveType pve_types[] = {
                 .contents = "images",
                 .default_contents = "images",
                 .formats = "raw",
+                .traits = &zfs_traits,
         },
         {
                 .name = "zfspool",
@@ -181,6 +247,7 @@ const PveType pve_types[] = {
                 .contents = "images rootdir",
                 .default_contents = "images rootdir",
                 .formats = "raw subvol",
+                .traits = &zfs_traits,
         },
         { .name = NULL },
 };

@@ -167,6 +167,7 @@ static int type_new_builtin(Type **ret, const Schema *s, const PveType *pve)
         t->version = "";
         t->naming = pve->naming;
         t->sharing = pve->sharing;
+        t->traits = pve->traits;
         t->contents = mask_of_words(pve->contents, content_from_string);
         t->default_contents = mask_of_words(pve->default_contents, content_from_string);
         t->formats = mask_of_words(pve->formats, format_from_string);
@@ -279,6 +280,7 @@ int schema_add_plugin(Schema *s, const char *plugin_path, json_object *descripti
                 if (s->types[i]->has_plugin)
                         return error_set(err, -EEXIST, "plugin %s is not used: type '%s' is already provided by %s",
                                          plugin_path, t->name, s->types[i]->plugin_path);
+                t->traits = t->traits ?: s->types[i]->traits;
                 type_free(s->types[i]);
                 s->types[i] = TAKE(t);
                 return 0;

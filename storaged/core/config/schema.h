@@ -44,6 +44,7 @@ typedef struct Type {
         size_t n_properties;
         Feature *features;
         size_t n_features;
+        const struct storaged_traits *traits; /* or NULL; ask through core/config/traits.h */
         bool has_plugin;
         bool is_probed, is_pooled, streams_upload;
         bool has_check_config;

@@ -7,6 +7,7 @@
 
 #include "host/worker/plugin.h"
 #include "wire/json.h"
+#include "wire/traits.h"
 #include "wire/volname.h"
 
 #define LENGTH(a) (sizeof(a) / sizeof((a)[0]))
@@ -233,6 +234,10 @@ void describe_plugin(const struct storaged_plugin *ops, StrBuf *b)
                 add_actions(b, ops->actions);
         if (ops->form)
                 add_form(b, ops->form);
+        if (ops->traits) {
+                jsonw_key(b, "traits");
+                traits_write(ops->traits, b);
+        }
         add_operations(b, ops);
         if (ops->capabilities)
                 add_words(b, "capabilities", ops->capabilities);

@@ -187,6 +187,8 @@ static int data_check(const char *path, const struct storaged_plugin *ops, struc
                   "default_format must be one of formats" },
                 { !ops->properties, "properties must be a table that ends with a row without a name" },
                 { !ops->features, "features must be a table that ends with a row without a format" },
+                { ops->traits && ops->traits->size < offsetof(struct storaged_traits, location),
+                  "traits must begin with their size" },
         };
 
         for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)

@@ -126,7 +126,7 @@ struct storaged_alloc_spec {
         uint32_t size;
         uint32_t vmid;
         uint32_t format;  /* enum storaged_format, one bit */
-        uint64_t bytes;   /* multiple of 1024; 0 only for subvol */
+        uint64_t bytes;   /* multiple of 1024 (see STORAGED_TRAIT_SECTOR_SIZES); 0 only for subvol */
         const char *name; /* requested file or LV name; NULL: pick one */
 };
 
@@ -300,6 +300,65 @@ struct storaged_trial {
         char warning[256]; /* it works, but the administrator should know this; or "" */
 };
 
+enum storaged_trait {
+        /* `location` has a subdirectory for each content, as `dir` has: images/VMID/, template/iso/, … */
+        STORAGED_TRAIT_CONTENT_DIRS = 1 << 0,
+        /* Looking at `location` can't hang on a server, so the core may resolve its symbolic links. */
+        STORAGED_TRAIT_LOCAL_PATH = 1 << 1,
+        /* activate_storage mounts `path`, which defaults to /mnt/pve/ID, and deactivate_storage unmounts it. */
+        STORAGED_TRAIT_MOUNTED = 1 << 2,
+        /* The action `fence-try` shows whether a node can write. Without this trait, nodes look for a mark. */
+        STORAGED_TRAIT_TRIAL_WRITE = 1 << 3,
+        /* Zeroes that QEMU writes to a volume take space. */
+        STORAGED_TRAIT_ZEROES_ALLOCATE = 1 << 4,
+        /* `alloc` takes any multiple of 512 bytes. */
+        STORAGED_TRAIT_SECTOR_SIZES = 1 << 5,
+        /* qcow2 volumes, and so snapshots, need the property snapshot-as-volume-chain. */
+        STORAGED_TRAIT_CHAIN_ONLY = 1 << 6,
+        /* The volume group `vgname` may be locked by lvmlockd. The action `cut-off` gives up this node's locks. */
+        STORAGED_TRAIT_GROUP_LOCKS = 1 << 7,
+        /* The volumes are LUNs, whose paths the monitor watches. */
+        STORAGED_TRAIT_LUNS = 1 << 8,
+};
+
+/*
+ * What the core needs to know about a type to find, move and fence its volumes. It is data, because the core also asks
+ * while a storage hangs or is disabled. Any text may be NULL.
+ *
+ * In a template, {KEY} stands for the value of a property, {KEY=TEXT} gives it a default, and {storage} is the id.
+ */
+struct storaged_traits {
+        uint32_t size;
+        uint32_t flags; /* enum storaged_trait */
+        /*
+         * Which volume a guest's file is: the template of a directory in which each volume has an entry of its name.
+         * That may be a file, a device or a link to a device. With `qemu_protocol`, the part of QEMU's file name before
+         * the volume's name: "rbd:{pool}".
+         */
+        const char *location;
+        /* The template of a list of servers. They tell storages with the same `location` apart. */
+        const char *servers;
+        /* QEMU's block driver, and libvirt's protocol, for those results of `path` that don't begin with a slash. */
+        const char *qemu_protocol;
+        /*
+         * The properties that say where the data is, separated by spaces: "export server". Storages that agree in all
+         * of them have the same data. The first one is a name or a path, and the others say where it is valid.
+         */
+        const char *source;
+        /* Beginnings of mount options (the property `options`) with which files can't have holes punched into them. */
+        const char *no_holes_options;
+        /* What to do if a node can still write after it was separated: "remove that node from the export". */
+        const char *revoke_remedy;
+        /* What to do about a degraded `status` that names no action itself. */
+        const char *health_remedy;
+        /*
+         * Not 0: the action `fence` shuts a node out of a whole storage cluster. This many bytes at the beginning of
+         * storaged_identity.id name that cluster.
+         */
+        uint32_t cluster_id_length;
+        /* append only */
+};
+
 #define STORAGED_ERR struct storaged_error *err
 #define STORAGED_VOL const struct storaged_volname *vol
 
@@ -462,6 +521,8 @@ struct storaged_plugin {
         int (*remove_partial)(void *self, const char *key, STORAGED_ERR); /* -ENOENT */
         /* Opens the XML of an .ovf, or of the one in an .ova, for reading. The host closes *ret_fd. */
         int (*open_appliance)(void *self, STORAGED_VOL, int *ret_fd, STORAGED_ERR);
+        /* NULL: only the standard properties `vgname` and `path` say where the volumes are. */
+        const struct storaged_traits *traits;
         /* append only */
 };
 

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A type that declares no traits, or is unknown, has only those that follow from the standard properties. */
+#include "core/config/traits.h"
+
+#include <errno.h>
+
+static const struct storaged_traits no_traits;
+static const struct storaged_traits directory_traits = { .location = "{path}" };
+static const struct storaged_traits tree_traits = { .flags = STORAGED_TRAIT_CONTENT_DIRS, .location = "{path}" };
+static const struct storaged_traits group_traits = {
+        .location = "/dev/{vgname}",
+        .source = "vgname thinpool",
+        .revoke_remedy = "unmap the LUNs from that node on the array",
+};
+
+const struct storaged_traits *storage_get_traits(const StorageConfig *s)
+{
+        if (!s)
+                return &no_traits;
+        if (s->type && s->type->traits)
+                return s->type->traits;
+        if (storage_get_volume_group(s))
+                return &group_traits;
+        if (!storage_config_get(s, "path"))
+                return &no_traits;
+        return !s->type || s->type->naming == STORAGED_NAMING_FILE ? &tree_traits : &directory_traits;
+}
+
+bool storage_has_trait(const StorageConfig *s, enum storaged_trait trait)
+{
+        return storage_get_traits(s)->flags & trait;
+}
+
+const char *storage_get_volume_group(const StorageConfig *s)
+{
+        return s ? storage_config_get(s, VOLUME_GROUP_PROPERTY) : NULL;
+}
+
+bool storage_has_chains(const StorageConfig *s)
+{
+        return s && str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1");
+}
+
+bool storage_can_hold_snapshots(const StorageConfig *s)
+{
+        return !storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY) || storage_has_chains(s);
+}
+
+/* Copies the next of the words and advances; false at the end. */
+static bool take_word(const char **words, char ret[static STORAGED_ERROR_PARAM])
+{
+        const char *word = *words ? *words + strspn(*words, " ") : "";
+        size_t n = strcspn(word, " ");
+
+        (void) snprintf(ret, STORAGED_ERROR_PARAM, "%.*s", (int) n, word);
+        *words = word + n;
+        return n > 0;
+}
+
+bool storage_can_punch_holes(const StorageConfig *s)
+{
+        const char *words = storage_get_traits(s)->no_holes_options;
+        char option[STORAGED_ERROR_PARAM];
+
+        while (take_word(&words, option))
+                if (strstr(storage_config_get(s, "options") ?: "", option))
+                        return false;
+        return true;
+}
+
+const char *storage_get_qemu_driver(const StorageConfig *s, const char *path)
+{
+        if (path_is_local(path))
+                return path_is_device(path) ? "host_device" : "file";
+        return storage_get_traits(s)->qemu_protocol;
+}
+
+static const char *get_value(const void *storage, const char *key)
+{
+        const StorageConfig *s = storage;
+
+        return str_eq(key, "storage") ? s->id : storage_config_get(s, key);
+}
+
+int storage_expand(const StorageConfig *s, const char *template, char **ret)
+{
+        return template ? traits_expand(template, get_value, s, ret) : -ENOENT;
+}
+
+static bool is_within(const char *inner, const char *outer)
+{
+        const char *rest = inner && outer ? str_skip(inner, outer) : NULL;
+
+        return rest && (!*rest || *rest == '/' || str_ends_with(outer, "/"));
+}
+
+static bool overlaps_by(const StorageConfig *a, const StorageConfig *b, const char *keys)
+{
+        char key[STORAGED_ERROR_PARAM];
+
+        if (!take_word(&keys, key) || !(is_within(storage_config_get(a, key), storage_config_get(b, key)) ||
+                                        is_within(storage_config_get(b, key), storage_config_get(a, key))))
+                return false;
+        while (take_word(&keys, key))
+                if (!str_eq(storage_config_get(a, key), storage_config_get(b, key)))
+                        return false;
+        return true;
+}
+
+bool storage_overlaps(const StorageConfig *s, const StorageConfig *other)
+{
+        return s && other && (overlaps_by(s, other, "path") || overlaps_by(s, other, storage_get_traits(s)->source));
+}

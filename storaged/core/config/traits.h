@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * What the core may ask about a storage, instead of comparing the name of its type. The answers come from the traits
+ * that its plugin declares, or from schema-pve.c; none waits for a worker. A storage may be NULL, and has no traits
+ * then.
+ */
+#include "core/config/config.h"
+#include "wire/traits.h"
+
+/* The plugins whose actions manage volume groups and LUNs, whichever type of storage uses them. */
+#define VOLUME_GROUP_PLUGIN "lvm"
+#define LUN_PLUGIN "multipath"
+#define VOLUME_GROUP_PROPERTY "vgname"
+
+/* Never NULL. They belong to the schema, so they stay valid across a wait. */
+const struct storaged_traits *storage_get_traits(const StorageConfig *s);
+bool storage_has_trait(const StorageConfig *s, enum storaged_trait trait);
+
+/* The LVM volume group that it is on, or NULL. */
+const char *storage_get_volume_group(const StorageConfig *s);
+/* Whether the snapshots of its qcow2 volumes are a chain of volumes. */
+bool storage_has_chains(const StorageConfig *s);
+/* False if its type needs chains for snapshots, and they are not enabled. */
+bool storage_can_hold_snapshots(const StorageConfig *s);
+/* False if its mount options rule that out. */
+bool storage_can_punch_holes(const StorageConfig *s);
+/* The block driver with which QEMU opens that path of one of its volumes; NULL: unknown. */
+const char *storage_get_qemu_driver(const StorageConfig *s, const char *path);
+/* Fills in a template of its traits. -ENOENT: the template is NULL, or a property is not set. */
+int storage_expand(const StorageConfig *s, const char *template, char **ret);
+/* Whether `other` has the same data as `s`, or one lies within the other, as far as the definitions show. */
+bool storage_overlaps(const StorageConfig *s, const StorageConfig *other);

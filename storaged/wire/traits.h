@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The traits of a storage type in a plugin's self-description, and the forms of a volume's path. Pure. */
+#include <storaged/plugin.h>
+
+#include "wire/json.h"
+
+/* Writes them as an object. `t` may be of an older or newer contract. */
+void traits_write(const struct storaged_traits *t, StrBuf *b);
+/* The texts are borrowed from `o`. Unknown traits are ignored. -EINVAL: *ret_key is the invalid member. */
+int traits_from_json(json_object *o, struct storaged_traits *ret, const char **ret_key);
+/*
+ * Fills in a template with what `get` returns for each key. -ENOENT: a key has neither a value nor a default;
+ * -EINVAL: a brace is not closed.
+ */
+int traits_expand(const char *template, const char *(*get)(const void *userdata, const char *key), const void *userdata,
+                  char **ret);
+
+/* Whether any program of this node can open it. Other paths are file names for a protocol of QEMU. */
+static inline bool path_is_local(const char *path)
+{
+        return path && path[0] == '/';
+}
+
+/* By the name alone, because the device may not be active. */
+static inline bool path_is_device(const char *path)
+{
+        return path && str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/");
+}
