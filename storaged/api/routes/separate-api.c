@@ -7,7 +7,6 @@
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "core/san/lun.h"
-#include "core/separate/rejoin.h"
 #include "core/separate/separate.h"
 #include "wire/json-rows.h"
 

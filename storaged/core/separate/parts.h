@@ -84,3 +84,7 @@ int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_er
 /* leave.c */
 step_fn leave_order;
 work_fn leave_work;
+/* On the node: fails unless it has rejoined. */
+int rejoin_work(Job *j, void *args, json_object **ret, struct storaged_error *err);
+/* In the cluster: withdraws the order to leave if the node has rejoined. */
+void rejoin_notice(Job *j, Separation *s);

@@ -8,7 +8,6 @@
 #include "cluster/membership.h"
 #include "core/nodes/nodes.h"
 #include "core/separate/parts.h"
-#include "core/separate/rejoin.h"
 #include "core/separate/steps.h"
 
 #define LOCK_NAME "storaged-separate"

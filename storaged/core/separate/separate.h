@@ -32,3 +32,9 @@ void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, vo
 void separate_leave(Core *c, reply_fn fn, void *userdata);
 /* The same when storaged starts, if they were interrupted. */
 int separate_resume(Core *c);
+
+/* The way back for a node that was told to leave, but failed to: `abort` on the node, then in the cluster. */
+/* True if this node has begun to leave, and still has the cluster's keys. */
+bool rejoin_is_possible(const Core *c);
+/* On the node; replies with a UPID. */
+void rejoin_begin(Core *c, reply_fn fn, void *userdata);

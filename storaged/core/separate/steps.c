@@ -4,8 +4,8 @@
 #include <time.h>
 
 #include "base/fault.h"
-#include "core/separate/isolate.h"
 #include "core/separate/parts.h"
+#include "core/isolate/isolate.h"
 
 const char *const separate_phases[] = { "prepare", "move", "detach", "verify", "isolate", "abort" };
 
@@ -19,7 +19,7 @@ static int note_plan(Job *j, Separation *s, struct storaged_error *err)
 }
 
 /* No step of its own: journals that are done must stay done. */
-static int clean_cluster(Job *j, Separation *s, struct storaged_error *err)
+static int forget_storages(Job *j, Separation *s, struct storaged_error *err)
 {
         int r = sides_clean(j, s, err);
 
@@ -27,6 +27,43 @@ static int clean_cluster(Job *j, Separation *s, struct storaged_error *err)
                 reservations_release_unmapped(j, s);
         return r;
 }
+
+/* --- the steps of core/isolate */
+
+/* clang-format off */
+#define STEP(name) \
+        static int name(Job *j, Separation *s, struct storaged_error *err) { return job_isolate_##name(j, s->node, err); }
+STEP(check)
+STEP(remove_device)
+STEP(restore_device)
+STEP(take_vote)
+STEP(return_vote)
+STEP(leave)
+STEP(clean_node)
+STEP(remove_node)
+STEP(renew_keys)
+STEP(clean_cluster)
+/* clang-format on */
+
+static const SeparateStep isolate_before_steps[] = {
+        { "members", "Check quorum and members", .run = check },
+        { "qdevice", "Remove the quorum device, if there is one", .run = remove_device, .undo = restore_device },
+        { "vote", "Take the node's vote", .run = take_vote, .undo = return_vote },
+        { 0 },
+};
+
+static const SeparateStep isolate_node_steps[] = {
+        { "local", "Stop Corosync, and run clusterfs alone", .run = leave },
+        { "node-tree", "Drop the cluster's files, identity and keys", .run = clean_node },
+        { 0 },
+};
+
+static const SeparateStep isolate_cluster_steps[] = {
+        { "delnode", "Remove the node from corosync.conf", .run = remove_node },
+        { "keys", "Replace the cluster's keys", .run = renew_keys },
+        { "tree", "Drop the node's files", .run = clean_cluster },
+        { 0 },
+};
 
 #define STEPS(...)                 \
         (const SeparateStep[])     \
@@ -53,7 +90,7 @@ static const StepPlace groups[] = {
         { STEPS({ "node-storages", "Forget the cluster's storages", sides_clean }), SEPARATE_ISOLATE, .is_final = true,
           .is_alone = true },
         { isolate_cluster_steps, SEPARATE_ISOLATE, .is_final = true },
-        { STEPS({ "storages", "Forget the node's storages", clean_cluster },
+        { STEPS({ "storages", "Forget the node's storages", forget_storages },
                 { "old-volumes", "Delete the old volumes", volumes_delete_old }),
           SEPARATE_ISOLATE, .is_final = true },
 };

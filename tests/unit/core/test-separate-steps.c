@@ -9,7 +9,6 @@
 #include <errno.h>
 
 #include "core/separate/parts.h"
-#include "core/separate/rejoin.h"
 #include "core/separate/steps.h"
 #include "tests/unit/core/play.h"
 
