@@ -4,6 +4,11 @@
  */
 #include "wire/json.h"
 
+/* Declares `row` (borrowed) and its index `row_i`. `rows` is evaluated for each row. */
+#define JSON_EACH(row, rows)                                                                               \
+        for (size_t row##_i = 0, row##_more = 1; row##_more && row##_i < json_count_rows(rows); row##_i++) \
+                for (json_object *row = (row##_more = 0, json_get_row(rows, row##_i)); !row##_more; row##_more = 1)
+
 size_t json_count_rows(json_object *rows);
 /* Borrowed; NULL after the last one. */
 json_object *json_get_row(json_object *rows, size_t i);

@@ -106,7 +106,7 @@ void roster_on_file(Core *c, const char *name)
 
 /* --- loading and saving */
 
-static int record_path(const Paths *p, const char *node, char **ret)
+static int node_record_path(const Paths *p, const char *node, char **ret)
 {
         return str_printf(ret, "%s/" FENCED_DIR "/node-%s.json", p->cluster, node);
 }
@@ -119,7 +119,7 @@ static int load_records(const Paths *p, Roster *r)
                 const char *node = i < r->nodes.n ? r->nodes.items[i] : r->removed.items[i - r->nodes.n].name;
                 AUTO(freep) char *path = NULL;
                 json_object *record = NULL;
-                int e = record_path(p, node, &path);
+                int e = node_record_path(p, node, &path);
 
                 if (e >= 0)
                         e = record_read(path, &record);
@@ -237,14 +237,14 @@ int roster_write_record(const Paths *p, const char *node, json_object *record)
 {
         AUTO(freep) char *path = NULL;
 
-        return record_path(p, node, &path) < 0 ? -ENOMEM : record_write(path, record, FENCE_NONE);
+        return node_record_path(p, node, &path) < 0 ? -ENOMEM : record_write(path, record, FENCE_NONE);
 }
 
 int job_roster_write_record(Job *j, const char *node, json_object *record, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
 
-        if (record_path(&job_get_core(j)->paths, node, &path) < 0)
+        if (node_record_path(&job_get_core(j)->paths, node, &path) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_aside(j, save, &(Saving) { path, record, FENCE_NONE }, err);
 }

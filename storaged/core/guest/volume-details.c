@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "core/config/config.h"
 #include "core/guest/guest.h"
+#include "core/job/record.h"
 #include "core/volume/lease.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"

@@ -10,6 +10,7 @@
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/isolate/isolate.h"
+#include "core/job/record.h"
 #include "core/job/thread.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "core/job/record.h"
 
 void alias_files_deinit(AliasFiles *f)
 {

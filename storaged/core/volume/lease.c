@@ -6,7 +6,6 @@
  */
 #include "core/volume/lease.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,14 +14,11 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/digest.h"
 #include "base/fault.h"
 #include "base/fs.h"
+#include "core/job/record.h"
 #include "core/volume/alias.h"
 #include "wire/json.h"
-
-#define RECORD_SIZE_MAX 16384
-#define RECORD_NAME_MAX 160 /* leaves room for the name of a temporary file */
 
 /* --- decisions */
 
@@ -160,28 +156,6 @@ int lease_refuse(const Lease *l, struct storaged_error *err)
 }
 
 /* --- records */
-
-int record_name(const char *text, char **ret)
-{
-        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-
-        for (const char *s = text; *s; s++)
-                if (isalnum((unsigned char) *s) || *s == '-' || *s == '_' || (*s == '.' && s != text))
-                        strbuf_addc(&b, *s);
-                else
-                        strbuf_addf(&b, "%%%02X", (unsigned) (unsigned char) *s);
-        if (strbuf_error(&b) < 0)
-                return -ENOMEM;
-        if (b.len > RECORD_NAME_MAX) {
-                char hex[DIGEST_SHA1_HEX];
-
-                digest_sha1_hex(text, strlen(text), hex);
-                b.len = RECORD_NAME_MAX - DIGEST_SHA1_HEX;
-                strbuf_addf(&b, "~%s", hex); /* no other name has a ~ */
-        }
-        *ret = strbuf_take(&b);
-        return *ret ? 0 : -ENOMEM;
-}
 
 int lease_path(const Paths *p, const char *storage, const char *volname, bool is_local, char **ret)
 {

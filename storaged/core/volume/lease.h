@@ -71,8 +71,6 @@ bool lease_set_process(Lease *l, const char *node, uint32_t pid, const char *sta
 int lease_refuse(const Lease *l, struct storaged_error *err);
 
 /* --- records. The lease of a volume on a storage that is not shared is kept on the node itself. */
-/* A file name for any text: letters, digits, - and _ stay, others become %XX; long names are cut and get a hash. */
-int record_name(const char *text, char **ret);
 /* Of the record under the canonical name. */
 int lease_path(const Paths *p, const char *storage, const char *volname, bool is_local, char **ret);
 /* Without a record nobody holds it. -EBADMSG: the record is damaged, `err` says what to do. */

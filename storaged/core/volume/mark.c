@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/fs.h"
+#include "core/job/record.h"
 
 int mark_directory(const Paths *p, bool is_local, char **ret)
 {

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/fs.h"
+#include "core/job/record.h"
 #include "wire/json.h"
 
 #define SHARED_DISK_DIRECTORY "%s/storaged/shared-disks" /* below priv */

@@ -15,6 +15,7 @@
 
 #include "base/fault.h"
 #include "base/fs.h"
+#include "core/job/record.h"
 #include "core/volume/alias.h"
 #include "wire/json.h"
 

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "core/job/record.h"
 #include "core/volume/lease.h"
 #include "tests/unit/scratch.h"
 

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The table of all kinds of record. A new kind needs a row here and one under "State" in docs/architecture.md. Unless
+ * its row says otherwise, it is in the cluster directory, is JSON, and is never restored.
+ */
+#include "core/job/record.h"
+
+#define OURS "priv/storaged/"
+#define KEYS(...) ((const char *const[]) { __VA_ARGS__, NULL })
+
+static bool has_object(json_object *o, const char *key)
+{
+        return json_object_is_type(json_get(o, key), json_type_object);
+}
+
+static bool is_move(json_object *journal)
+{
+        JSON_EACH (disk, json_get(journal, "disks"))
+                if (!json_get_string(disk, "from") || !json_get_string(disk, "id"))
+                        return false;
+        return json_count_rows(json_get(journal, "disks")) > 0;
+}
+
+static bool is_drain(json_object *record)
+{
+        return json_count_rows(json_get(record, "to")) > 0;
+}
+
+static bool is_setup(json_object *journal)
+{
+        return has_object(journal, "properties");
+}
+
+static bool is_fenced(json_object *file)
+{
+        if (!has_object(file, "nodes"))
+                return false;
+        json_object_object_foreach (json_get(file, "nodes"), node, entry) {
+                if (!*node || !json_get_string(entry, "state") || !has_object(entry, "storages"))
+                        return false;
+                json_object_object_foreach (json_get(entry, "storages"), id, row)
+                        if (!*id || !json_get_string(row, "proof"))
+                                return false;
+        }
+        return true;
+}
+
+/* What the kinds in the cluster directory share with their counterparts on the node. */
+#define LEASE                                                      \
+        .flags = RECORD_NEWLINE | RECORD_NESTED | RECORD_ANY_NAME, \
+        .remedy = "make sure that no node uses the volume, then remove it"
+#define MARK                                                                                                   \
+        .flags = RECORD_NEWLINE | RECORD_BY_VOLUME, .required = KEYS("volume", "state", "from", "node", "id"), \
+        .damage = "the mark {path} is damaged", .remedy = "remove it if its volume is the live copy"
+#define SEPARATION                                                        \
+        .version = 1, .required = KEYS("node", "storage"),                \
+        .damage = "the journal {path} is damaged, or of a newer release", \
+        .remedy = "restore it from the other side's copy"
+
+const RecordKind record_kinds[RECORD_KIND_MAX] = {
+        /* --- volumes and storages */
+        [RECORD_LEASE] = { .path = OURS "leases/*", LEASE },
+        [RECORD_LOCAL_LEASE] = { .place = RECORD_ON_NODE, .path = "leases/*", LEASE },
+        [RECORD_TICKET] = { .path = OURS "tickets/*",
+                            .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_ANY_NAME | RECORD_CLUSTER_ONLY,
+                            .remedy = "make sure that only one node uses the volume, then remove it" },
+        [RECORD_SHARED_DISK] = { .path = OURS "shared-disks/*.json",
+                                 .flags = RECORD_NEWLINE | RECORD_BY_VOLUME,
+                                 .restore = RESTORE_ALWAYS,
+                                 .remedy = "share the volume again; it still counts as a shared disk" },
+        [RECORD_MANAGED] = { .path = OURS "managed/*",
+                             .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
+                             .restore = RESTORE_ALWAYS },
+        [RECORD_SAVED_GUEST] = { .place = RECORD_ON_NODE, .path = "saved/*.json", .flags = RECORD_OPAQUE },
+        [RECORD_MOVE] = { .place = RECORD_ON_NODE,
+                          .path = "moves/*.json",
+                          .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES,
+                          .version = 1,
+                          .required = KEYS("id", "state"),
+                          .is_valid = is_move,
+                          .remedy = "its volumes stay marked, see `pvesm moves`" },
+        [RECORD_MARK] = { .path = OURS "marks/*.json", MARK },
+        [RECORD_LOCAL_MARK] = { .place = RECORD_ON_NODE, .path = "marks/*.json", MARK },
+        [RECORD_DRAIN] = { .path = OURS "drains/*.json",
+                           .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES | RECORD_CLUSTER_ONLY,
+                           .version = 1,
+                           .name_key = "storage",
+                           .required = KEYS("user", "node", "upid", "state"),
+                           .is_valid = is_drain,
+                           .damage = "storage '{name}': the record of its drain is damaged",
+                           .remedy = "run 'pvesm undrain {name}' and drain it again" },
+        [RECORD_CHANGE] = { .path = OURS "changes/*",
+                            .flags = RECORD_DISPOSABLE | RECORD_ANY_NAME,
+                            .restore = RESTORE_ALWAYS },
+        [RECORD_POLICY] = { .path = OURS "resume.json",
+                            .flags = RECORD_NEWLINE,
+                            .restore = RESTORE_ALWAYS,
+                            .damage = "can't read {path}: it is damaged",
+                            .remedy = "remove it, then set the policy again" },
+
+        /* --- LUNs, volume groups and pools */
+        [RECORD_SETUP] = { .path = OURS "setups/*.json",
+                           .flags = RECORD_HAS_MESSAGES | RECORD_CLUSTER_ONLY,
+                           .name_key = "storage",
+                           .required = KEYS("wwid", "vgname", "step"),
+                           .is_valid = is_setup,
+                           .damage = "storage '{name}': the journal of its setup is damaged",
+                           .remedy = "remove {path}" },
+        [RECORD_LUN_REMOVAL] = { .path = OURS "luns/*",
+                                 .flags = RECORD_HAS_MESSAGES | RECORD_CLUSTER_ONLY,
+                                 .name_key = "wwid",
+                                 .required = KEYS("step"),
+                                 .damage = "can't read the journal of LUN {name} (it is damaged)",
+                                 .remedy = "see {path}, remove it, and remove the LUN again" },
+        [RECORD_HOST_IDS] = { .path = OURS "host-ids",
+                              .flags = RECORD_NEWLINE,
+                              .restore = RESTORE_MISSING,
+                              .remedy = "write it again with each node's host_id of lvmlocal.conf: {\"n1\":1}" },
+        [RECORD_VG] = { .path = OURS "vgs/*.json", .flags = RECORD_OPAQUE, .restore = RESTORE_MISSING },
+        [RECORD_LOCAL_VG] = { .place = RECORD_ON_NODE, .path = "vgs/*.json", .flags = RECORD_OPAQUE },
+        [RECORD_FORMER_VG] = { .place = RECORD_ON_NODE, .path = "former-vgs/*.json", .flags = RECORD_OPAQUE },
+        [RECORD_MULTIPATH_APPLIED] = { .place = RECORD_ON_NODE, .path = "multipath-applied", .flags = RECORD_OPAQUE },
+        [RECORD_MULTIPATH_WWIDS] = { .place = RECORD_ON_NODE, .path = "multipath-wwids", .flags = RECORD_OPAQUE },
+        [RECORD_NEW_POOL] = { .path = "priv/ceph/*.creating", .flags = RECORD_OPAQUE },
+
+        /* --- separations and fencing */
+        [RECORD_SEPARATION] = { .path = OURS "separate/*.json",
+                                .flags = RECORD_HAS_MESSAGES | RECORD_CLUSTER_ONLY,
+                                .patience_s = 60, /* it changes the votes itself */
+                                SEPARATION },
+        [RECORD_SEPARATION_COPY] = { .place = RECORD_ON_NODE,
+                                     .path = "separate.json",
+                                     .flags = RECORD_HAS_MESSAGES,
+                                     SEPARATION },
+        [RECORD_ISOLATION] = { .path = OURS "isolate/*", .flags = RECORD_OPAQUE | RECORD_NESTED | RECORD_CLUSTER_ONLY },
+        [RECORD_LOCAL_ISOLATION] = { .place = RECORD_ON_NODE,
+                                     .path = "isolate/*",
+                                     .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
+        [RECORD_ARCHIVE] = { .place = RECORD_ON_NODE, .path = "backup/*.tar.gz", .flags = RECORD_OPAQUE },
+        [RECORD_FENCED] = { .path = OURS "fencing/state.json",
+                            .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES | RECORD_CLUSTER_ONLY,
+                            .version = 1,
+                            .is_valid = is_fenced,
+                            .damage = "{path} is damaged or from a newer release",
+                            .remedy = "restore it, or remove it and fence the nodes again" },
+        [RECORD_FENCE_NODE] = { .path = OURS "fencing/node-*.json",
+                                .flags = RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_CLUSTER_ONLY },
+        [RECORD_RESERVATION_KEY] = { .place = RECORD_IN_RUN, .path = "reservation-key", .flags = RECORD_OPAQUE },
+
+        /* --- members and their keys */
+        [RECORD_JOIN] = { .place = RECORD_ON_NODE, .path = "join.json", .flags = RECORD_HAS_MESSAGES },
+        [RECORD_JOIN_TOKEN] = { .path = OURS "join-tokens/*", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
+        [RECORD_LEAVING] = { .path = OURS "leaving/*", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
+        [RECORD_RENEWAL] = { .path = OURS "renewal", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
+        [RECORD_RING_KEY] = { .place = RECORD_ON_NODE, .path = "corosync-key.new", .flags = RECORD_OPAQUE },
+        [RECORD_REMOVED_NODES] = { .path = OURS "removed-nodes",
+                                   .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY,
+                                   .restore = RESTORE_MISSING },
+        [RECORD_CLUSTER_ID] = { .path = OURS "cluster.id", .flags = RECORD_OPAQUE },
+        [RECORD_AUTHORITY] = { .path = OURS "ca.*", .flags = RECORD_OPAQUE },
+        [RECORD_NODE_CERT] = { .path = OURS "nodes/*", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
+        [RECORD_NODE_KEY] = { .place = RECORD_ON_NODE, .path = "node.key", .flags = RECORD_OPAQUE },
+        [RECORD_HTTPS] = { .place = RECORD_ON_NODE, .path = "https/*", .flags = RECORD_OPAQUE },
+        [RECORD_HTTPS_FINGERPRINT] = { .path = OURS "https-*.sha256", .flags = RECORD_OPAQUE },
+        [RECORD_TICKET_KEYS] = { .path = OURS "ticket.keys", .flags = RECORD_OPAQUE },
+        [RECORD_SESSIONS] = { .path = OURS "sessions", .flags = RECORD_OPAQUE },
+
+        /* --- monitoring, tasks and locks */
+        [RECORD_NOTIFICATIONS] = { .path = OURS "notifications.cfg",
+                                   .flags = RECORD_OPAQUE,
+                                   .restore = RESTORE_ALWAYS },
+        [RECORD_ALARMS] = { .path = OURS "alarms.json",
+                            .flags = RECORD_DISPOSABLE | RECORD_HAS_MESSAGES | RECORD_CLUSTER_ONLY },
+        [RECORD_LOCAL_ALARMS] = { .place = RECORD_ON_NODE,
+                                  .path = "alarms.json",
+                                  .flags = RECORD_DISPOSABLE | RECORD_HAS_MESSAGES },
+        [RECORD_HISTORY] = { .place = RECORD_ON_NODE, .path = "history/*", .flags = RECORD_OPAQUE | RECORD_ANY_NAME },
+        [RECORD_LOST_PATHS] = { .place = RECORD_IN_RUN, .path = "lost-paths.json", .flags = RECORD_DISPOSABLE },
+        [RECORD_ABANDONED] = { .place = RECORD_IN_RUN, .path = "abandoned-workers", .flags = RECORD_OPAQUE },
+        [RECORD_TASK] = { .place = RECORD_ON_NODE, .path = "tasks/*", .flags = RECORD_OPAQUE | RECORD_NESTED },
+        [RECORD_TASK_RESULTS] = { .place = RECORD_IN_RUN,
+                                  .path = "task-results.json",
+                                  .flags = RECORD_DISPOSABLE | RECORD_HAS_MESSAGES },
+        [RECORD_LOCK] = { .path = "priv/lock/*", .flags = RECORD_OPAQUE },
+        [RECORD_OWN_LOCK] = { .place = RECORD_ON_NODE, .path = "locks/*", .flags = RECORD_OPAQUE },
+};

@@ -1,0 +1,484 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Names, reads, writes and lists records. The functions for jobs run the blocking ones aside. */
+#include "core/job/record.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <fnmatch.h>
+
+#include "base/clock.h"
+#include "base/digest.h"
+#include "wire/json-scan.h"
+#include "wire/volname.h"
+
+#define NAME_MAX_LEN 160 /* leaves room for the name of a temporary file */
+#define PATIENCE_S 2
+#define PAUSE_USEC (200 * USEC_PER_MSEC)
+
+/* --- names */
+
+int record_name(const char *text, char **ret)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        for (const char *s = text; *s; s++)
+                if (isalnum((unsigned char) *s) || *s == '-' || *s == '_' || (*s == '.' && s != text))
+                        strbuf_addc(&b, *s);
+                else
+                        strbuf_addf(&b, "%%%02X", (unsigned) (unsigned char) *s);
+        if (strbuf_error(&b) < 0)
+                return -ENOMEM;
+        if (b.len > NAME_MAX_LEN) {
+                char hex[DIGEST_SHA1_HEX];
+
+                digest_sha1_hex(text, strlen(text), hex);
+                b.len = NAME_MAX_LEN - DIGEST_SHA1_HEX;
+                strbuf_addf(&b, "~%s", hex); /* no other name has a ~ */
+        }
+        *ret = strbuf_take(&b);
+        return *ret ? 0 : -ENOMEM;
+}
+
+static const char *get_place(const Paths *p, const RecordKind *k)
+{
+        return k->place == RECORD_IN_CLUSTER ? p->cluster : k->place == RECORD_ON_NODE ? p->lib : p->run;
+}
+
+static bool is_name(const RecordKind *k, const char *name)
+{
+        const char *slash = strchr(name, '/');
+
+        if (!name[0] || name[0] == '.' || slash == name)
+                return false;
+        return !slash || ((k->flags & RECORD_NESTED) && slash[1] && slash[1] != '.' && !strchr(slash + 1, '/'));
+}
+
+int record_path(const Paths *p, enum record_kind kind, const char *name, char **ret)
+{
+        const RecordKind *k = &record_kinds[kind];
+        const char *star = strchr(k->path, '*');
+        AUTO(freep) char *volid = NULL, *escaped = NULL;
+
+        assert(!star == !name);
+        if (!star)
+                return str_printf(ret, "%s/%s", get_place(p, k), k->path);
+        if ((k->flags & RECORD_BY_VOLUME) && strchr(name, ':')) {
+                int r = volid_canonical(name, &volid);
+
+                if (r >= 0)
+                        r = record_name(volid, &escaped);
+                if (r < 0)
+                        return r;
+                name = escaped;
+        }
+        if (!is_name(k, name))
+                return -EINVAL;
+        return str_printf(ret, "%s/%.*s%s%s", get_place(p, k), (int) (star - k->path), k->path, name, star + 1);
+}
+
+int record_directory(const Paths *p, enum record_kind kind, char **ret)
+{
+        const RecordKind *k = &record_kinds[kind];
+        int r = str_printf(ret, "%s/%s", get_place(p, k), k->path);
+
+        if (r >= 0)
+                *strrchr(*ret, '/') = '\0';
+        return r;
+}
+
+enum record_kind record_find_kind(enum record_place place, const char *path)
+{
+        enum record_kind kind = 0;
+
+        while (kind < RECORD_KIND_MAX &&
+               (record_kinds[kind].place != place || fnmatch(record_kinds[kind].path, path, 0) != 0))
+                kind++;
+        return kind;
+}
+
+/* --- errors */
+
+void record_expand(StrBuf *b, const char *text, const char *name, const char *path)
+{
+        while (*text) {
+                const char *after_name = str_skip(text, "{name}"), *after_path = str_skip(text, "{path}");
+
+                if (after_name || after_path)
+                        strbuf_adds(b, (after_name ? name : path) ?: "");
+                else
+                        strbuf_addc(b, *text);
+                text = after_name ?: after_path ?: text + 1;
+        }
+}
+
+int record_damaged(const Paths *p, enum record_kind kind, const char *name, struct storaged_error *err)
+{
+        const RecordKind *k = &record_kinds[kind];
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        AUTO(freep) char *path = NULL;
+
+        if (record_path(p, kind, name, &path) < 0)
+                return error_oom(err);
+        record_expand(&b, k->damage ?: "{path} is damaged", name, path);
+        strbuf_adds(&b, ": ");
+        record_expand(&b, k->remedy ?: "remove it", name, path);
+        if (strbuf_error(&b) >= 0 && !strstr(b.data, path))
+                strbuf_addf(&b, " (%s)", path);
+        return strbuf_error(&b) < 0 ? error_oom(err) : error_set(err, -EBADMSG, "%s", b.data);
+}
+
+static int report(int r, const char *action, const char *path, const char *name, struct storaged_error *err)
+{
+        char shown[80];
+
+        if (r >= 0 || r == -ENOMEM)
+                return r < 0 ? error_oom(err) : 0;
+        if (!path)
+                return error_set(err, r, "invalid name '%s'", str_show(name, strlen(name), shown, sizeof(shown)));
+        return error_set(err, r, "can't %s %s: %s", action, path, fs_strerror(r));
+}
+
+/* --- reading */
+
+static bool is_valid(const RecordKind *k, const char *name, json_object *o)
+{
+        for (const char *const *key = k->required; key && *key; key++)
+                if (!json_get_string(o, *key))
+                        return false;
+        return json_object_is_type(o, json_type_object) &&
+               (!k->version || json_get_int(o, "version", 0) == (int64_t) k->version) &&
+               (!k->name_key || !name || str_eq(json_get_string(o, k->name_key), name)) &&
+               (!k->is_valid || k->is_valid(o));
+}
+
+int record_parse(enum record_kind kind, const char *name, const char *text, size_t len, json_object **ret)
+{
+        const RecordKind *k = &record_kinds[kind];
+        AUTO(strbuf_deinit) StrBuf repaired = STRBUF_INIT;
+        AUTO_JSON *o = NULL;
+        int r = json_parse(text, len, &o);
+
+        if (r == -EINVAL && (k->flags & RECORD_HAS_MESSAGES) && len > 0 && !memchr(text, '\0', len)) {
+                jsonw_repaired(&repaired, (Slice) { text, len });
+                r = strbuf_error(&repaired) ?: json_parse(repaired.data, repaired.len, &o);
+        }
+        if (r < 0 || !is_valid(k, name, o))
+                return r == -ENOMEM ? r : -EBADMSG;
+        *ret = TAKE(o);
+        return 0;
+}
+
+static int read_file(const char *path, char **ret, size_t *ret_len)
+{
+        int r = fs_read_file(path, RECORD_SIZE_MAX, ret, ret_len);
+
+        return r == -ENOTDIR ? -ENOENT : r == -EFBIG ? -EBADMSG : r;
+}
+
+static int load_file(enum record_kind kind, const char *name, const char *path, json_object **ret)
+{
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+        int r = read_file(path, &text, &len);
+
+        if (r >= 0)
+                r = record_parse(kind, name, text, len, ret);
+        return r == -EBADMSG && (record_kinds[kind].flags & RECORD_DISPOSABLE) ? -ENOENT : r;
+}
+
+int record_load_file(enum record_kind kind, const char *path, json_object **ret)
+{
+        return load_file(kind, NULL, path, ret);
+}
+
+/* Into one of the two. */
+static int load(const Paths *p, enum record_kind kind, const char *name, json_object **ret, char **ret_text,
+                struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = record_path(p, kind, name, &path);
+
+        if (r < 0)
+                return r == -ENOMEM ? error_oom(err) : 0;
+        r = ret ? load_file(kind, name, path, ret) : read_file(path, ret_text, NULL);
+        if (r == -EBADMSG)
+                return record_damaged(p, kind, name, err);
+        return report(r == -ENOENT ? 0 : r, "read", path, name, err);
+}
+
+int record_load(const Paths *p, enum record_kind kind, const char *name, json_object **ret, struct storaged_error *err)
+{
+        *ret = NULL;
+        return load(p, kind, name, ret, NULL, err);
+}
+
+int record_load_text(const Paths *p, enum record_kind kind, const char *name, char **ret, struct storaged_error *err)
+{
+        *ret = NULL;
+        return load(p, kind, name, NULL, ret, err);
+}
+
+int record_exists(const Paths *p, enum record_kind kind, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        int r = record_path(p, kind, name, &path);
+
+        return r < 0 ? r : fs_exists(path);
+}
+
+/* --- writing */
+
+static int write_file(const char *path, const char *text, const Fence *fence)
+{
+        AUTO(freep) char *dir = NULL;
+        size_t len = strlen(text);
+        int r = len > RECORD_SIZE_MAX ? -EFBIG : fs_write_fenced(path, text, len, 0600, fence);
+
+        if (r != -ENOENT)
+                return r;
+        dir = strndup(path, (size_t) (strrchr(path, '/') - path)); /* the first record in this directory */
+        r = dir ? fs_mkdir_p(dir, 0700) : -ENOMEM;
+        return r < 0 ? r : fs_write_fenced(path, text, len, 0600, fence);
+}
+
+/* NULL: out of memory. */
+static char *format(enum record_kind kind, json_object *record)
+{
+        const RecordKind *k = &record_kinds[kind];
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        if (!record || (k->version && !json_get(record, "version") && json_add_int(record, "version", k->version) < 0))
+                return NULL;
+        jsonw_tree(&b, record);
+        if (k->flags & RECORD_NEWLINE)
+                strbuf_addc(&b, '\n');
+        return strbuf_take(&b);
+}
+
+int record_store_file(enum record_kind kind, const char *path, json_object *record, const Fence *fence)
+{
+        AUTO(freep) char *text = format(kind, record);
+
+        return text ? write_file(path, text, fence) : -ENOMEM;
+}
+
+int record_store_text(const Paths *p, enum record_kind kind, const char *name, const char *text, const Fence *fence,
+                      struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = record_path(p, kind, name, &path);
+
+        if (r >= 0)
+                r = write_file(path, text, fence);
+        return report(r, "write", path, name, err);
+}
+
+int record_store(const Paths *p, enum record_kind kind, const char *name, json_object *record, const Fence *fence,
+                 struct storaged_error *err)
+{
+        AUTO(freep) char *text = format(kind, record);
+
+        return text ? record_store_text(p, kind, name, text, fence, err) : error_oom(err);
+}
+
+int record_remove(const Paths *p, enum record_kind kind, const char *name, const Fence *fence,
+                  struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = record_path(p, kind, name, &path);
+
+        if (r >= 0)
+                r = fs_unlink_fenced(path, fence);
+        if (r >= 0)
+                r = fs_fsync_dir_of(path);
+        return report(r == -ENOENT || r == -ENOTDIR ? 0 : r, "remove", path, name, err);
+}
+
+/* --- listing */
+
+/* The name of the record in a file of its kind's directory. 0 adds nothing if the file is something else. */
+static int add_name(const RecordKind *k, const char *file, StrList *ret)
+{
+        const char *pattern = strrchr(k->path, '/') ? strrchr(k->path, '/') + 1 : k->path;
+        size_t head = strcspn(pattern, "*"), tail = strlen(pattern + head + 1);
+
+        if (fnmatch(pattern, file, 0) != 0 || strlen(file) == head + tail || !is_name(k, file + head) ||
+            (tail == 0 && !(k->flags & RECORD_ANY_NAME) && strstr(file, ".tmp.")))
+                return 0;
+        return strlist_add(ret, file + head, strlen(file) - head - tail);
+}
+
+static int list_dir(const char *dir, StrList *ret)
+{
+        int r = fs_list_dir(dir, ret);
+
+        return r == -ENOENT || r == -ENOTDIR ? 0 : r;
+}
+
+static int add_nested(const RecordKind *k, const char *dir, const char *part, StrList *ret)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, "%s/%s", dir, part) ?: list_dir(path, &files);
+
+        for (size_t i = 0; r >= 0 && i < files.n; i++) {
+                AUTO(freep) char *file = NULL;
+
+                r = str_printf(&file, "%s/%s", part, files.items[i]) ?: add_name(k, file, ret);
+        }
+        return r;
+}
+
+int record_list_names(const Paths *p, enum record_kind kind, StrList *ret, struct storaged_error *err)
+{
+        const RecordKind *k = &record_kinds[kind];
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = record_directory(p, kind, &dir) ?: list_dir(dir, &files);
+
+        assert(strchr(k->path, '*'));
+        for (size_t i = 0; r >= 0 && i < files.n; i++)
+                r = k->flags & RECORD_NESTED ? add_nested(k, dir, files.items[i], ret)
+                                             : add_name(k, files.items[i], ret);
+        strlist_sort(ret);
+        return report(r, "list", dir ?: "", NULL, err);
+}
+
+static void record_deinit(RecordEntry *record)
+{
+        free(record->name);
+        free(record->path);
+        json_object_put(record->data);
+}
+
+void record_list_deinit(RecordList *list)
+{
+        for (size_t i = 0; i < list->n; i++)
+                record_deinit(&list->items[i]);
+        VEC_DEINIT(list);
+}
+
+static int add_record(const Paths *p, enum record_kind kind, const char *name, RecordList *ret,
+                      struct storaged_error *err)
+{
+        AUTO(record_deinit) RecordEntry record = { .name = name ? strdup(name) : NULL };
+        int r = name && !record.name ? -ENOMEM : record_path(p, kind, name, &record.path);
+
+        if (r >= 0 && !(record_kinds[kind].flags & RECORD_OPAQUE))
+                r = load_file(kind, name, record.path, &record.data);
+        else if (r >= 0 && !name)
+                r = fs_exists(record.path) ?: -ENOENT;
+        if (r < 0 && r != -EBADMSG)
+                return report(r == -ENOENT ? 0 : r, "read", record.path, name, err);
+        if (VEC_PUSH(ret, record) < 0)
+                return error_oom(err);
+        record = (RecordEntry) { 0 };
+        return 0;
+}
+
+int record_list(const Paths *p, enum record_kind kind, RecordList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r;
+
+        if (!strchr(record_kinds[kind].path, '*'))
+                return add_record(p, kind, NULL, ret, err);
+        r = record_list_names(p, kind, &names, err);
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = add_record(p, kind, names.items[i], ret, err);
+        return r;
+}
+
+/* --- from a job */
+
+typedef struct RecordAccess {
+        enum record_kind kind;
+        const char *name;
+        json_object **ret; /* a read has one of these three */
+        char **ret_text;
+        RecordList *list;
+        const char *text; /* a change writes this; NULL: it removes the record */
+        Fence fence;
+} RecordAccess;
+
+static int read_aside(Core *c, void *data, struct storaged_error *err)
+{
+        const RecordAccess *a = data;
+
+        if (a->list)
+                return record_list(&c->paths, a->kind, a->list, err);
+        return a->ret ? record_load(&c->paths, a->kind, a->name, a->ret, err)
+                      : record_load_text(&c->paths, a->kind, a->name, a->ret_text, err);
+}
+
+int job_record_read(Job *j, enum record_kind kind, const char *name, json_object **ret, struct storaged_error *err)
+{
+        return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret = ret }, err);
+}
+
+int job_record_read_text(Job *j, enum record_kind kind, const char *name, char **ret, struct storaged_error *err)
+{
+        return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret_text = ret }, err);
+}
+
+int job_record_list(Job *j, enum record_kind kind, RecordList *ret, struct storaged_error *err)
+{
+        return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .list = ret }, err);
+}
+
+static int change_aside(Core *c, void *data, struct storaged_error *err)
+{
+        const RecordAccess *a = data;
+
+        return a->text ? record_store_text(&c->paths, a->kind, a->name, a->text, &a->fence, err)
+                       : record_remove(&c->paths, a->kind, a->name, &a->fence, err);
+}
+
+/* A file system that hangs has delayed the caller enough, so only a patient kind tries again then. */
+static bool may_pass(const RecordKind *k, int r)
+{
+        return k->place == RECORD_IN_CLUSTER &&
+               (r == -EACCES || r == -EROFS || r == -EAGAIN || (r == -ETIMEDOUT && k->patience_s > 0));
+}
+
+static int change(Job *j, enum record_kind kind, const char *name, const char *text, const ClusterLock *lock,
+                  struct storaged_error *err)
+{
+        const RecordKind *k = &record_kinds[kind];
+        uint64_t end = now_usec() + (k->patience_s ?: PATIENCE_S) * USEC_PER_SEC;
+
+        for (;;) {
+                RecordAccess a = { .kind = kind, .name = name, .text = text };
+                int r = cluster_lock_prove(lock, &a.fence, err);
+
+                if (r >= 0)
+                        r = job_aside(j, change_aside, &a, err);
+                fence_deinit(&a.fence);
+                if (!may_pass(k, r) || now_usec() > end)
+                        return r;
+                r = job_sleep(j, PAUSE_USEC, err);
+                if (r < 0)
+                        return r;
+        }
+}
+
+int job_record_write(Job *j, enum record_kind kind, const char *name, json_object *record, const ClusterLock *lock,
+                     struct storaged_error *err)
+{
+        AUTO(freep) char *text = format(kind, record);
+
+        return text ? change(j, kind, name, text, lock, err) : error_oom(err);
+}
+
+int job_record_write_text(Job *j, enum record_kind kind, const char *name, const char *text, const ClusterLock *lock,
+                          struct storaged_error *err)
+{
+        assert(text);
+        return change(j, kind, name, text, lock, err);
+}
+
+int job_record_remove(Job *j, enum record_kind kind, const char *name, const ClusterLock *lock,
+                      struct storaged_error *err)
+{
+        return change(j, kind, name, NULL, lock, err);
+}

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Records: all state that storaged itself stores in files. record-kinds.c has a row for each kind: where it is, what
+ * makes it valid, and what a restore, a separation and the list of unfinished work do with it.
+ *
+ * A record is a JSON object unless its kind says otherwise. It has mode 0600 and is replaced atomically. `name` says
+ * which one of a kind is meant; it is NULL if the kind is a single file. A damaged record is -EBADMSG, with a message
+ * that names the file and the remedy.
+ */
+#include "base/macro.h"
+#include "base/vec.h"
+#include "core/job/job.h"
+#include "wire/json-rows.h"
+
+#define RECORD_SIZE_MAX (4u << 20)
+
+enum record_kind {
+        RECORD_LEASE,
+        RECORD_LOCAL_LEASE,
+        RECORD_TICKET,
+        RECORD_SHARED_DISK,
+        RECORD_MANAGED,
+        RECORD_SAVED_GUEST,
+        RECORD_MOVE,
+        RECORD_MARK,
+        RECORD_LOCAL_MARK,
+        RECORD_DRAIN,
+        RECORD_CHANGE,
+        RECORD_POLICY,
+        RECORD_SETUP,
+        RECORD_LUN_REMOVAL,
+        RECORD_HOST_IDS,
+        RECORD_VG,
+        RECORD_LOCAL_VG,
+        RECORD_FORMER_VG,
+        RECORD_MULTIPATH_APPLIED,
+        RECORD_MULTIPATH_WWIDS,
+        RECORD_NEW_POOL,
+        RECORD_SEPARATION,
+        RECORD_SEPARATION_COPY,
+        RECORD_ISOLATION,
+        RECORD_LOCAL_ISOLATION,
+        RECORD_ARCHIVE,
+        RECORD_FENCED,
+        RECORD_FENCE_NODE,
+        RECORD_RESERVATION_KEY,
+        RECORD_JOIN,
+        RECORD_JOIN_TOKEN,
+        RECORD_LEAVING,
+        RECORD_RENEWAL,
+        RECORD_RING_KEY,
+        RECORD_REMOVED_NODES,
+        RECORD_CLUSTER_ID,
+        RECORD_AUTHORITY,
+        RECORD_NODE_CERT,
+        RECORD_NODE_KEY,
+        RECORD_HTTPS,
+        RECORD_HTTPS_FINGERPRINT,
+        RECORD_TICKET_KEYS,
+        RECORD_SESSIONS,
+        RECORD_NOTIFICATIONS,
+        RECORD_ALARMS,
+        RECORD_LOCAL_ALARMS,
+        RECORD_HISTORY,
+        RECORD_LOST_PATHS,
+        RECORD_ABANDONED,
+        RECORD_TASK,
+        RECORD_TASK_RESULTS,
+        RECORD_LOCK,
+        RECORD_OWN_LOCK,
+        RECORD_KIND_MAX,
+};
+
+enum record_place {
+        RECORD_IN_CLUSTER, /* /etc/pve */
+        RECORD_ON_NODE,    /* /var/lib/storaged */
+        RECORD_IN_RUN,     /* /run/storaged */
+};
+
+/* What a restore does with a file of the cluster directory. */
+enum record_restore {
+        RESTORE_NEVER,   /* transient: it would start or block something, or let somebody in again */
+        RESTORE_MISSING, /* an older version is wrong, so it comes back only if there is none */
+        RESTORE_ALWAYS,  /* configuration */
+};
+
+enum {
+        RECORD_OPAQUE = 1 << 0,       /* not JSON, or only its existence counts */
+        RECORD_NEWLINE = 1 << 1,      /* the JSON ends with a newline */
+        RECORD_NESTED = 1 << 2,       /* a name has two parts: DIRECTORY/FILE */
+        RECORD_BY_VOLUME = 1 << 3,    /* a volume's id may be given as the name; it is escaped */
+        RECORD_ANY_NAME = 1 << 4,     /* a name may look like a temporary file, so those are listed, too */
+        RECORD_DISPOSABLE = 1 << 5,   /* a damaged one counts as missing: nothing depends on it, or it is rewritten */
+        RECORD_HAS_MESSAGES = 1 << 6, /* earlier releases may have cut a message in it inside a character */
+        RECORD_CLUSTER_ONLY = 1 << 7, /* a node that is separated drops all of them */
+};
+
+/* In the texts, {name} and {path} stand for the record's. */
+typedef struct RecordKind {
+        enum record_place place;
+        const char *path; /* below the place; '*' stands for the name */
+        unsigned flags;
+        enum record_restore restore;
+        unsigned version;            /* of the member "version"; 0: it has none */
+        const char *name_key;        /* a member that repeats the name */
+        const char *const *required; /* members that must be strings; NULL ends */
+        bool (*is_valid)(json_object *record);
+        const char *damage; /* NULL: "{path} is damaged" */
+        const char *remedy;
+        unsigned patience_s; /* how long a write waits for the cluster directory; 0: a moment */
+} RecordKind;
+
+extern const RecordKind record_kinds[RECORD_KIND_MAX];
+
+typedef struct RecordEntry {
+        char *name, *path;
+        json_object *data; /* NULL: it is damaged, or opaque */
+} RecordEntry;
+
+typedef VEC(RecordEntry) RecordList;
+
+/* Frees a list. */
+void record_list_deinit(RecordList *list);
+
+/* --- from a job */
+
+/* *ret is a new reference, or NULL if there is no such record. */
+int job_record_read(Job *j, enum record_kind kind, const char *name, json_object **ret, struct storaged_error *err);
+/*
+ * Writes only while `lock` is held; NULL: no lock is needed. Adds "version" if it is missing. Tries again while the
+ * cluster directory is briefly read-only, as it is when members or votes change.
+ */
+int job_record_write(Job *j, enum record_kind kind, const char *name, json_object *record, const ClusterLock *lock,
+                     struct storaged_error *err);
+/* The same; a missing record is no failure. */
+int job_record_remove(Job *j, enum record_kind kind, const char *name, const ClusterLock *lock,
+                      struct storaged_error *err);
+/* Appends all of that kind, sorted by name. Damaged ones are included, unless they are disposable. */
+int job_record_list(Job *j, enum record_kind kind, RecordList *ret, struct storaged_error *err);
+/* For opaque kinds. The caller frees *ret, which is NULL if there is no such record. */
+int job_record_read_text(Job *j, enum record_kind kind, const char *name, char **ret, struct storaged_error *err);
+/* As job_record_write(), for opaque kinds. */
+int job_record_write_text(Job *j, enum record_kind kind, const char *name, const char *text, const ClusterLock *lock,
+                          struct storaged_error *err);
+
+/* --- the same, blocking: in job_aside(), or for records on the node. These don't try again. `err` may be NULL. */
+
+int record_load(const Paths *p, enum record_kind kind, const char *name, json_object **ret, struct storaged_error *err);
+int record_load_text(const Paths *p, enum record_kind kind, const char *name, char **ret, struct storaged_error *err);
+int record_store(const Paths *p, enum record_kind kind, const char *name, json_object *record, const Fence *fence,
+                 struct storaged_error *err);
+int record_store_text(const Paths *p, enum record_kind kind, const char *name, const char *text, const Fence *fence,
+                      struct storaged_error *err);
+int record_remove(const Paths *p, enum record_kind kind, const char *name, const Fence *fence,
+                  struct storaged_error *err);
+int record_list(const Paths *p, enum record_kind kind, RecordList *ret, struct storaged_error *err);
+/* Only the names, without reading the records. */
+int record_list_names(const Paths *p, enum record_kind kind, StrList *ret, struct storaged_error *err);
+/* 1, 0, or the error of the file system. */
+int record_exists(const Paths *p, enum record_kind kind, const char *name);
+/* By path, for callers that word their own errors: -ENOENT, -EBADMSG, or the error of the file system. */
+int record_load_file(enum record_kind kind, const char *path, json_object **ret);
+int record_store_file(enum record_kind kind, const char *path, json_object *record, const Fence *fence);
+
+/* --- these don't touch the disk */
+
+/* The caller frees *ret. -EINVAL: no record can have that name. */
+int record_path(const Paths *p, enum record_kind kind, const char *name, char **ret);
+/* The directory that the kind's records are in. The caller frees *ret. */
+int record_directory(const Paths *p, enum record_kind kind, char **ret);
+/* Escapes any text to a file name. The caller frees *ret. */
+int record_name(const char *text, char **ret);
+/* Parses and checks the content of a file; -EBADMSG. `name` NULL: it is not compared. */
+int record_parse(enum record_kind kind, const char *name, const char *text, size_t len, json_object **ret);
+/* Returns -EBADMSG with the kind's message, for a caller that has found more damage than the table can. */
+int record_damaged(const Paths *p, enum record_kind kind, const char *name, struct storaged_error *err);
+/* Appends one of a kind's texts, with {name} and {path} filled in. */
+void record_expand(StrBuf *b, const char *text, const char *name, const char *path);
+/* The kind of a file, by its path below that place; RECORD_KIND_MAX: it is no record. */
+enum record_kind record_find_kind(enum record_place place, const char *path);
