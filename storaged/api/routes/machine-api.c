@@ -8,7 +8,7 @@
 
 static void get_status(Request *r)
 {
-        machine_query(r->core, NULL, request_on_reply, r);
+        machine_query(r->core, request_on_reply, r);
 }
 
 static bool is_wanted(const Request *r, json_object *disk)

@@ -27,12 +27,11 @@ static void next_row(Doctor *d, const char *node, const char *check)
         d->check = check;
 }
 
-void doctor_ask_nodes(Job *j, const char *path, void (*here)(Core *c, void *here_data, reply_fn fn, void *userdata),
-                      Answers *ret)
+void doctor_ask_nodes(Job *j, const char *path, Answers *ret)
 {
         struct storaged_error err = STORAGED_ERROR_INIT; /* each node's is in its answer */
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        EverywhereCall call = { .method = "GET", .path = path, .here = here };
+        EverywhereCall call = { .method = "GET", .path = path };
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
@@ -45,19 +44,13 @@ void doctor_ask_nodes(Job *j, const char *path, void (*here)(Core *c, void *here
 
 /* --- the nodes' own checks */
 
-static void examine_here(Core *c, void *here_data, reply_fn fn, void *userdata)
-{
-        (void) here_data;
-        doctor_run(c, fn, userdata);
-}
-
 int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
         Doctor *d = data;
 
         (void) err;
-        doctor_ask_nodes(j, "/doctor", examine_here, &answers);
+        doctor_ask_nodes(j, "/doctor", &answers);
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
                 size_t n = json_object_is_type(a->data, json_type_array) ? json_object_array_length(a->data) : 0;
@@ -74,14 +67,6 @@ int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err)
 }
 
 /* --- clocks and versions */
-
-static void clock_here(Core *c, void *here_data, reply_fn fn, void *userdata)
-{
-        AUTO_JSON *clock = doctor_clock_to_json();
-
-        (void) c, (void) here_data;
-        fn(userdata, &(Reply) { .data = clock }, NULL);
-}
 
 /* The node read its clock at some time between our request and its answer. */
 static void compare_clock(Doctor *d, const NodeAnswer *a, uint64_t asked_usec)
@@ -109,7 +94,7 @@ static int compare_clocks(Job *j, void *data, struct storaged_error *err)
         Doctor *d = data;
 
         (void) err;
-        doctor_ask_nodes(j, "/clock", clock_here, &answers);
+        doctor_ask_nodes(j, "/clock", &answers);
         for (size_t i = 0; i < answers.n && answers.n > 1; i++) {
                 const NodeAnswer *a = &answers.items[i];
                 const char *version = json_get_string(a->data, "version");

@@ -36,20 +36,6 @@ static void check_nodes(Doctor *d)
                         (void) json_object_array_del_idx(d->rows, i - 1, 1);
 }
 
-static void list_tasks_here(Core *c, void *here_data, reply_fn fn, void *userdata)
-{
-        const TaskFilter running = { .source = "active", .limit = DOCTOR_ROWS_MAX };
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *tasks = NULL;
-        uint64_t total;
-
-        (void) here_data;
-        if (task_store_list(c->tasks, &running, &tasks, &total, &err) < 0)
-                fn(userdata, NULL, &err);
-        else
-                fn(userdata, &(Reply) { .data = tasks }, NULL);
-}
-
 static void report_tasks(Doctor *d, const NodeAnswer *a)
 {
         if (!json_object_is_type(a->data, json_type_array)) {
@@ -69,7 +55,7 @@ static void check_tasks(Doctor *d)
         AUTO(answers_deinit) Answers answers = { 0 };
 
         d->check = "tasks";
-        doctor_ask_nodes(d->job, "/tasks?source=active", list_tasks_here, &answers);
+        doctor_ask_nodes(d->job, "/tasks?source=active", &answers);
         for (size_t i = 0; i < answers.n; i++) {
                 d->node = answers.items[i].node;
                 report_tasks(d, &answers.items[i]);

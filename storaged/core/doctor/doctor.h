@@ -81,8 +81,7 @@ void check_pve(Doctor *d);
 void check_guests(Doctor *d);
 
 /* doctor-cluster.c: GET on all nodes that are online. */
-void doctor_ask_nodes(Job *j, const char *path, void (*here)(Core *c, void *here_data, reply_fn fn, void *userdata),
-                      Answers *ret);
+void doctor_ask_nodes(Job *j, const char *path, Answers *ret);
 /* Adds the rows of each node's own checks. A job_part whose data is the Doctor. */
 int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err);
 

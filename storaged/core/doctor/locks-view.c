@@ -12,18 +12,6 @@
 #include "core/nodes/everywhere.h"
 #include "wire/json.h"
 
-static void here(Core *c, void *here_data, reply_fn fn, void *userdata)
-{
-        AUTO_JSON *rows = core_locks_to_json(c);
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Reply reply = { .data = rows };
-
-        (void) here_data;
-        if (!rows)
-                (void) error_set(&err, -ENOMEM, "out of memory");
-        fn(userdata, rows ? &reply : NULL, rows ? NULL : &err);
-}
-
 /* The row of the same lock. A lock of a storage that only one node has is never the same as another node's. */
 static json_object *find_row(json_object *rows, json_object *like)
 {
@@ -59,7 +47,7 @@ static int merge_row(json_object *rows, json_object *more)
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        EverywhereCall call = { .method = "GET", .path = "/locks", .here = here };
+        EverywhereCall call = { .method = "GET", .path = "/locks" };
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = job_ask(j, &call, &answers, err);
 

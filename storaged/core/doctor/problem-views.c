@@ -78,12 +78,6 @@ void problems_query(Core *c, reply_fn fn, void *userdata)
         job_begin(c, &(JobSpec) { .name = "list", .id = "problems", .run = list_run }, fn, userdata);
 }
 
-static void ask_here(Core *c, void *unused, reply_fn fn, void *userdata)
-{
-        (void) unused;
-        problems_query(c, fn, userdata);
-}
-
 /* The others report a node that is offline. Its last answer no longer counts. */
 static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
@@ -100,7 +94,7 @@ static int add_node(json_object *rows, const Core *c, const Member *m, const Gat
 
 void problems_query_all(Core *c, reply_fn fn, void *userdata)
 {
-        static const GatherSpec specs[] = { { "/problems", json_type_array, ask_here, add_node }, { 0 } };
+        static const GatherSpec specs[] = { { "/problems", json_type_array, add_node }, { 0 } };
 
         gather_query(c, specs, fn, userdata);
 }

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
-#include "core/nodes/everywhere.h"
+#include "core/nodes/node-call.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
 
@@ -38,26 +38,20 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
         return job_worker(j, s->type, s, &call, ret, err);
 }
 
+/* On this node it runs within the caller's job, so that a node at its limit of jobs can still fence. */
 int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err)
 {
-        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
-        AUTO(answers_deinit) Answers answers = { 0 };
-        const char *nodes[] = { step->node, NULL };
-        EverywhereCall call = { .nodes = nodes, .method = "POST", .path = "/fence-step" };
-        int r;
+        const char *params = step->params ? json_text(step->params) : "{}";
+        const NodeCall call = {
+                .node = step->node,
+                .method = "POST",
+                .path = { "fence-step" },
+                .form = { { "storage", step->storage }, { "action", step->action }, { "params", params } }
+        };
 
         if (str_eq(step->node, job_get_core(j)->node))
                 return run_here(j, step, ret, err);
-        everywhere_add_param(&form, "storage", step->storage);
-        everywhere_add_param(&form, "action", step->action);
-        everywhere_add_param(&form, "params", step->params ? json_text(step->params) : "{}");
-        if (strbuf_error(&form) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        call.form = form.data;
-        r = job_ask(j, &call, &answers, err);
-        if (r >= 0 && ret)
-                *ret = json_object_get(answers.items[0].data);
-        return r;
+        return params ? job_node_call(j, &call, ret, err) : error_set(err, -ENOMEM, "out of memory");
 }
 
 static int run_for_other(Job *j, void *data, json_object **ret, struct storaged_error *err)

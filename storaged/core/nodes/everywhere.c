@@ -157,7 +157,7 @@ static void ask_node(Core *c, const EverywhereCall *call, AskedNode *n)
                           .tries_offline = call->tries_offline,
                           .body = call->form,
                           .len = call->form ? strlen(call->form) : 0 };
-        int r = str_printf(&target, "/api2/json/nodes/%s%s", answer->node, call->path);
+        int r = str_printf(&target, "/api2/json/nodes/%s%s", answer->is_local ? "localhost" : answer->node, call->path);
 
         assert(!answer->is_local || route_here);
         link.target = target;

@@ -29,9 +29,10 @@ typedef struct EverywhereCall {
 } EverywhereCall;
 
 /*
- * How this node asks itself: the API's function that passes a request to its route. `target` is what another node would
- * get. The handler sees the user, but no permission is checked and nothing is hidden, because the request that started
- * the work was checked. Errors keep their code and text. fn is called once, maybe before the router returns.
+ * How this node asks itself: the API's function that passes a request to its route. `target` is
+ * /api2/json/nodes/localhost/…. The handler sees the user, but no permission is checked and nothing is hidden, because
+ * the request that started the work was checked. Errors keep their code and text. fn is called once, maybe before the
+ * router returns.
  */
 typedef void (*router_fn)(Core *c, const EverywhereCall *call, const char *target, reply_fn fn, void *userdata);
 void everywhere_set_router(router_fn router);

@@ -156,12 +156,9 @@ static void gather_ask(Gather *g, const GatherSpec *spec)
         for (size_t i = 0; i < n; i++) {
                 Seen *s = gather_see(g, spec, members[i].name);
                 const char *const nodes[] = { members[i].name, NULL };
-                EverywhereCall call = { .nodes = nodes,
-                                        .method = "GET",
-                                        .path = spec->path,
-                                        .here = spec->here,
-                                        .fn = on_answer,
-                                        .userdata = s };
+                EverywhereCall call = {
+                        .nodes = nodes, .method = "GET", .path = spec->path, .fn = on_answer, .userdata = s
+                };
 
                 if (!s || s->is_asked || !members[i].is_online)
                         continue;

@@ -14,7 +14,6 @@ typedef struct Gathered {
 typedef struct GatherSpec {
         const char *path; /* follows /nodes/{node}; asked as root@pam */
         json_type type;   /* of the answer */
-        void (*here)(Core *c, void *unused, reply_fn fn, void *userdata);
         int (*add_rows)(json_object *rows, const Core *c, const Member *m, const Gathered *answer);
 } GatherSpec;
 

@@ -126,12 +126,11 @@ static void add_system(StrBuf *b)
         jsonw_array_end(b);
 }
 
-void machine_query(Core *c, void *unused, reply_fn fn, void *userdata)
+void machine_query(Core *c, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
-        (void) unused;
         jsonw_object_begin(&b);
         add_system(&b);
         add_cpu_usage(&b);

@@ -8,4 +8,4 @@
 #define PVE_VERSION PVE_RELEASE ".0"
 
 /* Replies at once, with the answer of GET /nodes/{node}/status. */
-void machine_query(Core *c, void *unused, reply_fn fn, void *userdata);
+void machine_query(Core *c, reply_fn fn, void *userdata);

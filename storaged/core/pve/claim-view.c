@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "core/nodes/everywhere.h"
+#include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/call-lock.h"
 
@@ -57,25 +57,21 @@ int claim_run_step(Job *j, const Claim *c, ClaimView *v, const char *step, struc
 int claim_ask(Job *j, const Claim *c, const char *node, const char *verb, const char *target,
               struct storaged_error *err)
 {
-        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
-        AUTO(answers_deinit) Answers answers = { 0 };
-        AUTO(freep) char *path = NULL;
-        const char *const nodes[] = { node, NULL };
-        int r;
+        const NodeCall call = { .node = node,
+                                .method = "POST",
+                                .path = { "storage", c->storage, verb },
+                                .form = { { "volume", c->volid }, { "target", target } } };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_node_call(j, &call, NULL, &why);
 
-        everywhere_add_param(&form, "volume", c->volid);
-        if (target)
-                everywhere_add_param(&form, "target", target);
-        if (strbuf_error(&form) < 0 || str_printf(&path, "/storage/%s/%s", c->storage, verb) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = job_ask(j, &(EverywhereCall) { .nodes = nodes, .method = "POST", .path = path, .form = form.data },
-                    &answers, err);
         if (r == -EIO) /* it has refused */
-                return err->code = -EBUSY;
-        if (r < 0 && answers.n > 0)
+                return error_set(err, -EBUSY, "%s", why.text);
+        if (r == -ECANCELED || r == -ENOMEM)
+                return error_set(err, r, "%s", why.text);
+        if (r < 0)
                 return error_set(err, -EHOSTDOWN, "volume '%s': can't ask node '%s' for it: %s", c->volid, node,
-                                 answers.items[0].err.text);
-        return r;
+                                 why.text);
+        return 0;
 }
 
 int claim_check_unused(Job *j, const Claim *c, const char *node, struct storaged_error *err)

@@ -140,12 +140,6 @@ int pve_judge(json_object *state, const char *node, const char *type, struct sto
 
 /* --- all nodes */
 
-static void probe_here(Core *c, void *unused, reply_fn fn, void *userdata)
-{
-        (void) unused;
-        pve_probe(c, fn, userdata);
-}
-
 static int judge_answer(const NodeAnswer *a, const char *type, struct storaged_error *err)
 {
         if (a->data)
@@ -159,7 +153,7 @@ static int judge_answer(const NodeAnswer *a, const char *type, struct storaged_e
 
 int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_error *err)
 {
-        EverywhereCall call = { .method = "GET", .path = "/pve", .here = probe_here };
+        EverywhereCall call = { .method = "GET", .path = "/pve" };
         AUTO(strlist_deinit) StrList online = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
         size_t n = 0;

@@ -52,13 +52,6 @@ int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_err
 
 /* --- the nodes' parts */
 
-static void settle_here(Core *c, void *data, reply_fn fn, void *userdata)
-{
-        const Manage *m = data;
-
-        manage_settle_here(c, m->storage, m->is_managed, fn, userdata);
-}
-
 static void log_rows(const Job *j, const NodeAnswer *a, const char *key, const char *prefix)
 {
         json_object *row;
@@ -72,9 +65,9 @@ static const char *get_failure(const NodeAnswer *a)
         return a->data ? json_object_get_string(json_get_row(json_get(a->data, "failed"), 0)) : a->err.text;
 }
 
-/* `call` needs only its form and its local part. */
-static int ask_nodes(Job *j, const char *storage, EverywhereCall call, Answers *ret, struct storaged_error *err)
+static int ask_nodes(Job *j, const char *storage, const char *form, Answers *ret, struct storaged_error *err)
 {
+        EverywhereCall call = { .method = "POST", .form = form };
         const StorageConfig *s = find(job_get_core(j), storage, err);
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         AUTO(freep) char *path = NULL;
@@ -83,29 +76,20 @@ static int ask_nodes(Job *j, const char *storage, EverywhereCall call, Answers *
                 return err->code;
         if (sharing_list_nodes(job_get_core(j), s, &nodes) < 0 || str_printf(&path, "/storage/%s/managed", storage) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        call.method = "POST";
         call.nodes = (const char *const *) nodes.items;
         call.path = path;
         return nodes.n > 0 ? job_ask(j, &call, ret, err) : 0;
 }
 
-static void check_here(Core *c, void *data, reply_fn fn, void *userdata)
-{
-        const Manage *m = data;
-
-        manage_check_here(c, m->storage, fn, userdata);
-}
-
 /* No guest that starts today may stop doing so. Once the switch is set, the leases matter more. */
 static int check_guests(Job *j, Manage *m, struct storaged_error *err)
 {
-        EverywhereCall call = { .form = "managed=1&check=1", .here = check_here, .here_data = m };
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = job_managed_get(j, m->storage, err);
 
         if (r != 0)
                 return r < 0 ? r : 0;
-        r = ask_nodes(j, m->storage, call, &answers, err);
+        r = ask_nodes(j, m->storage, "managed=1&check=1", &answers, err);
         for (size_t i = answers.n; i-- > 0;) {
                 const NodeAnswer *a = &answers.items[i];
 
@@ -120,13 +104,12 @@ static int check_guests(Job *j, Manage *m, struct storaged_error *err)
 
 int job_manage_settle(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
 {
-        Manage m = { .is_managed = is_managed };
-        EverywhereCall call = { .form = is_managed ? "managed=1" : "managed=0", .here = settle_here, .here_data = &m };
+        char id[STORAGE_ID_MAX]; /* `storage` may point into the configuration */
         AUTO(answers_deinit) Answers answers = { 0 };
         int r;
 
-        (void) snprintf(m.storage, sizeof(m.storage), "%s", storage);
-        r = ask_nodes(j, m.storage, call, &answers, err);
+        (void) snprintf(id, sizeof(id), "%s", storage);
+        r = ask_nodes(j, id, is_managed ? "managed=1" : "managed=0", &answers, err);
         for (size_t i = answers.n; i-- > 0;) { /* backwards, so that the error is the first node's */
                 const NodeAnswer *a = &answers.items[i];
                 const char *failed = get_failure(a);
@@ -138,8 +121,8 @@ int job_manage_settle(Job *j, const char *storage, bool is_managed, struct stora
                         r = error_set(err, a->data ? -EBUSY : a->err.code,
                                       "storage '%s' is %s now, but node '%s' has not finished: %.500s. Remove the "
                                       "cause, then repeat `pvesm %s %s`",
-                                      m.storage, is_managed ? "managed" : "not managed", a->node, failed,
-                                      is_managed ? "manage" : "unmanage", m.storage);
+                                      id, is_managed ? "managed" : "not managed", a->node, failed,
+                                      is_managed ? "manage" : "unmanage", id);
         }
         return r;
 }

@@ -244,31 +244,22 @@ static int check_by_event(Job *j, DryRun *t, struct storaged_error *err)
 
 /* --- the nodes */
 
-static void ask_here(Core *c, void *call, reply_fn fn, void *userdata)
-{
-        dry_run_here(c, call, fn, userdata);
-}
-
 /* 0: there are answers, each of which may be an error. */
 static int ask(Job *j, const DryRun *t, char *const *nodes, const char *mark, Answers *ret, struct storaged_error *err)
 {
         AUTO(freep) char *section = identity_section(t->storage);
-        DryRunCall call = { t->storage->id, section, json_text(t->secrets), mark, t->mark };
-        EverywhereCall all = { .nodes = (const char *const *) nodes,
-                               .method = "POST",
-                               .path = "/trial",
-                               .here = ask_here,
-                               .here_data = &call };
+        const char *secrets = json_text(t->secrets);
+        EverywhereCall all = { .nodes = (const char *const *) nodes, .method = "POST", .path = "/trial" };
         AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
         int r;
 
-        if (!section || !call.secrets)
+        if (!section || !secrets)
                 return error_set(err, -ENOMEM, "out of memory");
-        everywhere_add_param(&form, "storage", call.storage);
-        everywhere_add_param(&form, "config", call.section);
-        everywhere_add_param(&form, "secrets", call.secrets);
-        everywhere_add_param(&form, "mark", call.mark);
-        everywhere_add_param(&form, "name", call.name);
+        everywhere_add_param(&form, "storage", t->storage->id);
+        everywhere_add_param(&form, "config", section);
+        everywhere_add_param(&form, "secrets", secrets);
+        everywhere_add_param(&form, "mark", mark);
+        everywhere_add_param(&form, "name", t->mark);
         if (strbuf_error(&form) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         all.form = form.data;

@@ -81,17 +81,9 @@ static int add_node(json_object *rows, const Core *c, const Member *m, const Gat
         return r;
 }
 
-void overview_ask_here(Core *c, void *unused, reply_fn fn, void *userdata)
-{
-        const StatusFilter all = { 0 };
-
-        (void) unused;
-        status_query(c, &all, fn, userdata);
-}
-
 void overview_query(Core *c, reply_fn fn, void *userdata)
 {
-        static const GatherSpec specs[] = { { "/storage", json_type_array, overview_ask_here, add_node }, { 0 } };
+        static const GatherSpec specs[] = { { "/storage", json_type_array, add_node }, { 0 } };
 
         gather_query(c, specs, fn, userdata);
 }

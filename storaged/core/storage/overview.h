@@ -9,5 +9,3 @@
  * "node_reason".
  */
 void overview_query(Core *c, reply_fn fn, void *userdata);
-/* This node's part, as GatherSpec.here. */
-void overview_ask_here(Core *c, void *unused, reply_fn fn, void *userdata);

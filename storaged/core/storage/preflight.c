@@ -74,43 +74,26 @@ static void add_row(Preflight *p, const char *node, const char *state, json_obje
 
 /* --- asking */
 
-static void ask_here(Core *c, void *here_data, reply_fn fn, void *userdata)
-{
-        identity_tell(c, here_data, fn, userdata);
-}
-
 /* 0: there are answers, each of which may be an error. Else there are none: the job has to end, or out of memory. */
 static int ask(Job *j, const Preflight *p, const char *const *nodes, const char *mark, bool is_used, Answers *ret,
                struct storaged_error *err)
 {
-        IdentityCall call = { .storage = p->storage,
-                              .text = p->section,
-                              .mark = mark,
-                              .name = p->mark,
-                              .is_used = is_used,
-                              .is_undone = p->verdict.code != 0 };
         AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
         int r;
 
-        everywhere_add_param(&form, "storage", call.storage);
-        everywhere_add_param(&form, "mark", call.mark);
-        everywhere_add_param(&form, "name", call.name);
-        if (call.text)
-                everywhere_add_param(&form, "config", call.text);
-        if (call.is_used)
+        everywhere_add_param(&form, "storage", p->storage);
+        everywhere_add_param(&form, "mark", mark);
+        everywhere_add_param(&form, "name", p->mark);
+        if (p->section)
+                everywhere_add_param(&form, "config", p->section);
+        if (is_used)
                 everywhere_add_param(&form, "use", "1");
-        if (call.is_undone)
+        if (p->verdict.code != 0)
                 everywhere_add_param(&form, "undo", "1");
         if (strbuf_error(&form) < 0)
                 return error_set(err, -ENOMEM, "storage '%s': out of memory", p->storage);
         answers_deinit(ret);
-        r = job_ask(j,
-                    &(EverywhereCall) { .nodes = nodes,
-                                        .method = "POST",
-                                        .path = "/identity",
-                                        .form = form.data,
-                                        .here = ask_here,
-                                        .here_data = &call },
+        r = job_ask(j, &(EverywhereCall) { .nodes = nodes, .method = "POST", .path = "/identity", .form = form.data },
                     ret, err);
         assert(r < 0 || ret->n > 0);
         return ret->n > 0 ? 0 : r;

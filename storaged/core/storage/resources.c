@@ -8,10 +8,7 @@
 #include <errno.h>
 
 #include "core/config/config.h"
-#include "core/job/task.h"
 #include "core/nodes/gather.h"
-#include "core/nodes/machine.h"
-#include "core/storage/overview.h"
 #include "wire/json-rows.h"
 
 static int copy_member(json_object *to, const char *key, json_object *from, const char *from_key)
@@ -91,8 +88,8 @@ static int add_storages(json_object *rows, const Core *c, const Member *m, const
         return r;
 }
 
-#define NODES { "/status", json_type_object, machine_query, add_node }
-#define STORAGES { "/storage", json_type_array, overview_ask_here, add_storages }
+#define NODES { "/status", json_type_object, add_node }
+#define STORAGES { "/storage", json_type_array, add_storages }
 
 void resources_query(Core *c, const char *type, reply_fn fn, void *userdata)
 {
@@ -108,30 +105,6 @@ void resources_query(Core *c, const char *type, reply_fn fn, void *userdata)
 }
 
 /* --- tasks */
-
-static void list_tasks(Core *c, const TaskFilter *filter, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *rows = NULL;
-        uint64_t total;
-
-        if (task_store_list(c->tasks, filter, &rows, &total, &err) < 0)
-                fn(userdata, NULL, &err);
-        else
-                fn(userdata, &(Reply) { .data = rows }, NULL);
-}
-
-static void list_latest(Core *c, void *unused, reply_fn fn, void *userdata)
-{
-        (void) unused;
-        list_tasks(c, &(TaskFilter) { .source = "all", .limit = 50 }, fn, userdata);
-}
-
-static void list_running(Core *c, void *unused, reply_fn fn, void *userdata)
-{
-        (void) unused;
-        list_tasks(c, &(TaskFilter) { .source = "active" }, fn, userdata);
-}
 
 /* A task that has ended stays true when its node dies; nothing is known about one that was running. */
 static int add_latest(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
@@ -169,8 +142,8 @@ static int add_running(json_object *rows, const Core *c, const Member *m, const 
 void resources_query_tasks(Core *c, reply_fn fn, void *userdata)
 {
         static const GatherSpec specs[] = {
-                { "/tasks?source=all&limit=50", json_type_array, list_latest, add_latest },
-                { "/tasks?source=active&limit=0", json_type_array, list_running, add_running },
+                { "/tasks?source=all&limit=50", json_type_array, add_latest },
+                { "/tasks?source=active&limit=0", json_type_array, add_running },
                 { 0 },
         };
 

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/http/server.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/lock.h"
@@ -239,6 +240,7 @@ static int play_setup(void **state)
         Core *c = &p->core;
 
         log_set_max_level(LOG_CRIT);
+        api_serve_core();
         assert_non_null(scratch_make(p->root));
         assert_int_equal(paths_init(&c->paths, p->root), 0);
         assert_int_equal(fs_mkdir_p(c->paths.cluster, 0755), 0);
