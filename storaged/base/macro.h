@@ -2,6 +2,8 @@
 #pragma once
 /* Shorthands that every room needs. */
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <storaged/error.h>
 
@@ -12,4 +14,16 @@ static inline int error_oom(struct storaged_error *err)
 {
         (void) error_set(err, -ENOMEM, "out of memory");
         return -ENOMEM;
+}
+
+/* Replaces an owned string with a copy of `text`, which may be NULL. 0, or -ENOMEM and nothing has changed. */
+static inline int str_set(char **member, const char *text)
+{
+        char *copy = text ? strdup(text) : NULL;
+
+        if (text && !copy)
+                return -ENOMEM;
+        free(*member);
+        *member = copy;
+        return 0;
 }

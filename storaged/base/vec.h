@@ -43,3 +43,6 @@
                 (v)->items = NULL;      \
                 (v)->n = (v)->size = 0; \
         } while (0)
+
+/* Declares `item`, a pointer to each in turn. The array must not grow meanwhile. */
+#define VEC_EACH(item, v) for (__auto_type item = (v)->items; item && item < (v)->items + (v)->n; item++)
