@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/corosync-conf.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/parse.h"
+#include "wire/coroconf.h"
 
 uint64_t handover_config_version(const char *text, size_t len)
 {
@@ -69,7 +69,7 @@ static const Content *find_conf(const Tree *t)
         if (!n || !n->content || n->content->size == 0)
                 return NULL;
         text = strndup((const char *) n->content->data, n->content->size);
-        return text && corosync_conf_is_alone(text) ? NULL : n->content;
+        return text && coroconf_is_alone(text) ? NULL : n->content;
 }
 
 bool handover_has_cluster(const Tree *t)

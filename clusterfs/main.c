@@ -19,7 +19,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/corosync-conf.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/parse.h"
@@ -31,6 +30,7 @@
 #include "clusterfs/store/import.h"
 #include "clusterfs/notify.h"
 #include "clusterfs/status.h"
+#include "wire/coroconf.h"
 
 #define STOP_PATIENCE_USEC (2 * USEC_PER_SEC)
 
@@ -288,7 +288,7 @@ static int recover(const Options *o)
  */
 static bool read_corosync_conf(const Daemon *d, char **ret, size_t *ret_len)
 {
-        return fs_read_file(d->options.corosync_conf, OP_FILE_MAX, ret, ret_len) >= 0 && !corosync_conf_is_alone(*ret);
+        return fs_read_file(d->options.corosync_conf, OP_FILE_MAX, ret, ret_len) >= 0 && !coroconf_is_alone(*ret);
 }
 
 /* A new tree starts with it. */

@@ -15,12 +15,12 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/corosync-conf.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/str.h"
 #include "cluster/member-source.h"
 #include "cluster/pulse.h"
+#include "wire/coroconf.h"
 
 #define ONLINE_MAX 256u
 #define CONF_SIZE_MAX (1u << 20)
@@ -234,7 +234,7 @@ static int conf_read(Conf *c, FsSeen *ret)
                 if (r == -ETIMEDOUT || r == -ENOTCONN || r == -ENOENT)
                         return r;
                 /* A file that can't be read is not the one from the package. */
-                c->is_alone = text && corosync_conf_is_alone(text);
+                c->is_alone = text && coroconf_is_alone(text);
         }
         c->seen = now;
         *ret = now;

@@ -54,30 +54,49 @@ static char *trim(char *s)
         return s;
 }
 
-static int parse_line(char *line, json_object **open, size_t *depth)
+enum line { LINE_EMPTY, LINE_VALUE, LINE_OPEN, LINE_CLOSE, LINE_INVALID };
+
+/* Cuts the next line off *rest, in place. LINE_VALUE and LINE_OPEN have a key, and what follows their `:` or `{`. */
+static enum line next_line(char **rest, const char **ret_key, const char **ret_value)
 {
-        char *brace = strchr(line, '{'), *mark = brace ? brace : strchr(line, ':');
-        const char *key, *value;
+        char *line = trim(strsep(rest, "\n")), *mark = strpbrk(line, ":{");
+        enum line kind;
 
         if (!*line || *line == '#')
+                return LINE_EMPTY;
+        if (!mark)
+                return str_eq(line, "}") ? LINE_CLOSE : LINE_INVALID;
+        kind = *mark == ':' ? LINE_VALUE : LINE_OPEN;
+        *mark = '\0';
+        *ret_key = trim(line);
+        *ret_value = trim(mark + 1);
+        return **ret_key && !strpbrk(*ret_key, " \t}") ? kind : LINE_INVALID;
+}
+
+static int parse_line(char **rest, json_object **open, size_t *depth)
+{
+        const char *key = NULL, *value = NULL;
+
+        switch (next_line(rest, &key, &value)) {
+        case LINE_EMPTY:
                 return 0;
-        if (str_eq(line, "}") && *depth > 0) {
+        case LINE_VALUE:
+                if (is_list_key(key) || strchr(value, '{'))
+                        return -EINVAL;
+                return add(open[*depth], key, json_object_new_string(value));
+        case LINE_OPEN:
+                if (*value || *depth == DEPTH_MAX)
+                        return -EINVAL;
+                open[++*depth] = json_object_new_object();
+                return add(open[*depth - 1], key, open[*depth]);
+        case LINE_CLOSE:
+                if (*depth == 0)
+                        return -EINVAL;
                 --*depth;
                 return 0;
+        default:
+                return -EINVAL;
         }
-        if (!mark)
-                return -EINVAL;
-        *mark = '\0';
-        key = trim(line);
-        value = trim(mark + 1);
-        if (!*key || key[strcspn(key, " \t:}")])
-                return -EINVAL;
-        if (!brace)
-                return is_list_key(key) ? -EINVAL : add(open[*depth], key, json_object_new_string(value));
-        if (*value || *depth == DEPTH_MAX)
-                return -EINVAL;
-        open[++*depth] = json_object_new_object();
-        return add(open[*depth - 1], key, open[*depth]);
 }
 
 int coroconf_parse(const char *text, json_object **ret, struct storaged_error *err)
@@ -91,7 +110,7 @@ int coroconf_parse(const char *text, json_object **ret, struct storaged_error *e
         if (!copy || !conf)
                 return error_set(err, -ENOMEM, "out of memory");
         for (unsigned number = 1; rest; number++) {
-                int r = parse_line(trim(strsep(&rest, "\n")), open, &depth);
+                int r = parse_line(&rest, open, &depth);
 
                 if (r == -ENOMEM)
                         return error_set(err, r, "out of memory");
@@ -108,6 +127,32 @@ int coroconf_parse(const char *text, json_object **ret, struct storaged_error *e
                                        "corosync.conf needs one totem section and one nodelist with nodes");
         *ret = TAKE(conf);
         return 0;
+}
+
+static bool is_loopback(const char *address)
+{
+        return str_skip(address, "127.") || str_eq(address, "::1") || str_eq(address, "localhost");
+}
+
+bool coroconf_is_alone(const char *text)
+{
+        AUTO(freep) char *copy = strdup(text);
+        unsigned n_addresses = 0, n_nodes = 0;
+
+        for (char *rest = copy; rest;) {
+                const char *key = NULL, *value = NULL;
+                unsigned link = 0;
+                int end = 0;
+
+                if (next_line(&rest, &key, &value) != LINE_VALUE || sscanf(key, "ring%u_addr%n", &link, &end) != 1 ||
+                    key[end])
+                        continue;
+                if (!is_loopback(value))
+                        return false;
+                n_addresses++;
+                n_nodes += link == 0;
+        }
+        return n_addresses > 0 && n_nodes <= 1;
 }
 
 /* --- writing */

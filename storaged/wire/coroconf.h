@@ -12,6 +12,12 @@
 #define COROCONF_LINKS 8u
 
 int coroconf_parse(const char *text, json_object **ret, struct storaged_error *err);
+/*
+ * The configuration has one node, which no other one could reach: all its addresses belong to this machine. Debian's
+ * package installs such a file; it does not mean that anybody has set up a cluster. Only the lines with addresses
+ * count, so a mistake elsewhere does not change the answer.
+ */
+bool coroconf_is_alone(const char *text);
 /* The text as Proxmox VE writes it: sorted, without comments. The caller frees it; NULL: out of memory. */
 char *coroconf_format(json_object *conf);
 /* -EINVAL if nodes, links and votes do not fit together. */

@@ -23,6 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         (void) join_parse_token(encoded, &token, NULL);
         if (coroconf_parse_link("link0", text, &link, NULL) == 0)
                 assert(!strpbrk(link.address, "{} \n"));
+        (void) coroconf_is_alone(text);
         if (coroconf_parse(text, &conf, NULL) < 0)
                 return 0;
         (void) coroconf_verify(conf, NULL);

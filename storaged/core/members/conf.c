@@ -10,7 +10,6 @@
 #include <inttypes.h>
 
 #include "base/clock.h"
-#include "base/corosync-conf.h"
 #include "base/fault.h"
 #include "base/parse.h"
 #include "cluster/membership.h"
@@ -31,7 +30,7 @@ int job_conf_read(Job *j, json_object **ret, struct storaged_error *err)
         int r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
 
         /* Scripts look for the question, which is Proxmox VE's. */
-        if (r == -ENOENT || (r >= 0 && corosync_conf_is_alone(text)))
+        if (r == -ENOENT || (r >= 0 && coroconf_is_alone(text)))
                 return error_set(err, -ENOENT,
                                  "node '%s' is not in a cluster: use pvecm create or pvecm add. Corosync's "
                                  "configuration does not exist - is this node part of a cluster?",
