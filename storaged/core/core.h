@@ -106,7 +106,7 @@ struct Core {
         Gather *gather;                      /* core/nodes/gather.h */
         json_object *first_seen;             /* wire/first-seen.h */
         json_object *pve_state;              /* core/pve/host.c */
-        struct Renewal *renewal;             /* core/members/renewal.h; NULL until it is needed */
+        bool has_renewal_failed;             /* core/members/renewal.c: the last attempt left work to do */
         VolumeUse *uses;                     /* core/volume/volume-busy.c */
         Recovery *recovery;                  /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s; /* DaemonOptions */

@@ -70,6 +70,9 @@
 
 /* Every duty that an event wakes. */
 static const Duty *const duties[] = {
+        &bootstrap_duty,
+        &lun_remove_duty,
+        &renewal_duty,
         NULL,
 };
 
@@ -206,7 +209,6 @@ static void on_cluster_change(void *userdata, const char *path)
         duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = path });
         cluster_files_changed(c, path);
         monitor_on_file(c, path);
-        renewal_on_file(c, path);
         if (!path || str_eq(path, CLUSTER_ID_FILE))
                 links_look(c->links);
         fencing_on_file(c, path);
@@ -409,7 +411,6 @@ static void on_members_changed(Core *c)
         duties_notify(c, &(DutyEvent) { DUTY_ON_MEMBERS });
         proof_members_changed(c);
         monitor_on_members(c);
-        renewal_look(c);
         fencing_on_members(c);
         claim_on_members(c);
 }
@@ -546,9 +547,6 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = separate_resume(c);
         if (r < 0)
                 return error_set(err, r, "can't resume the separation of this node: %s", strerror(-r));
-        r = lun_jobs_resume(c);
-        if (r < 0)
-                return error_set(err, r, "can't resume removals of LUNs: %s", strerror(-r));
         moves_recover(c);
         r = recovery_new(&c->recovery, c);
         if (r < 0)
@@ -602,7 +600,6 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         r = watch(c, err);
         if (r < 0)
                 return r;
-        bootstrap_resume(c);
         duties_notify(c, &(DutyEvent) { DUTY_ON_START });
         if (c->is_late)
                 config_read_later(c);
@@ -636,7 +633,6 @@ Core *daemon_free(Core *c)
         c->multipath = multipath_config_free(c->multipath);
         (void) links_free(c->links); /* ends all waits for other nodes */
         monitor_close(c);
-        renewal_close(c);
         fencing_close(c);
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Runs a MemberCommand as a job, here or on other nodes. */
+/* Runs a MemberCommand as a job, and asks the nodes to run one. */
 #include "core/members/command.h"
 
 #include <errno.h>
@@ -75,39 +75,22 @@ bool member_get_flag(json_object *args, const char *name)
         return parse_bool(json_get_string(args, name) ?: "0", &value) >= 0 && value;
 }
 
-static void add_form(StrBuf *form, json_object *args)
-{
-        json_object_object_foreach (args, name, value) {
-                everywhere_add_param(form, name, json_object_get_string(value));
-        }
-}
-
-static void ask_here(Core *c, void *data, reply_fn fn, void *userdata)
-{
-        const Call *call = data;
-
-        member_begin(c, call->command, call->args, NULL, fn, userdata);
-}
-
-int job_member_ask(Job *j, const MemberCommand *command, const char *node, json_object *args,
+int job_member_ask(Job *j, const char *node, const char *path, const struct storaged_pair *params,
                    struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
         const char *nodes[] = { node, NULL };
-        Call call = { command, args };
-        EverywhereCall ask = { .nodes = node ? nodes : NULL,
-                               .method = "POST",
-                               .path = command->path,
-                               .here = ask_here,
-                               .here_data = &call };
         int r;
 
-        add_form(&form, args);
+        for (; params->key; params++)
+                everywhere_add_param(&form, params->key, params->value);
         if (strbuf_error(&form) < 0)
                 return out_of_memory(err);
-        ask.form = form.data;
-        r = job_ask(j, &ask, &answers, err);
+        r = job_ask(
+                j,
+                &(EverywhereCall) { .nodes = node ? nodes : NULL, .method = "POST", .path = path, .form = form.data },
+                &answers, err);
         for (size_t i = 0; i < answers.n; i++)
                 if (answers.items[i].err.code < 0)
                         return error_set(err, r, "%s: %s", answers.items[i].node, answers.items[i].err.text);

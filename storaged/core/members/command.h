@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The operations on a cluster's members. Each is a job whose parameters are a JSON object of strings. */
-#include "core/job/job.h"
+#include <storaged/types.h>
+
+#include "core/job/steps.h"
 #include "core/nodes/everywhere.h"
 
 #define JOIN_API_VERSION 1
@@ -9,7 +11,6 @@
 typedef struct MemberCommand {
         const char *name; /* of its job or task */
         const char *id;   /* the parameter that names its object, or NULL */
-        const char *path; /* below /nodes/{node}, if other nodes ask for it with POST */
         const char *lock; /* JobSpec */
         bool has_task;
         bool is_sync;      /* JobSpec */
@@ -22,9 +23,13 @@ typedef struct MemberCommand {
 /* `args` is borrowed. fn is called once, maybe before this returns. */
 void member_begin(Core *c, const MemberCommand *command, json_object *args, const char *user, reply_fn fn,
                   void *userdata);
-/* Runs it on one node, or on all if `node` is NULL. Returns the first error. */
-int job_member_ask(Job *j, const MemberCommand *command, const char *node, json_object *args,
+/*
+ * POST /nodes/{node}`path` on one node, or on all if `node` is NULL. `params` ends with a NULL key. Returns the first
+ * error, with the name of its node.
+ */
+int job_member_ask(Job *j, const char *node, const char *path, const struct storaged_pair *params,
                    struct storaged_error *err);
+/* A boolean parameter; false if it is missing or invalid. */
 bool member_get_flag(json_object *args, const char *name);
 
 extern const MemberCommand command_create, command_join, command_fingerprint, command_token, command_admit;
@@ -33,5 +38,6 @@ extern const MemberCommand command_set_votes, command_reload, command_expected;
 extern const MemberCommand command_nodes, command_totem, command_join_info, command_quorum;
 extern const MemberCommand command_link_list, command_link_check, command_link_add, command_link_set,
         command_link_remove;
+extern const Procedure link_procedure; /* of the last three */
 extern const MemberCommand command_qdevice_status, command_qdevice_service, command_qdevice_remove;
 extern const MemberCommand command_qdevice_request, command_qdevice_store, command_qdevice_setup;

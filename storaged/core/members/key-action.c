@@ -52,21 +52,11 @@ void key_action_begin(Core *c, const char *action, const char *key, reply_fn fn,
                   userdata);
 }
 
-static void here(Core *c, void *data, reply_fn fn, void *userdata)
-{
-        const char **words = data;
-
-        key_action_begin(c, words[0], words[1], fn, userdata);
-}
-
 int job_key_action(Job *j, const char *action, const char *key, Answers *ret, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers own = { 0 };
-        const char *words[] = { action, key };
         char form[RING_KEY_LEN + 64];
-        const EverywhereCall call = {
-                .method = "POST", .path = "/keys", .form = form, .here = here, .here_data = words, .tries_offline = true
-        };
+        const EverywhereCall call = { .method = "POST", .path = "/keys", .form = form, .tries_offline = true };
 
         (void) snprintf(form, sizeof(form), "action=%s%s%s", action, key ? "&key=" : "", key ?: "");
         return job_ask(j, &call, ret ?: &own, err);

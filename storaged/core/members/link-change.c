@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 
+#include "core/job/steps.h"
 #include "core/members/address.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"
@@ -17,15 +18,15 @@
 
 typedef struct Change {
         unsigned link;
-        json_object *wanted; /* a configuration that has the link as it shall be */
+        json_object *wanted; /* a configuration that has the link as it shall be; NULL: it is removed */
+        json_object *before; /* the configuration before the command */
 } Change;
 
 static int ask(Job *j, const char *node, const char *key, const char *value, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        const struct storaged_pair params[] = { { key, value }, { 0 } };
 
-        return json_add_string(args, key, value) < 0 ? out_of_memory(err)
-                                                     : job_member_ask(j, &command_link_check, node, args, err);
+        return job_member_ask(j, node, "/corosync/link-check", params, err);
 }
 
 static int check_connected(Job *j, void *links, struct storaged_error *err)
@@ -57,39 +58,80 @@ static int put(Job *j, unsigned link, json_object *wanted, struct storaged_error
         return job_conf_change(j, edit, &(Change) { link, wanted }, err);
 }
 
-static int drop(Job *j, unsigned link, json_object *conf, struct storaged_error *err)
+/* --- the steps. They have no journal: after a crash, corosync.conf shows how far they came. */
+
+static int take_out(Job *j, void *data, struct storaged_error *err)
+{
+        return put(j, ((const Change *) data)->link, NULL, err);
+}
+
+static int drop(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf others = STRBUF_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
+        const Change *c = data;
 
         for (unsigned i = 0; i < COROCONF_LINKS; i++)
-                if (i != link && coroconf_has_link(conf, i))
+                if (i != c->link && coroconf_has_link(c->before, i))
                         strbuf_addf(&others, "%s%u", others.len ? "," : "", i);
         if (others.len == 0)
-                return error_set(err, -EBUSY, "link %u is the only one: add another link first", link);
+                return error_set(err, -EBUSY, "link %u is the only one: add another link first", c->link);
         if (check_connected(j, others.data, &why) < 0)
-                return error_set(err, -EBUSY, "link %u is still needed: %s", link, why.text);
-        if (put(j, link, NULL, err) < 0)
+                return error_set(err, -EBUSY, "link %u is still needed: %s", c->link, why.text);
+        if (take_out(j, data, err) < 0)
                 return err->code;
         /* storaged's own requests may be moving to another address. */
         return job_retry(j, CONNECT_TIMEOUT_S, check_connected, others.data, err);
 }
 
-/* A link that does not connect is replaced with what was there before. */
-static int bring_up(Job *j, unsigned link, json_object *wanted, json_object *before, struct storaged_error *err)
+static int put_back(Job *j, void *data, struct storaged_error *err)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        char name[] = { (char) ('0' + link), '\0' };
-        int r = put(j, link, wanted, &why);
+        const Change *c = data;
 
-        if (r >= 0 && job_retry(j, CONNECT_TIMEOUT_S, check_connected, name, &why) >= 0)
-                return 0;
-        job_log(j, "%s; undoing the change", why.text);
-        r = put(j, link, NULL, err);
-        if (r >= 0 && coroconf_has_link(before, link))
-                r = put(j, link, before, err);
-        return r < 0 ? r : error_set(err, -EIO, "link %u does not work, so the change was undone: %s", link, why.text);
+        return put(j, c->link, c->before, err);
 }
+
+static int bring_up(Job *j, void *data, struct storaged_error *err)
+{
+        const Change *c = data;
+        char name[] = { (char) ('0' + c->link), '\0' };
+        int r = put(j, c->link, c->wanted, err);
+
+        return r < 0 ? r : job_retry(j, CONNECT_TIMEOUT_S, check_connected, name, err);
+}
+
+static const Step steps[] = {
+        { "drop", .run = drop, .undo = put_back },
+        { "bring-up", .run = bring_up, .undo = take_out },
+        { 0 },
+};
+
+static bool is_skipped(const StepRun *run)
+{
+        const Change *c = run->data;
+
+        return run->step->run == drop ? !coroconf_has_link(c->before, c->link) : !c->wanted;
+}
+
+const Procedure link_procedure = { steps, .is_skipped = is_skipped };
+
+/* A link that does not connect is replaced with what was there before. */
+static int replace(Job *j, Change *c, struct storaged_error *err)
+{
+        struct storaged_error why;
+        StepRun run = { &link_procedure, c };
+        int r = job_steps_run(j, &run, err);
+
+        if (r >= 0 || run.step->run == drop)
+                return r;
+        why = *err;
+        job_log(j, "%s; undoing the change", why.text);
+        r = job_steps_undo(j, &run, err);
+        return r < 0 ? r
+                     : error_set(err, -EIO, "link %u does not work, so the change was undone: %s", c->link, why.text);
+}
+
+/* --- the commands */
 
 /* "n1=10.0.0.1,n2=10.0.0.2" */
 static int set_addresses(Job *j, json_object *conf, unsigned link, const char *list, struct storaged_error *err)
@@ -164,10 +206,7 @@ static int change(Job *j, json_object *args, enum operation op, struct storaged_
         if (r < 0)
                 return r;
         job_undo(j);
-        if (keeps_addresses)
-                return put(j, link, wanted, err);
-        r = op == LINK_ADD ? 0 : drop(j, link, before, err);
-        return r >= 0 && wanted ? bring_up(j, link, wanted, before, err) : r;
+        return keeps_addresses ? put(j, link, wanted, err) : replace(j, &(Change) { link, wanted, before }, err);
 }
 
 static int add(Job *j, json_object *args, json_object **ret, struct storaged_error *err)

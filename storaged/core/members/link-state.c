@@ -52,8 +52,7 @@ static int check(Job *j, json_object *args, json_object **ret, struct storaged_e
         return r >= 0 && address ? job_address_resolve(j, &link, err) : r;
 }
 
-const MemberCommand command_link_check = { "linkcheck", .path = "/corosync/link-check", .is_change = true,
-                                           .run = check };
+const MemberCommand command_link_check = { "linkcheck", .is_change = true, .run = check };
 
 static int list(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {

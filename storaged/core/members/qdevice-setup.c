@@ -113,8 +113,7 @@ static int store(Job *j, json_object *args, json_object **ret, struct storaged_e
         return r < 0 ? r : put_base64(j, args, "keys", QDEVICE_STORE "/key4.db", err);
 }
 
-const MemberCommand command_qdevice_store = { "qdevice", .path = "/corosync/qdevice-store", .is_change = true,
-                                              .run = store };
+const MemberCommand command_qdevice_store = { "qdevice", .is_change = true, .run = store };
 
 static int complete_store(Job *j, json_object *args, json_object *files, struct storaged_error *err)
 {
@@ -175,6 +174,15 @@ static int check_params(json_object *args, struct storaged_error *err)
                                             : error_set_param(err, -EINVAL, "address", "invalid address '%s'", address);
 }
 
+static int distribute_store(Job *j, json_object *files, struct storaged_error *err)
+{
+        const struct storaged_pair params[] = { { "certificates", json_get_string(files, "certificates") },
+                                                { "keys", json_get_string(files, "keys") },
+                                                { 0 } };
+
+        return job_member_ask(j, NULL, "/corosync/qdevice-store", params, err);
+}
+
 static int set_up(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL, *device = NULL, *files = json_object_new_object();
@@ -188,7 +196,7 @@ static int set_up(Job *j, json_object *args, json_object **ret, struct storaged_
         if (r >= 0 && coroconf_get_device(conf))
                 r = job_qdevice_disable(j, err);
         if (r >= 0)
-                r = job_member_ask(j, &command_qdevice_store, NULL, files, err);
+                r = distribute_store(j, files, err);
         if (r >= 0)
                 r = job_member_remove_dir(j, WORK, err);
         return r < 0 ? r : enable(j, device, err);

@@ -76,16 +76,13 @@ static int control_here(Job *j, json_object *args, json_object **ret, struct sto
         return r < 0 ? r : job_service(j, is_on ? "start" : "stop", SERVICE_QDEVICE, err);
 }
 
-const MemberCommand command_qdevice_service = { "qdevice", .path = "/corosync/qdevice", .is_change = true,
-                                                .run = control_here };
+const MemberCommand command_qdevice_service = { "qdevice", .is_change = true, .run = control_here };
 
 int job_qdevice_control(Job *j, const char *state, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        const struct storaged_pair params[] = { { "state", state }, { 0 } };
 
-        if (json_add_string(args, "state", state) < 0)
-                return out_of_memory(err);
-        return job_member_ask(j, &command_qdevice_service, NULL, args, err);
+        return job_member_ask(j, NULL, "/corosync/qdevice", params, err);
 }
 
 static int edit_device(Job *j, json_object *conf, void *device, struct storaged_error *err)

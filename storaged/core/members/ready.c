@@ -52,15 +52,9 @@ static int check_https(Job *j, struct storaged_error *err)
         return r;
 }
 
-static void answer_here(Core *c, void *data, reply_fn fn, void *userdata)
-{
-        (void) c, (void) data;
-        fn(userdata, &(Reply) { 0 }, NULL);
-}
-
 int ready_check_certificates(Job *j, void *unused, struct storaged_error *err)
 {
-        const EverywhereCall ask = { .method = "GET", .path = "/clock", .here = answer_here };
+        const EverywhereCall ask = { .method = "GET", .path = "/clock" };
         AUTO(answers_deinit) Answers answers = { 0 };
         Core *c = job_get_core(j);
         int64_t end;

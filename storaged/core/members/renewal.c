@@ -31,35 +31,85 @@
 #define PAUSE_USEC_MAX (60 * USEC_PER_SEC)
 #define GONE_S 60
 
-typedef struct Renewal {
-        sd_event_source *timer;
-        uint64_t pause_usec;
-        bool is_running;
-        bool has_failed; /* the last attempt left work to do */
-} Renewal;
-
-static int renew_node_keys(Job *j, struct storaged_error *err)
+/* `step` NULL: none is left. */
+static int note_step(Job *j, const Step *step, const ClusterLock *lock, struct storaged_error *err)
 {
+        return job_member_write(j, FILE_NEXT, step ? step->name : NULL, step ? strlen(step->name) : 0, 0600, lock, err);
+}
+
+/* --- the steps */
+
+typedef struct Rotation {
+        const ClusterLock *lock;
+        const Step *first; /* of this run: the file names it already */
+} Rotation;
+
+static int renew_ticket_key(Job *j, void *rotation, struct storaged_error *err)
+{
+        (void) rotation;
+        return job_ticket_key_revoke(j, err);
+}
+
+static int renew_authority(Job *j, void *rotation, struct storaged_error *err)
+{
+        (void) rotation;
+        return job_authority_renew(j, err);
+}
+
+static int renew_ring_key(Job *j, void *rotation, struct storaged_error *err)
+{
+        (void) rotation;
+        return job_ring_key_renew(j, err);
+}
+
+static int renew_node_keys(Job *j, void *rotation, struct storaged_error *err)
+{
+        (void) rotation;
         return job_key_action(j, "node-key", NULL, NULL, err);
 }
 
 /* Node keys come last: a node that has missed Corosync's new key must still recognise those who bring it. */
-static const struct {
-        const char *name, *fault, *title;
-        int (*run)(Job *j, struct storaged_error *err);
-} steps[] = {
-        { "ticket-key", "rotate.ticket-key", "the key of login tickets", job_ticket_key_revoke },
-        { "authority", "rotate.authority", "the certificate authority", job_authority_renew },
-        { "corosync-key", "rotate.corosync-key", "Corosync's key", job_ring_key_renew },
-        { "node-keys", "rotate.node-keys", "the keys of all nodes", renew_node_keys },
+static const Step steps[] = {
+        { "ticket-key", "the key of login tickets", renew_ticket_key, .is_final = true },
+        { "authority", "the certificate authority", renew_authority },
+        { "corosync-key", "Corosync's key", renew_ring_key },
+        { "node-keys", "the keys of all nodes", renew_node_keys },
+        { 0 },
 };
-#define N_STEPS (sizeof(steps) / sizeof(steps[0]))
 
-static int note_step(Job *j, size_t step, const ClusterLock *lock, struct storaged_error *err)
+static int save_step(Job *j, StepRun *run, struct storaged_error *err)
 {
-        const char *name = step < N_STEPS ? steps[step].name : NULL;
+        const Rotation *rotation = run->data;
 
-        return job_member_write(j, FILE_NEXT, name, name ? strlen(name) : 0, 0600, lock, err);
+        return run->step == rotation->first ? 0 : note_step(j, run->step, rotation->lock, err);
+}
+
+static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *title = run->step->title;
+        int r = fn(j, run->data, &why);
+
+        if (r < 0)
+                return error_set(err, r, "can't replace %s yet: %s", title, why.text);
+        if (r == RING_KEY_E_NONE) {
+                job_log(j, "warning: Corosync uses no key file, so none was replaced: see secauth in corosync.conf(5)");
+        } else {
+                job_log(j, "replaced %s", title);
+                log_info("replaced %s, because a node has left", title);
+        }
+        return 0;
+}
+
+const Procedure renewal_procedure = { steps, .fault_after = "rotate.*", .save = save_step, .call = call_step };
+
+/* A name that this release does not know begins anew. */
+static int rotate_from(Job *j, const char *name, const ClusterLock *lock, struct storaged_error *err)
+{
+        Rotation rotation = { lock, steps_find(&renewal_procedure, name) ?: steps };
+        int r = job_steps_run(j, &(StepRun) { &renewal_procedure, &rotation, rotation.first }, err);
+
+        return r < 0 ? r : note_step(j, NULL, lock, err);
 }
 
 /* --- removals */
@@ -112,28 +162,9 @@ static int record_removal(Job *j, const char *node, const ClusterLock *lock, str
                 return out_of_memory(err);
         r = job_member_write(j, FILE_REMOVED, text, strlen(text), 0600, lock, err);
         if (r >= 0)
-                r = note_step(j, 0, lock, err);
+                r = note_step(j, steps, lock, err);
         (void) fault_point("rotate.recorded");
         return r < 0 ? r : job_member_write(j, file, NULL, 0, 0, lock, err);
-}
-
-/* --- the steps */
-
-static int run_step(Job *j, size_t i, const ClusterLock *lock, struct storaged_error *err)
-{
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = steps[i].run(j, &why);
-
-        if (r < 0)
-                return error_set(err, r, "can't replace %s yet: %s", steps[i].title, why.text);
-        if (r == RING_KEY_E_NONE) {
-                job_log(j, "warning: Corosync uses no key file, so none was replaced: see secauth in corosync.conf(5)");
-        } else {
-                job_log(j, "replaced %s", steps[i].title);
-                log_info("replaced %s, because a node has left", steps[i].title);
-        }
-        (void) fault_point(steps[i].fault);
-        return note_step(j, i + 1, lock, err);
 }
 
 static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
@@ -141,7 +172,6 @@ static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
         AUTO(strlist_deinit) StrList leaving = STRLIST_INIT;
         AUTO(freep) char *next = NULL;
         ClusterLock *lock = NULL;
-        size_t step = N_STEPS - 1;
         int r = job_lock(j, "storaged-renewal", false, wait_usec, &lock, err);
 
         if (r >= 0)
@@ -151,13 +181,10 @@ static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
                         r = record_removal(j, leaving.items[i], lock, err);
         if (r >= 0)
                 r = job_member_read_optional(j, FILE_NEXT, &next, err);
-        while (step > 0 && !str_eq(next, steps[step].name))
-                step--;
-        for (; r >= 0 && next && step < N_STEPS; step++)
-                r = run_step(j, step, lock, err);
+        if (r >= 0 && next)
+                r = rotate_from(j, next, lock, err);
         (void) cluster_lock_release(lock);
-        if (job_get_core(j)->renewal)
-                job_get_core(j)->renewal->has_failed = r < 0;
+        job_get_core(j)->has_renewal_failed = r < 0;
         return r;
 }
 
@@ -198,7 +225,7 @@ static int has_work(const Core *c, bool is_patient)
         if (r >= 0 || r == -ENOENT)
                 r = (is_patient ? fs_exists : fs_glance_exists)(next);
         /* On a busy node a moment is too short for an answer. */
-        return r < 0 && c->renewal && c->renewal->has_failed ? 1 : r;
+        return r < 0 && c->has_renewal_failed ? 1 : r;
 }
 
 int renewal_check_done(const Core *c, struct storaged_error *err)
@@ -210,76 +237,49 @@ int renewal_check_done(const Core *c, struct storaged_error *err)
 
 /* --- in the background */
 
-static void look_later(Renewal *w)
+/* After each attempt it looks once more, so that it only rests when nothing is left. */
+static int look(Job *j, void *data, struct storaged_error *err)
 {
-        (void) sd_event_source_set_time_relative(w->timer, w->pause_usec);
-        (void) sd_event_source_set_enabled(w->timer, SD_EVENT_ONESHOT);
-        w->pause_usec = w->pause_usec * 2 < PAUSE_USEC_MAX ? w->pause_usec * 2 : PAUSE_USEC_MAX;
-}
-
-static int resume(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        int r = job_ring_key_resume(j, err);
-
-        (void) data, (void) ret;
-        return r < 0 ? r : renew(j, PAUSE_USEC, err);
-}
-
-static void on_resumed(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Renewal *w = userdata;
-
-        (void) reply;
-        if (err && err->code != -ECANCELED)
-                log_info("the renewal of keys waits: %s", err->text);
-        w->is_running = false;
-        look_later(w);
-}
-
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        Core *c = userdata;
+        Core *c = job_get_core(j);
         /* After two looks without an answer, unless the file system hangs. */
-        bool is_patient = c->renewal->pause_usec > 4 * PAUSE_USEC && guard_get_silence_usec() == 0;
-        int r = c->renewal->is_running ? 0 : has_work(c, is_patient);
+        bool is_patient = duty_get_pause(c, &renewal_duty) >= 4 * PAUSE_USEC && guard_get_silence_usec() == 0;
+        int r = has_work(c, is_patient);
 
-        (void) source, (void) usec;
-        if (r == 0 && !c->renewal->is_running)
-                c->renewal->has_failed = false;
-        if (r < 0)
-                look_later(c->renewal);
-        if (r > 0) {
-                c->renewal->is_running = true;
-                job_begin(c, &(JobSpec) { .name = "renew", .id = "keys", .run = resume }, on_resumed, c->renewal);
-        }
-        return 0;
+        (void) data;
+        if (r == 0)
+                c->has_renewal_failed = false;
+        if (r <= 0)
+                return r < 0 ? DUTY_E_AGAIN : 0;
+        r = job_ring_key_resume(j, err);
+        if (r >= 0)
+                r = renew(j, PAUSE_USEC, err);
+        if (r < 0 && r != -ECANCELED)
+                log_info("the renewal of keys waits: %s", err->text);
+        return r < 0 ? r : DUTY_E_AGAIN;
 }
 
 void renewal_look(Core *c)
 {
-        if (c->is_stopping || !membership_is_cluster(c->members))
+        if (!membership_is_cluster(c->members))
                 return;
-        if (!c->renewal)
-                c->renewal = calloc(1, sizeof(Renewal));
-        if (!c->renewal ||
-            (!c->renewal->timer && sd_event_add_time_relative(c->event, &c->renewal->timer, CLOCK_MONOTONIC, PAUSE_USEC,
-                                                              0, on_timer, c) < 0)) {
-                log_error("out of memory: can't look for an unfinished renewal of keys");
-                return;
-        }
-        c->renewal->pause_usec = PAUSE_USEC;
-        look_later(c->renewal);
+        duty_cancel(c, &renewal_duty);
+        duty_reset_pause(c, &renewal_duty);
+        duty_want(c, &renewal_duty, PAUSE_USEC);
 }
 
-void renewal_on_file(Core *c, const char *path)
+static void on_event(Core *c, const DutyEvent *e)
 {
-        if (!path || str_eq(path, str_skip(FILE_NEXT, "/etc/pve/")))
-                renewal_look(c);
+        (void) e;
+        renewal_look(c);
 }
 
-void renewal_close(Core *c)
-{
-        if (c->renewal)
-                (void) sd_event_source_disable_unref(c->renewal->timer);
-        free(TAKE(c->renewal));
-}
+const Duty renewal_duty = {
+        .name = "renew",
+        .id = "keys",
+        .wake_on = DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("priv/storaged/renewal"),
+        .on_event = on_event,
+        .run = look,
+        .retry_first_usec = 2 * PAUSE_USEC,
+        .retry_max_usec = PAUSE_USEC_MAX,
+};

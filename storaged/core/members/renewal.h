@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* When a node leaves, the cluster replaces its keys. Any node completes that after a crash. */
-#include "core/job/job.h"
+#include "core/job/duty.h"
+#include "core/job/steps.h"
 
 #define RENEWAL_E_PENDING 1
+
+/* The keys, in the order in which they are replaced. */
+extern const Procedure renewal_procedure;
 
 /* Call this before the node is removed from corosync.conf. It has no effect while the node is a member. */
 int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clean, struct storaged_error *err);
@@ -12,9 +16,7 @@ int job_renewal_run(Job *j, struct storaged_error *err);
 /* -EBUSY while a renewal is incomplete. Waits only for a moment. */
 int renewal_check_done(const Core *c, struct storaged_error *err);
 
+/* Completes a renewal that any node has left unfinished. */
+extern const Duty renewal_duty;
 /* Looks for unfinished work in a moment. */
 void renewal_look(Core *c);
-/* `path` in the cluster directory has changed; NULL: anything may have. */
-void renewal_on_file(Core *c, const char *path);
-/* After the jobs have ended. */
-void renewal_close(Core *c);

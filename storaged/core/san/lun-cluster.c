@@ -248,7 +248,6 @@ json_object *luns_merge(const NodeAnswer *answers, size_t n, const char *wwid)
 
 typedef struct Query {
         char *wwid; /* or NULL */
-        unsigned flags;
         reply_fn fn;
         void *userdata;
 } Query;
@@ -260,11 +259,6 @@ static void query_end(Query *q, json_object *data, const struct storaged_error *
         q->fn(q->userdata, err ? NULL : &reply, err);
         free(q->wwid);
         free(q);
-}
-
-static void here(Core *c, void *here_data, reply_fn fn, void *userdata)
-{
-        luns_query(c, ((Query *) here_data)->flags, fn, userdata);
 }
 
 static void on_answers(void *userdata, const NodeAnswer *answers, size_t n)
@@ -289,8 +283,6 @@ void luns_cluster_query(Core *c, const char *wwid, unsigned flags, reply_fn fn, 
         Query *q = calloc(1, sizeof(*q));
         EverywhereCall call = { .method = "GET",
                                 .path = flags & LUNS_FRESH ? "/luns?fresh=1&whole=1" : "/luns?whole=1",
-                                .here = here,
-                                .here_data = q,
                                 .fn = on_answers,
                                 .userdata = q,
                                 .keeps_text = true };
@@ -300,7 +292,7 @@ void luns_cluster_query(Core *c, const char *wwid, unsigned flags, reply_fn fn, 
                 fn(userdata, NULL, &err);
                 return;
         }
-        *q = (Query) { wwid ? strdup(wwid) : NULL, flags, fn, userdata };
+        *q = (Query) { wwid ? strdup(wwid) : NULL, fn, userdata };
         if ((wwid && !q->wwid) || everywhere_ask(c, &call) < 0)
                 query_end(q, NULL, &err);
 }

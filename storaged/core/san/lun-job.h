@@ -2,7 +2,8 @@
 #pragma once
 /* Jobs on the LUNs of the whole cluster: scan, resize, remove. Each is a task. */
 #include "base/clock.h"
-#include "core/job/job.h"
+#include "core/job/duty.h"
+#include "core/job/steps.h"
 #include "core/storage/action.h"
 
 typedef struct LunRequest {
@@ -18,8 +19,10 @@ void lun_scan(Core *c, const LunRequest *rq, reply_fn fn, void *userdata);
 void lun_resize(Core *c, const LunRequest *rq, reply_fn fn, void *userdata);
 /* Begins a removal, or resumes the one that the LUN's journal describes. */
 void lun_remove(Core *c, const LunRequest *rq, reply_fn fn, void *userdata);
+/* Its steps. */
+extern const Procedure lun_remove_procedure;
 /* Resumes the removals that this node was doing when it crashed or stopped, as soon as the cluster has quorum. */
-int lun_jobs_resume(Core *c);
+extern const Duty lun_remove_duty;
 
 /* --- what these jobs share */
 

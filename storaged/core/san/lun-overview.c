@@ -15,21 +15,11 @@ typedef struct Glance {
         bool with_luns;
 } Glance;
 
-static void ask_here(Core *c, void *glance, reply_fn fn, void *userdata)
-{
-        luns_query(c, ((const Glance *) glance)->flags, fn, userdata);
-}
-
 /* 0: there are answers, each of which may be an error. */
 static int ask(Job *j, Glance *g, const char *const *nodes, const char *more, Answers *ret, struct storaged_error *err)
 {
         char path[64];
-        EverywhereCall call = { .nodes = nodes,
-                                .method = "GET",
-                                .path = path,
-                                .here = ask_here,
-                                .here_data = g,
-                                .keeps_text = g->with_luns };
+        EverywhereCall call = { .nodes = nodes, .method = "GET", .path = path, .keeps_text = g->with_luns };
         int r;
 
         (void) snprintf(path, sizeof(path), "/luns?whole=1%s%s", g->flags & LUNS_FRESH ? "&fresh=1" : "", more);

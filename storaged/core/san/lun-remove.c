@@ -30,18 +30,15 @@
 #define PAUSE_USEC (5 * USEC_PER_SEC)
 #define RESUME_PAUSE_USEC (3 * USEC_PER_SEC)
 
-/* In the journal by name, in this order. */
-enum step { BLOCK, FLUSH, DELETE, UNMAP, PROVE, N_STEPS };
+/* The rows of steps[]. The journal has their names. */
+enum step { BLOCK, FLUSH, DELETE, UNMAP, PROVE };
 
-static const struct {
-        const char *name, *action, *fault; /* fault: passed before the action */
-} steps[] = {
-        [BLOCK] = { "block", "lun-block", "lun.remove.block" },
-        [FLUSH] = { "flush", "lun-flush", "lun.remove.flush" },
-        [DELETE] = { "delete", "lun-delete", "lun.remove.delete" },
-        [UNMAP] = { "unmap", NULL, NULL },
-        [PROVE] = { "prove", "lun-prove", "lun.remove.prove" },
-};
+typedef struct Removal {
+        LunJob *l;
+        bool keeps_journal; /* it stays at `unmap` */
+        bool is_saved;      /* this run has written the journal */
+        StrBuf seen_by;     /* the nodes to which the array still shows the LUN */
+} Removal;
 
 /* --- may it be removed? */
 
@@ -194,16 +191,6 @@ static int journal_new(LunJob *l, json_object *lun)
         return r < 0 ? r : json_add(l->journal, "places", places);
 }
 
-static int journal_write(Job *j, LunJob *l, enum step next, struct storaged_error *err)
-{
-        const Core *c = job_get_core(j);
-
-        if (json_add_string(l->journal, "step", steps[next].name) < 0 ||
-            json_add_string(l->journal, "node", c->node) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return lun_journal_write(c, l->journal, job_get_lock(j), err);
-}
-
 static bool is_flushed(const LunJob *l)
 {
         return json_get_bool(l->journal, "flushed", false);
@@ -268,27 +255,18 @@ static int add_all_places(const LunJob *l, StrBuf *b)
         return strbuf_error(b);
 }
 
-static int do_step(Job *j, LunJob *l, enum step step, Answers *ret, struct storaged_error *err)
+/* `arg` is the argument of the step's action besides the WWID. */
+static int act_on_all(Job *j, LunJob *l, enum step step, struct storaged_pair arg, Answers *ret,
+                      struct storaged_error *err)
 {
-        AUTO(strbuf_deinit) StrBuf places = STRBUF_INIT;
-        bool is_forced = step == FLUSH && json_get_bool(l->journal, "force", false);
-        JobAction a = { .action = steps[step].action,
-                        .args = { { "wwid", l->wwid }, { "force", is_forced ? "1" : NULL } } };
-        int r = fault_point(steps[step].fault);
+        const Step *row = &lun_remove_procedure.steps[step];
+        JobAction a = { .action = row->detail, .args = { { "wwid", l->wwid }, arg } };
+        int r;
 
-        assert(step != DELETE || is_flushed(l));
-        job_reach(j, steps[step].name);
-        if (r < 0)
-                return error_set(err, r, "%s: %s", steps[step].name, strerror(-r));
-        if (step == PROVE) {
-                if (add_all_places(l, &places) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
-                a.args[2] = (struct storaged_pair) { "places", places.data };
-        }
         for (unsigned n = 1;; n++) {
                 const NodeAnswer *failed;
 
-                job_log(j, "%s", steps[step].name);
+                job_log(j, "%s", row->name);
                 r = lun_job_act(j, l, &a, ret, err);
                 if (r < 0 && ret->n == 0)
                         return r;
@@ -307,7 +285,7 @@ static int do_step(Job *j, LunJob *l, enum step step, Answers *ret, struct stora
         }
 }
 
-/* --- the removal */
+/* --- the steps */
 
 /* Drops the journal, then each node's block. is_gone: for good; else the nodes assemble the map again. */
 static int forget(Job *j, const LunJob *l, bool is_gone, struct storaged_error *err)
@@ -329,29 +307,50 @@ static int forget(Job *j, const LunJob *l, bool is_gone, struct storaged_error *
         return r;
 }
 
-/* Blocks, flushes, deletes. */
-static int take_from_nodes(Job *j, LunJob *l, struct storaged_error *err)
-{
-        int r = 0;
-
-        assert(str_eq(json_get_string(l->journal, "step"), steps[BLOCK].name));
-        for (int step = BLOCK; r >= 0 && step < UNMAP; step++) {
-                AUTO(answers_deinit) Answers answers = { 0 };
-
-                r = do_step(j, l, (enum step) step, &answers, err);
-                if (r >= 0 && step == FLUSH && json_add_bool01(l->journal, "flushed", true) < 0)
-                        r = error_set(err, -ENOMEM, "out of memory");
-                if (r >= 0)
-                        r = journal_write(j, l, (enum step)(step + 1), err);
-        }
-        return r;
-}
-
-/* Adds the names of the nodes to which the array still shows the LUN. */
-static int prove(Job *j, LunJob *l, StrBuf *seen_by, struct storaged_error *err)
+static int block(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = do_step(j, l, PROVE, &answers, err);
+
+        return act_on_all(j, ((Removal *) data)->l, BLOCK, (struct storaged_pair) { 0 }, &answers, err);
+}
+
+static int unblock(Job *j, void *data, struct storaged_error *err)
+{
+        const LunJob *l = ((Removal *) data)->l;
+
+        assert(!is_flushed(l));
+        return forget(j, l, false, err);
+}
+
+static int flush(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        LunJob *l = ((Removal *) data)->l;
+        struct storaged_pair force = { "force", json_get_bool(l->journal, "force", false) ? "1" : NULL };
+        int r = act_on_all(j, l, FLUSH, force, &answers, err);
+
+        return r >= 0 && json_add_bool01(l->journal, "flushed", true) < 0 ? error_set(err, -ENOMEM, "out of memory")
+                                                                          : r;
+}
+
+static int delete_disks(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        LunJob *l = ((Removal *) data)->l;
+
+        assert(is_flushed(l));
+        return act_on_all(j, l, DELETE, (struct storaged_pair) { 0 }, &answers, err);
+}
+
+static int prove(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf places = STRBUF_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        StrBuf *seen_by = &((Removal *) data)->seen_by;
+        LunJob *l = ((Removal *) data)->l;
+        int r = add_all_places(l, &places) < 0
+                        ? error_set(err, -ENOMEM, "out of memory")
+                        : act_on_all(j, l, PROVE, (struct storaged_pair) { "places", places.data }, &answers, err);
 
         for (size_t i = 0; r >= 0 && i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
@@ -367,19 +366,56 @@ static int prove(Job *j, LunJob *l, StrBuf *seen_by, struct storaged_error *err)
         return r;
 }
 
-/* Until all nodes have flushed, nothing is lost yet. If storaged stops, the next one resumes the removal instead. */
-static int undo(Job *j, const LunJob *l, struct storaged_error *err)
+/* `detail` is the plugin's action. */
+static const Step steps[] = {
+        [BLOCK] = { "block", .run = block, .undo = unblock, .detail = "lun-block" },
+        [FLUSH] = { "flush", .run = flush, .detail = "lun-flush" },
+        [DELETE] = { "delete", .run = delete_disks, .is_final = true, .detail = "lun-delete" },
+        [UNMAP] = { "unmap" },
+        [PROVE] = { "prove", .run = prove, .detail = "lun-prove" },
+        { 0 },
+};
+
+static int save_step(Job *j, StepRun *run, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        Removal *m = run->data;
+
+        if (!m->keeps_journal) {
+                int r;
+
+                if (json_add_string(m->l->journal, "step", run->step->name) < 0 ||
+                    json_add_string(m->l->journal, "node", c->node) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+                r = lun_journal_write(c, m->l->journal, job_get_lock(j), err);
+                if (r < 0)
+                        return r;
+                m->is_saved = true;
+        }
+        if (run->step->run)
+                job_reach(j, run->step->name);
+        return 0;
+}
+
+const Procedure lun_remove_procedure = { steps, .fault_before = "lun.remove.*", .save = save_step };
+
+/* --- the removal */
+
+/* Blocks, flushes, deletes. Until all nodes have flushed, nothing is lost yet, and a failure is undone. */
+static int take_from_nodes(Job *j, Removal *m, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+        StepRun run = { &lun_remove_procedure, m };
+        int r = job_steps_run(j, &run, err);
 
-        assert(!is_flushed(l));
-        if (job_get_core(j)->is_stopping)
-                return err->code;
-        if (forget(j, l, false, &why) < 0)
+        /* If storaged stops, the next one resumes the removal instead. */
+        if (r >= 0 || !m->is_saved || is_flushed(m->l) || job_get_core(j)->is_stopping)
+                return r;
+        if (job_steps_undo(j, &run, &why) < 0)
                 job_log(j, "%s", why.text);
         else
                 job_log(j, "the removal was undone");
-        return err->code;
+        return r;
 }
 
 static int begin(Job *j, LunJob *l, struct storaged_error *err)
@@ -402,15 +438,13 @@ static int begin(Job *j, LunJob *l, struct storaged_error *err)
 static int resume(const Job *j, const LunJob *l, enum step *ret, struct storaged_error *err)
 {
         const char *name = json_get_string(l->journal, "step");
-        int next = 0;
+        const Step *next = steps_find(&lun_remove_procedure, name);
 
-        while (next < N_STEPS && !str_eq(steps[next].name, name))
-                next++;
-        if (next == N_STEPS)
+        if (!next)
                 return error_set(err, -EINVAL,
                                  "the journal of LUN %s names a step '%s' that this version does not know", l->wwid,
                                  name);
-        *ret = next < UNMAP ? BLOCK : PROVE;
+        *ret = next < &steps[UNMAP] ? BLOCK : PROVE;
         job_log(j, "resumes at: %s", steps[*ret].name);
         return 0;
 }
@@ -437,9 +471,14 @@ static int end_with(const Job *j, const LunJob *l, const char *step, const char 
         return 0;
 }
 
+static void removal_deinit(Removal *m)
+{
+        strbuf_deinit(&m->seen_by);
+}
+
 static int remove_run(Job *j, LunJob *l, json_object **ret, struct storaged_error *err)
 {
-        AUTO(strbuf_deinit) StrBuf seen_by = STRBUF_INIT;
+        AUTO(removal_deinit) Removal m = { l };
         enum step next = BLOCK;
         int r = lun_journal_read(job_get_core(j), l->wwid, &l->journal, err);
 
@@ -448,34 +487,25 @@ static int remove_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
                 r = begin(j, l, err);
         else if (r >= 0)
                 r = resume(j, l, &next, err);
-        if (r >= 0)
-                r = journal_write(j, l, next, err);
+        if (r >= 0 && next == BLOCK)
+                r = take_from_nodes(j, &m, err);
         if (r < 0)
                 return r;
-        if (next == BLOCK) {
-                r = take_from_nodes(j, l, err);
-                if (r < 0)
-                        return is_flushed(l) ? r : undo(j, l, err);
-                if (!json_get_bool(l->journal, "gone", false))
-                        return end_with(j, l, "unmap", "removed from",
-                                        "; now unmap the LUN on the array, then run the same command again to verify "
-                                        "that it is gone",
-                                        ret);
-                r = journal_write(j, l, PROVE, err);
-        }
-        if (r >= 0)
-                r = prove(j, l, &seen_by, err);
-        if (r >= 0 && seen_by.len > 0) { /* the scan has brought its disks back */
-                r = journal_write(j, l, BLOCK, err);
-                if (r >= 0)
-                        r = take_from_nodes(j, l, err);
+        if (next == BLOCK && !json_get_bool(l->journal, "gone", false))
+                return end_with(j, l, "unmap", "removed from",
+                                "; now unmap the LUN on the array, then run the same command again to verify that it "
+                                "is gone",
+                                ret);
+        r = job_steps_run(j, &(StepRun) { &lun_remove_procedure, &m, &steps[PROVE] }, err);
+        if (r >= 0 && m.seen_by.len > 0) { /* the scan has brought its disks back */
+                r = job_steps_run(j, &(StepRun) { &lun_remove_procedure, &m }, err);
                 if (r < 0)
                         return r;
                 job_reach(j, steps[UNMAP].name);
                 return error_set(err, -EBUSY,
                                  "the array still shows LUN %s to %s; unmap it there, then run pvesm lun remove "
                                  "%s again",
-                                 l->wwid, seen_by.data, l->wwid);
+                                 l->wwid, m.seen_by.data, l->wwid);
         }
         if (r >= 0)
                 r = forget(j, l, true, err);
@@ -503,12 +533,7 @@ static int take_again(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         if (r < 0 || !waits_for_array(l->journal) || !is_flushed(l))
                 return r == -ENOENT ? 0 : r;
         job_log(j, "LUN %s is being removed and waits to be unmapped: removing it from the nodes again", l->wwid);
-        for (int step = BLOCK; r >= 0 && step < UNMAP; step++) {
-                AUTO(answers_deinit) Answers answers = { 0 };
-
-                r = do_step(j, l, (enum step) step, &answers, err);
-        }
-        return r;
+        return job_steps_run(j, &(StepRun) { &lun_remove_procedure, &(Removal) { l, .keeps_journal = true } }, err);
 }
 
 void lun_remove_again(Job *j, const LunJob *scan, const char *wwid)
@@ -565,21 +590,24 @@ static void resume_one(void *userdata, const char *wwid)
         lun_remove(c, &rq, on_resumed, NULL);
 }
 
-static int on_resume(sd_event_source *source, uint64_t usec, void *userdata)
+static int resume_all(Job *j, void *data, struct storaged_error *err)
 {
-        Core *c = userdata;
+        Core *c = job_get_core(j);
 
-        (void) usec;
+        (void) data, (void) err;
         if (!membership_is_settled(c->members) || !membership_is_quorate(c->members) ||
-            links_lack_certificate(c->links)) {
-                (void) sd_event_source_set_time_relative(source, RESUME_PAUSE_USEC);
-                return sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
-        }
+            links_lack_certificate(c->links))
+                return DUTY_E_AGAIN;
         lun_journal_each(c, resume_one, c);
         return 0;
 }
 
-int lun_jobs_resume(Core *c)
-{
-        return sd_event_add_time_relative(c->event, NULL, CLOCK_MONOTONIC, RESUME_PAUSE_USEC, 0, on_resume, c);
-}
+const Duty lun_remove_duty = {
+        .name = "resume",
+        .id = "LUNs",
+        .wake_on = DUTY_ON_START,
+        .delay_usec = RESUME_PAUSE_USEC,
+        .run = resume_all,
+        .retry_first_usec = RESUME_PAUSE_USEC,
+        .retry_max_usec = RESUME_PAUSE_USEC,
+};

@@ -113,15 +113,9 @@ static int change(Job *j, Allow *a, struct storaged_error *err)
 
 /* --- what the nodes make of it */
 
-static void ask_here(Core *c, void *here_data, reply_fn fn, void *userdata)
-{
-        (void) here_data;
-        multipath_config_query(c, fn, userdata);
-}
-
 static void check_applied(Job *j, Allow *a)
 {
-        const EverywhereCall ask = { .method = "GET", .path = "/multipath", .here = ask_here };
+        const EverywhereCall ask = { .method = "GET", .path = "/multipath" };
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
 

@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <time.h>
 
-#include "base/fault.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
@@ -23,7 +22,10 @@
 #include "core/storage/definition.h"
 #include "wire/json-rows.h"
 
-static const char *const steps[] = { "check", "vg", "locks", "storage", NULL };
+typedef struct Setup {
+        json_object *plan;
+        Vg *vg; /* the group that this run creates; NULL: it was there, or is complete */
+} Setup;
 
 static const char *storage_of(json_object *plan)
 {
@@ -33,24 +35,6 @@ static const char *storage_of(json_object *plan)
 static const char *vg_of(json_object *plan)
 {
         return json_get_string(plan, "vgname");
-}
-
-static int reach(Job *j, json_object *plan, const char *step, struct storaged_error *err)
-{
-        char fault[32];
-        int r;
-
-        job_reach(j, step);
-        json_object_object_del(plan, "error");
-        if (json_add_string(plan, "step", step) < 0 || json_add_string(plan, "upid", job_get_upid(j)) < 0 ||
-            json_add_string(plan, "node", job_get_core(j)->node) < 0 || json_add_int(plan, "time", time(NULL)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = job_write_setup(j, storage_of(plan), plan, err);
-        if (r < 0)
-                return r;
-        (void) snprintf(fault, sizeof(fault), "lun.setup.%s", step);
-        r = fault_point(fault);
-        return r < 0 ? error_set(err, r, "%s: %s", step, strerror(-r)) : 0;
 }
 
 /* --- the volume group */
@@ -91,59 +75,66 @@ static int check_own_group(json_object *plan, json_object *group, struct storage
                          vg_of(plan));
 }
 
-static int on_checked(Job *j, void *plan, struct storaged_error *err)
+/* It comes before the steps: what fails here has changed nothing, and leaves no journal. */
+static int check_lun(Job *j, Setup *s, struct storaged_error *err)
 {
-        int r = job_check_stop(j, err); /* the last moment at which a stop counts */
+        AUTO_JSON *wipe = json_object_get(json_get(s->plan, "wipe"));
+        VgCall call = { .work = VG_CREATE,
+                        .vg = vg_of(s->plan),
+                        .wwid = json_get_string(s->plan, "wwid"),
+                        .locking = json_get_string(s->plan, "locking"),
+                        .wipe = json_object_get_string(wipe),
+                        .n_paths = (uint32_t) json_get_uint(s->plan, "paths", 0) };
+        int r = setup_check_storage(job_get_core(j), s->plan, err);
 
+        json_object_object_del(s->plan, "wipe");
+        if (r < 0)
+                return r;
+        s->vg = vg_new(job_get_core(j), &call);
+        r = s->vg ? job_vg_check_new(j, s->vg, err) : error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0)
+                r = job_check_stop(j, err); /* the last moment at which a stop counts */
         if (r < 0)
                 return r;
         job_undo(j);
-        json_object_object_del(plan, "vg_uuid");
-        return reach(j, plan, "vg", err);
+        json_object_object_del(s->plan, "vg_uuid");
+        return 0;
 }
 
-static int on_created(Job *j, void *plan, struct storaged_error *err)
+static int create_group(Job *j, void *data, struct storaged_error *err)
 {
         AUTO_JSON *group = NULL;
-        int r = read_group(j, plan, &group, err);
+        Setup *s = data;
+        int r = job_vg_create(j, s->vg, err);
 
-        if (r >= 0 && json_add_string(plan, "vg_uuid", json_get_string(group, "uuid")) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
-        return r < 0 ? r : reach(j, plan, "locks", err);
-}
-
-static int create_group(Job *j, json_object *plan, struct storaged_error *err)
-{
-        AUTO_JSON *wipe = json_object_get(json_get(plan, "wipe"));
-        VgCall call = { .work = VG_CREATE,
-                        .vg = vg_of(plan),
-                        .wwid = json_get_string(plan, "wwid"),
-                        .locking = json_get_string(plan, "locking"),
-                        .wipe = json_object_get_string(wipe),
-                        .n_paths = (uint32_t) json_get_uint(plan, "paths", 0) };
-        int r = setup_check_storage(job_get_core(j), plan, err);
-
-        json_object_object_del(plan, "wipe");
-        return r < 0 ? r : job_vg(j, &call, &(VgStages) { on_checked, on_created, plan }, err);
-}
-
-static int resume_group(Job *j, json_object *plan, struct storaged_error *err)
-{
-        AUTO_JSON *group = NULL;
-        int r = find_group(j, plan, &group, err);
-
-        if (r < 0 || !group)
-                return r < 0 ? r : create_group(j, plan, err);
-        if (json_get(plan, "vg_uuid") || json_get_uint(group, "lvs", 0) > 0)
-                r = check_own_group(plan, group, err);
         if (r >= 0)
-                r = reach(j, plan, "locks", err);
-        return r < 0 ? r : job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan) }, NULL, err);
+                r = read_group(j, s->plan, &group, err);
+        if (r >= 0 && json_add_string(s->plan, "vg_uuid", json_get_string(group, "uuid")) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        return r;
+}
+
+static void end_creation(Job *j, Setup *s)
+{
+        if (s->vg)
+                luns_touch(job_get_core(j), "");
+        vg_free(TAKE(s->vg));
+}
+
+static int start_locks(Job *j, void *data, struct storaged_error *err)
+{
+        Setup *s = data;
+        int r = s->vg ? job_vg_start_new(j, s->vg, err)
+                      : job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(s->plan) }, err);
+
+        end_creation(j, s);
+        return r;
 }
 
 /* VG_DESTROY refuses a group that has volumes or a storage. */
-static int remove_group(Job *j, json_object *plan, struct storaged_error *err)
+static int remove_group(Job *j, void *data, struct storaged_error *err)
 {
+        json_object *plan = ((Setup *) data)->plan;
         AUTO_JSON *group = NULL;
         int r = find_group(j, plan, &group, err);
 
@@ -163,17 +154,18 @@ static int remove_group(Job *j, json_object *plan, struct storaged_error *err)
         /* Removing a group takes its lock. This node starts first, so the removal may work even if another one fails.
          */
         if (!str_eq(json_get_string(plan, "step"), "storage") &&
-            job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan) }, NULL, err) < 0)
+            job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan) }, err) < 0)
                 job_log(j, "%s", err->text);
-        r = job_vg(j, &(VgCall) { .work = VG_DESTROY, .vg = vg_of(plan) }, NULL, err);
+        r = job_vg(j, &(VgCall) { .work = VG_DESTROY, .vg = vg_of(plan) }, err);
         luns_touch(job_get_core(j), "all");
         return r;
 }
 
 /* --- the storage */
 
-static int define_storage(Job *j, json_object *plan, struct storaged_error *err)
+static int define_storage(Job *j, void *data, struct storaged_error *err)
 {
+        json_object *plan = ((Setup *) data)->plan;
         DefinitionChange change = { .id = storage_of(plan), .type = "lvm", .user = json_get_string(plan, "user") };
         const StorageConfig *s = config_find(job_get_core(j)->config, change.id);
         AUTO(pairs_deinit) Pairs pairs = { 0 };
@@ -193,17 +185,63 @@ static int define_storage(Job *j, json_object *plan, struct storaged_error *err)
         return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
 }
 
+/* --- the steps */
+
+static const Step steps[] = {
+        { "vg", .run = create_group, .undo = remove_group },
+        { "locks", .run = start_locks },
+        { "storage", .run = define_storage },
+        { 0 },
+};
+
+static const char *const outline[] = { "check", "vg", "locks", "storage", NULL };
+
+static int save_step(Job *j, StepRun *run, struct storaged_error *err)
+{
+        json_object *plan = ((Setup *) run->data)->plan;
+
+        job_reach(j, run->step->name);
+        json_object_object_del(plan, "error");
+        if (json_add_string(plan, "step", run->step->name) < 0 || json_add_string(plan, "upid", job_get_upid(j)) < 0 ||
+            json_add_string(plan, "node", job_get_core(j)->node) < 0 || json_add_int(plan, "time", time(NULL)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_write_setup(j, storage_of(plan), plan, err);
+}
+
+const Procedure setup_procedure = { steps, .fault_before = "lun.setup.*", .save = save_step };
+
+static int run_all(Job *j, json_object *plan, struct storaged_error *err)
+{
+        Setup s = { plan };
+        int r = check_lun(j, &s, err);
+
+        if (r >= 0)
+                r = job_steps_run(j, &(StepRun) { &setup_procedure, &s }, err);
+        end_creation(j, &s);
+        return r;
+}
+
+/* The LUN says where to continue: the journal can't tell whether the group was created. */
+static int run_rest(Job *j, json_object *plan, struct storaged_error *err)
+{
+        StepRun run = { &setup_procedure, &(Setup) { plan }, steps_find(&setup_procedure, "locks") };
+        AUTO_JSON *group = NULL;
+        int r = find_group(j, plan, &group, err);
+
+        if (r < 0 || !group)
+                return r < 0 ? r : run_all(j, plan, err);
+        if (json_get(plan, "vg_uuid") || json_get_uint(group, "lvs", 0) > 0)
+                r = check_own_group(plan, group, err);
+        return r < 0 ? r : job_steps_run(j, &run, err);
+}
+
 /* --- the tasks */
 
-/* `r`: how the work on the group has ended. */
+/* `r`: how the steps have ended. */
 static int finish(Job *j, json_object *plan, int r, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (r >= 0)
-                r = reach(j, plan, "storage", err);
-        if (r >= 0)
-                r = define_storage(j, plan, err);
         if (r >= 0) {
                 *ret = json_object_new_object();
                 (void) json_copy_members(*ret, plan, (const char *const[]) { "storage", "vgname", NULL });
@@ -223,9 +261,9 @@ static int begin_run(Job *j, void *plan, json_object **ret, struct storaged_erro
 {
         int r;
 
-        job_plan(j, steps);
+        job_plan(j, outline);
         r = job_check_no_setup(j, storage_of(plan), err);
-        return r < 0 ? r : finish(j, plan, create_group(j, plan, err), ret, err);
+        return r < 0 ? r : finish(j, plan, run_all(j, plan, err), ret, err);
 }
 
 static int resume_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
@@ -233,12 +271,12 @@ static int resume_run(Job *j, void *request, json_object **ret, struct storaged_
         AUTO_JSON *plan = NULL;
         int r;
 
-        job_plan(j, steps);
+        job_plan(j, outline);
         r = job_read_setup(j, storage_of(request), &plan, err);
         if (r < 0)
                 return r;
         (void) json_add_string(plan, "user", json_get_string(request, "user"));
-        return finish(j, plan, resume_group(j, plan, err), ret, err);
+        return finish(j, plan, run_rest(j, plan, err), ret, err);
 }
 
 static int undo_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
@@ -250,7 +288,7 @@ static int undo_run(Job *j, void *request, json_object **ret, struct storaged_er
         job_plan(j, (const char *const[]) { "check", "vg", NULL });
         r = job_read_setup(j, storage_of(request), &plan, err);
         if (r >= 0 && !json_get_bool(request, "keep", false))
-                r = remove_group(j, plan, err);
+                r = job_steps_undo(j, &(StepRun) { &setup_procedure, &(Setup) { plan } }, err);
         return r < 0 ? r : job_write_setup(j, storage_of(request), NULL, err);
 }
 

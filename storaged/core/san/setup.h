@@ -7,7 +7,10 @@
  * A plan is {"wwid", "vgname", "storage", "locking", "user", "paths"?, "wipe"?, "properties": {of the storage}}.
  */
 #include "core/config/pairs.h"
-#include "core/job/job.h"
+#include "core/job/steps.h"
+
+/* The steps after the check. */
+extern const Procedure setup_procedure;
 
 /* These reply with a UPID. The plan is borrowed, and will be changed. */
 void setup_begin(Core *c, json_object *plan, reply_fn fn, void *userdata);

@@ -25,18 +25,17 @@
 #include "core/volume/managed.h"
 #include "wire/json.h"
 
-typedef struct Vg {
+struct Vg {
         Core *core;
         enum vg_work work;
         char *name, *wwid, *locking, *wipe;
         uint32_t n_paths;
-        StrList nodes;          /* all members, this one first */
-        char **devices;         /* of the LUN on each node; NULL: not known */
-        unsigned *host_ids;     /* of each node at sanlock; 0: none */
-        Fence fence;            /* for host_ids */
-        bool is_open;           /* some process had the LUN open when it was checked */
-        const VgStages *stages; /* or NULL */
-} Vg;
+        StrList nodes;      /* all members, this one first */
+        char **devices;     /* of the LUN on each node; NULL: not known */
+        unsigned *host_ids; /* of each node at sanlock; 0: none */
+        Fence fence;        /* for host_ids */
+        bool is_open;       /* some process had the LUN open when it was checked */
+};
 
 /* An action of the LVM plugin. Its errors name the group, but not always the node. */
 static int act(Job *j, JobAction *a, Answers *ret, struct storaged_error *err)
@@ -355,22 +354,33 @@ static int share_storages(Job *j, const Vg *v, struct storaged_error *err)
 
 /* --- the work */
 
-static int create(Job *j, Vg *v, struct storaged_error *err)
+int job_vg_check_new(Job *j, Vg *v, struct storaged_error *err)
 {
         int r = job_both(j, check_locking, check_lun, v, err); /* each costs every node the start of a worker */
 
         if (r >= 0)
                 r = check_lun_again(j, v, err);
+        return r < 0 ? r : assign_host_ids(j, v, err);
+}
+
+int job_vg_create(Job *j, Vg *v, struct storaged_error *err)
+{
+        return change(j, v, 0, "vg-create", v->locking, v->wipe, err);
+}
+
+/* vgcreate starts this node's locks. With dlm it waits for them; sanlock takes longer than vgcreate waits. */
+int job_vg_start_new(Job *j, Vg *v, struct storaged_error *err)
+{
+        return start_locks(j, v, str_eq(v->locking, "dlm") ? 1 : 0, err);
+}
+
+static int create(Job *j, Vg *v, struct storaged_error *err)
+{
+        int r = job_vg_check_new(j, v, err);
+
         if (r >= 0)
-                r = assign_host_ids(j, v, err);
-        if (r >= 0 && v->stages)
-                r = v->stages->checked(j, v->stages->data, err);
-        if (r >= 0)
-                r = change(j, v, 0, "vg-create", v->locking, v->wipe, err);
-        if (r >= 0 && v->stages)
-                r = v->stages->created(j, v->stages->data, err);
-        /* vgcreate starts this node's locks. With dlm it waits for them; sanlock takes longer than vgcreate waits. */
-        return r < 0 ? r : start_locks(j, v, str_eq(v->locking, "dlm") ? 1 : 0, err);
+                r = job_vg_create(j, v, err);
+        return r < 0 ? r : job_vg_start_new(j, v, err);
 }
 
 static int extend(Job *j, Vg *v, struct storaged_error *err)
@@ -469,10 +479,12 @@ static int vg_run(Job *j, void *data, json_object **ret, struct storaged_error *
         return r;
 }
 
-static void vg_free(void *data)
+void vg_free(void *data)
 {
         Vg *v = data;
 
+        if (!v)
+                return;
         for (size_t i = 0; v->devices && i < v->nodes.n; i++)
                 free(v->devices[i]);
         free(v->devices);
@@ -509,15 +521,24 @@ static int vg_init(Vg *v, const VgCall *call)
         return v->devices && v->host_ids ? 0 : -ENOMEM;
 }
 
-int job_vg(Job *j, const VgCall *call, const VgStages *stages, struct storaged_error *err)
+Vg *vg_new(Core *c, const VgCall *call)
 {
         Vg *v = calloc(1, sizeof(*v));
-        int r;
 
         if (!v)
-                return error_set(err, -ENOMEM, "out of memory");
-        *v = (Vg) { .core = job_get_core(j), .work = call->work, .n_paths = call->n_paths, .stages = stages };
-        r = vg_init(v, call) < 0 ? error_set(err, -ENOMEM, "out of memory") : vg_run(j, v, NULL, err);
+                return NULL;
+        *v = (Vg) { .core = c, .work = call->work, .n_paths = call->n_paths };
+        if (vg_init(v, call) >= 0)
+                return v;
+        vg_free(v);
+        return NULL;
+}
+
+int job_vg(Job *j, const VgCall *call, struct storaged_error *err)
+{
+        Vg *v = vg_new(job_get_core(j), call);
+        int r = v ? vg_run(j, v, NULL, err) : error_set(err, -ENOMEM, "out of memory");
+
         vg_free(v);
         return r;
 }
@@ -533,24 +554,14 @@ void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata)
                          .lock_wait_usec = VG_LOCK_WAIT_USEC,
                          .run = vg_run,
                          .free_data = vg_free };
-        Vg *v = NULL;
 
         assert(call->vg && (call->work == VG_ACCEPT || (call->wwid != NULL) == (call->work <= VG_REDUCE)));
-        if (membership_check_quorum(c->members, &err) >= 0) {
-                v = calloc(1, sizeof(*v));
-                if (v)
-                        *v = (Vg) { .core = c, .work = call->work, .n_paths = call->n_paths };
-                if (!v || vg_init(v, call) < 0)
-                        (void) error_set(&err, -ENOMEM, "out of memory");
-        }
-        if (err.code < 0) {
-                if (v)
-                        vg_free(v);
+        if (membership_check_quorum(c->members, &err) >= 0 && !(spec.data = vg_new(c, call)))
+                (void) error_set(&err, -ENOMEM, "out of memory");
+        if (err.code < 0)
                 fn(userdata, NULL, &err);
-                return;
-        }
-        spec.data = v;
-        job_begin(c, &spec, fn, userdata);
+        else
+                job_begin(c, &spec, fn, userdata);
 }
 
 /* --- what all nodes know of a group */

@@ -31,15 +31,22 @@ void vg_query(Core *c, const char *vg, reply_fn fn, void *userdata);
 
 /* --- for jobs */
 
-/* Called while a group is created; an error ends the work there. */
-typedef struct VgStages {
-        job_part checked; /* nothing was changed yet */
-        job_part created; /* the group exists, but the nodes have not started its locks */
-        void *data;
-} VgStages;
+/* The work as a part of a job that has the lock VG_LOCK_NAME. */
+int job_vg(Job *j, const VgCall *call, struct storaged_error *err);
 
-/* The work as a part of a job that has the lock VG_LOCK_NAME. `stages` may be NULL. */
-int job_vg(Job *j, const VgCall *call, const VgStages *stages, struct storaged_error *err);
+/* VG_CREATE in its three parts, for such a job that keeps a journal. Call luns_touch() afterwards. */
+typedef struct Vg Vg;
+/* Everything is copied. NULL: out of memory. */
+Vg *vg_new(Core *c, const VgCall *call);
+/* `v` may be NULL. */
+void vg_free(void *v);
+/* Checks the LUN and the locks on all nodes; the LUN is not changed. */
+int job_vg_check_new(Job *j, Vg *v, struct storaged_error *err);
+/* Creates the group on this node. */
+int job_vg_create(Job *j, Vg *v, struct storaged_error *err);
+/* Starts its locks on all nodes. */
+int job_vg_start_new(Job *j, Vg *v, struct storaged_error *err);
+
 /* vg-accept.c: records the group that this node sees for these storages, whose locks the job has. */
 int job_vg_accept(Job *j, const VgCall *call, const StrList *storages, struct storaged_error *err);
 /* The lock manager that a cluster has; for a single node "none". */

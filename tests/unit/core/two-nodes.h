@@ -7,6 +7,7 @@
  *
  * The test includes cmocka before this.
  */
+#include "api/http/server.h"
 #include "core/nodes/links.h"
 #include "core/san/lun.h"
 #include "core/storage/storage.h"
@@ -185,6 +186,7 @@ static void nodes_prepare(Core *c)
                 assert_int_equal(schema_add_plugin(c->schema, "/x.so", json_object_array_get_idx(list, i), NULL), 0);
         assert_int_equal(fs_write_atomic(c->paths.config, config, strlen(config), 0644), 0);
         assert_int_equal(config_reload(c, NULL), 0);
+        api_serve_core();
         c->links = (Links *) play; /* there are some */
         play->fails[0] = nodes_refuse;
         strbuf_adds(&play->calls, "");

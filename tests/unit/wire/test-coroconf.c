@@ -12,11 +12,11 @@ static void packaged_default_is_not_a_cluster(void **state)
 {
         (void) state;
         assert_true(coroconf_is_alone("# Please read the corosync.conf.5 manual page\n"
-                                           "totem {\n\tversion: 2\n\tcluster_name: debian\n}\n"
-                                           "nodelist {\n"
-                                           "\t# Change/uncomment/add node sections to match cluster configuration\n"
-                                           "\tnode {\n\t\tname: node1\n\t\tnodeid: 1\n\t\tring0_addr: 127.0.0.1\n\t}\n"
-                                           "}\n"));
+                                      "totem {\n\tversion: 2\n\tcluster_name: debian\n}\n"
+                                      "nodelist {\n"
+                                      "\t# Change/uncomment/add node sections to match cluster configuration\n"
+                                      "\tnode {\n\t\tname: node1\n\t\tnodeid: 1\n\t\tring0_addr: 127.0.0.1\n\t}\n"
+                                      "}\n"));
         assert_true(coroconf_is_alone("ring0_addr:127.0.0.1\r\nring1_addr : ::1  "));
         assert_true(coroconf_is_alone("ring0_addr: localhost\n#ring0_addr: 10.0.0.1\n  # ring0_addr: 10.0.0.2\n"));
 }
@@ -30,8 +30,7 @@ static void any_other_address_is_a_cluster(void **state)
         assert_false(coroconf_is_alone("ring0_addr: 127.0.0.1\nring1_addr: 10.0.0.1\n"));
         assert_false(coroconf_is_alone("ring0_addr: node1\n"));
         assert_false(coroconf_is_alone("ring0_addr: 127.0.0.1\n}\nring1_addr: 10.0.0.1 # {\n")); /* invalid */
-        assert_false(
-                coroconf_is_alone("ring0_addr: 127.0.0.1\nring0_addr: 127.0.0.2\n")); /* two, on one machine */
+        assert_false(coroconf_is_alone("ring0_addr: 127.0.0.1\nring0_addr: 127.0.0.2\n")); /* two, on one machine */
 }
 
 int main(void)

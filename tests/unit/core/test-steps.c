@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Walks the table of every procedure with played steps, and lets it fail or crash at each save, fault point, step and
+ * undo. What the real steps do is tested with their rooms.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/fault.h"
+#include "core/members/bootstrap.h"
+#include "core/members/command.h"
+#include "core/members/renewal.h"
+#include "core/san/lun-job.h"
+#include "core/san/setup.h"
+#include "tests/unit/core/play.h"
+
+#define STEPS_MAX 32
+
+/* Stored journals have these names, so they must stay. `!` marks the point of no return. */
+static const struct {
+        const Procedure *procedure;
+        const char *names;
+} procedures[] = {
+        { &create_procedure, "adopt stop install start sync !publish certify" },
+        { &join_procedure, "adopt stop backup install start sync certify !vote" },
+        { &link_procedure, "drop bring-up" },
+        { &lun_remove_procedure, "block flush !delete unmap prove" },
+        { &renewal_procedure, "!ticket-key authority corosync-key node-keys" },
+        { &setup_procedure, "vg locks storage" },
+};
+
+static Step steps[STEPS_MAX];
+static Procedure played;
+static StepRun run;
+static const char *journal, *skipped;
+
+int __wrap_fault_point(const char *name);
+int __wrap_fault_point(const char *name)
+{
+        return played.steps ? play_step(NULL, "fault %s", name) : 0; /* not while the core is set up */
+}
+
+static int do_step(Job *j, void *data, struct storaged_error *err)
+{
+        (void) j, (void) data;
+        return play_step(err, "run %s", run.step->name);
+}
+
+static int undo_step(Job *j, void *data, struct storaged_error *err)
+{
+        (void) j, (void) data;
+        return play_step(err, "undo %s", run.step->name);
+}
+
+static int save(Job *j, StepRun *r, struct storaged_error *err)
+{
+        (void) j;
+        if (play_step(err, "save %s", r->step->name) < 0)
+                return err->code;
+        journal = r->step->name;
+        return 0;
+}
+
+static bool is_skipped(const StepRun *r)
+{
+        return str_eq(r->step->name, skipped);
+}
+
+/* The same table and fault points, with played functions. */
+static void imitate(const Procedure *real)
+{
+        size_t n = 0;
+
+        for (; real->steps[n].name; n++) {
+                assert_true(n + 1 < STEPS_MAX);
+                steps[n] = real->steps[n];
+                steps[n].run = steps[n].run ? do_step : NULL;
+                steps[n].undo = steps[n].undo ? undo_step : NULL;
+        }
+        steps[n] = (Step) { 0 };
+        played = (Procedure) { steps, real->fault_before, real->fault_after, real->fault_undo, is_skipped, save };
+        skipped = NULL;
+}
+
+/* Calls `walk` (run or undo) at `from`, and lets the call with that number fail; 0: none. */
+static int walk_from(int (*walk)(Job *, StepRun *, struct storaged_error *), const Step *from, unsigned fail_at)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int r;
+
+        strbuf_deinit(&play->calls);
+        strbuf_adds(&play->calls, "");
+        play->n_calls = 0;
+        play->fail_at = fail_at;
+        run = (StepRun) { &played, .step = from };
+        r = walk(NULL, &run, &err);
+        assert_int_equal(r, err.code);
+        return r;
+}
+
+/* --- what is expected: the lines of the calls, and the step of each */
+
+typedef struct Script {
+        StrList lines;
+        const Step *step_of[4 * STEPS_MAX];
+} Script;
+
+static void script_deinit(Script *s)
+{
+        strlist_deinit(&s->lines);
+}
+
+static void script_add(Script *s, const char *verb, const char *pattern, const Step *step)
+{
+        AUTO(freep) char *line = NULL;
+        int n;
+
+        if (!pattern)
+                return;
+        n = (int) strcspn(pattern, "*");
+        assert_true(str_printf(&line, "%s %.*s%s%s\n", verb, n, pattern, step->name, pattern + n + 1) >= 0);
+        s->step_of[s->lines.n] = step;
+        assert_int_equal(strlist_adds(&s->lines, line), 0);
+}
+
+static void script_run(Script *s, const Step *step)
+{
+        for (; step->name; step++) {
+                script_add(s, "save", "*", step);
+                if (!step->run)
+                        return;
+                script_add(s, "fault", played.fault_before, step);
+                script_add(s, "run", "*", step);
+                script_add(s, "fault", played.fault_after, step);
+        }
+}
+
+/* False: it is past the point of no return. */
+static bool script_undo(Script *s, const Step *from)
+{
+        for (const Step *step = steps; step <= from; step++)
+                if (step->is_final)
+                        return false;
+        for (size_t n = (size_t) (from - steps) + 1; n-- > 0;)
+                if (steps[n].undo) {
+                        script_add(s, "undo", "*", &steps[n]);
+                        script_add(s, "fault", played.fault_undo, &steps[n]);
+                }
+        return true;
+}
+
+static void assert_played(const Script *s, size_t n_lines)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+
+        strbuf_adds(&text, "");
+        for (size_t i = 0; i < n_lines; i++)
+                strbuf_adds(&text, s->lines.items[i]);
+        assert_string_equal(play->calls.data, text.data);
+}
+
+/* --- the walks */
+
+static void check_undo(const Step *failed)
+{
+        AUTO(script_deinit) Script s = { 0 };
+        bool can_undo = script_undo(&s, failed);
+
+        assert_int_equal(steps_can_undo(&(StepRun) { &played, .step = failed }), can_undo);
+        assert_int_equal(walk_from(job_steps_undo, failed, 0), can_undo ? 0 : -EBUSY);
+        assert_played(&s, s.lines.n);
+        for (unsigned n = 1; n <= s.lines.n; n++) {
+                assert_int_equal(walk_from(job_steps_undo, failed, n), -EIO);
+                assert_played(&s, n);
+        }
+}
+
+/* After a crash only the journal is left. It names the step that was cut off, or the one before if its save was. */
+static void check_resume(const Step *cut, bool was_saving)
+{
+        AUTO(script_deinit) Script s = { 0 };
+        const Step *next = steps_find(&played, journal);
+
+        assert_ptr_equal(next, was_saving ? cut - 1 : cut);
+        script_run(&s, next);
+        assert_int_equal(walk_from(job_steps_run, next, 0), 0);
+        assert_played(&s, s.lines.n);
+}
+
+/* From `first` to the end, or to the next step that waits. */
+static void check_stretch(const Step *first)
+{
+        AUTO(script_deinit) Script s = { 0 };
+
+        script_run(&s, first);
+        assert_int_equal(walk_from(job_steps_run, first, 0), 0);
+        assert_played(&s, s.lines.n);
+        assert_true(!run.step || !run.step->run);
+        for (unsigned n = 1; n <= s.lines.n; n++) {
+                const Step *failed = s.step_of[n - 1];
+
+                assert_int_equal(walk_from(job_steps_run, first, n), -EIO);
+                assert_played(&s, n);
+                assert_ptr_equal(run.step, failed);
+                if (n > 1)
+                        check_resume(failed, str_skip(s.lines.items[n - 1], "save"));
+                check_undo(failed);
+        }
+}
+
+static void every_table_survives_a_failure_and_a_crash_at_each_call(void **state)
+{
+        (void) state;
+        for (size_t i = 0; i < sizeof(procedures) / sizeof(procedures[0]); i++) {
+                imitate(procedures[i].procedure);
+                for (const Step *step = steps; step->name; step++)
+                        if (step == steps || !step[-1].run)
+                                check_stretch(step);
+        }
+}
+
+static void names_are_unique_and_stay(void **state)
+{
+        (void) state;
+        for (size_t i = 0; i < sizeof(procedures) / sizeof(procedures[0]); i++) {
+                AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
+                const Procedure *p = procedures[i].procedure;
+                bool is_past = false;
+
+                for (const Step *step = p->steps; step->name; step++) {
+                        assert_ptr_equal(steps_find(p, step->name), step);
+                        strbuf_addf(&names, "%s%s%s", names.len ? " " : "", step->is_final && !is_past ? "!" : "",
+                                    step->name);
+                        is_past |= step->is_final;
+                }
+                assert_string_equal(names.data, procedures[i].names);
+                assert_null(steps_find(p, "unknown"));
+        }
+}
+
+/* --- the hooks */
+
+static int call(Job *j, StepRun *r, job_part fn, struct storaged_error *err)
+{
+        (void) play_step(err, "call %s", r->is_undoing ? "back" : "on");
+        return fn(j, r->data, err);
+}
+
+static int ended(Job *j, StepRun *r, int code, struct storaged_error *err)
+{
+        (void) j;
+        (void) play_step(err, "ended %s %s", r->step->name, code < 0 ? "badly" : "well");
+        return code;
+}
+
+static void hooks_are_called_in_order_and_not_for_skipped_steps(void **state)
+{
+        static const Step table[] = {
+                { "a", .run = do_step, .undo = undo_step },
+                { "b", .run = do_step, .undo = undo_step, .is_final = true },
+                { "c", .run = do_step },
+                { 0 },
+        };
+
+        (void) state;
+        played = (Procedure) { table, "x.*.before", "x.*.after", "x.*.undo", is_skipped, save, call, ended };
+        skipped = "b";
+        play->fails[0] = "run c";
+        assert_int_equal(walk_from(job_steps_run, NULL, 0), -EIO);
+        assert_string_equal(play->calls.data,
+                            "save a\nfault x.a.before\ncall on\nrun a\nfault x.a.after\nended a well\n"
+                            "save c\nfault x.c.before\ncall on\nrun c\nended c badly\n");
+        assert_int_equal(walk_from(job_steps_undo, NULL, 0), 0);
+        assert_string_equal(play->calls.data, "ended c well\ncall back\nundo a\nfault x.a.undo\nended a well\n");
+        assert_int_equal(walk_from(job_steps_run, NULL, 1), -EIO);
+        assert_string_equal(play->calls.data, "save a\n");
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(every_table_survives_a_failure_and_a_crash_at_each_call),
+                cmocka_unit_test(names_are_unique_and_stay),
+                cmocka_unit_test(hooks_are_called_in_order_and_not_for_skipped_steps),
+        };
+
+        return cmocka_run_group_tests(tests, play_setup, play_teardown);
+}
