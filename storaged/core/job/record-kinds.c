@@ -148,7 +148,11 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
         [RECORD_RESERVATION_KEY] = { .place = RECORD_IN_RUN, .path = "reservation-key", .flags = RECORD_OPAQUE },
 
         /* --- members and their keys */
-        [RECORD_JOIN] = { .place = RECORD_ON_NODE, .path = "join.json", .flags = RECORD_HAS_MESSAGES },
+        [RECORD_JOIN] = { .place = RECORD_ON_NODE,
+                          .path = "join.json",
+                          .flags = RECORD_HAS_MESSAGES,
+                          .required = KEYS("corosync_conf"),
+                          .remedy = "remove it, and repeat the command with --force" },
         [RECORD_JOIN_TOKEN] = { .path = OURS "join-tokens/*", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
         [RECORD_LEAVING] = { .path = OURS "leaving/*", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
         [RECORD_RENEWAL] = { .path = OURS "renewal", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },

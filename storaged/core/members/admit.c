@@ -4,14 +4,13 @@
 
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/job/record.h"
 #include "core/members/address.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"
 #include "core/members/token.h"
 #include "wire/join.h"
-
-#define REMOVED_NODES "/etc/pve/priv/storaged/removed-nodes" /* each line begins with an id */
 
 typedef struct Admission {
         json_object *args;
@@ -59,14 +58,14 @@ static int match_links(Admission *a, json_object *conf, struct storaged_error *e
 /* An id is never given again: lock managers and a former member may still know it. */
 static int choose_id(Job *j, Admission *a, json_object *conf, struct storaged_error *err)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) char *removed = NULL;
         uint64_t highest = 0, wanted = coroconf_get_number(a->args, "nodeid", 0);
         json_object *node;
-        int r = job_member_read(j, REMOVED_NODES, &removed, NULL, &why);
+        int r = job_record_read_text(j, RECORD_REMOVED_NODES, NULL, &removed, err);
 
-        if (r < 0 && r != -ENOENT)
-                return error_set(err, r, "%s", why.text);
+        if (r < 0)
+                return r;
+        /* Each line begins with an id. */
         for (char *rest = removed; rest;) {
                 uint64_t id = strtoull(strsep(&rest, "\n"), NULL, 10);
 
@@ -115,7 +114,7 @@ static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
         int r;
 
         if (str_printf(&pattern, "*/nodes/%s/*/[0-9]*.conf", name) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         r = job_member_find(j, (const char *[]) { "-path", pattern, NULL }, &guest, err);
         return guest ? error_set(err, -EBUSY,
                                  "a former node '%s' has left guests (%s): move them, or take them over with --force",
@@ -158,7 +157,7 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
         if (r < 0)
                 return r;
         if (link_set_add_node(&a->links, conf, a->name, a->id, a->votes) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         r = coroconf_verify(conf, err);
         if (r >= 0)
                 r = conf_recount(job_get_core(j), conf, err);
@@ -186,7 +185,7 @@ static int hand_out(Job *j, json_object **ret, struct storaged_error *err)
             json_add_new(answer, "warnings", json_object_new_array()) < 0 ||
             (key.len == 0 &&
              json_push(json_get(answer, "warnings"), json_object_new_string("the cluster has no authkey")) < 0))
-                return out_of_memory(err);
+                return error_oom(err);
         *ret = TAKE(answer);
         return 0;
 }

@@ -14,6 +14,7 @@
 #include "base/guard.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/job/record.h"
 #include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"
@@ -26,12 +27,16 @@
 #include "wire/coroconf.h"
 #include "wire/join.h"
 
-#define JOURNAL "/var/lib/storaged/join.json"
 #define TIMEOUT_S 120
 
 static bool is_plain(const Core *c)
 {
         return !member_file_exists(c, BOOTSTRAP_STATE_DIR "/clusterfs.db");
+}
+
+static bool has_journal(const Core *c)
+{
+        return record_exists(&c->paths, RECORD_JOIN, NULL) > 0;
 }
 
 int job_bootstrap_check(Job *j, struct storaged_error *err)
@@ -42,10 +47,10 @@ int job_bootstrap_check(Job *j, struct storaged_error *err)
         const Core *c = job_get_core(j);
         int r;
 
-        if (member_file_exists(c, JOURNAL))
+        if (has_journal(c))
                 return error_set(err, -EBUSY,
-                                 "an earlier create or join is unfinished (" JOURNAL
-                                 "): restart storaged to finish it");
+                                 "an earlier create or join is unfinished (/var/lib/storaged/join.json): restart "
+                                 "storaged to finish it");
         if (!coroconf_is_name(c->node))
                 return error_set(err, -EINVAL, "invalid node name '%s': use letters, digits and '-' in the host name",
                                  c->node);
@@ -259,14 +264,13 @@ static const Step join_steps[] = {
 
 static int note(Job *j, json_object *plan, const char *key, const char *value, struct storaged_error *err)
 {
-        const char *text = json_add_string(plan, key, value) < 0 ? NULL : json_text(plan);
-
-        return text ? job_member_write(j, JOURNAL, text, strlen(text), 0600, NULL, err) : out_of_memory(err);
+        return json_add_string(plan, key, value) < 0 ? error_oom(err)
+                                                     : job_record_write(j, RECORD_JOIN, NULL, plan, NULL, err);
 }
 
 static int forget(Job *j, struct storaged_error *err)
 {
-        return job_member_write(j, JOURNAL, NULL, 0, 0, NULL, err);
+        return job_record_remove(j, RECORD_JOIN, NULL, NULL, err);
 }
 
 static int save_step(Job *j, StepRun *run, struct storaged_error *err)
@@ -331,11 +335,11 @@ static int proceed(Job *j, json_object *plan, struct storaged_error *err)
         const char *next = json_get_string(plan, "step");
         StepRun run = { p, plan, next ? steps_find(p, next) : p->steps };
 
-        if (!run.step || !json_get_string(plan, "corosync_conf"))
-                return error_set(err, -EINVAL, JOURNAL " is damaged: remove it, and repeat the command with --force");
+        if (!run.step)
+                return record_damaged(&job_get_core(j)->paths, RECORD_JOIN, NULL, err);
         /* From now on the bare mount point is neither read nor changed. */
         if (guard_set(job_get_core(j)->paths.cluster) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         if (json_get_string(plan, "failure"))
                 return roll_back(j, &run, err);
         if (job_steps_run(j, &run, err) < 0)
@@ -353,7 +357,7 @@ static int remember(Job *j, json_object *plan, const char *key, const char *file
         if (!member_file_exists(job_get_core(j), file))
                 return 0;
         r = job_member_read(j, file, &bytes, &len, err);
-        return r >= 0 && json_add_new(plan, key, join_key_to_json(bytes, len)) < 0 ? out_of_memory(err) : r;
+        return r >= 0 && json_add_new(plan, key, join_key_to_json(bytes, len)) < 0 ? error_oom(err) : r;
 }
 
 int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err)
@@ -363,22 +367,17 @@ int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err)
         if (r >= 0)
                 r = remember(j, plan, "old_authkey", FILE_AUTHKEY, err);
         if (r >= 0 && json_add_bool01(plan, "was_plain", is_plain(job_get_core(j))) < 0)
-                r = out_of_memory(err);
+                r = error_oom(err);
         return r < 0 ? r : proceed(j, plan, err);
 }
 
 static int resume(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *text = NULL;
         AUTO_JSON *plan = NULL;
-        size_t len = 0;
-        int r = job_member_read(j, JOURNAL, &text, &len, err);
+        int r = job_record_read(j, RECORD_JOIN, NULL, &plan, err);
 
         (void) args, (void) ret;
-        if (r < 0)
-                return r;
-        (void) json_parse(text, len, &plan); /* without a plan, proceed() reports the damage */
-        return proceed(j, plan, err);
+        return r < 0 || !plan ? r : proceed(j, plan, err);
 }
 
 static void on_resumed(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -395,7 +394,7 @@ static void on_start(Core *c, const DutyEvent *e)
         AUTO_JSON *args = json_object_new_object();
 
         (void) e;
-        if (member_file_exists(c, JOURNAL))
+        if (has_journal(c))
                 member_begin(c, &command, args, NULL, on_resumed, NULL);
 }
 

@@ -53,7 +53,7 @@ void member_begin(Core *c, const MemberCommand *command, json_object *args, cons
                          .lock_wait_usec = LOCK_WAIT_USEC,
                          .run = call_run,
                          .free_data = call_free };
-        int r = call && args ? 0 : out_of_memory(&err);
+        int r = call && args ? 0 : error_oom(&err);
 
         if (r >= 0 && command->check)
                 r = command->check(args, &err);
@@ -86,7 +86,7 @@ int job_member_ask(Job *j, const char *node, const char *path, const struct stor
         for (; params->key; params++)
                 everywhere_add_param(&form, params->key, params->value);
         if (strbuf_error(&form) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         r = job_ask(
                 j,
                 &(EverywhereCall) { .nodes = node ? nodes : NULL, .method = "POST", .path = path, .form = form.data },

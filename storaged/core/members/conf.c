@@ -54,10 +54,10 @@ static int write_candidate(Job *j, const char *text, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (json_object_is_type(logging, json_type_object) && json_add_string(logging, "to_stderr", "yes") < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         verbose = coroconf_format(conf);
         return verbose ? job_member_write(j, FILE_CANDIDATE, verbose, strlen(verbose), 0600, NULL, err)
-                       : out_of_memory(err);
+                       : error_oom(err);
 }
 
 /* Without the time and the subsystem. */
@@ -78,7 +78,7 @@ int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error
         int r;
 
         if (!path || !text)
-                return out_of_memory(err);
+                return error_oom(err);
         r = coroconf_verify(conf, err);
         if (r >= 0)
                 r = write_candidate(j, text, err);
@@ -131,7 +131,7 @@ static int check_confirmed(Job *j, void *data, struct storaged_error *err)
                 if (is_behind(keys, node, version))
                         strbuf_addf(&behind, "%s%s", behind.len ? ", " : "", coroconf_get_name(node));
         if (strbuf_error(&behind) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         if (behind.len == 0 && membership_get_version(job_get_core(j)->members) >= version)
                 return runtime_check_writable(j, NULL, err);
         /* A slow node may have got the file only after the first reload. */
@@ -174,7 +174,7 @@ static int write_conf(Job *j, json_object *conf, const ClusterLock *lock, struct
         int r;
 
         if (coroconf_set_number(json_get(conf, "totem"), "config_version", coroconf_get_version(conf) + 1) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         r = job_conf_verify(j, conf, &text, err);
         if (r < 0)
                 return r;
@@ -256,7 +256,7 @@ int conf_recount(const Core *c, json_object *conf, struct storaged_error *err)
         uint64_t all = count_votes(c, conf, false), online = count_votes(c, conf, true);
 
         if (conf_drop_overrides(conf) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         if (online <= all / 2)
                 return error_set(err, -EBUSY,
                                  "the online nodes would have %" PRIu64 " of %" PRIu64
@@ -276,7 +276,7 @@ static int edit_votes(Job *j, json_object *conf, void *data, struct storaged_err
         if (coroconf_get_votes(node) == v->votes)
                 return CONF_E_UNCHANGED;
         if (coroconf_set_number(node, "quorum_votes", v->votes) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         return conf_recount(job_get_core(j), conf, err);
 }
 
@@ -316,7 +316,7 @@ static int edit_remove_lost(Job *j, json_object *conf, void *name, struct storag
                 job_log(j, "node %s is offline, too, and loses its vote: restore it with pvecm votes",
                         coroconf_get_name(node));
                 if (coroconf_set_number(node, "quorum_votes", 0) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
         }
         return conf_recount(c, conf, err);
 }

@@ -70,7 +70,7 @@ static int create(Job *j, json_object *args, json_object **ret, struct storaged_
         conf = make_conf(c->node, args, &links);
         if (!conf || json_add_string(plan, "corosync_conf", conf) < 0 ||
             json_add_new(plan, "corosync_authkey", join_key_to_json(key, sizeof(key))) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         return job_bootstrap_run(j, plan, err);
 }
 

@@ -43,7 +43,7 @@ int member_file_rename(const Core *c, const char *from, const char *to, struct s
         int r;
 
         if (!source || !target)
-                return out_of_memory(err);
+                return error_oom(err);
         r = rename(source, target) < 0 ? -errno : fs_fsync_dir_of(target);
         return r < 0 ? error_set(err, r, "can't rename %s to %s: %s", source, target, strerror(-r)) : 0;
 }
@@ -62,7 +62,7 @@ int job_member_read(Job *j, const char *file, char **ret, size_t *ret_len, struc
         AUTO(freep) char *path = member_path(job_get_core(j), file);
         FileAccess a = { .path = path, .ret = ret, .len = ret_len };
 
-        return path ? job_aside(j, read_file, &a, err) : out_of_memory(err);
+        return path ? job_aside(j, read_file, &a, err) : error_oom(err);
 }
 
 int job_member_read_optional(Job *j, const char *file, char **ret, struct storaged_error *err)
@@ -94,7 +94,7 @@ int job_member_list(Job *j, const char *dir, StrList *ret, struct storaged_error
 {
         AUTO(freep) char *path = member_path(job_get_core(j), dir);
 
-        return path ? job_aside(j, list_dir, &(FileAccess) { .path = path, .names = ret }, err) : out_of_memory(err);
+        return path ? job_aside(j, list_dir, &(FileAccess) { .path = path, .names = ret }, err) : error_oom(err);
 }
 
 static int write_file(Core *c, void *data, struct storaged_error *err)
@@ -117,7 +117,7 @@ int job_member_write(Job *j, const char *file, const void *data, size_t len, mod
         AUTO(freep) char *path = member_path(job_get_core(j), file);
         AUTO(fence_deinit) Fence fence = { 0 };
         FileAccess a = { .path = path, .data = data, .len = &len, .mode = mode, .fence = lock ? &fence : FENCE_NONE };
-        int r = path ? cluster_lock_prove(lock, &fence, err) : out_of_memory(err);
+        int r = path ? cluster_lock_prove(lock, &fence, err) : error_oom(err);
 
         return r < 0 ? r : job_aside(j, write_file, &a, err);
 }
@@ -127,7 +127,7 @@ int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err)
         AUTO(freep) char *path = member_path(job_get_core(j), dir);
         const char *argv[] = { "rm", "-rf", "--one-file-system", "--", path, NULL };
 
-        return path ? job_run(j, argv, TIMEOUT_S, NULL, err) : out_of_memory(err);
+        return path ? job_run(j, argv, TIMEOUT_S, NULL, err) : error_oom(err);
 }
 
 int job_member_find(Job *j, const char *const *tests, char **ret, struct storaged_error *err)

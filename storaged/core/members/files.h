@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The files of a node's membership. All paths are relative to --root. */
+#include "base/macro.h"
 #include "core/job/job.h"
 
 #define FILE_SHARED_CONF "/etc/pve/corosync.conf"

@@ -94,7 +94,7 @@ static int post(Job *j, const PinnedCall *member, const char *path, const char *
                        "application/x-www-form-urlencoded\r\nContent-Length: %zu\r\n\r\n%s",
                        path, is_v6 ? "[" : "", call.host, is_v6 ? "]" : "", call.port, headers, form->len,
                        form->data) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         call.request = request;
         r = job_thread(j, "asking the cluster", pinned_call, &call, err);
         explicit_bzero(request, strlen(request));
@@ -129,7 +129,7 @@ static int log_in(Job *j, const PinnedCall *member, const char *password, char *
         if (!ticket || !csrf || str_has_control(ticket) || str_has_control(csrf))
                 return error_set(err, -EPROTO, "%s sent no valid login ticket", member->host);
         return str_printf(ret_headers, "Cookie: PVEAuthCookie=%s\r\nCSRFPreventionToken: %s\r\n", ticket, csrf) < 0
-                       ? out_of_memory(err)
+                       ? error_oom(err)
                        : 0;
 }
 
@@ -168,7 +168,7 @@ static int ask_member(Job *j, json_object *args, json_object **ret, struct stora
         if (token)
                 everywhere_add_param(&form, "secret", json_get_string(token, "secret"));
         if (str_printf(&path, "/cluster/config/%s/%s", token ? "admit" : "nodes", job_get_core(j)->node) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         job_log(j, "asking %s to add this node without a vote", member.host);
         return post(j, &member, path, headers ?: "", &form, ret, err);
 }
@@ -203,7 +203,7 @@ static int join(Job *j, json_object *args, json_object **ret, struct storaged_er
             json_add_string(plan, "backup", backup) < 0 || copy(plan, answer, "corosync_conf") < 0 ||
             copy(plan, answer, "corosync_authkey") < 0 || copy(plan, args, "votes") < 0 ||
             copy(plan, args, "timeout") < 0 || copy(plan, args, "force") < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         return job_bootstrap_run(j, plan, err);
 }
 

@@ -42,7 +42,7 @@ void key_action_begin(Core *c, const char *action, const char *key, reply_fn fn,
         KeyAction *a = calloc(1, sizeof(*a));
 
         if (!a) {
-                (void) out_of_memory(&err);
+                (void) error_oom(&err);
                 fn(userdata, NULL, &err);
                 return;
         }

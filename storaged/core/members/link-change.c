@@ -44,12 +44,12 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                 if (coroconf_set_address(
                             node, c->link,
                             coroconf_get_address(coroconf_find_node(c->wanted, coroconf_get_name(node)), c->link)) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
         coroconf_remove(totem, "interface", coroconf_find_interface(conf, c->link));
         if (section &&
             ((!json_get(totem, "interface") && json_add_new(totem, "interface", json_object_new_array()) < 0) ||
              json_push(json_get(totem, "interface"), json_object_get(section)) < 0))
-                return out_of_memory(err);
+                return error_oom(err);
         return conf_check_online(job_get_core(j), conf, err);
 }
 
@@ -137,7 +137,7 @@ static int replace(Job *j, Change *c, struct storaged_error *err)
 static int set_addresses(Job *j, json_object *conf, unsigned link, const char *list, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
-        int r = strlist_split(&words, list, ", ") < 0 ? out_of_memory(err) : 0;
+        int r = strlist_split(&words, list, ", ") < 0 ? error_oom(err) : 0;
 
         for (size_t i = 0; r >= 0 && i < words.n; i++) {
                 char *address = words.items[i];
@@ -149,7 +149,7 @@ static int set_addresses(Job *j, json_object *conf, unsigned link, const char *l
                                                "invalid entry for '%s': use NODE=ADDRESS with a node of the cluster",
                                                name);
                 r = coroconf_set_address(node, link, address) < 0
-                            ? out_of_memory(err)
+                            ? error_oom(err)
                             : ask(j, coroconf_get_name(node), "address", address, err);
         }
         return r;
@@ -165,7 +165,7 @@ static int prepare(Job *j, json_object *args, unsigned link, json_object *before
 
         if (json_object_deep_copy(before, &wanted, NULL) < 0 ||
             link_set_priority(wanted, link, coroconf_get_number(args, "priority", priority)) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         r = set_addresses(j, wanted, link, json_get_string(args, "addresses") ?: "", err);
         if (r >= 0)
                 r = job_conf_verify(j, wanted, &text, err);

@@ -77,7 +77,7 @@ static int list(Job *j, json_object *args, json_object **ret, struct storaged_er
                                                               0)) < 0 ||
                             json_add_bool01(row, "connected", is_connected(job_get_core(j), stats, node, link)) < 0 ||
                             json_push(rows, TAKE(row)) < 0)
-                                return out_of_memory(err);
+                                return error_oom(err);
                 }
         *ret = TAKE(rows);
         return 0;

@@ -26,7 +26,7 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
                 AUTO(freep) char *entry = NULL;
 
                 if (str_printf(&entry, DIR_SPACES "/%s/nodes/%u", spaces.items[i], m ? m->id : 0) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
                 if (str_eq(node, c->node) || member_file_exists(c, entry))
                         return error_set(err, -EBUSY,
                                          "node '%s' is in the DLM lockspace '%s', which needs Corosync: stop its locks "

@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "cluster/certs.h"
 #include "cluster/membership.h"
+#include "core/job/record.h"
 #include "core/members/files.h"
 #include "core/members/runtime.h"
 #include "core/nodes/https-cert.h"
@@ -46,11 +47,11 @@ static int change_locked(Job *j, certs_fn fn, const ClusterLock *lock, struct st
         CertsCall call = { fn, { dir, key, c->node, membership_is_settled(c->members) ? &names : NULL }, &fence };
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r = dir && key ? cluster_lock_prove(lock, &fence, err) : out_of_memory(err);
+        int r = dir && key ? cluster_lock_prove(lock, &fence, err) : error_oom(err);
 
         for (size_t i = 0; r >= 0 && i < n; i++) {
                 if (strlist_adds(&names, members[i].name) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
                 if (members[i].is_local)
                         call.place.node = names.items[i];
         }
@@ -130,7 +131,7 @@ int job_ticket_key_revoke(Job *j, struct storaged_error *err)
         int r = job_lock(j, "storaged-ticket-keys", false, LOCK_WAIT_USEC, &lock, err);
 
         if (r >= 0)
-                r = job_member_write(j, "/etc/pve/priv/storaged/ticket.keys", NULL, 0, 0, lock, err);
+                r = job_record_remove(j, RECORD_TICKET_KEYS, NULL, lock, err);
         (void) cluster_lock_release(lock);
         return r;
 }

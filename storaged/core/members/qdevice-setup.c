@@ -38,7 +38,7 @@ static int get_base64(Job *j, json_object *to, const char *key, const char *file
         if (r < 0)
                 return r;
         text = join_encode_base64(bytes, len);
-        return !text || json_add_string(to, key, text) < 0 ? out_of_memory(err) : 0;
+        return !text || json_add_string(to, key, text) < 0 ? error_oom(err) : 0;
 }
 
 /* `words` has 7 items at most. Its files are relative to WORK. */
@@ -49,7 +49,7 @@ static int certutil(Job *j, const char *const *words, struct storaged_error *err
 
         for (size_t i = 0; words[i]; i++)
                 argv[6 + i] = words[i];
-        return dir ? job_run(j, argv, CERTUTIL_TIMEOUT_S, NULL, err) : out_of_memory(err);
+        return dir ? job_run(j, argv, CERTUTIL_TIMEOUT_S, NULL, err) : error_oom(err);
 }
 
 static int check_cluster(Job *j, json_object *args, json_object **ret_conf, struct storaged_error *err)
@@ -88,7 +88,7 @@ static int request(Job *j, json_object *args, json_object **ret, struct storaged
         if (getentropy(noise, sizeof(noise)) < 0)
                 return error_set(err, -EIO, "can't make a key: %m");
         if (str_printf(&subject, "CN=%s", name) < 0 || json_add_string(answer, "cluster", name) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         r = job_member_remove_dir(j, WORK, err);
         if (r >= 0)
                 r = job_member_write(j, INPUT, noise, sizeof(noise), 0600, NULL, err);
@@ -191,7 +191,7 @@ static int set_up(Job *j, json_object *args, json_object **ret, struct storaged_
         (void) ret;
         device = make_section(json_get_string(args, "address"), coroconf_count_nodes(conf) % 2 == 0);
         if (r >= 0)
-                r = device ? complete_store(j, args, files, err) : out_of_memory(err);
+                r = device ? complete_store(j, args, files, err) : error_oom(err);
         job_undo(j);
         if (r >= 0 && coroconf_get_device(conf))
                 r = job_qdevice_disable(j, err);

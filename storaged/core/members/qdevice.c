@@ -30,7 +30,7 @@ static int read_status(Job *j, json_object *status, struct storaged_error *err)
 
                 for (size_t i = 0; value && i < sizeof(keys) / sizeof(keys[0]); i++)
                         if (str_eq(key, keys[i]) && json_add_string(status, key, value + strspn(value, " \t")) < 0)
-                                return out_of_memory(err);
+                                return error_oom(err);
         }
         return r;
 }
@@ -95,9 +95,9 @@ static int edit_device(Job *j, json_object *conf, void *device, struct storaged_
                 return error_set(err, -EINVAL, "corosync.conf needs one quorum section");
         json_object_object_del(quorum, "device");
         if (conf_drop_overrides(conf) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         if (device && json_add(quorum, "device", json_object_get(device)) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         return conf_check_online(job_get_core(j), conf, err);
 }
 

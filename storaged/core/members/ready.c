@@ -22,7 +22,7 @@ static int make_directories(Core *c, void *node, struct storaged_error *err)
                 int r;
 
                 if (str_printf(&path, "%s/nodes/%s/%s", c->paths.cluster, (const char *) node, names[i]) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
                 r = fs_mkdir_p(path, 0755);
                 if (r < 0)
                         return error_set(err, r, "can't create %s: %s", path, fs_strerror(r));

@@ -78,11 +78,11 @@ static int list_held(Job *j, const char *name, StrList *ret, struct storaged_err
                 return job_held_volumes(j, name, ret, err);
         for (size_t i = 0; i < n; i++)
                 if (&members[i] != m && strlist_adds(&others, members[i].is_local ? c->node : members[i].name) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
         r = job_aside(j, load_removed, &removed, err);
         for (size_t i = 0; r >= 0 && i < removed.n; i++)
                 if (!str_eq(removed.items[i].name, name) && strlist_adds(&others, removed.items[i].name) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
         return r < 0 ? r : job_held_by_rest(j, &others, ret, err);
 }
 

@@ -11,11 +11,11 @@
 #include <sys/random.h>
 
 #include "base/clock.h"
-#include "base/cluster-id.h"
 #include "base/fault.h"
 #include "base/guard.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/job/record.h"
 #include "core/members/files.h"
 #include "core/members/key-action.h"
 #include "core/members/node-key.h"
@@ -23,19 +23,10 @@
 #include "core/members/runtime.h"
 #include "core/nodes/removed.h"
 
-#define DIR_LEAVING "/etc/pve/" REMOVED_LEAVING_DIR
-#define FILE_NEXT "/etc/pve/priv/storaged/renewal"
-#define FILE_REMOVED "/etc/pve/" CLUSTER_REMOVED_FILE
 #define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
 #define PAUSE_USEC (3 * USEC_PER_SEC)
 #define PAUSE_USEC_MAX (60 * USEC_PER_SEC)
 #define GONE_S 60
-
-/* `step` NULL: none is left. */
-static int note_step(Job *j, const Step *step, const ClusterLock *lock, struct storaged_error *err)
-{
-        return job_member_write(j, FILE_NEXT, step ? step->name : NULL, step ? strlen(step->name) : 0, 0600, lock, err);
-}
 
 /* --- the steps */
 
@@ -81,7 +72,9 @@ static int save_step(Job *j, StepRun *run, struct storaged_error *err)
 {
         const Rotation *rotation = run->data;
 
-        return run->step == rotation->first ? 0 : note_step(j, run->step, rotation->lock, err);
+        return run->step == rotation->first
+                       ? 0
+                       : job_record_write_text(j, RECORD_RENEWAL, NULL, run->step->name, rotation->lock, err);
 }
 
 static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)
@@ -109,23 +102,22 @@ static int rotate_from(Job *j, const char *name, const ClusterLock *lock, struct
         Rotation rotation = { lock, steps_find(&renewal_procedure, name) ?: steps };
         int r = job_steps_run(j, &(StepRun) { &renewal_procedure, &rotation, rotation.first }, err);
 
-        return r < 0 ? r : note_step(j, NULL, lock, err);
+        return r < 0 ? r : job_record_remove(j, RECORD_RENEWAL, NULL, lock, err);
 }
 
 /* --- removals */
 
 int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clean, struct storaged_error *err)
 {
-        AUTO(freep) char *file = NULL, *line = NULL;
+        AUTO(freep) char *line = NULL;
         uint32_t token;
 
         if (getrandom(&token, sizeof(token), 0) < 0)
                 return error_set(err, -errno, "can't get a random number: %m");
-        if (str_printf(&file, DIR_LEAVING "/%s", node) < 0 ||
-            str_printf(&line, "%" PRIu32 " %" PRIu32 " %s%s\n", nodeid, token, node,
+        if (str_printf(&line, "%" PRIu32 " %" PRIu32 " %s%s\n", nodeid, token, node,
                        is_clean ? " " REMOVED_CLEAN : "") < 0)
-                return out_of_memory(err);
-        return job_member_write(j, file, line, strlen(line), 0600, NULL, err);
+                return error_oom(err);
+        return job_record_write_text(j, RECORD_LEAVING, node, line, NULL, err);
 }
 
 static bool has_left(const Core *c, const char *name)
@@ -146,41 +138,41 @@ static int check_gone(Job *j, void *line, struct storaged_error *err)
         return r < 0 ? r : runtime_check_writable(j, NULL, err);
 }
 
-static int record_removal(Job *j, const char *node, const ClusterLock *lock, struct storaged_error *err)
+static int note_removal(Job *j, const char *node, const ClusterLock *lock, struct storaged_error *err)
 {
-        AUTO(freep) char *file = NULL, *line = NULL, *old = NULL, *text = NULL;
-        int r = str_printf(&file, DIR_LEAVING "/%s", node) < 0 ? out_of_memory(err)
-                                                               : job_member_read(j, file, &line, NULL, err);
+        AUTO(freep) char *line = NULL, *old = NULL, *text = NULL;
+        int r = job_record_read_text(j, RECORD_LEAVING, node, &line, err);
 
+        if (r < 0 || !line)
+                return r;
+        r = job_retry(j, GONE_S, check_gone, line, err);
         if (r >= 0)
-                r = job_retry(j, GONE_S, check_gone, line, err);
-        if (r >= 0)
-                r = job_member_read_optional(j, FILE_REMOVED, &old, err);
+                r = job_record_read_text(j, RECORD_REMOVED_NODES, NULL, &old, err);
         if (r < 0)
                 return r;
         if (str_printf(&text, "%s%s", old ?: "", old && strstr(old, line) ? "" : line) < 0)
-                return out_of_memory(err);
-        r = job_member_write(j, FILE_REMOVED, text, strlen(text), 0600, lock, err);
+                return error_oom(err);
+        r = job_record_write_text(j, RECORD_REMOVED_NODES, NULL, text, lock, err);
         if (r >= 0)
-                r = note_step(j, steps, lock, err);
+                r = job_record_write_text(j, RECORD_RENEWAL, NULL, steps[0].name, lock, err);
         (void) fault_point("rotate.recorded");
-        return r < 0 ? r : job_member_write(j, file, NULL, 0, 0, lock, err);
+        return r < 0 ? r : job_record_remove(j, RECORD_LEAVING, node, lock, err);
 }
 
 static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList leaving = STRLIST_INIT;
+        AUTO(record_list_deinit) RecordList leaving = { 0 };
         AUTO(freep) char *next = NULL;
         ClusterLock *lock = NULL;
         int r = job_lock(j, "storaged-renewal", false, wait_usec, &lock, err);
 
         if (r >= 0)
-                r = job_member_list(j, DIR_LEAVING, &leaving, err);
+                r = job_record_list(j, RECORD_LEAVING, &leaving, err);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
-                if (has_left(job_get_core(j), leaving.items[i]))
-                        r = record_removal(j, leaving.items[i], lock, err);
+                if (has_left(job_get_core(j), leaving.items[i].name))
+                        r = note_removal(j, leaving.items[i].name, lock, err);
         if (r >= 0)
-                r = job_member_read_optional(j, FILE_NEXT, &next, err);
+                r = job_record_read_text(j, RECORD_RENEWAL, NULL, &next, err);
         if (r >= 0 && next)
                 r = rotate_from(j, next, lock, err);
         (void) cluster_lock_release(lock);
@@ -208,7 +200,7 @@ int job_renewal_run(Job *j, struct storaged_error *err)
 /* 1, 0, or the error of the cluster directory. */
 static int has_work(const Core *c, bool is_patient)
 {
-        AUTO(freep) char *dir = member_path(c, DIR_LEAVING), *next = member_path(c, FILE_NEXT);
+        AUTO(freep) char *dir = NULL, *next = NULL;
         AUTO(strlist_deinit) StrList leaving = STRLIST_INIT;
         int r;
 
@@ -218,7 +210,9 @@ static int has_work(const Core *c, bool is_patient)
                 return 1;
         if (!membership_is_quorate(c->members))
                 return 0;
-        r = dir && next ? (is_patient ? fs_list_dir : fs_glance_dir)(dir, &leaving) : -ENOMEM;
+        r = record_directory(&c->paths, RECORD_LEAVING, &dir) ?: record_path(&c->paths, RECORD_RENEWAL, NULL, &next);
+        if (r >= 0)
+                r = (is_patient ? fs_list_dir : fs_glance_dir)(dir, &leaving);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
                 if (has_left(c, leaving.items[i]))
                         return 1;

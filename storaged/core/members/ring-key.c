@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "cluster/membership.h"
+#include "core/job/record.h"
 #include "core/job/thread.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"
@@ -23,7 +24,6 @@
 #include "core/members/runtime.h"
 #include "core/members/services.h"
 
-#define FILE_PENDING "/var/lib/storaged/corosync-key.new"
 #define LOCK_NAME "corosync-key" /* local: held while this node passes a key on */
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
@@ -41,7 +41,7 @@ const char *ring_key_get_file(const Core *c, json_object *conf)
 
 bool ring_key_is_pending(const Core *c)
 {
-        return member_file_exists(c, FILE_PENDING);
+        return record_exists(&c->paths, RECORD_RING_KEY, NULL) > 0;
 }
 
 /* --- each node's part */
@@ -50,7 +50,7 @@ bool ring_key_is_pending(const Core *c)
 static int check_pending(Job *j, const char *key, struct storaged_error *err)
 {
         AUTO(freep) char *pending = NULL;
-        int r = job_member_read_optional(j, FILE_PENDING, &pending, err);
+        int r = job_record_read_text(j, RECORD_RING_KEY, NULL, &pending, err);
 
         if (pending && !str_eq(pending, key))
                 return error_set(err, -EBUSY, "node '%s' has not finished the last change of Corosync's key",
@@ -85,7 +85,7 @@ int job_ring_key_install(Job *j, const char *key, struct storaged_error *err)
                 return r;
         (void) fault_point("rotate.corosync-key.received");
         if (!ring_key_is_pending(c)) {
-                r = job_member_write(j, FILE_PENDING, key, RING_KEY_LEN, 0600, NULL, err);
+                r = job_record_write_text(j, RECORD_RING_KEY, NULL, key, NULL, err);
                 renewal_look(c);
         }
         if (r >= 0)
@@ -103,7 +103,7 @@ int job_ring_key_finish(Job *j, const char *key, struct storaged_error *err)
 
 int job_ring_key_forget(Job *j, struct storaged_error *err)
 {
-        return job_member_write(j, FILE_PENDING, NULL, 0, 0, NULL, err);
+        return job_record_remove(j, RECORD_RING_KEY, NULL, NULL, err);
 }
 
 /* --- passing it on */
@@ -151,7 +151,7 @@ int job_ring_key_resume(Job *j, struct storaged_error *err)
         int r = job_lock(j, LOCK_NAME, true, LOCK_WAIT_USEC, &lock, err);
 
         if (r >= 0)
-                r = job_member_read_optional(j, FILE_PENDING, &key, err);
+                r = job_record_read_text(j, RECORD_RING_KEY, NULL, &key, err);
         if (key)
                 r = spread(j, key, err);
         (void) cluster_lock_release(lock);
@@ -176,6 +176,6 @@ int job_ring_key_renew(Job *j, struct storaged_error *err)
                 return error_set(err, -errno, "can't create a key for Corosync: %m");
         for (size_t i = 0; i < sizeof(random); i++)
                 (void) snprintf(key + 2 * i, 3, "%02x", random[i]);
-        r = job_member_write(j, FILE_PENDING, key, RING_KEY_LEN, 0600, NULL, err);
+        r = job_record_write_text(j, RECORD_RING_KEY, NULL, key, NULL, err);
         return r < 0 ? r : job_ring_key_resume(j, err);
 }

@@ -30,7 +30,7 @@ int job_runtime_read(Job *j, const char *map, const char *prefix, json_object **
                 const char *value = strstr(line, ") = ");
 
                 if (value && json_add_string(keys, strsep(&line, " "), value + strlen(") = ")) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
         }
         *ret = TAKE(keys);
         return 0;

@@ -62,7 +62,7 @@ static int control(Job *j, const char *verb, const char *service, struct storage
         const Core *c = job_get_core(j);
 
         if (!own)
-                return out_of_memory(err);
+                return error_oom(err);
         if (c->paths.root[0] || member_file_exists(c, CONTROL))
                 return job_run(j, (const char *[]) { own, verb, service, NULL }, TIMEOUT_S, NULL, err);
         return str_eq(verb, "start") ? start_unit(j, service, err) : systemctl(j, verb, service, err);

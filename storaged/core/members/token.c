@@ -14,14 +14,14 @@
 
 #include "base/parse.h"
 #include "cluster/membership.h"
+#include "core/job/record.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"
 #include "core/nodes/https-cert.h"
 #include "wire/join.h"
 
-#define DIRECTORY "/etc/pve/priv/storaged/join-tokens/"
-#define FILE_SIZE (sizeof(DIRECTORY) + 2 * SHA256_DIGEST_SIZE)
+#define NAME_SIZE (2 * SHA256_DIGEST_SIZE + 1)
 #define LIFE_S (15 * 60)
 #define SECRET_SIZE 24
 #define EXPIRY_SIZE 24
@@ -34,10 +34,10 @@ int job_read_authkey(Job *j, StrBuf *ret, struct storaged_error *err)
                                                                   : 0;
 
         strbuf_add(ret, key, len);
-        return strbuf_error(ret) < 0 ? out_of_memory(err) : r;
+        return strbuf_error(ret) < 0 ? error_oom(err) : r;
 }
 
-static int name_file(Job *j, const char *secret, char ret[static FILE_SIZE], struct storaged_error *err)
+static int make_name(Job *j, const char *secret, char ret[static NAME_SIZE], struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
         uint8_t digest[SHA256_DIGEST_SIZE];
@@ -49,8 +49,8 @@ static int name_file(Job *j, const char *secret, char ret[static FILE_SIZE], str
         hmac_sha256_set_key(&ctx, key.len, (const uint8_t *) key.data);
         hmac_sha256_update(&ctx, strlen(secret), (const uint8_t *) secret);
         hmac_sha256_digest(&ctx, sizeof(digest), digest);
-        base16_encode_update(stpcpy(ret, DIRECTORY), sizeof(digest), digest);
-        ret[FILE_SIZE - 1] = '\0';
+        base16_encode_update(ret, sizeof(digest), digest);
+        ret[NAME_SIZE - 1] = '\0';
         return 0;
 }
 
@@ -61,12 +61,12 @@ static bool is_current(const char *expiry)
         return parse_i64(expiry, &end) >= 0 && time(NULL) < end;
 }
 
-static int find(Job *j, const char *secret, char file[static FILE_SIZE], struct storaged_error *err)
+static int find(Job *j, const char *secret, char name[static NAME_SIZE], struct storaged_error *err)
 {
         AUTO(freep) char *expiry = NULL;
 
-        if (name_file(j, secret, file, err) < 0 || job_member_read(j, file, &expiry, NULL, err) < 0 ||
-            !is_current(expiry))
+        if (make_name(j, secret, name, err) < 0 || job_record_read_text(j, RECORD_JOIN_TOKEN, name, &expiry, err) < 0 ||
+            !expiry || !is_current(expiry))
                 return error_set(err, -EACCES,
                                  "the token is unknown, used or expired: make a new one with pvecm token");
         return 0;
@@ -74,34 +74,32 @@ static int find(Job *j, const char *secret, char file[static FILE_SIZE], struct 
 
 int job_token_check(Job *j, const char *secret, struct storaged_error *err)
 {
-        char file[FILE_SIZE];
+        char name[NAME_SIZE];
 
-        return find(j, secret, file, err);
+        return find(j, secret, name, err);
 }
 
 int job_token_spend(Job *j, const char *secret, struct storaged_error *err)
 {
-        char file[FILE_SIZE];
-        int r = find(j, secret, file, err);
+        char name[NAME_SIZE];
+        int r = find(j, secret, name, err);
 
-        return r < 0 ? r : job_member_write(j, file, NULL, 0, 0, NULL, err);
+        return r < 0 ? r : job_record_remove(j, RECORD_JOIN_TOKEN, name, NULL, err);
 }
 
 /* What can't be removed now is removed with the next token. */
 static int remove_expired(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = member_path(c, DIRECTORY);
 
         (void) data, (void) err;
-        if (!dir || fs_list_dir(dir, &names) < 0)
-                return 0;
+        (void) record_list_names(&c->paths, RECORD_JOIN_TOKEN, &names, NULL);
         for (size_t i = 0; i < names.n; i++) {
-                AUTO(freep) char *path = NULL, *expiry = NULL;
+                AUTO(freep) char *expiry = NULL;
 
-                if (str_printf(&path, "%s%s", dir, names.items[i]) >= 0 &&
-                    fs_read_file(path, EXPIRY_SIZE, &expiry, NULL) >= 0 && *expiry && !is_current(expiry))
-                        (void) fs_unlink(path);
+                (void) record_load_text(&c->paths, RECORD_JOIN_TOKEN, names.items[i], &expiry, NULL);
+                if (expiry && *expiry && !is_current(expiry))
+                        (void) record_remove(&c->paths, RECORD_JOIN_TOKEN, names.items[i], FENCE_NONE, NULL);
         }
         return 0;
 }
@@ -125,14 +123,14 @@ static int add_contact(Job *j, json_object *token, struct storaged_error *err)
             json_add_string(token, "port", port) < 0 ||
             json_add_string(token, "fingerprint", https_cert_get_fingerprint(c->https_cert)) < 0 ||
             json_add_string(token, "cluster", membership_get_name(c->members)) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         return 0;
 }
 
 static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_error *err)
 {
         AUTO(freep) char *secret = NULL;
-        char file[FILE_SIZE], expiry[EXPIRY_SIZE];
+        char name[NAME_SIZE], expiry[EXPIRY_SIZE];
         uint8_t bytes[SECRET_SIZE];
         int r;
 
@@ -140,10 +138,10 @@ static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_e
                 return error_set(err, -EIO, "can't make a secret: %m");
         secret = join_encode_base64(bytes, sizeof(bytes));
         if (!secret || json_add_string(token, "secret", secret) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         (void) snprintf(expiry, sizeof(expiry), "%lld", (long long) end);
-        r = name_file(j, secret, file, err);
-        return r < 0 ? r : job_member_write(j, file, expiry, strlen(expiry), 0600, NULL, err);
+        r = make_name(j, secret, name, err);
+        return r < 0 ? r : job_record_write_text(j, RECORD_JOIN_TOKEN, name, expiry, NULL, err);
 }
 
 static int make(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
@@ -168,7 +166,7 @@ static int make(Job *j, json_object *args, json_object **ret, struct storaged_er
         text = json_text(token);
         encoded = text ? join_encode_base64(text, strlen(text)) : NULL;
         if (!encoded || json_add_string(answer, "token", encoded) < 0 || json_add_int(answer, "expire", end) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         *ret = TAKE(answer);
         return 0;
 }

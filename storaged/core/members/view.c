@@ -20,7 +20,7 @@ static int list_nodes(Job *j, json_object *args, json_object **ret, struct stora
         (void) args;
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
                 if (json_add_string(node, "node", coroconf_get_name(node)) < 0)
-                        return out_of_memory(err);
+                        return error_oom(err);
         if (r >= 0)
                 *ret = json_object_get(json_get(json_get(conf, "nodelist"), "node")) ?: json_object_new_array();
         return r;
@@ -91,7 +91,7 @@ static int show_join(Job *j, json_object *args, json_object **ret, struct storag
         if (r < 0 || json_add(info, "nodelist", json_object_get(json_get(json_get(conf, "nodelist"), "node"))) < 0 ||
             json_add_string(info, "preferred_node", preferred) < 0 ||
             json_add_string(info, "config_digest", digest) < 0 || json_add_new(info, "totem", totem_to_json(conf)) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         *ret = TAKE(info);
         return 0;
 }
@@ -154,7 +154,7 @@ static int show_quorum(Job *j, json_object *args, json_object **ret, struct stor
                             result.last_error);
         if (strbuf_error(&text) < 0 || json_add_string(answer, "text", text.data) < 0 ||
             json_add_int(answer, "exitcode", result.status) < 0 || json_add_string(answer, "advice", advice.data) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         *ret = TAKE(answer);
         return 0;
 }

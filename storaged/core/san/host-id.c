@@ -8,15 +8,7 @@
 #include <errno.h>
 #include <stdbool.h>
 
-#include "base/fs.h"
-#include "base/str.h"
-#include "core/volume/lease.h"
-#include "wire/json.h"
-
-static int host_ids_path(const Paths *p, char **ret)
-{
-        return str_printf(ret, "%s/priv/storaged/host-ids", p->cluster);
-}
+#include "core/job/record.h"
 
 /* NULL: no node has it. */
 static const char *find_owner(json_object *ids, unsigned id)
@@ -69,18 +61,12 @@ static int id_of(json_object *ids, const char *node, bool *ret_is_new)
 int host_ids_assign(const Paths *p, const char *const *nodes, size_t n, unsigned *ids, const Fence *fence,
                     struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
         AUTO_JSON *given = NULL;
         bool is_new = false;
-        int r = host_ids_path(p, &path);
+        int r = record_load(p, RECORD_HOST_IDS, NULL, &given, err);
 
-        if (r >= 0)
-                r = record_read(path, &given);
-        if (r == -ENOENT)
-                r = (given = json_object_new_object()) ? 0 : -ENOMEM;
-        if (r < 0)
-                return error_set(err, r, "can't read the nodes' sanlock IDs from %s: %s", path ? path : "",
-                                 strerror(-r));
+        if (r >= 0 && !given && !(given = json_object_new_object()))
+                r = error_oom(err);
         for (size_t i = 0; i < n && r >= 0; i++) /* before free IDs are given to the others */
                 if (ids[i])
                         r = take_own(given, nodes[i], ids[i], &is_new, err);
@@ -92,6 +78,5 @@ int host_ids_assign(const Paths *p, const char *const *nodes, size_t n, unsigned
                         return error_set(err, r, "can't give node %s a sanlock ID: %s", nodes[i], strerror(-r));
                 ids[i] = (unsigned) r;
         }
-        r = is_new ? record_write(path, given, fence) : 0;
-        return r < 0 ? error_set(err, r, "can't write the nodes' sanlock IDs to %s: %s", path, fs_strerror(r)) : 0;
+        return is_new ? record_store(p, RECORD_HOST_IDS, NULL, given, fence, err) : 0;
 }

@@ -21,6 +21,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/job/record.h"
 #include "core/nodes/links.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-journal.h"
@@ -293,15 +294,18 @@ static int forget(Job *j, const LunJob *l, bool is_gone, struct storaged_error *
         struct storaged_error why = STORAGED_ERROR_INIT;
         JobAction a = { .action = "lun-unblock", .args = { { "wwid", l->wwid }, { "gone", is_gone ? "1" : "0" } } };
         AUTO(answers_deinit) Answers answers = { 0 };
+        AUTO(fence_deinit) Fence fence = { 0 };
         int r = fault_point("lun.remove.forget");
 
         if (r < 0)
                 return error_set(err, r, "%s", strerror(-r));
-        /* Without the journal nothing would ever lift the blocks: do both or neither. */
+        /* Without the journal nothing would ever lift the blocks: do both or neither, without a wait in between. */
         if (job_get_core(j)->is_stopping)
                 return error_set(err, -ECANCELED, "%s: storaged is stopping", job_get_name(j));
         job_undo(j);
-        r = lun_journal_remove(job_get_core(j), l->wwid, job_get_lock(j), err);
+        r = cluster_lock_prove(job_get_lock(j), &fence, err);
+        if (r >= 0)
+                r = record_remove(&job_get_core(j)->paths, RECORD_LUN_REMOVAL, l->wwid, &fence, err);
         if (r >= 0 && lun_job_act(j, l, &a, &answers, &why) < 0)
                 job_log(j, "%s; the LUN stays blocked on that node until it reboots", why.text);
         return r;
@@ -329,8 +333,7 @@ static int flush(Job *j, void *data, struct storaged_error *err)
         struct storaged_pair force = { "force", json_get_bool(l->journal, "force", false) ? "1" : NULL };
         int r = act_on_all(j, l, FLUSH, force, &answers, err);
 
-        return r >= 0 && json_add_bool01(l->journal, "flushed", true) < 0 ? error_set(err, -ENOMEM, "out of memory")
-                                                                          : r;
+        return r >= 0 && json_add_bool01(l->journal, "flushed", true) < 0 ? error_oom(err) : r;
 }
 
 static int delete_disks(Job *j, void *data, struct storaged_error *err)
@@ -349,7 +352,7 @@ static int prove(Job *j, void *data, struct storaged_error *err)
         StrBuf *seen_by = &((Removal *) data)->seen_by;
         LunJob *l = ((Removal *) data)->l;
         int r = add_all_places(l, &places) < 0
-                        ? error_set(err, -ENOMEM, "out of memory")
+                        ? error_oom(err)
                         : act_on_all(j, l, PROVE, (struct storaged_pair) { "places", places.data }, &answers, err);
 
         for (size_t i = 0; r >= 0 && i < answers.n; i++) {
@@ -386,8 +389,8 @@ static int save_step(Job *j, StepRun *run, struct storaged_error *err)
 
                 if (json_add_string(m->l->journal, "step", run->step->name) < 0 ||
                     json_add_string(m->l->journal, "node", c->node) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
-                r = lun_journal_write(c, m->l->journal, job_get_lock(j), err);
+                        return error_oom(err);
+                r = job_record_write(j, RECORD_LUN_REMOVAL, m->l->wwid, m->l->journal, job_get_lock(j), err);
                 if (r < 0)
                         return r;
                 m->is_saved = true;
@@ -429,7 +432,7 @@ static int begin(Job *j, LunJob *l, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (journal_new(l, lun) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_oom(err);
         r = fault_point("lun.remove.checked");
         return r < 0 ? error_set(err, r, "%s", strerror(-r)) : 0;
 }

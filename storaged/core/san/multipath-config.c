@@ -10,13 +10,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/vec.h"
 #include "core/config/config.h"
+#include "core/job/record.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-text.h"
 #include "core/storage/action.h"
@@ -37,7 +37,6 @@ typedef struct Waiter {
 struct MultipathConfig {
         Core *core;
         char *paths[2]; /* multipath.cfg, multipath-overrides.conf */
-        char *mark;     /* a file that exists once something was applied here */
         Seen seen;
         bool is_applying;
         bool is_old; /* a file has changed since the application began */
@@ -93,7 +92,7 @@ static void on_applied(void *userdata, const Reply *reply, const struct storaged
                 json_object_put(m->result);
                 m->result = NULL;
                 (void) json_parse(reply->raw, reply->raw_len, &m->result);
-                (void) fs_write_atomic(m->mark, "1\n", 2, 0600);
+                (void) record_store_text(&m->core->paths, RECORD_MULTIPATH_APPLIED, NULL, "1\n", FENCE_NONE, NULL);
                 if (json_get_bool(m->result, "changed", false))
                         log_info("multipath: the cluster's configuration was applied");
                 luns_touch(m->core, "all");
@@ -161,7 +160,7 @@ void multipath_config_freshen(Core *c)
         if (!m)
                 return;
         r = look(m, &now);
-        if (r < 0 || (r == 0 && access(m->mark, F_OK) < 0))
+        if (r < 0 || (r == 0 && record_exists(&c->paths, RECORD_MULTIPATH_APPLIED, NULL) <= 0))
                 return;
         if (memcmp(&now, &m->seen, sizeof(now)) == 0 && (m->result || m->error[0] || m->is_applying))
                 return;
@@ -244,8 +243,6 @@ int multipath_config_new(MultipathConfig **ret, Core *c)
         r = str_printf(&m->paths[0], "%s/multipath.cfg", c->paths.cluster);
         if (r >= 0)
                 r = str_printf(&m->paths[1], "%s/multipath-overrides.conf", c->paths.cluster);
-        if (r >= 0)
-                r = str_printf(&m->mark, "%s/multipath-applied", c->paths.lib);
         if (r < 0)
                 return r;
         *ret = TAKE(m);
@@ -266,7 +263,6 @@ MultipathConfig *multipath_config_free(MultipathConfig *m)
         json_object_put(m->result);
         free(m->paths[0]);
         free(m->paths[1]);
-        free(m->mark);
         free(m);
         return NULL;
 }

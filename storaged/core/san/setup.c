@@ -2,7 +2,8 @@
 /*
  *   check → vg → locks → storage
  *
- * The journal is written before each step but the first. Two rules protect data:
+ * The journal is the plan with "step", "vg_uuid"?, "node", "time", "upid" and "error"?. It exists from just before the
+ * first change until the setup is finished or undone. Two rules protect data:
  *   - Undoing removes a group only if it has the UUID that was noted right after we created it. If storaged died in
  *     between, the group is used when the setup is resumed, but never removed.
  *   - The permission to erase the LUN is not in the journal. It was given for what was on the LUN at that time.
@@ -15,12 +16,13 @@
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
+#include "core/job/record.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun.h"
 #include "core/san/vg.h"
 #include "core/storage/action.h"
 #include "core/storage/definition.h"
-#include "wire/json-rows.h"
+#include "wire/message-codes.h"
 
 typedef struct Setup {
         json_object *plan;
@@ -35,6 +37,71 @@ static const char *storage_of(json_object *plan)
 static const char *vg_of(json_object *plan)
 {
         return json_get_string(plan, "vgname");
+}
+
+/* --- the journal */
+
+static int read_journal(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        int r = job_record_read(j, RECORD_SETUP, storage, ret, err);
+
+        return r >= 0 && !*ret
+                       ? error_set_param(err, -ENOENT, "storage", "storage '%s' has no unfinished setup", storage)
+                       : r;
+}
+
+static int write_journal(Job *j, json_object *plan, struct storaged_error *err)
+{
+        return job_record_write(j, RECORD_SETUP, storage_of(plan), plan, job_get_lock(j), err);
+}
+
+static int remove_journal(Job *j, json_object *plan, struct storaged_error *err)
+{
+        return job_record_remove(j, RECORD_SETUP, storage_of(plan), job_get_lock(j), err);
+}
+
+int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO_JSON *journal = NULL;
+        int r = job_record_read(j, RECORD_SETUP, storage, &journal, err);
+
+        if (r < 0 || !journal)
+                return r;
+        return error_set_param(err, -EEXIST, "storage", "storage '%s' has an unfinished setup: resume it or undo it",
+                               storage);
+}
+
+static int add_row(json_object *rows, json_object *journal)
+{
+        static const char *const keys[] = { "storage", "vgname", "wwid", "locking", "step", "user",
+                                            "node",    "time",   "upid", "error",   NULL };
+        json_object *row = json_push_object(rows), *made = json_ensure(row, "made", json_object_new_array);
+        int r = json_copy_members(row, journal, keys);
+
+        message_code_annotate(row, "error");
+        if (r < 0 || !json_get(journal, "vg_uuid"))
+                return r;
+        row = json_push_object(made);
+        return json_add_string(row, "type", "vg") < 0 ? -ENOMEM : json_add_string(row, "id", vg_of(journal));
+}
+
+/* A damaged journal is left out: the next setup of that name reports it. */
+static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList list = { 0 };
+        int r = job_record_list(j, RECORD_SETUP, &list, err);
+
+        (void) data;
+        *ret = json_object_new_array();
+        for (size_t i = 0; r >= 0 && i < list.n; i++)
+                if (list.items[i].data && add_row(*ret, list.items[i].data) < 0)
+                        r = error_oom(err);
+        return r >= 0 && !*ret ? error_oom(err) : r;
+}
+
+void setup_list(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "list", .id = "setups", .run = list_run }, fn, userdata);
 }
 
 /* --- the volume group */
@@ -91,7 +158,7 @@ static int check_lun(Job *j, Setup *s, struct storaged_error *err)
         if (r < 0)
                 return r;
         s->vg = vg_new(job_get_core(j), &call);
-        r = s->vg ? job_vg_check_new(j, s->vg, err) : error_set(err, -ENOMEM, "out of memory");
+        r = s->vg ? job_vg_check_new(j, s->vg, err) : error_oom(err);
         if (r >= 0)
                 r = job_check_stop(j, err); /* the last moment at which a stop counts */
         if (r < 0)
@@ -110,7 +177,7 @@ static int create_group(Job *j, void *data, struct storaged_error *err)
         if (r >= 0)
                 r = read_group(j, s->plan, &group, err);
         if (r >= 0 && json_add_string(s->plan, "vg_uuid", json_get_string(group, "uuid")) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
+                r = error_oom(err);
         return r;
 }
 
@@ -174,7 +241,7 @@ static int define_storage(Job *j, void *data, struct storaged_error *err)
         if (s && str_eq(s->type_name, "lvm") && str_eq(storage_config_get(s, "vgname"), vg_of(plan)))
                 return 0;
         if (setup_get_pairs(plan, &pairs) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_oom(err);
         change.pairs = pairs.items;
         change.n_pairs = pairs.n;
         job_log(j, "defining storage '%s'", change.id);
@@ -204,8 +271,8 @@ static int save_step(Job *j, StepRun *run, struct storaged_error *err)
         json_object_object_del(plan, "error");
         if (json_add_string(plan, "step", run->step->name) < 0 || json_add_string(plan, "upid", job_get_upid(j)) < 0 ||
             json_add_string(plan, "node", job_get_core(j)->node) < 0 || json_add_int(plan, "time", time(NULL)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return job_write_setup(j, storage_of(plan), plan, err);
+                return error_oom(err);
+        return write_journal(j, plan, err);
 }
 
 const Procedure setup_procedure = { steps, .fault_before = "lun.setup.*", .save = save_step };
@@ -245,14 +312,14 @@ static int finish(Job *j, json_object *plan, int r, json_object **ret, struct st
         if (r >= 0) {
                 *ret = json_object_new_object();
                 (void) json_copy_members(*ret, plan, (const char *const[]) { "storage", "vgname", NULL });
-                return job_write_setup(j, storage_of(plan), NULL, err);
+                return remove_journal(j, plan, err);
         }
         if (!json_get(plan, "step"))
                 return r;
         if (json_get(plan, "vg_uuid"))
                 job_log(j, "volume group %s was created and stays until the setup is resumed or undone", vg_of(plan));
         (void) json_add_string(plan, "error", err->text);
-        if (job_write_setup(j, storage_of(plan), plan, &why) < 0)
+        if (write_journal(j, plan, &why) < 0)
                 job_log(j, "%s", why.text);
         return r;
 }
@@ -272,7 +339,7 @@ static int resume_run(Job *j, void *request, json_object **ret, struct storaged_
         int r;
 
         job_plan(j, outline);
-        r = job_read_setup(j, storage_of(request), &plan, err);
+        r = read_journal(j, storage_of(request), &plan, err);
         if (r < 0)
                 return r;
         (void) json_add_string(plan, "user", json_get_string(request, "user"));
@@ -286,10 +353,10 @@ static int undo_run(Job *j, void *request, json_object **ret, struct storaged_er
 
         (void) ret;
         job_plan(j, (const char *const[]) { "check", "vg", NULL });
-        r = job_read_setup(j, storage_of(request), &plan, err);
+        r = read_journal(j, storage_of(request), &plan, err);
         if (r >= 0 && !json_get_bool(request, "keep", false))
                 r = job_steps_undo(j, &(StepRun) { &setup_procedure, &(Setup) { plan } }, err);
-        return r < 0 ? r : job_write_setup(j, storage_of(request), NULL, err);
+        return r < 0 ? r : remove_journal(j, plan, err);
 }
 
 /* Takes spec.data, which has "storage" and "user"; NULL: out of memory. */

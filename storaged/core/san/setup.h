@@ -17,6 +17,10 @@ void setup_begin(Core *c, json_object *plan, reply_fn fn, void *userdata);
 void setup_resume(Core *c, const char *storage, const char *user, reply_fn fn, void *userdata);
 /* is_kept: only forgets the setup, and removes nothing. */
 void setup_undo(Core *c, const char *storage, bool is_kept, const char *user, reply_fn fn, void *userdata);
+/* Reply: the unfinished setups. */
+void setup_list(Core *c, reply_fn fn, void *userdata);
+/* Fails if that storage has one. */
+int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
 
 /* --- setup-check.c */
 
@@ -26,14 +30,3 @@ void setup_check(Core *c, json_object *plan, reply_fn fn, void *userdata);
 int setup_get_pairs(json_object *plan, Pairs *ret);
 /* Fails if storage.cfg would not take the storage. */
 int setup_check_storage(const Core *c, json_object *plan, struct storaged_error *err);
-
-/* --- setup-journal.c: a journal is the plan with "step", "vg_uuid"?, "node", "time", "upid", "error"? */
-
-/* Reply: the unfinished setups. */
-void setup_list(Core *c, reply_fn fn, void *userdata);
-/* -ENOENT: there is none. */
-int job_read_setup(Job *j, const char *storage, json_object **ret, struct storaged_error *err);
-/* Fails if there is one. */
-int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
-/* Under the job's lock. NULL removes it. */
-int job_write_setup(Job *j, const char *storage, json_object *journal, struct storaged_error *err);
