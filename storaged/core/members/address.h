@@ -12,6 +12,7 @@ typedef struct LinkSet {
 
 extern const char *const link_params[COROCONF_LINKS];
 
+/* Parses those parameters, without resolving names. */
 int link_set_parse(json_object *args, LinkSet *ret, struct storaged_error *err);
 /*
  * Makes the address numeric, and checks that this node has it. "" becomes the address of the node's name or, if that is

@@ -14,6 +14,7 @@
 char *member_path(const Core *c, const char *file);
 /* Not for the cluster directory. */
 bool member_file_exists(const Core *c, const char *file);
+/* Renames a file or directory, durably. Not for the cluster directory either. */
 int member_file_rename(const Core *c, const char *from, const char *to, struct storaged_error *err);
 
 /* ret_len may be NULL. */

@@ -18,8 +18,12 @@ bool ring_key_is_pending(const Core *c);
 int job_ring_key_resume(Job *j, struct storaged_error *err);
 
 /* --- each node's part */
+
+/* -EBUSY while this node has a pending key. */
 int job_ring_key_check(Job *j, struct storaged_error *err);
+/* Notes the key as pending, and writes it to Corosync's key file. -EBUSY if another one is pending. */
 int job_ring_key_install(Job *j, const char *key, struct storaged_error *err);
+/* All nodes use the key, so it is no longer pending. -EBUSY if another one is. */
 int job_ring_key_finish(Job *j, const char *key, struct storaged_error *err);
 /* Drops the pending key, whichever it is. */
 int job_ring_key_forget(Job *j, struct storaged_error *err);

@@ -24,6 +24,7 @@ json_object *multipath_config_to_json(const Core *c);
 void multipath_config_query(Core *c, reply_fn fn, void *userdata);
 /* Why the files are not applied on this node, borrowed; NULL: they are, or there are none. */
 const char *multipath_config_get_error(const Core *c);
+/* Whether the last application has ended and succeeded. */
 bool multipath_config_is_applied(const Core *c);
 /*
  * multipath-allow.c: adds a LUN to multipath.cfg, so that all nodes make a map of it, or removes it. alias NULL: keep

@@ -14,6 +14,7 @@ extern const Procedure setup_procedure;
 
 /* These reply with a UPID. The plan is borrowed, and will be changed. */
 void setup_begin(Core *c, json_object *plan, reply_fn fn, void *userdata);
+/* Continues a setup that has failed or was interrupted. */
 void setup_resume(Core *c, const char *storage, const char *user, reply_fn fn, void *userdata);
 /* is_kept: only forgets the setup, and removes nothing. */
 void setup_undo(Core *c, const char *storage, bool is_kept, const char *user, reply_fn fn, void *userdata);

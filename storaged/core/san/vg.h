@@ -59,6 +59,7 @@ typedef VEC(ClusterLock *) VgLocks;
  * no others. After a failure *ret may hold some of them; vg_unlock() releases them in each case.
  */
 int job_lock_vg(Job *j, const char *vg, VgLocks *ret, struct storaged_error *err);
+/* Releases them, in reverse order. */
 void vg_unlock(VgLocks *locks);
 
 /* --- pure */
