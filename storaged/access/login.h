@@ -3,6 +3,7 @@
 /* Who is calling: passwords, second factors, tickets and API tokens. The parts are in access/login/. */
 #include "core/config/cluster-file.h"
 #include "access/users.h"
+#include "core/job/duty.h"
 
 #define LOGIN_ID_SIZE (USER_ID_MAX + 256) /* of a user or token */
 #define LOGIN_SECRET_SIZE 37
@@ -70,3 +71,6 @@ const User *login_find_user(Core *c, const UserConfig *u, const char *userid, st
 const char *login_get_realm_type(Core *c, const char *realm);
 /* Adds "totp-locked" and "tfa-locked-until" if they apply. */
 int login_add_tfa_locks(Core *c, const char *userid, json_object *row);
+
+/* Replaces the key that signs tickets when it is a day old. */
+extern const Duty login_key_duty;

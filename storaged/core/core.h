@@ -112,7 +112,7 @@ struct Core {
         unsigned gone_after_s, node_grace_s; /* DaemonOptions */
         uint32_t *containers;                /* the ids of all containers in the cluster directory */
         size_t n_containers;
-        sd_event_source *config_watch, *reread;
+        sd_event_source *config_watch;
         bool is_stopping;    /* nothing new may begin */
         bool is_passive;     /* storages, tasks and locks are NULL */
         int root_lock;       /* only one storaged may run for each root directory */

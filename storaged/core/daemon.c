@@ -15,7 +15,6 @@
 #include "core/config/cluster-file.h"
 #include "access/login.h"
 #include "base/clock.h"
-#include "base/cluster-id.h"
 #include "base/fs.h"
 #include "base/guard.h"
 #include "base/ignored.h"
@@ -68,11 +67,23 @@
 #define DESCRIBE_TIMEOUT_MS 10000
 #define MEMBERS_FILE_MAX (1u << 20)
 
-/* Every duty that an event wakes. */
+/* Every duty that an event wakes (core/job/duty.h). They get each event in this order. */
 static const Duty *const duties[] = {
-        &bootstrap_duty,
-        &lun_remove_duty,
-        &renewal_duty,
+        &multipath_config_duty, /* core/san/multipath-config.c */
+        &cluster_files_duty,    /* core/config/cluster-file.c */
+        &options_duty,          /* core/config/options.c */
+        &links_duty,            /* core/nodes/links.c */
+        &group_duty,            /* core/storage/group.c */
+        &proof_duty,            /* core/storage/proof.c */
+        &monitor_duty,          /* core/monitor/monitor.c */
+        &fencing_duty,          /* core/fencing/upkeep.c */
+        &fencing_options_duty,  /* core/fencing/roster.c */
+        &claim_ha_duty,         /* core/pve/claim-ha.c */
+        &recovery_duty,         /* core/volume/migrate.c */
+        &login_key_duty,        /* access/login/state.c */
+        &bootstrap_duty,        /* core/members/bootstrap.c */
+        &renewal_duty,          /* core/members/renewal.c */
+        &lun_remove_duty,       /* core/san/lun-remove.c */
         NULL,
 };
 
@@ -146,25 +157,12 @@ static void on_read(void *userdata, const struct storaged_error *err)
         config_read_later(c);
 }
 
-/* Nothing else would read these files before they are needed. */
-static void check_options(Core *c, const char *name)
-{
-        options_on_file(c, name);
-        roster_on_file(c, name);
-}
-
 static int on_config_event(sd_event_source *source, const struct inotify_event *event, void *userdata)
 {
         Core *c = userdata;
 
         (void) source;
         duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = event->len > 0 ? event->name : NULL, .is_local = true });
-        monitor_on_file(c, event->len > 0 ? event->name : NULL);
-        fencing_on_file(c, event->len > 0 ? event->name : NULL);
-        check_options(c, event->len > 0 ? event->name : NULL);
-        if (event->len > 0 && str_skip(event->name, "multipath"))
-                multipath_config_freshen(c);
-        cluster_files_changed(c, event->len > 0 ? event->name : NULL);
         if (event->len == 0 || str_eq(event->name, "storage.cfg"))
                 config_read_begin(c, on_read, c);
         return 0;
@@ -202,19 +200,7 @@ static void on_cluster_change(void *userdata, const char *path)
                 guard(c);
         if (!path || str_eq(path, "storage.cfg"))
                 config_read_begin(c, on_read, c);
-        if (!path)
-                multipath_config_freshen(c);
-        else if (str_skip(path, "multipath"))
-                multipath_config_changed(c);
         duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = path });
-        cluster_files_changed(c, path);
-        monitor_on_file(c, path);
-        if (!path || str_eq(path, CLUSTER_ID_FILE))
-                links_look(c->links);
-        fencing_on_file(c, path);
-        check_options(c, path);
-        if (c->recovery && (!path || str_skip(path, "priv/storaged/tickets")))
-                recovery_look(c->recovery);
 }
 
 static int watch(Core *c, struct storaged_error *err)
@@ -371,13 +357,6 @@ static void on_cluster_answers(Core *c)
         if (make_directories(c, &err) < 0)
                 log_error("%s", err.text);
         membership_refresh(c->members);
-        multipath_config_freshen(c);
-        cluster_files_changed(c, NULL);
-        links_look(c->links);
-        monitor_on_file(c, NULL);
-        fencing_on_file(c, NULL);
-        check_options(c, NULL);
-        recovery_look(c->recovery);
         duties_notify(c, &(DutyEvent) { DUTY_ON_FILE });
         duties_notify(c, &(DutyEvent) { DUTY_ON_READY });
         drains_resume(c);
@@ -388,9 +367,6 @@ static void on_config_changed(Core *c)
         if (c->storages)
                 storage_table_sync(c->storages);
         duties_notify(c, &(DutyEvent) { DUTY_ON_CONFIG });
-        group_on_config(c);
-        monitor_on_config(c);
-        fencing_look(c);
 }
 
 /* ASan builds replace the configuration after each wait of a job, so that any use of the old one is reported. */
@@ -409,23 +385,17 @@ static void on_job_waited(Core *c)
 static void on_members_changed(Core *c)
 {
         duties_notify(c, &(DutyEvent) { DUTY_ON_MEMBERS });
-        proof_members_changed(c);
-        monitor_on_members(c);
-        fencing_on_members(c);
-        claim_on_members(c);
 }
 
 static void on_status_known(Core *c, const char *storage)
 {
         duties_notify(c, &(DutyEvent) { DUTY_ON_STATUS, .storage = storage });
-        monitor_on_status(c, storage);
         resume_watch_on_status(c, storage);
 }
 
 static void on_volume_changed(Core *c, const char *storage, const char *action, const char *volname)
 {
         duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = storage, .action = action, .volname = volname });
-        monitor_on_volume(c, storage, action, volname);
         if (str_skip(action, "activate"))
                 resume_watch_expect(c);
 }
@@ -433,7 +403,6 @@ static void on_volume_changed(Core *c, const char *storage, const char *action, 
 static void on_luns_changed(Core *c, json_object *inventory)
 {
         duties_notify(c, &(DutyEvent) { DUTY_ON_LUNS, .inventory = inventory });
-        monitor_on_luns(c, inventory);
         if (!inventory)
                 resume_watch_wake(c);
 }
@@ -509,7 +478,6 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = c->is_late ? config_parse(c->schema, "", 0, &c->config) : config_reload(c, err);
         if (r < 0 || c->is_passive)
                 return r;
-        check_options(c, NULL);
         r = cluster_locks_new(&c->locks, c->paths.cluster, c->paths.lib, c->node, c->event, err);
         if (r < 0)
                 return r;
@@ -530,7 +498,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 r = multipath_config_new(&c->multipath, c);
         if (r < 0)
                 return error_set(err, r, "out of memory");
-        r = proofs_new(&c->proofs, c);
+        r = proofs_new(&c->proofs);
         if (r >= 0)
                 r = gather_new(&c->gather, c);
         if (r >= 0)
@@ -617,7 +585,6 @@ Core *daemon_free(Core *c)
         if (!c)
                 return NULL;
         free(c->containers);
-        c->reread = sd_event_source_disable_unref(c->reread);
         c->watch = watch_free(c->watch);
         (void) sd_event_source_disable_unref(c->config_watch);
         c->is_stopping = true;

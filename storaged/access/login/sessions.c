@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/log.h"
+#include "core/job/duty.h"
 
 #define RETRY_USEC (10 * USEC_PER_SEC)
 
@@ -101,7 +102,7 @@ static void forget_stored(Records *unstored, const Records *table)
         unstored->n = n;
 }
 
-static int store(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int store(Job *j, struct storaged_error *err)
 {
         AUTO(session_table_deinit) Records table = { 0 };
         AUTO(strbuf_deinit) StrBuf next = STRBUF_INIT;
@@ -110,7 +111,6 @@ static int store(Job *j, void *data, json_object **ret, struct storaged_error *e
         ClusterLock *lock = NULL;
         int r = job_lock(j, login_sessions_file.lock, false, LOGIN_LOCK_WAIT_USEC, &lock, err);
 
-        (void) data, (void) ret;
         if (r >= 0)
                 r = job_read_file(j, &login_sessions_file, &text, NULL, err);
         if (r >= 0 && (session_table_parse(text, &table) < 0 || merge(unstored, &table) < 0 ||
@@ -134,37 +134,18 @@ void job_login_store_sessions(Job *j)
         const Core *c = job_get_core(j);
 
         if (c->login->unstored.n > 0 && login_can_write(c))
-                (void) store(j, NULL, NULL, &err); /* the timer tries again */
+                (void) store(j, &err); /* the duty tries again */
 }
 
-static void store_later(Core *c, uint64_t usec);
-
-static void on_stored(void *userdata, const Reply *reply, const struct storaged_error *err)
+static int store_all(Job *j, void *data, struct storaged_error *err)
 {
-        (void) reply, (void) err;
-        store_later(userdata, RETRY_USEC);
+        (void) data, (void) err;
+        job_login_store_sessions(j);
+        return job_get_core(j)->login->unstored.n > 0 ? DUTY_E_AGAIN : 0;
 }
 
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        Core *c = userdata;
-
-        (void) source, (void) usec;
-        if (c->login->unstored.n > 0 && login_can_write(c))
-                job_begin(c, &(JobSpec) { .name = "store", .id = "sessions", .run = store }, on_stored, c);
-        else
-                store_later(c, RETRY_USEC);
-        return 0;
-}
-
-static void store_later(Core *c, uint64_t usec)
-{
-        Login *l = c->login;
-
-        l->sessions_timer = sd_event_source_disable_unref(l->sessions_timer);
-        if (l->unstored.n > 0 && !c->is_stopping) /* without the timer, the next login stores them */
-                (void) sd_event_add_time_relative(c->event, &l->sessions_timer, CLOCK_MONOTONIC, usec, 1, on_timer, c);
-}
+static const Duty sessions_duty = { "store", "sessions", .run = store_all, .retry_first_usec = RETRY_USEC,
+                                    .retry_max_usec = RETRY_USEC };
 
 /* --- noticing */
 
@@ -177,7 +158,7 @@ static int note(Core *c, const Records *table, const char *user, const Sessions 
         if (!is_current(u, table))
                 u->base = u->writing = get_stored_since(table, user);
         sessions_copy(&u->sessions, s);
-        store_later(c, 0);
+        duty_want(c, &sessions_duty, 0);
         return 0;
 }
 

@@ -37,7 +37,7 @@ KeyRing login_get_keys(Core *c)
         return ring;
 }
 
-static int rotate(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int rotate(Job *j, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf next = STRBUF_INIT;
         AUTO(freep) char *text = NULL;
@@ -45,7 +45,6 @@ static int rotate(Job *j, void *data, json_object **ret, struct storaged_error *
         KeyRing ring = { 0 };
         int r = job_lock(j, login_keys_file.lock, false, LOGIN_LOCK_WAIT_USEC, &lock, err);
 
-        (void) data, (void) ret;
         if (r >= 0)
                 r = job_read_file(j, &login_keys_file, &text, NULL, err);
         keyring_parse(&ring, text ?: "");
@@ -61,27 +60,32 @@ static int rotate(Job *j, void *data, json_object **ret, struct storaged_error *
         return r;
 }
 
-static void on_rotated(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        (void) reply, (void) err;
-        ((Login *) userdata)->is_rotating = false;
-}
-
 bool login_can_write(const Core *c)
 {
         return c->locks && membership_is_quorate(c->members);
 }
 
-static void rotate_if_due(Core *c)
+static bool is_rotation_due(Core *c)
 {
         KeyRing ring = login_get_keys(c);
 
-        if (!ring.current.secret[0] || !keyring_is_due(&ring, time(NULL)) || !login_can_write(c) ||
-            c->login->is_rotating)
-                return;
-        c->login->is_rotating = true;
-        job_begin(c, &(JobSpec) { .name = "rotate", .id = "ticket.keys", .run = rotate }, on_rotated, c->login);
+        return ring.current.secret[0] && keyring_is_due(&ring, time(NULL)) && login_can_write(c);
 }
+
+static int rotate_if_due(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data;
+        return is_rotation_due(job_get_core(j)) ? rotate(j, err) : 0;
+}
+
+const Duty login_key_duty = {
+        .name = "rotate",
+        .id = "ticket.keys",
+        .wake_on = DUTY_ON_START,
+        .delay_usec = ROTATION_CHECK_USEC,
+        .period_usec = ROTATION_CHECK_USEC,
+        .run = rotate_if_due,
+};
 
 void job_login_prepare_key(Job *j)
 {
@@ -89,16 +93,9 @@ void job_login_prepare_key(Job *j)
         Core *c = job_get_core(j);
 
         if (!login_get_keys(c).current.secret[0] && login_can_write(c))
-                (void) rotate(j, NULL, NULL, &err);
-        rotate_if_due(c);
-}
-
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        (void) usec;
-        rotate_if_due(userdata);
-        (void) sd_event_source_set_time_relative(source, ROTATION_CHECK_USEC);
-        return sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
+                (void) rotate(j, &err);
+        if (is_rotation_due(c) && !duty_is_running(c, &login_key_duty))
+                duty_begin(c, &login_key_duty);
 }
 
 int login_open(Core *c, const char *worker_path)
@@ -117,9 +114,6 @@ int login_open(Core *c, const char *worker_path)
                                worker_path);
         if (r >= 0)
                 r = verifiers_new(&l->verifiers, c->event, program);
-        if (r >= 0)
-                r = sd_event_add_time_relative(c->event, &l->rotation_timer, CLOCK_MONOTONIC, ROTATION_CHECK_USEC, 0,
-                                               on_timer, c);
         return r;
 }
 
@@ -127,8 +121,6 @@ void login_close(Core *c)
 {
         if (!c->login)
                 return;
-        (void) sd_event_source_disable_unref(c->login->rotation_timer);
-        (void) sd_event_source_disable_unref(c->login->sessions_timer);
         session_table_deinit(&c->login->unstored);
         (void) verifiers_free(c->login->verifiers);
         json_putp(&c->login->attempts);

@@ -12,11 +12,8 @@
 typedef struct Login {
         Verifiers *verifiers;
         SigningKey local_key;
-        sd_event_source *rotation_timer;
-        bool is_rotating;
         json_object *attempts; /* by user: what this node knows about their second factors (tfa.c) */
         Records unstored;      /* sessions.c */
-        sd_event_source *sessions_timer;
 } Login;
 
 bool login_can_write(const Core *c);

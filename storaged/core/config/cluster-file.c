@@ -27,7 +27,6 @@ typedef struct ClusterFile {
         int error;                     /* of the last reading */
         bool is_checked;               /* since the last request began */
         bool is_reading, is_overtaken; /* in the background; and what it reads may be out of date */
-        sd_event_source *retry;
 } ClusterFile;
 
 struct ClusterFiles {
@@ -83,13 +82,6 @@ static ClusterFile *find_file(const Core *c, const ClusterFileType *type)
 
 static void read_in_background(ClusterFile *f);
 
-static int on_retry(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        (void) source, (void) usec;
-        read_in_background(userdata);
-        return 0;
-}
-
 static int parse_content(ClusterFile *f, const Content *x)
 {
         const char *text = x->text ? x->text : "";
@@ -123,10 +115,8 @@ static void put_in_force(const Content *x)
         f->error = r;
         f->seen = x->seen;
         f->is_overtaken = true;
-        f->retry = sd_event_source_disable_unref(f->retry);
-        if (r < 0) /* without the timer, the next change is still noticed */
-                (void) sd_event_add_time_relative(f->core->event, &f->retry, CLOCK_MONOTONIC, USEC_PER_SEC, 0, on_retry,
-                                                  f);
+        if (r < 0)
+                duty_want(f->core, &cluster_files_duty, USEC_PER_SEC);
 }
 
 static int content_read(Core *c, void *data, struct storaged_error *err)
@@ -229,12 +219,31 @@ void cluster_files_expire(Core *c)
                 c->files->files[i].is_checked = false;
 }
 
-void cluster_files_changed(Core *c, const char *name)
+static void cluster_files_changed(Core *c, const char *name)
 {
         for (size_t i = 0; c->files && i < c->files->n_files; i++)
                 if (!name || str_eq(name, c->files->files[i].type->name))
                         read_in_background(&c->files->files[i]);
 }
+
+static void on_file(Core *c, const DutyEvent *e)
+{
+        cluster_files_changed(c, e->path);
+}
+
+static int read_failed(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+
+        (void) data, (void) err;
+        for (size_t i = 0; i < c->files->n_files; i++)
+                if (c->files->files[i].error < 0)
+                        read_in_background(&c->files->files[i]);
+        return 0;
+}
+
+const Duty cluster_files_duty = { "read", "cluster files", .files = DUTY_FILES("*"), .on_event = on_file,
+                                  .run = read_failed };
 
 int cluster_files_open(Core *c, const ClusterFileType *const *types)
 {
@@ -262,7 +271,6 @@ void cluster_files_close(Core *c)
         for (size_t i = 0; c->files && i < c->files->n_files; i++) {
                 ClusterFile *f = &c->files->files[i];
 
-                (void) sd_event_source_disable_unref(f->retry);
                 if (f->value)
                         f->type->free(f->value);
                 free(f->path);

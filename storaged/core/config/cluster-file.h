@@ -5,6 +5,7 @@
  * one that Proxmox VE takes if it knows the file. A file with `parse` is also kept in memory in its parsed form, so
  * logins and permission checks go on while that directory hangs.
  */
+#include "core/job/duty.h"
 #include "core/job/job.h"
 
 #define CLUSTER_FILE_LOCK_WAIT_USEC UINT64_C(10000000)
@@ -27,8 +28,8 @@ void cluster_files_close(Core *c);
 void cluster_files_expire(Core *c);
 /* Uses all files, so that what is reported of their lines is current. */
 void cluster_files_check(Core *c);
-/* A file in the cluster directory has changed; NULL: any file may have. */
-void cluster_files_changed(Core *c, const char *name);
+/* Reads a file again when it has changed, and every second while that fails. */
+extern const Duty cluster_files_duty;
 
 /* The parsed file; borrowed until the caller waits or returns to the event loop. NULL: it could never be read. */
 const void *cluster_file_get(Core *c, const ClusterFileType *type);

@@ -25,6 +25,7 @@
 #include "core/config/config.h"
 #include "core/config/schema.h"
 #include "core/job/aside.h"
+#include "core/job/duty.h"
 
 #define CONFIG_SIZE_MAX (16u << 20)
 #define CONFIG_MODE 0640
@@ -161,39 +162,23 @@ int config_check_known(const Core *c, struct storaged_error *err)
 
 /* --- reading again after a failure */
 
-static void on_reread_end(void *userdata, const struct storaged_error *err)
+static int reread(Job *j, void *data, struct storaged_error *err)
 {
-        Core *c = userdata;
+        Core *c = job_get_core(j);
+        int r = c->is_config_old || c->is_late ? job_read_config(j, err) : 0;
 
-        if (err)
-                config_read_later(c);
-        else if (c->is_late)
+        (void) data;
+        if (r >= 0 && c->is_late)
                 c->events->cluster_answers(c);
+        return r;
 }
 
-static int on_reread(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        Core *c = userdata;
-
-        (void) source;
-        (void) usec;
-        if (c->is_config_old || c->is_late)
-                config_read_begin(c, on_reread_end, c);
-        return 0;
-}
+static const Duty reread_duty = { "read", "storage.cfg", .run = reread, .retry_first_usec = REREAD_USEC,
+                                  .retry_max_usec = REREAD_USEC };
 
 void config_read_later(Core *c)
 {
-        int r = 0;
-
-        if (c->is_stopping)
-                return;
-        if (!c->reread)
-                r = sd_event_add_time_relative(c->event, &c->reread, CLOCK_MONOTONIC, REREAD_USEC, 0, on_reread, c);
-        if (r >= 0)
-                r = sd_event_source_set_time_relative(c->reread, REREAD_USEC);
-        if (r >= 0)
-                (void) sd_event_source_set_enabled(c->reread, SD_EVENT_ONESHOT);
+        duty_want(c, &reread_duty, REREAD_USEC);
 }
 
 static void on_config_read(void *call, const struct storaged_error *err)

@@ -43,8 +43,11 @@ static void check_run(Aside *work)
         (void) options_read(work->core, &options, NULL); /* whoever needs them gets the error */
 }
 
-void options_on_file(Core *c, const char *name)
+static void on_file(Core *c, const DutyEvent *e)
 {
-        if (!c->is_late && (!name || str_eq(name, "datacenter.cfg")))
+        (void) e;
+        if (!c->is_late)
                 aside_detach(c, check_run);
 }
+
+const Duty options_duty = { .wake_on = DUTY_ON_START, .files = DUTY_FILES("datacenter.cfg"), .on_event = on_file };

@@ -98,11 +98,14 @@ static void check_options(Aside *work)
         (void) load_options(&work->core->paths, &(FencingOptions) { 0 }); /* whoever needs them gets the error */
 }
 
-void roster_on_file(Core *c, const char *name)
+static void on_file(Core *c, const DutyEvent *e)
 {
-        if (!c->is_late && (!name || str_eq(name, "cluster.cfg")))
+        (void) e;
+        if (!c->is_late)
                 aside_detach(c, check_options);
 }
+
+const Duty fencing_options_duty = { .wake_on = DUTY_ON_START, .files = DUTY_FILES("cluster.cfg"), .on_event = on_file };
 
 /* --- loading and saving */
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What the cluster directory knows for fencing: the nodes, their addresses and keys, who is fenced, and cluster.cfg. */
+#include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/removed.h"
@@ -27,8 +28,8 @@ typedef struct Roster {
         FencingOptions options;
 } Roster;
 
-/* Reports the lines of cluster.cfg that have no effect, also while no storage can fence. name NULL: any file. */
-void roster_on_file(Core *c, const char *name);
+/* Logs what is ignored in cluster.cfg. Nothing else would read that file before it is needed. */
+extern const Duty fencing_options_duty;
 
 void roster_deinit(Roster *r);
 int job_roster_load(Job *j, Roster *ret, struct storaged_error *err);

@@ -12,7 +12,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/timer.h"
 #include "cluster/membership.h"
 #include "core/fencing/aftercare.h"
 #include "core/fencing/dlm-wait.h"
@@ -29,21 +28,14 @@
 #define DLM_PAUSE_MAX_USEC (32 * USEC_PER_SEC)
 #define RETRY_MAX_USEC (320 * USEC_PER_SEC)
 
-typedef struct Fencing Fencing;
+#define FENCING_DUTY(what, function)                                                    \
+        .name = "fencing", .id = what, .run = function, .retry_first_usec = RETRY_USEC, \
+        .retry_max_usec = RETRY_MAX_USEC, .failure = "fencing"
 
-typedef struct Duty {
-        Fencing *fencing;
-        const char *id;
-        int (*run)(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err);
-        bool is_without_roster; /* then `run` gets an empty one */
-        sd_event_source *timer;
-        uint64_t retry_usec; /* 0: the last run succeeded */
-        bool is_running, is_wanted;
-} Duty;
+static const Duty keys_duty, losses_duty, probe_duty, restore_duty, dlm_duty, retries_duty;
 
-struct Fencing {
+typedef struct Fencing {
         Core *core;
-        Duty record, keys, losses, probe, restore, dlm, retries;
         size_t n_unfinished; /* fences that this node has to repeat */
         uint64_t dlm_pause_usec;
         FencingOptions options;
@@ -54,59 +46,13 @@ struct Fencing {
         char key[ROSTER_KEY_SIZE];
         Uevents *paths;
         sd_event_source *addresses;
-};
+} Fencing;
 
-/* --- duties */
-
-static void duty_want(Duty *d, uint64_t usec);
-
-static int duty_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int load_roster(Job *j, Roster *ret, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
-        Duty *d = data;
-        int r = d->is_without_roster ? 0 : job_roster_load(j, &roster, err);
+        int r = job_roster_load(j, ret, err);
 
-        (void) ret;
-        if (r >= 0)
-                r = job_check_stop(j, err);
-        return r < 0 ? r : d->run(j, d->fencing, &roster, err);
-}
-
-static void on_duty_done(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Duty *d = userdata;
-
-        (void) reply;
-        d->is_running = false;
-        if (err && err->code != -ECANCELED && d->retry_usec == 0)
-                log_warning("fencing: %s", err->text);
-        if (!err)
-                d->retry_usec = 0;
-        else if (d->retry_usec < RETRY_MAX_USEC)
-                d->retry_usec = d->retry_usec ? 2 * d->retry_usec : RETRY_USEC;
-        if (err || d->is_wanted)
-                duty_want(d, d->is_wanted ? 0 : d->retry_usec);
-}
-
-static int on_duty_due(sd_event_source *timer, uint64_t usec, void *userdata)
-{
-        Duty *d = userdata;
-
-        (void) timer;
-        (void) usec;
-        d->is_wanted = d->is_running;
-        if (d->is_running)
-                return 0;
-        d->is_running = true;
-        job_begin(d->fencing->core, &(JobSpec) { .name = "fencing", .id = d->id, .run = duty_run, .data = d },
-                  on_duty_done, d);
-        return 0;
-}
-
-static void duty_want(Duty *d, uint64_t usec)
-{
-        if (!d->fencing->core->is_stopping)
-                timer_arm(d->fencing->core->event, &d->timer, usec, on_duty_due, d);
+        return r < 0 ? r : job_check_stop(j, err);
 }
 
 static bool has_fences(const Fencing *f)
@@ -120,16 +66,17 @@ static bool has_fences(const Fencing *f)
  * dlm_controld reports nothing by itself, and may notice a loss later than we do. So it is asked with growing pauses
  * after each event, and for as long as a node is fenced: it may start later, and then wait for all that are missing.
  */
-static int serve_dlm(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+static int serve_dlm(Job *j, void *data, struct storaged_error *err)
 {
+        Fencing *f = job_get_core(j)->fencing;
         int r = dlm_wait_is_possible(f->core) ? job_dlm_wait_end(j, err) : 0;
 
-        (void) roster;
+        (void) data;
         if (f->dlm_pause_usec < DLM_PAUSE_MAX_USEC)
                 f->dlm_pause_usec *= 2;
         else if (r == 0 && !has_fences(f))
                 return 0;
-        duty_want(&f->dlm, f->dlm_pause_usec);
+        duty_want(f->core, &dlm_duty, f->dlm_pause_usec);
         return r < 0 ? r : 0;
 }
 
@@ -138,7 +85,7 @@ static void look_at_dlm(Fencing *f)
         if (!membership_is_cluster(f->core->members) || (!has_fences(f) && !dlm_wait_is_possible(f->core)))
                 return;
         f->dlm_pause_usec = USEC_PER_SEC;
-        duty_want(&f->dlm, f->dlm_pause_usec);
+        duty_want(f->core, &dlm_duty, f->dlm_pause_usec);
 }
 
 /* --- the key on the LUNs */
@@ -180,12 +127,17 @@ static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *
         return act(j, f, storage, "fence-register", true, err);
 }
 
-static int keep_keys(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+static int keep_keys(Job *j, void *data, struct storaged_error *err)
 {
+        AUTO(roster_deinit) Roster roster = { 0 };
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        Fencing *f = job_get_core(j)->fencing;
+        int r = load_roster(j, &roster, err);
         const Config *config = f->core->config;
-        int r = 0;
 
+        (void) data;
+        if (r < 0)
+                return r;
         for (size_t i = 0; f->key[0] && i < config->n_storages; i++) {
                 const StorageConfig *s = config->storages[i];
 
@@ -197,7 +149,7 @@ static int keep_keys(Job *j, Fencing *f, const Roster *roster, struct storaged_e
         for (size_t i = 0; r != -ECANCELED && i < storages.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (keep_key(j, f, roster, storages.items[i], &why) < 0)
+                if (keep_key(j, f, &roster, storages.items[i], &why) < 0)
                         r = error_set(err, why.code, "storage '%s': %.900s", storages.items[i], why.text);
         }
         return r;
@@ -210,7 +162,7 @@ static void on_uevent(void *userdata, const Uevent *e)
         /* A map changes when it gets a new path. */
         if (!e || (str_skip(e->name, "dm-") && str_eq(e->action, "change") && !str_eq(e->dm_action, "PATH_FAILED")) ||
             (str_skip(e->name, "sd") && str_eq(e->action, "add")))
-                duty_want(&f->keys, 0);
+                duty_want(f->core, &keys_duty, 0);
 }
 
 /* The LVM plugin registers the key in this file when it starts a group's locks. `key` "": none. */
@@ -228,15 +180,16 @@ static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
                 return error_set(err, r, "can't write %s/reservation-key: %s", f->core->paths.run, strerror(-r));
         (void) snprintf(f->key, sizeof(f->key), "%s", key);
         if (*key)
-                duty_want(&f->keys, 0);
+                duty_want(f->core, &keys_duty, 0);
         return 0;
 }
 
-static int restore_dropped(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+static int restore_dropped(Job *j, void *data, struct storaged_error *err)
 {
+        Fencing *f = job_get_core(j)->fencing;
         int r = 0;
 
-        (void) roster;
+        (void) data;
         while (r >= 0 && json_count_rows(f->dropped) > 0) {
                 r = job_aftercare_restore(j, json_get_row(f->dropped, 0), err);
                 if (r >= 0)
@@ -256,13 +209,13 @@ static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error
         if (aftercare_find_dropped(c->node, f->fenced, roster->fenced, &f->dropped) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
         if (json_count_rows(f->dropped) > 0)
-                duty_want(&f->restore, 0);
+                duty_want(f->core, &restore_duty, 0);
         json_object_put(f->fenced);
         f->fenced = json_object_get(roster->fenced);
         if (has_fences(f))
                 look_at_dlm(f);
-        if (had_fences != has_fences(f) || was_out || f->keys.retry_usec > 0)
-                duty_want(&f->keys, 0);
+        if (had_fences != has_fences(f) || was_out || duty_get_pause(c, &keys_duty) > 0)
+                duty_want(f->core, &keys_duty, 0);
         if (!has_fences(f))
                 f->paths = uevents_free(f->paths);
         else if (r >= 0 && !f->paths)
@@ -296,12 +249,13 @@ static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
         return 0;
 }
 
-static int retry_fences(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+static int retry_fences(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        Fencing *f = job_get_core(j)->fencing;
         int r = f->n_unfinished > 0 ? list_unfinished(j, &nodes, err) : 0;
 
-        (void) roster;
+        (void) data;
         for (size_t i = 0; r != -ECANCELED && i < nodes.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
@@ -319,13 +273,24 @@ static void plan_retries(Fencing *f, const Roster *roster)
         json_object_object_foreach (roster->fenced, node, entry)
                 n += entry && aftercare_is_retry_due(f->core, roster, node);
         if (n > f->n_unfinished) {
-                f->retries.retry_usec = 0;
-                duty_want(&f->retries, RETRY_USEC);
+                duty_reset_pause(f->core, &retries_duty);
+                duty_want(f->core, &retries_duty, RETRY_USEC);
         }
         f->n_unfinished = n;
 }
 
 /* --- the record and the watchdog */
+
+static void look(Core *c)
+{
+        bool is_needed = c->fencing->watchdog;
+
+        for (size_t i = 0; !is_needed && i < c->config->n_storages; i++)
+                is_needed =
+                        c->config->storages[i]->is_shared && fencing_step_is_offered(c->config->storages[i], "fence");
+        if (is_needed)
+                duty_want(c, &fencing_duty, 0);
+}
 
 static int on_address(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
@@ -334,7 +299,7 @@ static int on_address(sd_event_source *source, int fd, uint32_t events, void *us
         (void) source;
         (void) events;
         (void) recv(fd, &byte, 1, MSG_DONTWAIT); /* drops the rest of the message */
-        fencing_look(userdata);
+        look(userdata);
         return 0;
 }
 
@@ -382,19 +347,20 @@ static int probe_files(Core *c, void *data, struct storaged_error *err)
 }
 
 /* A node learns from the cluster file system that it is fenced, so that must be in step. The watchdog logs failures. */
-static int keep_in_step(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+static int keep_in_step(Job *j, void *data, struct storaged_error *err)
 {
+        Fencing *f = job_get_core(j)->fencing;
         Probe p = { 0 };
         int r = f->watchdog ? job_aside(j, probe_files, &p, err) : 0;
 
-        (void) roster;
+        (void) data;
         if (p.fenced && !json_object_equal(p.fenced, f->fenced))
-                duty_want(&f->record, 0);
+                duty_want(f->core, &fencing_duty, 0);
         json_object_put(p.fenced);
         if (f->watchdog && p.is_in_step)
                 watchdog_note_files(f->watchdog);
         if (f->watchdog)
-                duty_want(&f->probe,
+                duty_want(f->core, &probe_duty,
                           p.is_in_step ? fencing_get_probe_interval_usec(f->options.watchdog_s) : USEC_PER_SEC);
         return r;
 }
@@ -419,7 +385,7 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
         f->options = *o;
         if (is_wanted && !f->watchdog && (is_promised || membership_is_majority(f->core->members))) {
                 r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
-                duty_want(&f->probe, 0);
+                duty_want(f->core, &probe_duty, 0);
         }
         if (f->watchdog)
                 watchdog_set_fenced(f->watchdog, fenced_has(roster->fenced, f->core->node) &&
@@ -427,7 +393,7 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
         return r;
 }
 
-static int keep_record(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+static int update_record(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
 {
         AUTO_JSON *record = NULL;
         const Core *c = f->core;
@@ -440,7 +406,7 @@ static int keep_record(Job *j, Fencing *f, const Roster *roster, struct storaged
                 return error_set(err, r, "can't read this node's addresses: %s", strerror(-r));
         armed = keep_watchdog(f, roster, json_get_string(record, "boot"), err);
         if (f->options.is_automatic)
-                duty_want(&f->losses, 0);
+                duty_want(f->core, &losses_duty, 0);
         plan_retries(f, roster);
         r = follow_fences(f, roster, err);
         if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog) < 0)
@@ -453,6 +419,15 @@ static int keep_record(Job *j, Fencing *f, const Roster *roster, struct storaged
         }
         f->is_recorded = r >= 0 && is_quorate && is_member && roster->is_cluster;
         return r < 0 ? r : armed;
+}
+
+static int keep_record(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = load_roster(j, &roster, err);
+
+        (void) data;
+        return r < 0 ? r : update_record(j, job_get_core(j)->fencing, &roster, err);
 }
 
 /* --- lost nodes */
@@ -470,21 +445,26 @@ static bool is_in_charge(const Core *c, const Roster *roster)
 }
 
 /* A node that was shut down has disarmed its watchdog, and is not lost. */
-static int fence_lost(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+static int fence_lost(Job *j, void *data, struct storaged_error *err)
 {
-        int r = 0;
+        AUTO(roster_deinit) Roster roster = { 0 };
+        Core *c = job_get_core(j);
+        int r = load_roster(j, &roster, err);
 
-        for (size_t i = 0; roster->options.is_automatic && is_in_charge(f->core, roster) && i < roster->nodes.n; i++) {
-                const char *node = roster->nodes.items[i];
-                const Member *m = membership_find(f->core->members, node);
+        (void) data;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; roster.options.is_automatic && is_in_charge(c, &roster) && i < roster.nodes.n; i++) {
+                const char *node = roster.nodes.items[i];
+                const Member *m = membership_find(c->members, node);
                 uint64_t due, now = now_usec();
 
-                if (!m || m->is_online || !m->gone_usec || !roster_has_watchdog(roster, node) ||
-                    json_get(roster->fenced, node))
+                if (!m || m->is_online || !m->gone_usec || !roster_has_watchdog(&roster, node) ||
+                    json_get(roster.fenced, node))
                         continue;
-                due = m->gone_usec + roster->options.delay_s * USEC_PER_SEC;
+                due = m->gone_usec + roster.options.delay_s * USEC_PER_SEC;
                 if (due > now) {
-                        duty_want(&f->losses, due - now);
+                        duty_want(c, &losses_duty, due - now);
                         continue;
                 }
                 r = run_fence(j, FENCE_NODE_LOST, node, err);
@@ -494,38 +474,32 @@ static int fence_lost(Job *j, Fencing *f, const Roster *roster, struct storaged_
 
 /* --- events */
 
-void fencing_look(Core *c)
-{
-        bool is_needed;
-
-        if (!c->fencing || c->is_stopping)
-                return;
-        is_needed = c->fencing->watchdog;
-        for (size_t i = 0; !is_needed && i < c->config->n_storages; i++)
-                is_needed =
-                        c->config->storages[i]->is_shared && fencing_step_is_offered(c->config->storages[i], "fence");
-        if (is_needed)
-                duty_want(&c->fencing->record, 0);
-}
-
-/* The cluster file system is slow just now, so it is read only if something depends on the members. */
-void fencing_on_members(Core *c)
+static void on_event(Core *c, const DutyEvent *e)
 {
         Fencing *f = c->fencing;
 
-        if (f)
+        if (!f || c->is_stopping)
+                return;
+        if (e->trigger == DUTY_ON_START || e->trigger == DUTY_ON_MEMBERS)
                 look_at_dlm(f);
-        if (f && (!f->is_recorded || f->record.retry_usec > 0 || f->options.is_automatic || f->options.error[0] ||
-                  has_fences(f)))
-                fencing_look(c);
+        /* When members change, the cluster file system is slow, so it is read only if something depends on them. */
+        if (e->trigger != DUTY_ON_MEMBERS || !f->is_recorded || duty_get_pause(c, &fencing_duty) > 0 ||
+            f->options.is_automatic || f->options.error[0] || has_fences(f))
+                look(c);
 }
 
-void fencing_on_file(Core *c, const char *path)
-{
-        if (!path || str_eq(path, "cluster.cfg") || str_skip(path, FENCED_DIR) ||
-            str_eq(path, "priv/storaged/host-ids"))
-                fencing_look(c);
-}
+const Duty fencing_duty = {
+        FENCING_DUTY("record", keep_record),
+        .wake_on = DUTY_ON_START | DUTY_ON_CONFIG | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("cluster.cfg", FENCED_DIR "*", "priv/storaged/host-ids"),
+        .on_event = on_event,
+};
+static const Duty keys_duty = { FENCING_DUTY("keys", keep_keys) };
+static const Duty losses_duty = { FENCING_DUTY("losses", fence_lost) };
+static const Duty probe_duty = { FENCING_DUTY("probe", keep_in_step) };
+static const Duty restore_duty = { FENCING_DUTY("restore", restore_dropped) };
+static const Duty dlm_duty = { FENCING_DUTY("dlm", serve_dlm) };
+static const Duty retries_duty = { FENCING_DUTY("retries", retry_fences) };
 
 bool fencing_is_automatic(const Core *c)
 {
@@ -534,21 +508,10 @@ bool fencing_is_automatic(const Core *c)
 
 int fencing_open(Core *c)
 {
-        Fencing *f = malloc(sizeof(*f));
-
-        if (!f)
+        c->fencing = calloc(1, sizeof(*c->fencing));
+        if (!c->fencing)
                 return -ENOMEM;
-        *f = (Fencing) { .core = c,
-                         .record = { f, "record", keep_record },
-                         .keys = { f, "keys", keep_keys },
-                         .losses = { f, "losses", fence_lost },
-                         .probe = { f, "probe", keep_in_step, .is_without_roster = true },
-                         .restore = { f, "restore", restore_dropped, .is_without_roster = true },
-                         .dlm = { f, "dlm", serve_dlm, .is_without_roster = true },
-                         .retries = { f, "retries", retry_fences, .is_without_roster = true } };
-        c->fencing = f;
-        look_at_dlm(f);
-        fencing_look(c);
+        c->fencing->core = c;
         return 0;
 }
 
@@ -563,13 +526,6 @@ void fencing_close(Core *c)
             (roster_make_record(false, &record) < 0 || roster_write_record(&c->paths, c->node, record) < 0))
                 log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
         (void) watchdog_free(f->watchdog);
-        (void) sd_event_source_disable_unref(f->record.timer);
-        (void) sd_event_source_disable_unref(f->keys.timer);
-        (void) sd_event_source_disable_unref(f->losses.timer);
-        (void) sd_event_source_disable_unref(f->probe.timer);
-        (void) sd_event_source_disable_unref(f->restore.timer);
-        (void) sd_event_source_disable_unref(f->dlm.timer);
-        (void) sd_event_source_disable_unref(f->retries.timer);
         (void) sd_event_source_disable_unref(f->addresses);
         (void) uevents_free(f->paths);
         json_object_put(f->fenced);

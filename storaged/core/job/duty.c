@@ -96,7 +96,7 @@ static void run_after(DutyState *s, uint64_t usec)
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         DutyState *s = data;
-        int r = s->duty->run(j, s->data, err);
+        int r = job_check_stop(j, err) ?: s->duty->run(j, s->data, err);
 
         (void) ret;
         s->is_unfinished = r == DUTY_E_AGAIN;

@@ -4,9 +4,8 @@
 
 #include <errno.h>
 
-#include "base/clock.h"
-#include "base/timer.h"
 #include "core/guest/records.h"
+#include "core/job/duty.h"
 #include "core/monitor/monitor.h"
 #include "core/storage/group.h"
 #include "core/storage/sharing.h"
@@ -77,22 +76,14 @@ static int find_open_twice(Job *j, const char *storage, json_object *rows)
         return r < 0 || nodes.n < 2 ? r : compare_open(j, storage, vg, &nodes, rows);
 }
 
-static int read_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int read_all(Job *j, void *data, struct storaged_error *err)
 {
-        (void) data, (void) ret, (void) err;
+        (void) data, (void) err;
         job_open_volumes_read(j, NULL);
         return 0;
 }
 
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        Monitor *m = userdata;
-
-        (void) source, (void) usec;
-        job_begin(m->core, &(JobSpec) { .name = "read", .id = "open volumes", .run = read_run }, monitor_ignore_reply,
-                  NULL);
-        return 0;
-}
+static const Duty open_volumes_duty = { "read", "open volumes", .run = read_all };
 
 static void read_storage(Job *j, const char *storage)
 {
@@ -113,7 +104,7 @@ static void read_storage(Job *j, const char *storage)
                         storage_watch_announce(c->monitor, storage);
         }
         if (json_count_rows(w->open_twice) > 0)
-                timer_arm(c->event, &c->monitor->storages.openers_timer, AGAIN_USEC, on_timer, c->monitor);
+                duty_want(c, &open_volumes_duty, AGAIN_USEC);
 }
 
 void job_open_volumes_read(Job *j, const char *storage)

@@ -2,9 +2,8 @@
 /* A status must not wait for the cluster directory, so the leases are read when the members change. */
 #include "core/monitor/holders.h"
 
-#include "base/clock.h"
-#include "base/timer.h"
 #include "cluster/membership.h"
+#include "core/job/duty.h"
 #include "core/monitor/monitor.h"
 #include "core/volume/held.h"
 
@@ -19,7 +18,6 @@ typedef struct Search {
 void dead_holders_deinit(DeadHolders *h)
 {
         VEC_DEINIT(&h->found);
-        h->timer = sd_event_source_disable_unref(h->timer);
 }
 
 static void search_deinit(Search *s)
@@ -52,7 +50,14 @@ static int count(void *search, const char *node, const char *volume)
         return VEC_PUSH(&s->result.found, new);
 }
 
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata);
+static int read_leases(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data, (void) err;
+        job_dead_holders_read(j);
+        return 0;
+}
+
+static const Duty holders_duty = { "read", "leases", .run = read_leases };
 
 /* The storages of the old result and of the new one have changed. */
 static void replace(Monitor *m, DeadHolders *new)
@@ -93,41 +98,11 @@ void job_dead_holders_read(Job *j)
         if (r >= 0)
                 replace(c->monitor, &s.result);
         if (r < 0 || c->monitor->holders.found.n > 0)
-                timer_arm(c->event, &c->monitor->holders.timer, AGAIN_USEC, on_timer, c->monitor);
-}
-
-static int read_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        (void) data, (void) ret, (void) err;
-        job_dead_holders_read(j);
-        return 0;
-}
-
-static void on_read(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Monitor *m = userdata;
-
-        (void) reply, (void) err;
-        m->holders.is_running = false;
-        if (m->holders.is_requested)
-                dead_holders_request(m);
-}
-
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        Monitor *m = userdata;
-
-        (void) source, (void) usec;
-        m->holders.is_requested = m->holders.is_running;
-        if (m->holders.is_running)
-                return 0;
-        m->holders.is_running = true;
-        job_begin(m->core, &(JobSpec) { .name = "read", .id = "leases", .run = read_run }, on_read, m);
-        return 0;
+                duty_want(c, &holders_duty, AGAIN_USEC);
 }
 
 void dead_holders_request(Monitor *m)
 {
-        if (!m->core->is_stopping && (membership_is_cluster(m->core->members) || m->holders.found.n > 0))
-                timer_arm(m->core->event, &m->holders.timer, SETTLE_USEC, on_timer, m);
+        if (membership_is_cluster(m->core->members) || m->holders.found.n > 0)
+                duty_want(m->core, &holders_duty, SETTLE_USEC);
 }

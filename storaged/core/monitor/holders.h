@@ -16,8 +16,6 @@ typedef struct DeadHolder {
 
 typedef struct DeadHolders {
         VEC(DeadHolder) found;
-        sd_event_source *timer;
-        bool is_running, is_requested;
 } DeadHolders;
 
 void dead_holders_deinit(DeadHolders *h);

@@ -6,7 +6,6 @@
 #include "core/monitor/inspection.h"
 
 #include "base/clock.h"
-#include "base/timer.h"
 #include "core/monitor/group-problems.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/reason.h"
@@ -174,13 +173,13 @@ static bool is_due(const Monitor *m, const WatchedStorage *w)
                (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds.begun_usec);
 }
 
-static int inspect_all(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int inspect_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList due = STRLIST_INIT;
-        Monitor *m = data;
+        Monitor *m = job_get_core(j)->monitor;
         WatchedStorage *w;
 
-        (void) ret, (void) err;
+        (void) data, (void) err;
         LIST_FOREACH (w, &m->storages.items, entry)
                 if (is_due(m, w) && find_active(m->core, w->id) && strlist_adds(&due, w->id) >= 0)
                         w->inspected_usec = now_usec();
@@ -191,38 +190,10 @@ static int inspect_all(Job *j, void *data, json_object **ret, struct storaged_er
         return 0;
 }
 
-static void on_inspected(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Monitor *m = userdata;
-
-        (void) reply, (void) err;
-        m->inspection.is_running = false;
-        rounds_note_answer(m);
-        if (m->inspection.is_requested)
-                inspection_request(m);
-}
-
-void inspection_begin(Monitor *m)
-{
-        const JobSpec spec = { .name = "inspect", .id = "storages", .run = inspect_all, .data = m };
-
-        m->inspection.is_requested = m->inspection.is_running;
-        if (m->inspection.is_running)
-                return;
-        m->inspection.is_running = true;
-        job_begin(m->core, &spec, on_inspected, m);
-}
-
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        (void) source, (void) usec;
-        inspection_begin(userdata);
-        return 0;
-}
+const Duty inspection_duty = { "inspect", "storages", .run = inspect_all, .on_done = rounds_note_answer };
 
 void inspection_request(Monitor *m)
 {
-        m->inspection.is_requested = rounds_are_wanted(m);
-        if (m->inspection.is_requested && !m->inspection.is_running)
-                timer_arm(m->core->event, &m->inspection.timer, DELAY_USEC, on_timer, m);
+        if (rounds_are_wanted(m))
+                duty_want(m->core, &inspection_duty, DELAY_USEC);
 }

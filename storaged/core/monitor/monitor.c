@@ -47,8 +47,6 @@ void monitor_close(Core *c)
         delivery_deinit(&m->delivery);
         history_deinit(m);
         alarms_deinit(&m->alarms);
-        (void) sd_event_source_disable_unref(m->inspection.timer);
-        (void) sd_event_source_disable_unref(m->rounds.timer);
         relay_deinit(&m->relay);
         events_deinit(&m->events);
         changes_deinit(m);
@@ -64,29 +62,17 @@ int monitor_check(const Core *c, struct storaged_error *err)
         return c->monitor ? 0 : error_set(err, -EOPNOTSUPP, "monitoring needs a running storaged");
 }
 
-void monitor_on_config(Core *c)
+static void on_members(Monitor *m)
 {
-        if (c->monitor)
-                storage_watch_sync(c->monitor);
+        changes_report_members(m);
+        relay_advance(m);
+        dead_holders_request(m);
+        if (rounds_are_wanted(m))
+                rounds_request(m);
 }
 
-void monitor_on_members(Core *c)
+static void on_file(Monitor *m, const char *name)
 {
-        if (!c->monitor)
-                return;
-        changes_report_members(c->monitor);
-        relay_advance(c->monitor);
-        dead_holders_request(c->monitor);
-        if (rounds_are_wanted(c->monitor))
-                rounds_request(c->monitor);
-}
-
-void monitor_on_file(Core *c, const char *name)
-{
-        Monitor *m = c->monitor;
-
-        if (!m)
-                return;
         if (!name || str_eq(name, "user.cfg"))
                 events_check_rights(m);
         /* pmxcfs names no files. A monitored node reads the file in its next round anyway. */
@@ -94,29 +80,51 @@ void monitor_on_file(Core *c, const char *name)
                 rounds_request(m);
 }
 
-void monitor_on_status(Core *c, const char *storage)
+static void on_volume(Monitor *m, const DutyEvent *e)
 {
-        if (c->monitor)
-                storage_watch_take_status(c->monitor, storage);
+        changes_report_volume(m, e->storage, e->action, e->volname);
+        storage_watch_touch(m, e->storage);
+        if (m->holders.found.n > 0)
+                dead_holders_request(m);
+        if (str_eq(e->action, "repair"))
+                inspection_request(m);
 }
 
-void monitor_on_volume(Core *c, const char *storage, const char *action, const char *volname)
+static void on_event(Core *c, const DutyEvent *e)
 {
-        if (!c->monitor)
+        Monitor *m = c->monitor;
+
+        if (!m)
                 return;
-        changes_report_volume(c->monitor, storage, action, volname);
-        storage_watch_touch(c->monitor, storage);
-        if (c->monitor->holders.found.n > 0)
-                dead_holders_request(c->monitor);
-        if (str_eq(action, "repair"))
-                inspection_request(c->monitor);
+        switch (e->trigger) {
+        case DUTY_ON_CONFIG:
+                storage_watch_sync(m);
+                break;
+        case DUTY_ON_MEMBERS:
+                on_members(m);
+                break;
+        case DUTY_ON_FILE:
+                on_file(m, e->path);
+                break;
+        case DUTY_ON_STATUS:
+                storage_watch_take_status(m, e->storage);
+                break;
+        case DUTY_ON_VOLUME:
+                on_volume(m, e);
+                break;
+        case DUTY_ON_LUNS:
+                lun_watch_update(m, e->inventory);
+                break;
+        default:
+                break;
+        }
 }
 
-void monitor_on_luns(Core *c, json_object *inventory)
-{
-        if (c->monitor)
-                lun_watch_update(c->monitor, inventory);
-}
+const Duty monitor_duty = {
+        .wake_on = DUTY_ON_CONFIG | DUTY_ON_MEMBERS | DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_LUNS,
+        .files = DUTY_FILES("user.cfg", NOTIFY_FILE),
+        .on_event = on_event,
+};
 
 void monitor_ignore_reply(void *userdata, const Reply *reply, const struct storaged_error *err)
 {

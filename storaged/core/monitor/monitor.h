@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Events, history, metrics and alarms: the state that they share, and how the other rooms report to them. */
+#include "core/job/duty.h"
 #include "core/monitor/alarms.h"
 #include "core/monitor/changes.h"
 #include "core/monitor/delivery.h"
@@ -28,7 +29,6 @@ struct Monitor {
         Relay relay;
         History history;
         Rounds rounds;
-        Inspection inspection;
         Alarms alarms;
         Delivery delivery;
 };
@@ -41,14 +41,8 @@ void monitor_close(Core *c);
 /* -EOPNOTSUPP without Core.monitor. */
 int monitor_check(const Core *c, struct storaged_error *err);
 
-/* These do nothing without Core.monitor. */
-void monitor_on_config(Core *c);
-void monitor_on_members(Core *c);
-/* `name` is relative to the cluster directory; NULL: any file may have changed. */
-void monitor_on_file(Core *c, const char *name);
-void monitor_on_status(Core *c, const char *storage);
-void monitor_on_volume(Core *c, const char *storage, const char *action, const char *volname);
-void monitor_on_luns(Core *c, json_object *inventory);
+/* Passes the daemon's events on to the parts of monitoring. */
+extern const Duty monitor_duty;
 
 /* A reply_fn for calls that are made for their side effect. */
 void monitor_ignore_reply(void *userdata, const Reply *reply, const struct storaged_error *err);

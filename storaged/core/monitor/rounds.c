@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/timer.h"
+#include "core/job/duty.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/notify-file.h"
 #include "core/storage/storage.h"
@@ -34,11 +35,13 @@ static int on_impatient(sd_event_source *source, uint64_t usec, void *userdata)
 
 static bool is_asking(const Monitor *m)
 {
-        return m->rounds.n_refreshing > 0 || m->inspection.is_running;
+        return m->rounds.n_refreshing > 0 || duty_is_running(m->core, &inspection_duty);
 }
 
-void rounds_note_answer(Monitor *m)
+void rounds_note_answer(Core *c)
 {
+        Monitor *m = c->monitor;
+
         if (m->rounds.call && !is_asking(m))
                 job_call_done(TAKE(m->rounds.call), NULL, NULL);
 }
@@ -68,12 +71,12 @@ static int wait_for_answers(Job *j, Monitor *m, struct storaged_error *err)
 
 static void on_refreshed(void *userdata)
 {
-        const Core *c = userdata;
+        Core *c = userdata;
 
         if (!c->monitor) /* the storages outlive it */
                 return;
         c->monitor->rounds.n_refreshing--;
-        rounds_note_answer(c->monitor);
+        rounds_note_answer(c);
 }
 
 /* An unresponsive storage is asked by its own timer. */
@@ -89,12 +92,12 @@ static void refresh_storages(Monitor *m)
         }
 }
 
-static int round_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int round_run(Job *j, void *data, struct storaged_error *err)
 {
-        Monitor *m = data;
+        Monitor *m = job_get_core(j)->monitor;
         int r;
 
-        (void) ret;
+        (void) data;
         (void) job_notify_file_read(j, err); /* the last configuration stays in force */
         job_alarms_read(j);
         if (!rounds_are_wanted(m)) {
@@ -106,50 +109,32 @@ static int round_run(Job *j, void *data, json_object **ret, struct storaged_erro
         r = wait_for_answers(j, m, err);
         if (r < 0)
                 return r;
-        inspection_begin(m);
+        duty_begin(m->core, &inspection_duty);
         r = wait_for_answers(j, m, err);
         return r < 0 ? r : job_alarms_update(j, err);
 }
 
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata);
+static const Duty round_duty;
 
-static void on_round_done(void *userdata, const Reply *reply, const struct storaged_error *err)
+/* On a fixed grid, so that the history misses no minute. */
+static void plan_next_round(Core *c)
 {
-        Monitor *m = userdata;
-        uint64_t interval = m->config.interval_s * USEC_PER_SEC;
+        uint64_t interval = c->monitor->config.interval_s * USEC_PER_SEC;
 
-        (void) reply, (void) err;
-        m->rounds.is_running = false;
-        if (m->rounds.is_requested && !m->core->is_stopping)
-                rounds_begin(m);
-        else if (rounds_are_wanted(m)) /* on a fixed grid, so that the history misses no minute */
-                timer_arm(m->core->event, &m->rounds.timer, interval - now_usec() % interval, on_timer, m);
+        if (rounds_are_wanted(c->monitor))
+                duty_want(c, &round_duty, interval - now_usec() % interval);
 }
+
+static const Duty round_duty = { "monitor", .run = round_run, .on_done = plan_next_round };
 
 void rounds_begin(Monitor *m)
 {
-        const JobSpec spec = { .name = "monitor", .id = m->core->node, .run = round_run, .data = m };
-
-        m->rounds.is_requested = m->rounds.is_running;
-        if (m->rounds.is_running)
-                return;
-        m->rounds.timer = sd_event_source_disable_unref(m->rounds.timer);
-        m->rounds.is_running = true;
-        job_begin(m->core, &spec, on_round_done, m);
-}
-
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        (void) source, (void) usec;
-        rounds_begin(userdata);
-        return 0;
+        duty_begin(m->core, &round_duty);
 }
 
 void rounds_request(Monitor *m)
 {
-        m->rounds.is_requested = true;
-        if (!m->rounds.is_running)
-                timer_arm(m->core->event, &m->rounds.timer, 0, on_timer, m);
+        duty_want(m->core, &round_duty, 0);
 }
 
 void rounds_note_scrape(Monitor *m)

@@ -6,8 +6,6 @@
 typedef struct Monitor Monitor;
 
 typedef struct Rounds {
-        sd_event_source *timer;
-        bool is_running, is_requested;
         uint64_t begun_usec; /* of the last round */
         unsigned n_refreshing;
         struct JobCall *call;  /* the round waits for the storages */
@@ -18,7 +16,7 @@ typedef struct Rounds {
 bool rounds_are_wanted(const Monitor *m);
 bool rounds_are_scraped(const Monitor *m);
 /* A refresh or an inspection has ended. */
-void rounds_note_answer(Monitor *m);
+void rounds_note_answer(Core *c);
 /* Somebody has read the metrics. */
 void rounds_note_scrape(Monitor *m);
 /* Reads notifications.cfg and the alarms soon, and makes a round if one is wanted. */

@@ -52,7 +52,6 @@ void storage_watch_deinit(StorageWatch *table)
         }
         strmap_deinit(&table->by_id);
         table->timer = sd_event_source_disable_unref(table->timer);
-        table->openers_timer = sd_event_source_disable_unref(table->openers_timer);
 }
 
 static void publish_definition(Monitor *m, const char *id, const char *action)

@@ -32,7 +32,7 @@ typedef struct WatchedStorage {
 typedef struct StorageWatch {
         LIST_HEAD(, WatchedStorage) items;
         StrMap by_id;
-        sd_event_source *timer, *openers_timer;
+        sd_event_source *timer;
 } StorageWatch;
 
 void storage_watch_deinit(StorageWatch *w);

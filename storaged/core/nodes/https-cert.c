@@ -9,11 +9,10 @@
 #include <errno.h>
 #include <sys/inotify.h>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "cluster/https-files.h"
 #include "cluster/membership.h"
-#include "core/job/aside.h"
+#include "core/job/duty.h"
 #include "wire/json.h"
 
 #define LOOK_USEC (24 * 60 * 60 * USEC_PER_SEC)
@@ -26,20 +25,12 @@ struct HttpsCert {
         StrList names; /* that the node's own certificate must have */
         int (*show)(const char *pem);
         HttpsFile shown;
-        sd_event_source *timer, *watch;
-        bool is_working, look_again;
-
-        /* These belong to the work while it runs. */
-        Aside work;
+        sd_event_source *watch;
+        bool is_working; /* a thread uses this */
         char to_publish[HTTPS_FINGERPRINT_SIZE];
-        struct storaged_error err;
 };
 
-static void look_after(HttpsCert *h, uint64_t usec)
-{
-        (void) sd_event_source_set_time(h->timer, now_usec() + usec);
-        (void) sd_event_source_set_enabled(h->timer, SD_EVENT_ONESHOT);
-}
+static const Duty certificate_duty;
 
 static int load_file(HttpsCert *h, const char *name)
 {
@@ -56,7 +47,7 @@ static int load_file(HttpsCert *h, const char *name)
         https_file_deinit(&h->shown);
         h->shown = f;
         f = (HttpsFile) { 0 };
-        h->look_again = true;
+        duty_want(h->core, &certificate_duty, 0); /* to publish it */
         return 0;
 }
 
@@ -69,56 +60,54 @@ static void load(HttpsCert *h)
                 (void) load_file(h, HTTPS_OWN);
 }
 
-static void renew_run(Aside *work)
+static int renew_files(Core *c, void *data, struct storaged_error *err)
 {
-        HttpsCert *h = work->userdata;
+        const HttpsCert *h = data;
         AUTO(freep) char *known = NULL;
+        int r = https_files_renew(h->dir, h->shared, &h->names, err);
+
+        (void) c;
+        if (r <= 0 || !h->to_publish[0])
+                return r;
+        if (fs_read_file(h->published, HTTPS_FINGERPRINT_SIZE, &known, NULL) >= 0 && str_eq(known, h->to_publish))
+                return 0;
+        r = fs_write_atomic(h->published, h->to_publish, strlen(h->to_publish), 0600);
+        return r < 0 ? error_set(err, r, "can't write %s: %s", h->published, fs_strerror(r)) : 0;
+}
+
+static int renew(Job *j, void *data, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        HttpsCert *h = c->https_cert;
         int r;
 
-        if (https_files_renew(h->dir, h->shared, &h->names, &h->err) <= 0 || !h->to_publish[0])
-                return;
-        if (fs_read_file(h->published, HTTPS_FINGERPRINT_SIZE, &known, NULL) >= 0 && str_eq(known, h->to_publish))
-                return;
-        r = fs_write_atomic(h->published, h->to_publish, strlen(h->to_publish), 0600);
-        if (r < 0)
-                (void) error_set(&h->err, r, "can't write %s: %s", h->published, fs_strerror(r));
-}
-
-static void renew_done(Aside *work)
-{
-        HttpsCert *h = work->userdata;
-
-        h->is_working = false;
-        if (h->err.code < 0)
-                log_warning("%s", h->err.text);
-        load(h);
-        look_after(h, h->err.code < 0 ? RETRY_USEC : h->look_again ? 0 : LOOK_USEC);
-}
-
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        HttpsCert *h = userdata;
-
-        (void) source, (void) usec;
-        h->look_again = h->is_working;
-        if (h->is_working)
-                return 0;
-        h->is_working = true;
-        h->err = (struct storaged_error) STORAGED_ERROR_INIT;
+        (void) data;
         (void) snprintf(h->to_publish, sizeof(h->to_publish), "%s",
-                        membership_is_quorate(h->core->members) ? h->shown.fingerprint : "");
-        h->work = (Aside) { .run = renew_run, .done = renew_done, .userdata = h };
-        aside_begin(h->core, &h->work);
-        return 0;
+                        membership_is_quorate(c->members) ? h->shown.fingerprint : "");
+        h->is_working = true;
+        r = job_aside(j, renew_files, h, err);
+        h->is_working = false;
+        if (r < 0)
+                log_warning("%s", err->text);
+        load(h);
+        return r;
 }
+
+static const Duty certificate_duty = {
+        .name = "renew",
+        .id = "https-certificate",
+        .period_usec = LOOK_USEC,
+        .run = renew,
+        .retry_first_usec = RETRY_USEC,
+        .retry_max_usec = RETRY_USEC,
+};
 
 void https_cert_reload(HttpsCert *h)
 {
         if (!h)
                 return;
         load(h);
-        h->look_again = true;
-        look_after(h, 0);
+        duty_want(h->core, &certificate_duty, 0);
 }
 
 static int on_file(sd_event_source *source, const struct inotify_event *event, void *userdata)
@@ -133,6 +122,7 @@ static int on_file(sd_event_source *source, const struct inotify_event *event, v
 int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)(const char *pem))
 {
         AUTO(https_cert_freep) HttpsCert *h = calloc(1, sizeof(*h));
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         bool is_specific = address[strspn(address, "0.:")] != '\0';
         int r;
 
@@ -143,16 +133,14 @@ int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)
                 return -ENOMEM;
         h->core = core;
         h->show = show;
-        r = sd_event_add_time(core->event, &h->timer, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_timer, h);
-        if (r < 0)
-                return r;
         load(h);
-        /* The first start does not wait for the cluster file system. The timer repeats and reports a failure. */
-        if (!h->shown.pem && https_files_renew(h->dir, NULL, &h->names, &h->err) >= 0)
+        /* The first start does not wait for the cluster file system. The duty repeats and reports a failure. */
+        if (!h->shown.pem && https_files_renew(h->dir, NULL, &h->names, &ignored) >= 0)
                 load(h);
         r = sd_event_add_inotify(core->event, &h->watch, h->dir, IN_CLOSE_WRITE | IN_MOVE | IN_DELETE, on_file, h);
         if (r < 0)
                 log_warning("can't watch %s: %s; use pvesm cert set to change the certificate", h->dir, strerror(-r));
+        duty_want(core, &certificate_duty, 0);
         *ret = TAKE(h);
         return 0;
 }
@@ -161,7 +149,6 @@ HttpsCert *https_cert_free(HttpsCert *h)
 {
         if (!h)
                 return NULL;
-        (void) sd_event_source_disable_unref(h->timer);
         (void) sd_event_source_disable_unref(h->watch);
         if (h->is_working)
                 return NULL; /* its thread hangs in the cluster file system */

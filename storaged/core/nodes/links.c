@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Certificates for talking to other nodes. links_look() checks what there is and does the next step. Without other
+ * Certificates for talking to other nodes. links_duty checks what there is and does the next step. Without other
  * nodes and without --listen there is nothing to do. With a valid certificate, it configures the server. If the
  * certificate is missing or a change is due (cluster/certs.c), for example after a node was removed, it makes the
  * change under a lock of the cluster, so that two nodes never create two authorities. This happens at the start, when
@@ -24,7 +24,6 @@
 #include "cluster/membership.h"
 #include "cluster/message.h"
 #include "cluster/trust.h"
-#include "core/job/aside.h"
 #include "core/nodes/https-cert.h"
 
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
@@ -45,14 +44,10 @@ struct Links {
         ClusterId cluster;
         char *told_address;        /* what the server was last configured with */
         Remote *remote;            /* created when it is first needed, to save memory */
-        ClusterLock *lock;         /* held or waited for */
-        bool is_working;           /* in the cluster directory */
-        bool look_again;           /* members have changed meanwhile */
         struct storaged_error why; /* why there is no certificate */
         char *told_previous;       /* the nodes in the last warning about their keys */
         unsigned n_steps;          /* changes in a row that did not complete it */
         uint64_t due_usec;         /* when the next change is due; 0: none is */
-        sd_event_source *timer;
         links_ready_fn fn;
         void *userdata;
 };
@@ -84,12 +79,6 @@ static const char *links_name(const Links *l)
         const Member *self = find_local(l, &n);
 
         return self ? self->name : l->core->node;
-}
-
-static void links_look_after(Links *l, uint64_t usec)
-{
-        (void) sd_event_source_set_time(l->timer, now_usec() + usec);
-        (void) sd_event_source_set_enabled(l->timer, SD_EVENT_ONESHOT);
 }
 
 static void links_tell(Links *l, bool is_new)
@@ -142,32 +131,23 @@ static void links_take(Links *l, Certs *next)
 /* --- work on the files, which must not block the event loop */
 
 typedef struct CertWork {
-        Aside work;
-        Links *links;
         char *dir, *key, *name;
         StrList members;
         bool has_members; /* the list is complete: other nodes have left the cluster */
         Certs *found;
         ClusterId cluster;
         Fence fence; /* of the lock, if it is held */
-        int r;       /* 0, CERTS_E_MISSING, -errno */
-        struct storaged_error err;
 } CertWork;
 
-static CertWork *cert_work_free(CertWork *w)
+static void cert_work_deinit(CertWork *w)
 {
-        if (!w)
-                return NULL;
         (void) certs_free(w->found);
         fence_deinit(&w->fence);
         strlist_deinit(&w->members);
         free(w->dir);
         free(w->key);
         free(w->name);
-        free(w);
-        return NULL;
 }
-DEFINE_CLEANUP(CertWork *, cert_work_free)
 
 static int cert_work_take_members(CertWork *w, const Membership *m)
 {
@@ -188,111 +168,78 @@ static CertsPlace cert_work_place(const CertWork *w)
         };
 }
 
-static int cert_work_begin(Links *l, void (*run)(Aside *work), void (*done)(Aside *work))
+/* `lock` may be NULL. */
+static int cert_work_init(CertWork *w, const Links *l, const ClusterLock *lock, struct storaged_error *err)
 {
-        AUTO(cert_work_freep) CertWork *w = calloc(1, sizeof(*w));
-        int r;
-
-        if (!w)
-                return -ENOMEM;
-        *w = (CertWork) { .work = { .run = run, .done = done, .userdata = w },
-                          .links = l,
-                          .dir = strdup(l->dir),
-                          .key = strdup(l->key),
-                          .name = strdup(links_name(l)),
-                          .err = STORAGED_ERROR_INIT };
-        if (!w->dir || !w->key || !w->name)
-                return -ENOMEM;
-        r = cert_work_take_members(w, l->core->members);
-        if (r >= 0)
-                r = cluster_lock_prove(l->lock, &w->fence, NULL);
-        if (r < 0)
-                return r;
-        l->is_working = true;
-        l->look_again = false;
-        aside_begin(l->core, &TAKE(w)->work);
-        return 0;
+        *w = (CertWork) { .dir = strdup(l->dir), .key = strdup(l->key), .name = strdup(links_name(l)) };
+        if (!w->dir || !w->key || !w->name || cert_work_take_members(w, l->core->members) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return cluster_lock_prove(lock, &w->fence, err);
 }
 
-static void load_run(Aside *work)
+/* 0, CERTS_E_MISSING or an error. */
+static int load_files(Core *c, void *data, struct storaged_error *err)
 {
-        CertWork *w = work->userdata;
+        CertWork *w = data;
         CertsPlace place = cert_work_place(w);
         AUTO(freep) char *path = NULL, *text = NULL;
         size_t len = 0;
+        int r = certs_load(&w->found, &place, err);
 
-        w->r = certs_load(&w->found, &place, &w->err);
-        if (w->r >= 0 && str_printf(&path, "%s/" CLUSTER_ID_NAME, w->dir) >= 0 &&
+        (void) c;
+        if (r >= 0 && str_printf(&path, "%s/" CLUSTER_ID_NAME, w->dir) >= 0 &&
             fs_read_file(path, CLUSTER_ID_LINE_MAX, &text, &len) >= 0)
                 w->cluster = cluster_id_parse(text, len);
+        return r;
 }
 
-static void make_run(Aside *work)
+static int make_files(Core *c, void *data, struct storaged_error *err)
 {
-        CertWork *w = work->userdata;
+        CertWork *w = data;
         CertsPlace place = cert_work_place(w);
 
-        w->r = certs_make(&place, &w->fence, &w->err);
+        (void) c;
+        return certs_make(&place, &w->fence, err);
 }
 
-static void load_done(Aside *work);
+/* --- the duty */
 
-static void make_done(Aside *work)
+static int make_certificate(Job *j, Links *l, struct storaged_error *err)
 {
-        AUTO(cert_work_freep) CertWork *w = work->userdata;
-        Links *l = w->links;
+        AUTO(cert_work_deinit) CertWork w = { 0 };
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, CERTS_LOCK, false, LOCK_WAIT_USEC, &lock, err);
+        int level = r < 0 ? LOG_WARNING : LOG_ERR;
 
-        l->is_working = false;
-        l->lock = cluster_lock_release(l->lock);
-        if (w->r < 0) {
-                log_error("can't create a certificate for this node: %s", w->err.text);
-                l->why = w->err;
-                links_look_after(l, RETRY_USEC);
-                return;
-        }
+        if (r >= 0)
+                r = cert_work_init(&w, l, lock, err);
+        if (r >= 0)
+                r = job_aside(j, make_files, &w, err);
+        (void) cluster_lock_release(lock);
+        if (r < 0 && r != -ECANCELED)
+                log_full(level, 0, NULL, "can't create a certificate for this node: %s", err->text);
+        if (r < 0)
+                return r;
         l->n_steps++;
-        log_info("created a certificate for node '%s'%s", w->name,
-                 w->r == CERTS_E_NEW_CA ? " and a new authority: certificates of the old one are no longer valid" : "");
-        if (cert_work_begin(l, load_run, load_done) < 0)
-                links_look_after(l, RETRY_USEC);
-}
-
-static void on_locked(void *userdata, ClusterLock *lock, const struct storaged_error *lock_err)
-{
-        Links *l = userdata;
-
-        l->lock = lock;
-        if (!lock) {
-                log_warning("can't create a certificate for this node: %s", lock_err->text);
-                l->why = *lock_err;
-                links_look_after(l, RETRY_USEC);
-        } else if (cert_work_begin(l, make_run, make_done) < 0) {
-                l->lock = cluster_lock_release(lock);
-                links_look_after(l, RETRY_USEC);
-        }
-}
-
-static void links_make(Links *l)
-{
-        if (!l->lock && membership_is_quorate(l->core->members) &&
-            cluster_lock_acquire(l->core->locks, CERTS_LOCK, false, "a certificate for this node",
-                                 now_usec() + LOCK_WAIT_USEC, on_locked, l, &l->lock) < 0)
-                links_look_after(l, RETRY_USEC);
+        log_info("created a certificate for node '%s'%s", w.name,
+                 r == CERTS_E_NEW_CA ? " and a new authority: certificates of the old one are no longer valid" : "");
+        links_look(l); /* to load it */
+        return 0;
 }
 
 /* A change is due: make it now, or when it is useful. */
-static void links_do_due(Links *l, bool is_urgent)
+static int make_when_useful(Job *j, Links *l, bool is_urgent, struct storaged_error *err)
 {
-        uint64_t pause_usec = l->n_steps >= STEPS_MAX ? RETRY_USEC : is_urgent ? 0 : SETTLE_USEC;
+        uint64_t pause_usec = l->n_steps >= STEPS_MAX ? RETRY_USEC : is_urgent ? 0 : SETTLE_USEC, now = now_usec();
 
-        if (l->due_usec == 0 || now_usec() + pause_usec < l->due_usec)
-                l->due_usec = now_usec() + pause_usec;
-        if (now_usec() < l->due_usec) {
-                links_look_after(l, l->due_usec - now_usec());
-                return;
+        if (l->due_usec == 0 || now + pause_usec < l->due_usec)
+                l->due_usec = now + pause_usec;
+        if (now < l->due_usec) {
+                duty_want(l->core, &links_duty, l->due_usec - now);
+                return 0;
         }
         l->due_usec = 0;
-        links_make(l);
+        return membership_is_quorate(l->core->members) ? make_certificate(j, l, err) : 0;
 }
 
 /* A removed node has a copy of such keys. They are valid until all nodes are upgraded. */
@@ -311,55 +258,61 @@ static void links_tell_previous(Links *l, const char *nodes)
                             nodes, l->dir);
 }
 
-static void load_done(Aside *work)
+static int check_certificate(Job *j, Links *l, struct storaged_error *err)
 {
-        AUTO(cert_work_freep) CertWork *w = work->userdata;
-        Links *l = w->links;
-        bool is_due = w->r == CERTS_E_MISSING || (w->found && w->found->is_due);
+        AUTO(cert_work_deinit) CertWork w = { 0 };
+        int r = cert_work_init(&w, l, NULL, err);
+        bool is_missing, is_due, has_previous;
 
-        l->is_working = false;
-        if (w->r < 0) {
-                log_error("certificates of this node: %s", w->err.text);
-                l->why = w->err;
-                links_look_after(l, RETRY_USEC);
-                return;
+        if (r >= 0)
+                r = job_aside(j, load_files, &w, err);
+        if (r < 0) {
+                log_error("certificates of this node: %s", err->text);
+                return r;
         }
-        l->cluster = w->cluster;
-        /* The last node to be upgraded makes a new authority, and the members don't change when it does. */
-        links_look_after(l, w->found && w->found->previous[0] ? SETTLE_USEC : LOOK_USEC);
+        is_missing = r == CERTS_E_MISSING;
+        is_due = is_missing || (w.found && w.found->is_due);
+        has_previous = w.found && w.found->previous[0];
+        l->cluster = w.cluster;
         if (!is_due)
                 l->n_steps = 0, l->due_usec = 0;
-        if (w->found) {
-                links_tell_previous(l, w->found->previous);
-                links_take(l, TAKE(w->found));
+        if (w.found) {
+                links_tell_previous(l, w.found->previous);
+                links_take(l, TAKE(w.found));
         }
-        if (is_due)
-                links_do_due(l, w->r == CERTS_E_MISSING);
-        else if (l->look_again)
-                links_look_after(l, 0);
+        r = is_due ? make_when_useful(j, l, is_missing, err) : 0;
+        /* The last node to be upgraded makes a new authority, and the members don't change when it does. */
+        if (r >= 0 && has_previous)
+                duty_want(l->core, &links_duty, SETTLE_USEC);
+        return r;
 }
 
-static void links_step(Links *l)
+static int keep_certificate(Job *j, void *data, struct storaged_error *err)
 {
-        l->look_again = true;
-        if (!links_address(l) || l->lock || l->is_working)
-                return;
-        if (cert_work_begin(l, load_run, load_done) < 0)
-                links_look_after(l, RETRY_USEC);
+        Links *l = job_get_core(j)->links;
+        int r = links_address(l) ? check_certificate(j, l, err) : 0;
+
+        (void) data;
+        if (r < 0)
+                l->why = *err;
+        return r;
 }
 
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        (void) source;
-        (void) usec;
-        links_step(userdata);
-        return 0;
-}
+const Duty links_duty = {
+        .name = "keep",
+        .id = "this node's certificate",
+        .wake_on = DUTY_ON_START | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES(CLUSTER_ID_FILE),
+        .period_usec = LOOK_USEC,
+        .run = keep_certificate,
+        .retry_first_usec = RETRY_USEC,
+        .retry_max_usec = RETRY_USEC,
+};
 
 /* Other nodes accept this node only while its certificate is in the cluster file system. */
 static void links_check_published(Links *l)
 {
-        if (l->certs && !l->lock && !l->is_working && !certs_are_published(l->certs))
+        if (l->certs && !duty_is_running(l->core, &links_duty) && !certs_are_published(l->certs))
                 links_look(l); /* deferred, because a server that calls this may get a new certificate */
 }
 
@@ -387,13 +340,12 @@ static void on_members(void *userdata)
                 if (!members[i].is_online && membership_is_quorate(l->core->members))
                         remote_give_up(l->remote, members[i].name);
         links_forget_removed(l);
-        links_step(l);
         l->core->events->members_changed(l->core);
 }
 
 void links_look(Links *l)
 {
-        links_look_after(l, 0);
+        duty_want(l->core, &links_duty, 0);
 }
 
 void links_watch(Links *l, links_ready_fn fn, void *userdata)
@@ -497,7 +449,6 @@ void links_pass_fault(const char *method, const char *target, bool is_done)
 int links_new(Links **ret, Core *core, const char *listen, unsigned port, struct storaged_error *err)
 {
         AUTO(links_freep) Links *l = calloc(1, sizeof(*l));
-        int r;
 
         if (!l)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -507,9 +458,6 @@ int links_new(Links **ret, Core *core, const char *listen, unsigned port, struct
         if ((listen && !l->listen) || str_printf(&l->dir, "%s/storaged", core->paths.priv) < 0 ||
             str_printf(&l->key, "%s/node.key", core->paths.lib) < 0 || trust_new(&l->trust, l->dir) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = sd_event_add_time(core->event, &l->timer, CLOCK_MONOTONIC, 0, USEC_PER_SEC, on_timer, l);
-        if (r < 0)
-                return error_set(err, r, "can't create a timer: %s", strerror(-r));
         membership_watch(core->members, on_members, l);
         *ret = TAKE(l);
         return 0;
@@ -521,8 +469,6 @@ Links *links_free(Links *l)
                 return NULL;
         membership_watch(l->core->members, NULL, NULL);
         (void) remote_free(l->remote);
-        (void) cluster_lock_release(l->lock);
-        (void) sd_event_source_disable_unref(l->timer);
         (void) certs_free(l->certs);
         (void) trust_free(l->trust);
         free(l->told_previous);

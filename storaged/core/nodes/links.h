@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 
 #include "cluster/remote.h"
-#include "core/core.h"
+#include "core/job/duty.h"
 
 #define LINKS_PORT 8016
 
@@ -29,6 +29,8 @@ typedef struct LinkCerts {
 /* The address and certificates for listening to other nodes. Called from the event loop, again after each change. */
 typedef void (*links_ready_fn)(void *userdata, const char *address, unsigned port, const LinkCerts *certs);
 void links_watch(Links *l, links_ready_fn fn, void *userdata);
+/* Loads this node's certificate, and makes a new one when that is due. */
+extern const Duty links_duty;
 /* Looks for the certificate again, because the cluster file system can be read now. */
 void links_look(Links *l);
 /*

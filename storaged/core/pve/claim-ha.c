@@ -115,11 +115,12 @@ static bool has_ha(const Core *c)
 }
 
 /* Several jobs may watch one node, if the members change again meanwhile. DLM ignores all but the first report. */
-void claim_on_members(Core *c)
+static void on_members(Core *c, const DutyEvent *e)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
 
+        (void) e;
         if (c->is_passive || !has_shared_group(c->config))
                 return;
         for (size_t i = 0; i < n; i++) {
@@ -134,3 +135,5 @@ void claim_on_members(Core *c)
                           on_watched, NULL);
         }
 }
+
+const Duty claim_ha_duty = { .wake_on = DUTY_ON_MEMBERS, .on_event = on_members };

@@ -4,6 +4,7 @@
  * Volumes for a guest manager that does not keep its leases in order. Proxmox VE often does not deactivate, tells only
  * the target of a migration, and never says how that ended. A claim works it out from the guests' configurations.
  */
+#include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/volume/ticket.h"
 #include "core/volume/volume.h"
@@ -30,5 +31,5 @@ void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata
 
 /* Where the guest of a ticket is, by the configurations that name its volume. */
 int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
-/* The members have changed: tells DLM when Proxmox VE's HA has fenced one that left. */
-void claim_on_members(Core *c);
+/* Tells DLM when Proxmox VE's HA has fenced a node that was lost. */
+extern const Duty claim_ha_duty;

@@ -171,15 +171,20 @@ void multipath_config_freshen(Core *c)
         apply(m);
 }
 
-void multipath_config_changed(Core *c)
+static void on_file(Core *c, const DutyEvent *e)
 {
         MultipathConfig *m = c->multipath;
 
-        if (m && m->is_applying)
+        /* After a change by another node, the sizes and times in the kernel's cache may still be the same. */
+        if (!e->path || e->is_local)
+                multipath_config_freshen(c);
+        else if (m && m->is_applying)
                 m->is_old = true;
         else if (m)
                 apply(m);
 }
+
+const Duty multipath_config_duty = { .files = DUTY_FILES("multipath*"), .on_event = on_file };
 
 static int on_waited(sd_event_source *source, uint64_t usec, void *userdata)
 {

@@ -5,6 +5,7 @@
  * on a node while neither file exists and none was ever applied there.
  */
 #include "core/core.h"
+#include "core/job/duty.h"
 
 #define MULTIPATH_CONFIG_MAX (1u << 20) /* bytes of each file */
 
@@ -16,8 +17,8 @@ DEFINE_CLEANUP(MultipathConfig *, multipath_config_free)
 
 /* Applies the files if they have changed, by their times. Cheap: two stat() calls. */
 void multipath_config_freshen(Core *c);
-/* Another node has changed a file: read both, even if the kernel's cached sizes and times are the same. */
-void multipath_config_changed(Core *c);
+/* Applies the files when they change. */
+extern const Duty multipath_config_duty;
 /* {"applied", "differences", "added", "pruned", "error"?}: how the last application ended; new reference or NULL. */
 json_object *multipath_config_to_json(const Core *c);
 /* The same once an application under way has ended, or after 15 s. fn is called once, maybe before this returns. */

@@ -112,11 +112,12 @@ static void on_forgotten(void *userdata, const Reply *reply, const struct storag
         (void) userdata, (void) reply, (void) err; /* the next change of storage.cfg tries again */
 }
 
-void group_on_config(Core *c)
+static void on_config(Core *c, const DutyEvent *e)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *dir = NULL;
 
+        (void) e;
         if (c->is_passive || c->is_stopping || c->is_config_unknown || !c->storages ||
             str_printf(&dir, "%s" VG_RECORDS_LOCAL, c->paths.root) < 0 || fs_list_dir(dir, &names) < 0)
                 return;
@@ -132,6 +133,8 @@ void group_on_config(Core *c)
                                   on_forgotten, NULL);
         }
 }
+
+const Duty group_duty = { .wake_on = DUTY_ON_CONFIG, .on_event = on_config };
 
 /* --- several storages on one group */
 

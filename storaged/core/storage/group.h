@@ -2,6 +2,7 @@
 #pragma once
 /* What the daemon knows of a storage's volume group. Its worker writes the record (plugins/common-lvm/pin.c). */
 #include "core/config/config.h"
+#include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/nodes/everywhere.h"
 #include "wire/vg-record.h"
@@ -12,8 +13,8 @@ const char *group_get_name(const StorageConfig *s);
 void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret);
 /* Removes the records of a storage, so that a new one of that name starts afresh. */
 void job_group_forget(Job *j, const char *storage);
-/* Removes those of storages that have left storage.cfg, whoever changed it. */
-void group_on_config(Core *c);
+/* Removes the records of storages that are no longer defined. */
+extern const Duty group_duty;
 
 /* Appends the ids of the other storages on its group, if that has no locks and one of them is shared. 0 or -ENOMEM. */
 int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret);

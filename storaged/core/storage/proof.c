@@ -10,11 +10,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
-#include "core/job/job.h"
 #include "core/storage/preflight.h"
 #include "wire/message-codes.h"
 #include "wire/json.h"
@@ -23,9 +21,7 @@
 
 struct Proofs {
         json_object *rows; /* by storage */
-        sd_event_source *timer;
-        bool is_together; /* with others, and quorate */
-        bool is_running;
+        bool is_together;  /* with others, and quorate */
 };
 
 void proof_set(Core *c, const char *storage, json_object *rows)
@@ -67,13 +63,15 @@ static bool is_provable(const Core *c, const StorageConfig *s)
                preflight_is_needed(c, s);
 }
 
-static int prove_all(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int prove_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
         Core *c = job_get_core(j);
         int r = 0;
 
-        (void) data, (void) ret;
+        (void) data;
+        if (!c->proofs->is_together)
+                return 0;
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
                 r = strlist_adds(&ids, c->config->storages[i]->id);
         for (size_t i = 0; r != -ECANCELED && i < ids.n; i++) {
@@ -91,33 +89,14 @@ static int prove_all(Job *j, void *data, json_object **ret, struct storaged_erro
         return 0;
 }
 
-static void on_proved(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Proofs *p = userdata;
-
-        (void) reply, (void) err;
-        p->is_running = false;
-}
-
-static int on_settled(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        Core *c = userdata;
-
-        (void) source, (void) usec;
-        if (!c->proofs->is_together || c->proofs->is_running)
-                return 0;
-        c->proofs->is_running = true;
-        job_begin(c, &(JobSpec) { .name = "prove", .id = "storages", .run = prove_all }, on_proved, c->proofs);
-        return 0;
-}
-
-void proof_members_changed(Core *c)
+static void on_members(Core *c, const DutyEvent *e)
 {
         Proofs *p = c->proofs;
         size_t n = 0, n_online = 0;
         const Member *members = membership_get_members(c->members, &n);
         bool was_together = p && p->is_together;
 
+        (void) e;
         for (size_t i = 0; i < n; i++)
                 n_online += members[i].is_online;
         if (!p)
@@ -125,27 +104,23 @@ void proof_members_changed(Core *c)
         p->is_together = n_online > 1 && membership_is_quorate(c->members);
         if (!p->is_together || was_together)
                 return;
-        (void) sd_event_source_set_time_relative(p->timer, SETTLE_USEC);
-        (void) sd_event_source_set_enabled(p->timer, SD_EVENT_ONESHOT);
+        duty_cancel(c, &proof_duty);
+        duty_want(c, &proof_duty, SETTLE_USEC);
 }
+
+const Duty proof_duty = { "prove", "storages", .wake_on = DUTY_ON_MEMBERS, .on_event = on_members, .run = prove_all };
 
 /* --- birth and end */
 
-int proofs_new(Proofs **ret, Core *c)
+int proofs_new(Proofs **ret)
 {
         AUTO(proofs_freep) Proofs *p = calloc(1, sizeof(*p));
-        int r;
 
         if (!p)
                 return -ENOMEM;
         p->rows = json_object_new_object();
         if (!p->rows)
                 return -ENOMEM;
-        r = sd_event_add_time(c->event, &p->timer, CLOCK_MONOTONIC, 0, 100 * USEC_PER_MSEC, on_settled, c);
-        if (r >= 0)
-                r = sd_event_source_set_enabled(p->timer, SD_EVENT_OFF);
-        if (r < 0)
-                return r;
         *ret = TAKE(p);
         return 0;
 }
@@ -154,7 +129,6 @@ Proofs *proofs_free(Proofs *p)
 {
         if (!p)
                 return NULL;
-        (void) sd_event_source_disable_unref(p->timer);
         json_object_put(p->rows);
         free(p);
         return NULL;

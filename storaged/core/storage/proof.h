@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The last result of the check that all nodes reach the same storage, and the check when a node joins. */
-#include "core/core.h"
-
 #include "base/str.h"
+#include "core/job/duty.h"
 
 typedef struct Proofs Proofs;
 
-int proofs_new(Proofs **ret, Core *c);
+/* Checks the storages when this node has just joined the others. */
+extern const Duty proof_duty;
+
+/* 0 or -ENOMEM. */
+int proofs_new(Proofs **ret);
 Proofs *proofs_free(Proofs *p);
 DEFINE_CLEANUP(Proofs *, proofs_free)
 
@@ -17,5 +20,3 @@ void proof_set(Core *c, const char *storage, json_object *rows);
  * Adds "identity" ("same", "differs", "unproved") and, unless it is the same, "identity_reason" to a row of the status.
  */
 void proof_add_to_row(const Core *c, const char *storage, StrBuf *row);
-/* Members or quorum have changed: if this node has just joined the others, it will check its storages. */
-void proof_members_changed(Core *c);

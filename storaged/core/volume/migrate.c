@@ -251,20 +251,9 @@ struct Recovery {
         recovery_locate_fn locate;
         recovery_watch_fn watch_arrival;
         StrList watched;
-        sd_event_source *timer; /* the next check of the tickets */
-        sd_event_source *watch; /* of their directory */
+        sd_event_source *watch; /* of the tickets' directory */
         bool is_blind;          /* changes by other nodes are not reported here (pmxcfs): check every second */
-        bool is_running;
-        bool has_news;    /* a ticket may have changed since the job began */
-        bool has_tickets; /* they expire, and other nodes may fail: check every second */
-        char told[sizeof(((struct storaged_error *) NULL)->text)]; /* a failure that lasts is logged once */
 };
-
-static void look_after(Recovery *r, uint64_t usec)
-{
-        (void) sd_event_source_set_time_relative(r->timer, usec);
-        (void) sd_event_source_set_enabled(r->timer, SD_EVENT_ONESHOT);
-}
 
 void recovery_set_locator(Recovery *r, recovery_locate_fn fn)
 {
@@ -274,11 +263,6 @@ void recovery_set_locator(Recovery *r, recovery_locate_fn fn)
 void recovery_set_watcher(Recovery *r, recovery_watch_fn fn)
 {
         r->watch_arrival = fn;
-}
-
-void recovery_look(Recovery *r)
-{
-        look_after(r, 0);
 }
 
 typedef struct Tickets {
@@ -326,14 +310,14 @@ static int recover_one(Job *j, const Recovery *r, const VolumeRecords *records, 
 }
 
 /* Continues after a failure, and returns the first one. */
-static int recover(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int recover(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(tickets_deinit) Tickets tickets = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        Recovery *r = data;
+        Recovery *r = job_get_core(j)->recovery;
+        bool has_tickets = job_aside(j, read_tickets, &tickets, &why) < 0 || tickets.n_all > 0;
 
-        (void) ret;
-        r->has_tickets = job_aside(j, read_tickets, &tickets, &why) < 0 || tickets.n_all > 0;
+        (void) data;
         for (size_t i = 0; r->watch_arrival && i < tickets.n; i++) {
                 const Ticket *t = &tickets.items[i].ticket;
 
@@ -349,40 +333,22 @@ static int recover(Job *j, void *data, json_object **ret, struct storaged_error 
                 if (why.code == -ECANCELED)
                         break;
         }
+        /* Tickets expire, and other nodes may fail, without any event. */
+        if (err->code == 0 && (has_tickets || (r->is_blind && !watch_is_told(r->core->watch))))
+                return DUTY_E_AGAIN;
         return err->code;
 }
 
-static void on_recovered(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Recovery *r = userdata;
-
-        (void) reply;
-        r->is_running = false;
-        if (r->core->is_stopping)
-                return;
-        if (err && strcmp(err->text, r->told) != 0)
-                log_warning("can't complete a migration yet: %s", err->text);
-        (void) snprintf(r->told, sizeof(r->told), "%s", err ? err->text : "");
-        if (r->has_news)
-                recovery_look(r);
-        else if (r->has_tickets || (r->is_blind && !watch_is_told(r->core->watch)))
-                look_after(r, RECOVERY_PAUSE_USEC);
-}
-
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        Recovery *r = userdata;
-
-        (void) source, (void) usec;
-        r->has_news = r->is_running;
-        if (r->is_running)
-                return 0;
-        r->is_running = true;
-        r->has_tickets = true; /* unless it finds none */
-        job_begin(r->core, &(JobSpec) { .name = "recover", .id = "migrations", .run = recover, .data = r },
-                  on_recovered, r);
-        return 0;
-}
+const Duty recovery_duty = {
+        .name = "recover",
+        .id = "migrations",
+        .wake_on = DUTY_ON_START,
+        .files = DUTY_FILES("priv/storaged/tickets*"),
+        .run = recover,
+        .retry_first_usec = RECOVERY_PAUSE_USEC,
+        .retry_max_usec = RECOVERY_PAUSE_USEC,
+        .failure = "can't complete a migration yet",
+};
 
 static int on_tickets_changed(sd_event_source *source, const struct inotify_event *event, void *userdata)
 {
@@ -390,7 +356,7 @@ static int on_tickets_changed(sd_event_source *source, const struct inotify_even
 
         (void) source;
         (void) event;
-        recovery_look(r);
+        duty_want(r->core, &recovery_duty, 0);
         return 0;
 }
 
@@ -413,17 +379,11 @@ static int watch_tickets(Recovery *r)
 int recovery_new(Recovery **ret, Core *c)
 {
         Recovery *r = calloc(1, sizeof(*r));
-        int n;
 
         if (!r)
                 return -ENOMEM;
         r->core = c;
-        n = sd_event_add_time_relative(c->event, &r->timer, CLOCK_MONOTONIC, 0, 0, on_timer, r);
-        r->is_blind = n >= 0 && watch_tickets(r) < 0;
-        if (n < 0) {
-                (void) recovery_free(r);
-                return n;
-        }
+        r->is_blind = watch_tickets(r) < 0;
         *ret = r;
         return 0;
 }
@@ -432,7 +392,6 @@ Recovery *recovery_free(Recovery *r)
 {
         if (!r)
                 return NULL;
-        (void) sd_event_source_disable_unref(r->timer);
         (void) sd_event_source_disable_unref(r->watch);
         strlist_deinit(&r->watched);
         free(r);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Migration of all disks of a guest, and the recovery of migrations that a crash interrupted. */
-#include "base/clock.h"
-#include "core/core.h"
+#include "core/job/duty.h"
 #include "core/volume/ticket.h"
 
 typedef struct Recovery Recovery;
@@ -40,7 +39,9 @@ enum { MIGRATE_E_UNSETTLED = 1 };
 /* Waits while the volume has a ticket that is decided, but at most that long. Don't hold the storage's lock. */
 int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_error *err);
 
-/* Does what tickets ask of this node: it checks them now, when they change, and every second while there are some. */
+/* Does what tickets ask of this node: at the start, when they change, and every second while there are some. */
+extern const Duty recovery_duty;
+/* What that duty needs in Core.recovery. 0 or -ENOMEM. */
 int recovery_new(Recovery **ret, Core *c);
 /* Until it has this function, which is in a room above, no ticket expires. */
 typedef int (*recovery_locate_fn)(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
@@ -48,7 +49,5 @@ void recovery_set_locator(Recovery *r, recovery_locate_fn fn);
 /* Called at each check for every ticket to this node that is not committed. `watched` is the callee's to keep. */
 typedef void (*recovery_watch_fn)(Core *c, const Ticket *t, StrList *watched);
 void recovery_set_watcher(Recovery *r, recovery_watch_fn fn);
-/* A ticket may have changed: checks them in the next iteration of the event loop. */
-void recovery_look(Recovery *r);
 /* NULL is fine; returns NULL. */
 Recovery *recovery_free(Recovery *r);

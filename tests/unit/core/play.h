@@ -19,6 +19,7 @@
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
+#include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "tests/unit/scratch.h"
@@ -279,6 +280,7 @@ static int play_teardown(void **state)
 {
         Core *c = &play->core;
 
+        duties_end(c);
         inventory_end(c);
         json_object_put(c->first_seen);
         (void) task_store_free(c->tasks);

@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Duties: what wakes them, and when they run again. The test fires their timers, so it never waits for one. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include <errno.h>
+
+#include "base/timer.h"
+#include "base/macro.h"
+#include "core/job/duty.h"
+#include "tests/unit/core/play.h"
+
+#define HOUR_USEC (3600 * USEC_PER_SEC)
+#define NEVER UINT64_MAX
+
+static struct {
+        int result;         /* of the next run */
+        const char *reason; /* if that is an error */
+        bool waits;         /* a run waits until the test ends `call` */
+        JobCall *call;
+        sd_event_source **timer; /* that was armed last */
+        unsigned n_runs, n_done, n_freed, n_events;
+        const char *path; /* of the last event */
+        StrBuf log;
+} seen;
+
+void __real_timer_arm(sd_event *event, sd_event_source **timer, uint64_t usec, sd_event_time_handler_t fn, void *data);
+void __wrap_timer_arm(sd_event *event, sd_event_source **timer, uint64_t usec, sd_event_time_handler_t fn, void *data);
+void __wrap_timer_arm(sd_event *event, sd_event_source **timer, uint64_t usec, sd_event_time_handler_t fn, void *data)
+{
+        seen.timer = timer;
+        __real_timer_arm(event, timer, usec, fn, data);
+}
+
+void __wrap_log_write(int level, int error, const LogContext *context, const char *file, int line, const char *fmt,
+                      ...);
+void __wrap_log_write(int level, int error, const LogContext *context, const char *file, int line, const char *fmt, ...)
+{
+        char text[256];
+        va_list ap;
+
+        (void) level, (void) error, (void) context, (void) file, (void) line;
+        va_start(ap, fmt);
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        va_end(ap);
+        strbuf_addf(&seen.log, "%s\n", text);
+}
+
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        int r = 0;
+
+        seen.n_runs++;
+        strbuf_addf(&play->calls, "%s%s%s\n", job_get_name(j), data ? ": " : "", data ? (const char *) data : "");
+        if (seen.waits) {
+                seen.call = job_call_new(j, err, "waiting for the test");
+                r = job_call_wait(seen.call, NULL, NULL, NULL, err);
+        }
+        return r < 0 ? r : seen.result < 0 ? error_set(err, seen.result, "%s", seen.reason) : seen.result;
+}
+
+static void on_done(Core *c);
+
+static const Duty duty = {
+        .name = "try",
+        .id = "it",
+        .wake_on = DUTY_ON_START | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("a.cfg", "priv/b*"),
+        .run = run,
+        .on_done = on_done,
+        .retry_first_usec = HOUR_USEC,
+        .retry_max_usec = 5 * HOUR_USEC,
+        .failure = "can't try %s",
+};
+
+static void on_done(Core *c)
+{
+        seen.n_done += !duty_is_running(c, &duty);
+}
+
+static int setup(void **state)
+{
+        memset(&seen, 0, sizeof(seen));
+        seen.reason = "played";
+        return play_setup(state);
+}
+
+static void end_daemon(void)
+{
+        play->core.is_stopping = true;
+        jobs_end(&play->core);
+        duties_end(&play->core);
+}
+
+static int teardown(void **state)
+{
+        end_daemon();
+        strbuf_deinit(&seen.log);
+        return play_teardown(state);
+}
+
+/* Does all that is due now, and returns how many runs have begun so far. */
+static unsigned settle(void)
+{
+        while (sd_event_run(play->core.event, 0) > 0)
+                ;
+        return seen.n_runs;
+}
+
+static uint64_t hours_until_due(void)
+{
+        uint64_t at;
+
+        (void) settle();
+        if (!seen.timer || !*seen.timer || sd_event_source_get_enabled(*seen.timer, NULL) == 0)
+                return NEVER;
+        assert_true(sd_event_source_get_time(*seen.timer, &at) >= 0);
+        return (at - now_usec() + HOUR_USEC / 2) / HOUR_USEC;
+}
+
+static void let_time_pass(void)
+{
+        assert_true(sd_event_source_set_time(*seen.timer, 0) >= 0);
+        (void) settle();
+}
+
+static void end_run(void)
+{
+        job_call_done(TAKE(seen.call), NULL, NULL);
+        (void) settle();
+}
+
+static bool wakes(DutyEvent e)
+{
+        unsigned before = seen.n_runs;
+
+        duties_notify(&play->core, &e);
+        return settle() > before;
+}
+
+/* --- waking */
+
+static void only_its_own_events_wake_it(void **state)
+{
+        (void) state;
+        play->core.duties = (const Duty *const[]) { &duty, NULL };
+        assert_true(wakes((DutyEvent) { DUTY_ON_START }));
+        assert_true(wakes((DutyEvent) { DUTY_ON_MEMBERS }));
+        assert_false(wakes((DutyEvent) { DUTY_ON_CONFIG }));
+        assert_false(wakes((DutyEvent) { DUTY_ON_STATUS, .storage = "a.cfg" }));
+        assert_true(wakes((DutyEvent) { DUTY_ON_FILE, .path = "a.cfg" }));
+        assert_false(wakes((DutyEvent) { DUTY_ON_FILE, .path = "a.cfg.tmp" }));
+        assert_false(wakes((DutyEvent) { DUTY_ON_FILE, .path = "a" }));
+        assert_true(wakes((DutyEvent) { DUTY_ON_FILE, .path = "priv/b" }));
+        assert_true(wakes((DutyEvent) { DUTY_ON_FILE, .path = "priv/b/c" }));
+        assert_false(wakes((DutyEvent) { DUTY_ON_FILE, .path = "priv" }));
+        assert_true(wakes((DutyEvent) { DUTY_ON_FILE })); /* any file */
+        assert_int_equal(hours_until_due(), NEVER);
+}
+
+static void note_event(Core *c, const DutyEvent *e)
+{
+        (void) c;
+        seen.n_events++;
+        seen.path = e->path;
+}
+
+static void its_own_function_gets_each_event_once_instead(void **state)
+{
+        const Duty decides = { "try", .files = DUTY_FILES("a*", "ab"), .on_event = note_event, .run = run };
+        const Duty without_files = { "try", .wake_on = DUTY_ON_START, .run = run };
+
+        (void) state;
+        play->core.duties = (const Duty *const[]) { &without_files, &decides, NULL };
+        assert_false(wakes((DutyEvent) { DUTY_ON_FILE }));
+        assert_false(wakes((DutyEvent) { DUTY_ON_FILE, .path = "ab" }));
+        assert_int_equal(seen.n_events, 2);
+        assert_string_equal(seen.path, "ab");
+}
+
+static void the_earliest_wish_wins(void **state)
+{
+        (void) state;
+        duty_want(&play->core, &duty, 3 * HOUR_USEC);
+        duty_want(&play->core, &duty, 2 * HOUR_USEC);
+        duty_want(&play->core, &duty, 4 * HOUR_USEC);
+        assert_int_equal(hours_until_due(), 2);
+        duty_cancel(&play->core, &duty);
+        assert_int_equal(hours_until_due(), NEVER);
+        duty_want(&play->core, &duty, 0);
+        duty_want(&play->core, &duty, 0);
+        assert_int_equal(settle(), 1);
+        assert_string_equal(play->calls.data, "try it\n");
+}
+
+static void wakeups_during_a_run_lead_to_one_more(void **state)
+{
+        (void) state;
+        seen.waits = true;
+        duty_begin(&play->core, &duty);
+        assert_true(duty_is_running(&play->core, &duty));
+        for (unsigned i = 0; i < 3; i++) {
+                duty_want(&play->core, &duty, 0);
+                assert_int_equal(settle(), 1);
+        }
+        duty_begin(&play->core, &duty);
+        assert_int_equal(settle(), 1);
+        seen.result = -EIO; /* no pause after it */
+        end_run();
+        assert_int_equal(seen.n_runs, 2);
+        seen.result = 0;
+        end_run();
+        assert_int_equal(seen.n_runs, 2);
+        assert_int_equal(seen.n_done, 2);
+        assert_int_equal(hours_until_due(), NEVER);
+}
+
+static void a_delay_and_a_period(void **state)
+{
+        static const Duty periodic = { "try", .wake_on = DUTY_ON_START, .delay_usec = HOUR_USEC,
+                                       .period_usec = 2 * HOUR_USEC, .run = run };
+
+        (void) state;
+        play->core.duties = (const Duty *const[]) { &periodic, NULL };
+        assert_false(wakes((DutyEvent) { DUTY_ON_START }));
+        assert_int_equal(hours_until_due(), 1);
+        let_time_pass();
+        assert_int_equal(hours_until_due(), 2);
+        seen.result = -EIO; /* it has no pauses of its own */
+        let_time_pass();
+        assert_int_equal(hours_until_due(), 2);
+        assert_string_equal(play->calls.data, "try n1\ntry n1\n");
+}
+
+/* --- failures */
+
+static void check_pauses_grow(int result)
+{
+        static const uint64_t hours[] = { 1, 2, 4, 5, 5 };
+
+        seen.result = result;
+        duty_want(&play->core, &duty, HOUR_USEC);
+        for (size_t i = 0; i < ELEMENTSOF(hours); i++) {
+                let_time_pass();
+                assert_int_equal(hours_until_due(), hours[i]);
+                assert_int_equal(duty_get_pause(&play->core, &duty), hours[i] * HOUR_USEC);
+        }
+        duty_reset_pause(&play->core, &duty);
+        assert_int_equal(hours_until_due(), 5);
+        let_time_pass();
+        assert_int_equal(hours_until_due(), 1);
+        seen.result = 1; /* the answer of some module */
+        let_time_pass();
+        assert_int_equal(hours_until_due(), NEVER);
+        assert_int_equal(duty_get_pause(&play->core, &duty), 0);
+}
+
+static void pauses_double_until_a_run_succeeds(void **state)
+{
+        (void) state;
+        check_pauses_grow(-EIO);
+        check_pauses_grow(DUTY_E_AGAIN);
+}
+
+static void a_job_that_is_refused_is_retried(void **state)
+{
+        (void) state;
+        play->core.n_jobs = JOBS_MAX;
+        duty_want(&play->core, &duty, 0);
+        assert_int_equal(hours_until_due(), 1);
+        play->core.n_jobs = 0;
+        let_time_pass();
+        assert_int_equal(seen.n_runs, 1);
+}
+
+static void a_reason_is_logged_once_while_it_lasts(void **state)
+{
+        static const struct {
+                int result;
+                const char *reason;
+        } runs[] = { { -EIO, "a" }, { -EIO, "a" },       { -EIO, "b" },   { 0 },
+                     { -EIO, "b" }, { -ECANCELED, "c" }, { DUTY_E_AGAIN } };
+
+        (void) state;
+        log_set_max_level(LOG_WARNING);
+        for (size_t i = 0; i < ELEMENTSOF(runs); i++) {
+                seen.result = runs[i].result;
+                seen.reason = runs[i].reason;
+                duty_begin(&play->core, &duty);
+                assert_int_equal(settle(), i + 1);
+        }
+        assert_string_equal(seen.log.data, "can't try it: a\ncan't try it: b\ncan't try it: b\n");
+}
+
+/* --- one for each object */
+
+static void free_data(void *data)
+{
+        seen.n_freed++;
+        free(data);
+}
+
+static const Duty each = { "try", .run = run, .free_data = free_data, .retry_first_usec = HOUR_USEC };
+
+static void each_object_is_repeated_until_it_is_done(void **state)
+{
+        Core *c = &play->core;
+
+        (void) state;
+        seen.result = DUTY_E_AGAIN;
+        assert_int_equal(duty_add(c, &each, "a", strdup("first")), 0);
+        assert_int_equal(settle(), 1);
+        assert_int_equal(duty_add(c, &each, "b", strdup("second")), 0);
+        assert_int_equal(hours_until_due(), 1);
+        seen.result = 0;
+        let_time_pass();
+        assert_string_equal(play->calls.data, "try a: first\ntry b: second\ntry b: second\n");
+        assert_true(duty_has(c, &each, "a"));
+        assert_false(duty_has(c, &each, "b"));
+        assert_int_equal(seen.n_freed, 1);
+        end_daemon();
+        assert_int_equal(seen.n_freed, 2);
+        assert_int_equal(duty_add(c, &each, "c", strdup("third")), -ECANCELED);
+        assert_int_equal(seen.n_freed, 3);
+}
+
+/* --- the end */
+
+static void nothing_runs_once_storaged_ends(void **state)
+{
+        (void) state;
+        duty_begin(&play->core, &duty);
+        end_daemon();
+        duty_want(&play->core, &duty, 0);
+        duty_begin(&play->core, &duty);
+        assert_int_equal(settle(), 0);
+        assert_true(LIST_EMPTY(&play->core.duty_states));
+}
+
+static void nothing_runs_in_a_passive_core(void **state)
+{
+        (void) state;
+        play->core.is_passive = true;
+        duty_want(&play->core, &duty, 0);
+        duty_begin(&play->core, &duty);
+        assert_int_equal(settle(), 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                TEST(only_its_own_events_wake_it),
+                TEST(its_own_function_gets_each_event_once_instead),
+                TEST(the_earliest_wish_wins),
+                TEST(wakeups_during_a_run_lead_to_one_more),
+                TEST(a_delay_and_a_period),
+                TEST(pauses_double_until_a_run_succeeds),
+                TEST(a_job_that_is_refused_is_retried),
+                TEST(a_reason_is_logged_once_while_it_lasts),
+                TEST(each_object_is_repeated_until_it_is_done),
+                TEST(nothing_runs_once_storaged_ends),
+                TEST(nothing_runs_in_a_passive_core),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
