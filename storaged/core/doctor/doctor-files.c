@@ -13,7 +13,6 @@
 #include "base/fs.h"
 #include "base/mounts.h"
 #include "cluster/membership.h"
-#include "core/san/lun-journal.h"
 #include "core/san/multipath-config.h"
 #include "core/volume/ticket.h"
 #include "wire/json.h"
@@ -30,27 +29,6 @@ static void read_files(Doctor *d, const char *what, int (*run)(Core *c, void *da
         if (r < 0)
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, FS_ADVICE, "can't read the %s: %s", what,
                            fs_strerror(r));
-}
-
-/* Calls fn for each entry of a directory; one that does not exist has none. */
-static int each_entry(const char *dir, int (*fn)(void *userdata, const char *path, const char *name), void *userdata)
-{
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = fs_list_dir(dir, &names);
-
-        if (r < 0)
-                return r == -ENOENT || r == -ENOTDIR ? 0 : r;
-        strlist_sort(&names);
-        for (size_t i = 0; i < names.n && r >= 0; i++) {
-                AUTO(freep) char *path = NULL;
-
-                if (names.items[i][0] == '.')
-                        continue;
-                r = str_printf(&path, "%s/%s", dir, names.items[i]);
-                if (r >= 0)
-                        r = fn(userdata, path, names.items[i]);
-        }
-        return r < 0 ? r : 0;
 }
 
 /* --- the directory itself */
@@ -110,9 +88,8 @@ typedef struct Found {
         unsigned n;
 } Found;
 
-static int check_lock(void *userdata, const char *path, const char *name)
+static int check_lock(Found *found, const char *path, const char *name)
 {
-        Found *found = userdata;
         FsSeen seen = { 0 };
         int r = fs_look(path, &seen);
         long age = (long) (time(NULL) - (time_t) (seen.mtime_ns / UINT64_C(1000000000)));
@@ -127,13 +104,12 @@ static int check_lock(void *userdata, const char *path, const char *name)
 
 static int read_locks(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(freep) char *dir = NULL;
+        AUTO(record_list_deinit) RecordList locks = { 0 };
         Found found = { .d = data };
-        int r = str_printf(&dir, "%s/lock", c->paths.priv);
+        int r = record_list(&c->paths, RECORD_LOCK, &locks, err);
 
-        (void) err;
-        if (r >= 0)
-                r = each_entry(dir, check_lock, &found);
+        for (size_t i = 0; r >= 0 && i < locks.n; i++)
+                r = check_lock(&found, locks.items[i].path, locks.items[i].name);
         if (r >= 0 && found.n == 0)
                 doctor_row(data, "ok", "LOCKS", NULL, NULL, "no stale locks");
         return r;
@@ -146,43 +122,30 @@ void check_locks(Doctor *d)
 
 /* --- leases */
 
-static int check_lease(void *userdata, const char *path, const char *name)
+/* A record that is damaged is reported by check_records(). */
+static void check_lease(Found *found, const RecordEntry *lease)
 {
-        Found *found = userdata;
-        AUTO_JSON *record = NULL;
-        int r = record_read(path, &record);
-        const char *node = json_get_string(record, "node"), *volume = json_get_string(record, "volume");
+        const char *node = json_get_string(lease->data, "node"), *volume = json_get_string(lease->data, "volume");
 
-        if (r == -ENOMEM || r == -ETIMEDOUT || r == -ENOTCONN)
-                return r;
-        /* A record that can't be read is reported when its volume is used. */
-        if (r < 0 || !node || !*node || strlist_has(&found->members, node) || found->n >= DOCTOR_ROWS_MAX)
-                return 0;
-        if (json_get(record, "alias") && !str_eq(json_get_string(record, "alias"), volume))
-                return 0; /* its copy is reported */
+        if (!node || !*node || strlist_has(&found->members, node) || found->n >= DOCTOR_ROWS_MAX)
+                return;
+        if (json_get(lease->data, "alias") && !str_eq(json_get_string(lease->data, "alias"), volume))
+                return; /* its copy is reported */
         found->n++;
-        volume = volume ? volume : name;
+        volume = volume ?: lease->name;
         doctor_row(found->d, "warning", "LEASE_OF_UNKNOWN_NODE", volume,
                    "if that node is off for good: pvesm activate VOLUME --force --dead-node NODE, where it is needed",
                    "'%s' is held by node '%s', which is not a member of the cluster", volume, node);
-        return 0;
-}
-
-static int check_leases_of_storage(void *userdata, const char *path, const char *name)
-{
-        (void) name;
-        return each_entry(path, check_lease, userdata);
 }
 
 static int read_leases(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(freep) char *dir = NULL;
+        AUTO(record_list_deinit) RecordList leases = { 0 };
         Found *found = data;
-        int r = str_printf(&dir, "%s/storaged/leases", c->paths.priv);
+        int r = record_list(&c->paths, RECORD_LEASE, &leases, err);
 
-        (void) err;
-        if (r >= 0)
-                r = each_entry(dir, check_leases_of_storage, found);
+        for (size_t i = 0; i < leases.n; i++)
+                check_lease(found, &leases.items[i]);
         if (r >= 0 && found->n == 0)
                 doctor_row(found->d, "ok", "LEASES", NULL, NULL, "all leases belong to members of the cluster");
         return r;
@@ -239,32 +202,26 @@ void check_tickets(Doctor *d)
 
 /* --- LUNs */
 
-static void check_removal(void *userdata, const char *wwid)
+static int read_removals(Core *c, void *d, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *journal = NULL;
-        AUTO(freep) char *action = NULL;
-        Doctor *d = userdata;
-        const char *step;
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+        int r = record_list(&c->paths, RECORD_LUN_REMOVAL, &journals, err);
 
-        if (lun_journal_read(d->core, wwid, &journal, &err) < 0) {
-                doctor_row(d, "warning", "LUN_REMOVAL", wwid, NULL, "%s", err.text);
-                return;
+        for (size_t i = 0; r >= 0 && i < journals.n; i++) {
+                const char *wwid = journals.items[i].name, *step = json_get_string(journals.items[i].data, "step");
+                AUTO(freep) char *action = NULL;
+
+                if (!step && record_damaged(&c->paths, RECORD_LUN_REMOVAL, wwid, err) < 0)
+                        doctor_row(d, "warning", "LUN_REMOVAL", wwid, NULL, "%s", err->text);
+                else if (str_printf(&action,
+                                    str_eq(step, "unmap")
+                                            ? "unmap the LUN on the array, then run pvesm lun remove %s again"
+                                            : "run pvesm lun remove %s again, unless a task is doing it now",
+                                    wwid) >= 0)
+                        doctor_row(d, "warning", "LUN_REMOVAL", wwid, action,
+                                   "the removal of this LUN is unfinished; next step: %s", step);
         }
-        step = json_get_string(journal, "step");
-        if (str_printf(&action,
-                       str_eq(step, "unmap") ? "unmap the LUN on the array, then run pvesm lun remove %s again"
-                                             : "run pvesm lun remove %s again, unless a task is doing it now",
-                       wwid) >= 0)
-                doctor_row(d, "warning", "LUN_REMOVAL", wwid, action,
-                           "the removal of this LUN is unfinished; next step: %s", step);
-}
-
-static int read_removals(Core *c, void *data, struct storaged_error *err)
-{
-        (void) err;
-        lun_journal_each(c, check_removal, data);
-        return 0;
+        return r;
 }
 
 void check_luns(Doctor *d)

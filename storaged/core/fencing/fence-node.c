@@ -16,6 +16,7 @@
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
+#include "core/job/record.h"
 #include "core/storage/action.h"
 #include "core/volume/held.h"
 
@@ -238,7 +239,7 @@ static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret,
         r = str_eq(node, job_get_core(j)->node) ? 0 : check_not_shut_out(j, roster, node, ret, err);
         if (r >= 0 && roster_has_watchdog(roster, node) && !roster_is_online(job_get_core(j), node)) {
                 json_object_object_del(record, "watchdog"); /* or it would be fenced again at once */
-                r = job_roster_write_record(j, node, record, err);
+                r = job_record_write(j, RECORD_FENCE_NODE, node, record, NULL, err);
         }
         return r < 0 ? r : set_state(j, roster, node, "unfencing", err);
 }

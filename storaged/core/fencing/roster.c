@@ -13,7 +13,7 @@
 #include "cluster/membership.h"
 #include "core/fencing/rules.h"
 #include "core/job/aside.h"
-#include "core/volume/lease.h"
+#include "core/job/record.h"
 #include "wire/datacenter.h"
 
 #define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
@@ -109,26 +109,18 @@ const Duty fencing_options_duty = { .wake_on = DUTY_ON_START, .files = DUTY_FILE
 
 /* --- loading and saving */
 
-static int node_record_path(const Paths *p, const char *node, char **ret)
-{
-        return str_printf(ret, "%s/" FENCED_DIR "/node-%s.json", p->cluster, node);
-}
-
 /* A damaged record counts as missing, and its node replaces it. */
 static int load_records(const Paths *p, Roster *r)
 {
         r->records = json_object_new_object();
         for (size_t i = 0; i < r->nodes.n + r->removed.n; i++) {
                 const char *node = i < r->nodes.n ? r->nodes.items[i] : r->removed.items[i - r->nodes.n].name;
-                AUTO(freep) char *path = NULL;
                 json_object *record = NULL;
-                int e = node_record_path(p, node, &path);
+                int e = record_load(p, RECORD_FENCE_NODE, node, &record, NULL);
 
-                if (e >= 0)
-                        e = record_read(path, &record);
-                if (e >= 0)
+                if (record)
                         e = json_add(r->records, node, record);
-                if (e < 0 && e != -ENOENT && e != -EBADMSG)
+                if (e < 0)
                         return e;
         }
         return 0;
@@ -136,25 +128,19 @@ static int load_records(const Paths *p, Roster *r)
 
 static int load(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(freep) char *nodes = NULL, *ids = NULL;
+        AUTO(freep) char *nodes = NULL;
         Roster *r = data;
-        int e = removed_load(&c->paths, &r->removed, err);
+        int e = removed_load(&c->paths, &r->removed, err)
+                        ?: record_load(&c->paths, RECORD_HOST_IDS, NULL, &r->host_ids, err);
 
         if (e < 0)
                 return e;
-        if (str_printf(&nodes, "%s/nodes", c->paths.cluster) < 0 ||
-            str_printf(&ids, "%s/storaged/host-ids", c->paths.priv) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
         if (!r->is_cluster) {
-                e = fs_list_dir(nodes, &r->nodes);
+                e = str_printf(&nodes, "%s/nodes", c->paths.cluster) ?: fs_list_dir(nodes, &r->nodes);
                 strlist_sort(&r->nodes);
         }
         if (e >= 0 || e == -ENOENT)
-                e = record_read(ids, &r->host_ids);
-        if (e >= 0 || e == -ENOENT)
-                e = load_records(&c->paths, r);
-        if (e >= 0)
-                e = load_options(&c->paths, &r->options);
+                e = load_records(&c->paths, r) ?: load_options(&c->paths, &r->options);
         if (e < 0)
                 return error_set(err, e, "can't read the records of fencing in %s: %s", c->paths.cluster,
                                  fs_strerror(e));
@@ -207,49 +193,14 @@ void roster_deinit(Roster *r)
         json_object_put(r->host_ids);
 }
 
-typedef struct Saving {
-        const char *path;
-        json_object *content;
-        const Fence *fence;
-} Saving;
-
-static int save(Core *c, void *data, struct storaged_error *err)
-{
-        const Saving *s = data;
-        int r = record_write(s->path, s->content, s->fence);
-
-        (void) c;
-        return r < 0 ? error_set(err, r, "can't write %s: %s", s->path, fs_strerror(r)) : 0;
-}
-
 int job_roster_save(Job *j, const Roster *r, struct storaged_error *err)
 {
-        AUTO(fence_deinit) Fence fence = { 0 };
         AUTO_JSON *file = json_object_new_object();
-        AUTO(freep) char *path = NULL;
-        int e;
 
-        if (json_add_int(file, "version", 1) < 0 || json_add(file, "nodes", json_object_get(r->fenced)) < 0 ||
-            str_printf(&path, "%s/" FENCED_FILE, job_get_core(j)->paths.cluster) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        e = cluster_lock_prove(r->lock, &fence, err);
-        return e < 0 ? e : job_aside(j, save, &(Saving) { path, file, &fence }, err);
-}
-
-int roster_write_record(const Paths *p, const char *node, json_object *record)
-{
-        AUTO(freep) char *path = NULL;
-
-        return node_record_path(p, node, &path) < 0 ? -ENOMEM : record_write(path, record, FENCE_NONE);
-}
-
-int job_roster_write_record(Job *j, const char *node, json_object *record, struct storaged_error *err)
-{
-        AUTO(freep) char *path = NULL;
-
-        if (node_record_path(&job_get_core(j)->paths, node, &path) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return job_aside(j, save, &(Saving) { path, record, FENCE_NONE }, err);
+        if (json_add_int(file, "version", record_kinds[RECORD_FENCED].version) < 0 ||
+            json_add(file, "nodes", json_object_get(r->fenced)) < 0)
+                return error_oom(err);
+        return job_record_write(j, RECORD_FENCED, NULL, file, r->lock, err);
 }
 
 /* --- questions */

@@ -51,6 +51,3 @@ bool roster_is_online(const Core *c, const char *node);
 
 /* This node's record as it is now. */
 int roster_make_record(bool has_watchdog, json_object **ret);
-/* Blocks. */
-int roster_write_record(const Paths *p, const char *node, json_object *record);
-int job_roster_write_record(Job *j, const char *node, json_object *record, struct storaged_error *err);

@@ -20,6 +20,7 @@
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/fencing/watchdog.h"
+#include "core/job/record.h"
 #include "core/volume/lease.h"
 #include "host/uevents.h"
 #include "wire/json-rows.h"
@@ -414,7 +415,7 @@ static int update_record(Job *j, Fencing *f, const Roster *roster, struct storag
         if (r >= 0 && is_member && is_quorate && !json_object_equal(record, json_get(roster->records, c->node))) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (job_roster_write_record(j, c->node, record, &why) < 0)
+                if (job_record_write(j, RECORD_FENCE_NODE, c->node, record, NULL, &why) < 0)
                         return error_set(err, why.code, "%s", why.text);
         }
         f->is_recorded = r >= 0 && is_quorate && is_member && roster->is_cluster;
@@ -522,8 +523,8 @@ void fencing_close(Core *c)
 
         if (!f)
                 return;
-        if (f->watchdog &&
-            (roster_make_record(false, &record) < 0 || roster_write_record(&c->paths, c->node, record) < 0))
+        if (f->watchdog && (roster_make_record(false, &record) < 0 ||
+                            record_store(&c->paths, RECORD_FENCE_NODE, c->node, record, FENCE_NONE, NULL) < 0))
                 log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
         (void) watchdog_free(f->watchdog);
         (void) sd_event_source_disable_unref(f->addresses);

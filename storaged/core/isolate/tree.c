@@ -16,35 +16,16 @@
 #include "core/members/files.h"
 #include "core/members/node-key.h"
 #include "core/members/runtime.h"
-#include "core/volume/lease.h"
 
-#define DIR_OURS "/etc/pve/priv/storaged"
 #define DIR_BACKUP "/var/lib/storaged/backup"
 #define FILE_ARCHIVE DIR_BACKUP "/tree.new"
 #define FILE_SSH_KEYS "/etc/pve/priv/authorized_keys"
 #define TIMEOUT_S 120
 
-/* Of no use without the cluster, or harmful: HA would recover the other nodes' guests here. */
+/* Besides the records: of no use without the cluster, or harmful: HA would recover the other nodes' guests here. */
 static const char *const cluster_only[] = {
-        DIR_UNDO_NODE,
-        DIR_UNDO_CLUSTER,
-        "/etc/corosync/qdevice/net/nssdb",
-        "/etc/pve/cluster.cfg",
-        "/etc/pve/ha",
-        "/etc/pve/replication.cfg",
-        "/etc/pve/priv/known_hosts",
-        "/etc/pve/" CLUSTER_REMOVED_FILE,
-        DIR_OURS "/alarms.json",
-        DIR_OURS "/drains",
-        DIR_OURS "/fencing",
-        DIR_OURS "/join-tokens",
-        DIR_OURS "/leaving",
-        DIR_OURS "/luns",
-        DIR_OURS "/nodes",
-        DIR_OURS "/renewal",
-        DIR_OURS "/separate",
-        DIR_OURS "/setups",
-        DIR_OURS "/tickets",
+        "/etc/corosync/qdevice/net/nssdb", "/etc/pve/cluster.cfg",      "/etc/pve/ha",
+        "/etc/pve/replication.cfg",        "/etc/pve/priv/known_hosts",
 };
 
 int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
@@ -91,6 +72,19 @@ static int remove_entry(Job *j, const char *dir, const char *name, struct storag
         return str_printf(&path, "%s/%s", dir, name) < 0 ? out_of_memory(err) : job_member_remove_dir(j, path, err);
 }
 
+/* The record with that name, with all that is below it. `name` NULL: all of that kind. */
+static int remove_records(Job *j, enum record_kind kind, const char *name, struct storaged_error *err)
+{
+        const Paths *p = &job_get_core(j)->paths;
+        AUTO(freep) char *path = NULL;
+        int r = !name && strchr(record_kinds[kind].path, '*') ? record_directory(p, kind, &path)
+                                                              : record_path(p, kind, name, &path);
+
+        if (r < 0)
+                return r == -EINVAL ? error_set(err, r, "invalid name '%s' of a record", name) : error_oom(err);
+        return job_member_remove_dir(j, path + strlen(p->root), err);
+}
+
 static int remove_all_but(Job *j, const char *dir, const StrList *kept, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -125,24 +119,23 @@ static int drop_ssh_key(Job *j, const char *node, struct storaged_error *err)
 
 static int forget_node(Job *j, const char *node, struct storaged_error *err)
 {
-        AUTO(freep) char *fingerprint = NULL;
-        int r = str_printf(&fingerprint, "https-%s.sha256", node) < 0 ? out_of_memory(err) : drop_ssh_key(j, node, err);
+        int r = drop_ssh_key(j, node, err);
 
         if (r >= 0)
-                r = remove_entry(j, DIR_OURS, fingerprint, err);
+                r = remove_records(j, RECORD_HTTPS_FINGERPRINT, node, err);
         return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
 }
 
 /* Leases, and the marks of moves: they would apply to a new storage with that name. */
 static int drop_records_of(Job *j, const char *storage, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList marks = STRLIST_INIT;
-        int r = job_member_list(j, DIR_OURS "/marks", &marks, err);
+        AUTO(record_list_deinit) RecordList marks = { 0 };
+        int r = job_record_list(j, RECORD_MARK, &marks, err);
 
         for (size_t i = 0; r >= 0 && i < marks.n; i++)
-                if (str_skip(str_skip(marks.items[i], storage) ?: "", "%3A"))
-                        r = remove_entry(j, DIR_OURS "/marks", marks.items[i], err);
-        return r < 0 ? r : remove_entry(j, DIR_OURS "/leases", storage, err);
+                if (str_skip(str_skip(marks.items[i].name, storage) ?: "", "%3A"))
+                        r = remove_records(j, RECORD_MARK, marks.items[i].name, err);
+        return r < 0 ? r : remove_records(j, RECORD_LEASE, storage, err);
 }
 
 /* A storage that is restricted to the node leaves with it; any other shared one stays. */
@@ -189,14 +182,18 @@ static int check_alone(Job *j, void *unused, struct storaged_error *err)
 static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, own_locks = STRLIST_INIT;
+        const Core *c = job_get_core(j);
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < sizeof(cluster_only) / sizeof(cluster_only[0]); i++)
+        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
+                if (record_kinds[kind].flags & RECORD_CLUSTER_ONLY)
+                        r = remove_records(j, kind, NULL, err);
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(cluster_only); i++)
                 r = job_member_remove_dir(j, cluster_only[i], err);
         if (r >= 0)
                 r = remove_all_but(j, "/var/lib/corosync", &STRLIST_INIT, err);
         if (r >= 0)
-                r = job_member_list(j, "/var/lib/storaged/locks", &own_locks, err);
+                r = record_list_names(&c->paths, RECORD_OWN_LOCK, &own_locks, err);
         if (r >= 0)
                 r = remove_all_but(j, "/etc/pve/priv/lock", &own_locks, err);
         if (r >= 0)
@@ -217,7 +214,8 @@ static int renew_identity(Job *j, struct storaged_error *err)
         if (r < 0)
                 return error_set(err, r, "can't create an identity: %s", strerror(-r));
         id.is_confirmed = true;
-        r = job_member_write(j, "/etc/pve/" CLUSTER_ID_FILE, line, cluster_id_format(&id, line), 0600, NULL, err);
+        (void) cluster_id_format(&id, line);
+        r = job_record_write_text(j, RECORD_CLUSTER_ID, NULL, line, NULL, err);
         (void) fault_point("isolate.identity");
         if (r >= 0)
                 r = job_ticket_key_revoke(j, err);
@@ -251,5 +249,5 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
         if (r >= 0)
                 r = forget_node(j, node, err);
         (void) fault_point("isolate.cluster-cleaned");
-        return r < 0 ? r : remove_entry(j, DIR_UNDO_CLUSTER, node, err);
+        return r < 0 ? r : remove_records(j, RECORD_ISOLATION, node, err);
 }

@@ -182,9 +182,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
         [RECORD_LOST_PATHS] = { .place = RECORD_IN_RUN, .path = "lost-paths.json", .flags = RECORD_DISPOSABLE },
         [RECORD_ABANDONED] = { .place = RECORD_IN_RUN, .path = "abandoned-workers", .flags = RECORD_OPAQUE },
         [RECORD_TASK] = { .place = RECORD_ON_NODE, .path = "tasks/*", .flags = RECORD_OPAQUE | RECORD_NESTED },
-        [RECORD_TASK_RESULTS] = { .place = RECORD_IN_RUN,
-                                  .path = "task-results.json",
-                                  .flags = RECORD_DISPOSABLE | RECORD_HAS_MESSAGES },
-        [RECORD_LOCK] = { .path = "priv/lock/*", .flags = RECORD_OPAQUE },
-        [RECORD_OWN_LOCK] = { .place = RECORD_ON_NODE, .path = "locks/*", .flags = RECORD_OPAQUE },
+        [RECORD_TASK_RESULTS] = { .place = RECORD_IN_RUN, .path = "task-results.json", .flags = RECORD_OPAQUE },
+        [RECORD_LOCK] = { .path = "priv/lock/*", .flags = RECORD_OPAQUE | RECORD_ANY_NAME },
+        [RECORD_OWN_LOCK] = { .place = RECORD_ON_NODE, .path = "locks/*", .flags = RECORD_OPAQUE | RECORD_ANY_NAME },
 };

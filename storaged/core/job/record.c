@@ -376,17 +376,34 @@ static int add_record(const Paths *p, enum record_kind kind, const char *name, R
         return 0;
 }
 
+static int add_records(const Paths *p, enum record_kind kind, const StrList *names, RecordList *ret,
+                       struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < names->n; i++)
+                r = add_record(p, kind, names->items[i], ret, err);
+        return r;
+}
+
+int record_list_below(const Paths *p, enum record_kind kind, const char *directory, RecordList *ret,
+                      struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = record_directory(p, kind, &dir) ?: add_nested(&record_kinds[kind], dir, directory, &names);
+
+        strlist_sort(&names);
+        return report(r, "list", dir ?: "", NULL, err) ?: add_records(p, kind, &names, ret, err);
+}
+
 int record_list(const Paths *p, enum record_kind kind, RecordList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r;
 
         if (!strchr(record_kinds[kind].path, '*'))
                 return add_record(p, kind, NULL, ret, err);
-        r = record_list_names(p, kind, &names, err);
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = add_record(p, kind, names.items[i], ret, err);
-        return r;
+        return record_list_names(p, kind, &names, err) ?: add_records(p, kind, &names, ret, err);
 }
 
 /* --- from a job */

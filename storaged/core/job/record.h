@@ -93,7 +93,7 @@ enum {
         RECORD_ANY_NAME = 1 << 4,     /* a name may look like a temporary file, so those are listed, too */
         RECORD_DISPOSABLE = 1 << 5,   /* a damaged one counts as missing: nothing depends on it, or it is rewritten */
         RECORD_HAS_MESSAGES = 1 << 6, /* earlier releases may have cut a message in it inside a character */
-        RECORD_CLUSTER_ONLY = 1 << 7, /* a node that is separated drops all of them */
+        RECORD_CLUSTER_ONLY = 1 << 7, /* a node that is separated drops them, with their directory */
 };
 
 /* In the texts, {name} and {path} stand for the record's. */
@@ -155,6 +155,9 @@ int record_store_text(const Paths *p, enum record_kind kind, const char *name, c
 int record_remove(const Paths *p, enum record_kind kind, const char *name, const Fence *fence,
                   struct storaged_error *err);
 int record_list(const Paths *p, enum record_kind kind, RecordList *ret, struct storaged_error *err);
+/* Of a nested kind: those whose name begins with this directory. */
+int record_list_below(const Paths *p, enum record_kind kind, const char *directory, RecordList *ret,
+                      struct storaged_error *err);
 /* Only the names, without reading the records. */
 int record_list_names(const Paths *p, enum record_kind kind, StrList *ret, struct storaged_error *err);
 /* 1, 0, or the error of the file system. */

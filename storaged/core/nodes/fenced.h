@@ -13,7 +13,6 @@
 #include <storaged/error.h>
 
 #define FENCED_DIR "priv/storaged/fencing"
-#define FENCED_FILE FENCED_DIR "/state.json"
 
 /* Reads its member "nodes"; empty without a file. Blocks. */
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);

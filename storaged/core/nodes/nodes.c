@@ -13,6 +13,7 @@
 #include "base/str.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/job/record.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/removed.h"
@@ -74,7 +75,7 @@ int node_has_own_name(const Core *c, const Member *m)
 
         if (m->is_local)
                 return str_eq(m->name, c->node);
-        if (str_printf(&record, "%s/" FENCED_DIR "/node-%s.json", c->paths.cluster, m->name) < 0 ||
+        if (record_path(&c->paths, RECORD_FENCE_NODE, m->name, &record) < 0 ||
             str_printf(&dir, "%s/nodes/%s", c->paths.cluster, m->name) < 0)
                 return -ENOMEM;
         return fs_glance_exists(record) ?: fs_glance_exists(dir);

@@ -5,11 +5,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/cluster-id.h"
 #include "base/fs.h"
 #include "base/parse.h"
-
-#define FILE_MAX (1u << 20)
+#include "core/job/record.h"
 
 void removed_deinit(RemovedNodes *list)
 {
@@ -32,39 +30,26 @@ static int add_line(RemovedNodes *list, const char *line)
 
 typedef int (*read_fn)(const char *path, size_t max, char **ret, size_t *ret_len);
 
-static int add_file(RemovedNodes *list, read_fn read_file, const char *dir, const char *name)
+static int add_file(RemovedNodes *list, read_fn read_file, const Paths *p, enum record_kind kind, const char *name)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
-        int r = str_printf(&path, "%s/%s", dir, name);
+        int r = record_path(p, kind, name, &path) ?: read_file(path, RECORD_SIZE_MAX, &text, NULL);
 
-        if (r >= 0)
-                r = read_file(path, FILE_MAX, &text, NULL);
         for (char *rest = text; r >= 0 && rest;)
                 r = add_line(list, strsep(&rest, "\n"));
-        return r == -ENOENT ? 0 : r;
-}
-
-static int add_leaving(RemovedNodes *list, const Paths *p)
-{
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, "%s/" REMOVED_LEAVING_DIR, p->cluster);
-
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
-                if (!strstr(names.items[i], ".tmp."))
-                        r = add_file(list, fs_read_file, dir, names.items[i]);
         return r == -ENOENT ? 0 : r;
 }
 
 int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err)
 {
         AUTO(removed_deinit) RemovedNodes leaving = { 0 };
-        int r = add_leaving(&leaving, p); /* first, because a line may be moving from there */
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = record_list_names(p, RECORD_LEAVING, &names, NULL); /* first, because a line may be moving from there */
 
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = add_file(&leaving, fs_read_file, p, RECORD_LEAVING, names.items[i]);
         if (r >= 0)
-                r = add_file(ret, fs_read_file, p->cluster, CLUSTER_REMOVED_FILE);
+                r = add_file(ret, fs_read_file, p, RECORD_REMOVED_NODES, NULL);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
                 r = VEC_PUSH(ret, leaving.items[i]);
         return r < 0 ? error_set(err, r, "can't read the removed nodes in %s: %s", p->cluster, fs_strerror(r)) : 0;
@@ -81,7 +66,7 @@ const RemovedNode *removed_find(const RemovedNodes *list, const char *name)
 int removed_glance(const Paths *p, const char *name)
 {
         AUTO(removed_deinit) RemovedNodes list = { 0 };
-        int r = add_file(&list, fs_glance_file, p->cluster, CLUSTER_REMOVED_FILE);
+        int r = add_file(&list, fs_glance_file, p, RECORD_REMOVED_NODES, NULL);
 
         return r < 0 ? r : removed_find(&list, name) != NULL;
 }

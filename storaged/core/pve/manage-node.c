@@ -219,34 +219,20 @@ static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *
 /* From the records, so that it works while the storage is down. */
 static int read_leases(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
+        AUTO(record_list_deinit) RecordList leases = { 0 };
         Settle *s = data;
-        int r = lease_path(&c->paths, s->storage, "any", !s->is_shared, &dir);
+        int r = lease_list(&c->paths, s->storage, !s->is_shared, &leases, NULL);
 
-        if (r >= 0) {
-                *strrchr(dir, '/') = '\0';
-                r = fs_list_dir(dir, &names);
-        }
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                AUTO(freep) char *path = NULL;
-                AUTO_JSON *record = NULL;
-                const char *volid;
+        for (size_t i = 0; r >= 0 && i < leases.n; i++) {
+                json_object *record = leases.items[i].data;
+                const char *volid = json_get_string(record, "volume");
 
-                r = str_printf(&path, "%s/%s", dir, names.items[i]);
-                if (r >= 0)
-                        r = record_read(path, &record);
-                volid = json_get_string(record, "volume");
-                if (r == -ENOENT || r == -EBADMSG)
-                        r = 0;
-                else if (r >= 0 && name_of(s, volid) && !strlist_has(&s->leased, volid) &&
-                         (str_eq(json_get_string(record, "node"), c->node) ||
-                          str_eq(json_get_string(record, "partner"), c->node)))
+                if (record && name_of(s, volid) && !strlist_has(&s->leased, volid) &&
+                    (str_eq(json_get_string(record, "node"), c->node) ||
+                     str_eq(json_get_string(record, "partner"), c->node)))
                         r = strlist_adds(&s->leased, volid);
         }
-        return r < 0 && r != -ENOENT
-                       ? error_set(err, r, "storage '%s': can't read its leases: %s", s->storage, fs_strerror(r))
-                       : 0;
+        return r < 0 ? error_set(err, r, "storage '%s': can't read its leases: %s", s->storage, fs_strerror(r)) : 0;
 }
 
 /* A guest of another owner keeps its lease: that owner still asks storaged. */

@@ -4,13 +4,14 @@
 #include <errno.h>
 
 #include "base/guard.h"
+#include "core/job/record.h"
 #include "wire/volname.h"
 
 int draining_locate(const Core *c, const char *storage, char **ret)
 {
         if (!storage_id_is_valid(storage, strlen(storage)))
                 return -EINVAL;
-        return str_printf(ret, DRAINING_DIRECTORY "/%s.json", c->paths.priv, storage);
+        return record_path(&c->paths, RECORD_DRAIN, storage, ret);
 }
 
 /* If the cluster file system is slow, the storage counts as open: a drain also moves what arrives late. */
@@ -28,10 +29,7 @@ int draining_check(const Core *c, const char *storage, struct storaged_error *er
 
 int draining_remove(const Core *c, const char *storage, const Fence *fence)
 {
-        AUTO(freep) char *path = NULL;
-        int r = draining_locate(c, storage, &path);
+        int r = record_exists(&c->paths, RECORD_DRAIN, storage);
 
-        if (r >= 0)
-                r = fs_exists(path);
-        return r <= 0 ? r : fs_unlink_fenced(path, fence);
+        return r <= 0 ? r : record_remove(&c->paths, RECORD_DRAIN, storage, fence, NULL);
 }

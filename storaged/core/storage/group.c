@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "core/job/record.h"
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
 
@@ -17,19 +18,14 @@ const char *group_get_name(const StorageConfig *s)
 
 /* --- records */
 
-static int locate(const Core *c, const char *dir, const char *storage, char **ret)
-{
-        return str_printf(ret, "%s%s/%s" VG_RECORD_SUFFIX, c->paths.root, dir, storage);
-}
-
-static bool read_in(const Core *c, const char *dir, const StorageConfig *s, VgRecord *ret)
+static bool read_in(const Core *c, enum record_kind kind, const StorageConfig *s, VgRecord *ret)
 {
         AUTO(freep) char *path = NULL;
         AUTO(freep) char *text = NULL;
         size_t len = 0;
 
-        if (locate(c, dir, s->id, &path) < 0 || fs_glance_file(path, VG_RECORD_BYTES_MAX, &text, &len) < 0 ||
-            vg_record_parse(text, len, ret) < 0)
+        if (record_path(&c->paths, kind, s->id, &path) < 0 ||
+            fs_glance_file(path, VG_RECORD_BYTES_MAX, &text, &len) < 0 || vg_record_parse(text, len, ret) < 0)
                 return false;
         if (!str_eq(ret->name, group_get_name(s)))
                 vg_record_deinit(ret);
@@ -41,18 +37,15 @@ void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret)
 {
         bool is_cluster_first = s->is_shared && !storage_config_is_enabled_on(s, c->node);
 
-        if (!read_in(c, is_cluster_first ? VG_RECORDS_CLUSTER : VG_RECORDS_LOCAL, s, ret) && s->is_shared)
-                (void) read_in(c, is_cluster_first ? VG_RECORDS_LOCAL : VG_RECORDS_CLUSTER, s, ret);
+        if (!read_in(c, is_cluster_first ? RECORD_VG : RECORD_LOCAL_VG, s, ret) && s->is_shared)
+                (void) read_in(c, is_cluster_first ? RECORD_LOCAL_VG : RECORD_VG, s, ret);
 }
 
-static int remove_in(const Core *c, const char *dir, const char *storage)
+static int remove_in(const Core *c, enum record_kind kind, const char *storage)
 {
-        AUTO(freep) char *path = NULL;
-        int r = locate(c, dir, storage, &path);
+        int r = record_exists(&c->paths, kind, storage);
 
-        if (r >= 0)
-                r = fs_exists(path);
-        return r > 0 ? fs_unlink(path) : r;
+        return r > 0 ? record_remove(&c->paths, kind, storage, FENCE_NONE, NULL) : r;
 }
 
 /* The storage may be added again while only a snapshot of its LUN is there. */
@@ -65,12 +58,12 @@ static int keep_former(const Core *c, const char *storage)
         AUTO(freep) char *text = NULL;
         size_t len = 0;
 
-        if (locate(c, VG_RECORDS_LOCAL, storage, &from) < 0 ||
+        if (record_path(&c->paths, RECORD_LOCAL_VG, storage, &from) < 0 ||
             fs_read_file(from, VG_RECORD_BYTES_MAX, &text, &len) < 0 || vg_record_parse(text, len, &record) < 0 ||
             strchr(record.uuid, '/'))
                 return 0;
-        if (str_printf(&dir, "%s" VG_RECORDS_FORMER, c->paths.root) < 0 ||
-            locate(c, VG_RECORDS_FORMER, record.uuid, &to) < 0)
+        if (record_directory(&c->paths, RECORD_FORMER_VG, &dir) < 0 ||
+            record_path(&c->paths, RECORD_FORMER_VG, record.uuid, &to) < 0)
                 return -ENOMEM;
         (void) mkdir(dir, 0700); /* if this fails, so does the rest */
         return rename(from, to) < 0 ? -errno : 0;
@@ -83,9 +76,9 @@ static int remove_records(Core *c, void *storage, struct storaged_error *err)
         if (r < 0)
                 log_warning("storage '%s': can't keep the record of its volume group: %s", (const char *) storage,
                             fs_strerror(r));
-        r = remove_in(c, VG_RECORDS_LOCAL, storage);
+        r = remove_in(c, RECORD_LOCAL_VG, storage);
         if (r >= 0)
-                r = remove_in(c, VG_RECORDS_CLUSTER, storage);
+                r = remove_in(c, RECORD_VG, storage);
         return r < 0 ? error_set(err, r, "storage '%s': can't remove the record of its volume group: %s",
                                  (const char *) storage, fs_strerror(r))
                      : 0;
@@ -115,18 +108,14 @@ static void on_forgotten(void *userdata, const Reply *reply, const struct storag
 static void on_config(Core *c, const DutyEvent *e)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
 
         (void) e;
         if (c->is_passive || c->is_stopping || c->is_config_unknown || !c->storages ||
-            str_printf(&dir, "%s" VG_RECORDS_LOCAL, c->paths.root) < 0 || fs_list_dir(dir, &names) < 0)
+            record_list_names(&c->paths, RECORD_LOCAL_VG, &names, NULL) < 0)
                 return;
         for (size_t i = 0; i < names.n; i++) {
-                char *id = names.items[i];
+                const char *id = names.items[i];
 
-                if (!str_ends_with(id, VG_RECORD_SUFFIX))
-                        continue;
-                id[strlen(id) - strlen(VG_RECORD_SUFFIX)] = '\0';
                 if (!group_get_name(config_find(c->config, id)))
                         job_begin(c,
                                   &(JobSpec) { "forget", id, .run = forget_run, .data = strdup(id), .free_data = free },

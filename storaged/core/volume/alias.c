@@ -20,6 +20,11 @@ void alias_files_deinit(AliasFiles *f)
         free(f->damaged);
 }
 
+static enum record_kind get_kind(enum alias_naming naming)
+{
+        return naming == ALIAS_BY_ID ? RECORD_TICKET : RECORD_LEASE;
+}
+
 static int locate(const char *path, enum alias_naming naming, const char *volume, char **ret)
 {
         AUTO(freep) char *name = NULL;
@@ -35,11 +40,12 @@ static bool may_be_alias(const char *name, const char *head, const char *tail)
                (str_ends_with(name, tail) || (strchr(name, '~') && !strstr(name, ".tmp.")));
 }
 
-static bool is_other_volume(const char *path, const char *canonical)
+static bool is_other_volume(const char *path, enum alias_naming naming, const char *canonical)
 {
         AUTO_JSON *o = NULL;
 
-        return record_read(path, &o) >= 0 && !volid_is_same(json_get_string(o, "volume"), canonical);
+        return record_load_file(get_kind(naming), path, &o) >= 0 &&
+               !volid_is_same(json_get_string(o, "volume"), canonical);
 }
 
 /* The paths of the volume's other records. The template can't be derived from the clone's name, so this lists them. */
@@ -65,7 +71,7 @@ static int find_aliases(const char *path, enum alias_naming naming, const char *
                         continue;
                 r = str_printf(&other, "%s/%s", dir, names.items[i]);
                 if (r >= 0 && !str_eq(other, path) &&
-                    !(strchr(names.items[i], '~') && is_other_volume(other, canonical)))
+                    !(strchr(names.items[i], '~') && is_other_volume(other, naming, canonical)))
                         r = strlist_adds(ret, other);
         }
         return r;
@@ -81,10 +87,10 @@ static int add_known_alias(const char *path, const AliasFiles *f, const char *vo
         return r < 0 || str_eq(other, path) ? r : strlist_adds(ret, other);
 }
 
-static int add_version(AliasFiles *f, const char *path, const char *canonical)
+static int add_version(AliasFiles *f, const char *path, enum alias_naming naming, const char *canonical)
 {
         AUTO_JSON *o = NULL;
-        int r = record_read(path, &o);
+        int r = record_load_file(get_kind(naming), path, &o);
 
         if (r == -ENOENT)
                 return 0;
@@ -104,12 +110,12 @@ int alias_read(const char *path, enum alias_naming naming, const char *volume, A
         int r = volid_canonical(volume, &canonical);
 
         if (r >= 0)
-                r = add_version(ret, path, canonical);
+                r = add_version(ret, path, naming, canonical);
         if (r >= 0)
                 r = naming == ALIAS_BY_LISTED_NAME ? add_known_alias(path, ret, volume, &others)
                                                    : find_aliases(path, naming, canonical, &others);
         for (size_t i = 0; r >= 0 && i < others.n; i++)
-                r = add_version(ret, others.items[i], canonical);
+                r = add_version(ret, others.items[i], naming, canonical);
         if (r < 0)
                 return r;
         for (size_t i = 0; i < ret->n; i++)
@@ -165,5 +171,5 @@ int alias_write(const char *path, enum alias_naming naming, const char *id, json
         if (!record)
                 return fs_unlink_fenced(copy ?: path, fence);
         r = json_add_string(record, "volume", id);
-        return r < 0 ? r : record_write(copy ?: path, record, fence);
+        return r < 0 ? r : record_store_file(get_kind(naming), copy ?: path, record, fence);
 }

@@ -12,49 +12,28 @@ typedef struct Search {
 } Search;
 
 /* A record that is damaged is reported when its volume is used. */
-static int read_lease(const Search *s, const char *path)
+static int read_lease(const Paths *p, const Search *s, const char *name)
 {
         AUTO_JSON *record = NULL;
-        int r = record_read(path, &record);
+        int r = record_load(p, RECORD_LEASE, name, &record, NULL);
         const char *node = json_get_string(record, "node"), *partner = json_get_string(record, "partner"),
-                   *volume = json_get_string(record, "volume") ?: path;
+                   *volume = json_get_string(record, "volume") ?: name;
 
         if (r < 0)
-                return r == -ENOENT || r == -EBADMSG ? 0 : r;
+                return r == -EBADMSG ? 0 : r;
         if (node && *node)
                 r = s->fn(s->userdata, node, volume);
         return r >= 0 && partner && *partner ? s->fn(s->userdata, partner, volume) : r;
 }
 
-static int each_entry(const Search *s, const char *dir, int (*fn)(const Search *s, const char *path))
-{
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = fs_list_dir(dir, &names);
-
-        if (r == -ENOENT || r == -ENOTDIR)
-                return 0;
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                AUTO(freep) char *path = NULL;
-
-                r = str_printf(&path, "%s/%s", dir, names.items[i]);
-                if (r >= 0)
-                        r = fn(s, path);
-        }
-        return r;
-}
-
-static int read_storage(const Search *s, const char *dir)
-{
-        return each_entry(s, dir, read_lease);
-}
-
+/* One at a time: monitoring does this regularly, and there may be thousands. */
 static int search(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, "%s/storaged/leases", c->paths.priv);
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = record_list_names(&c->paths, RECORD_LEASE, &names, NULL);
 
-        if (r >= 0)
-                r = each_entry(data, dir, read_storage);
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = read_lease(&c->paths, data, names.items[i]);
         return r < 0 ? error_set(err, r, "can't read the leases in %s: %s", c->paths.priv, fs_strerror(r)) : 0;
 }
 

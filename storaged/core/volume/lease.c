@@ -16,7 +16,6 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
-#include "core/job/record.h"
 #include "core/volume/alias.h"
 #include "wire/json.h"
 
@@ -159,16 +158,19 @@ int lease_refuse(const Lease *l, struct storaged_error *err)
 
 int lease_path(const Paths *p, const char *storage, const char *volname, bool is_local, char **ret)
 {
-        AUTO(freep) char *dir = NULL, *name = NULL;
-        int r = record_name(storage, &dir);
+        AUTO(freep) char *all = NULL, *dir = NULL, *name = NULL;
 
-        if (r >= 0)
-                r = record_name(volname_canonical(volname), &name);
-        if (r < 0)
-                return r;
-        if (is_local)
-                return str_printf(ret, "%s/leases/%s/%s", p->lib, dir, name);
-        return str_printf(ret, "%s/storaged/leases/%s/%s", p->priv, dir, name);
+        return record_directory(p, is_local ? RECORD_LOCAL_LEASE : RECORD_LEASE, &all) ?: record_name(storage, &dir) ?:
+               record_name(volname_canonical(volname), &name) ?: str_printf(ret, "%s/%s/%s", all, dir, name);
+}
+
+int lease_list(const Paths *p, const char *storage, bool is_local, RecordList *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *dir = NULL;
+
+        if (record_name(storage, &dir) < 0)
+                return error_oom(err);
+        return record_list_below(p, is_local ? RECORD_LOCAL_LEASE : RECORD_LEASE, dir, ret, err);
 }
 
 int record_read(const char *path, json_object **ret)
@@ -270,6 +272,11 @@ static int lease_from_json(json_object *o, Lease *ret)
                 return -EBADMSG;
         *ret = l;
         return 0;
+}
+
+bool lease_is_valid(json_object *record)
+{
+        return lease_from_json(record, &LEASE_INIT) >= 0;
 }
 
 static int lease_from_files(const AliasFiles *f, uint64_t generation, Lease *ret)

@@ -15,6 +15,7 @@
 #include "base/fence.h"
 #include "base/paths.h"
 #include "base/str.h"
+#include "core/job/record.h"
 #include "wire/volname.h"
 
 #define NODE_NAME_MAX 64                                      /* with the NUL */
@@ -73,6 +74,10 @@ int lease_refuse(const Lease *l, struct storaged_error *err);
 /* --- records. The lease of a volume on a storage that is not shared is kept on the node itself. */
 /* Of the record under the canonical name. */
 int lease_path(const Paths *p, const char *storage, const char *volname, bool is_local, char **ret);
+/* The files of a storage's leases, as they are: a linked clone may have two. */
+int lease_list(const Paths *p, const char *storage, bool is_local, RecordList *ret, struct storaged_error *err);
+/* Whether the content of one file makes sense. */
+bool lease_is_valid(json_object *record);
 /* Without a record nobody holds it. -EBADMSG: the record is damaged, `err` says what to do. */
 int lease_load(const char *path, const char *volume, Lease *ret, struct storaged_error *err);
 /* The same; if there are two records for one holder, takes the one that a ticket with this generation is for. */

@@ -5,48 +5,31 @@
 #include <errno.h>
 #include <string.h>
 
+#include "core/job/record.h"
 #include "wire/volname.h"
 
-#define MANAGED_DIRECTORY "%s/storaged/managed" /* below priv */
+#define TEXT "Proxmox VE asks storaged for this storage; see storaged-leases(7).\n"
 
-static int locate(const Paths *p, const char *storage, char **ret)
+static int look(const Paths *p, const char *storage)
 {
-        if (!storage_id_is_valid(storage, strlen(storage)))
-                return -EINVAL;
-        return str_printf(ret, MANAGED_DIRECTORY "/%s", p->priv, storage);
+        return storage_id_is_valid(storage, strlen(storage)) ? record_exists(p, RECORD_MANAGED, storage) : -EINVAL;
 }
 
 int managed_get(const Paths *p, const char *storage, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
-        int r = locate(p, storage, &path);
+        int r = look(p, storage);
 
-        if (r >= 0)
-                r = fs_exists(path);
         return r < 0 ? error_set(err, r, "storage '%s': can't read whether it is managed: %s", storage, fs_strerror(r))
                      : r;
 }
 
-static int create(const Paths *p, const char *path, const Fence *fence)
-{
-        static const char text[] = "Proxmox VE asks storaged for this storage; see storaged-leases(7).\n";
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, MANAGED_DIRECTORY, p->priv);
-
-        if (r >= 0)
-                r = fs_mkdir_p(dir, 0700);
-        return r < 0 ? r : fs_write_fenced(path, text, strlen(text), 0600, fence);
-}
-
 int managed_set(const Paths *p, const char *storage, bool is_managed, const Fence *fence, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
-        int r = locate(p, storage, &path);
+        int r = look(p, storage);
 
-        if (r >= 0)
-                r = fs_exists(path);
         if (r >= 0 && (r > 0) != is_managed)
-                r = is_managed ? create(p, path, fence) : fs_unlink_fenced(path, fence);
+                r = is_managed ? record_store_text(p, RECORD_MANAGED, storage, TEXT, fence, NULL)
+                               : record_remove(p, RECORD_MANAGED, storage, fence, NULL);
         return r < 0 ? error_set(err, r, "storage '%s': can't mark it as %s: %s", storage,
                                  is_managed ? "managed" : "not managed", fs_strerror(r))
                      : 0;
@@ -55,14 +38,8 @@ int managed_set(const Paths *p, const char *storage, bool is_managed, const Fenc
 int managed_list(const Paths *p, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, MANAGED_DIRECTORY, p->priv);
+        int r = record_list_names(p, RECORD_MANAGED, &names, NULL);
 
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        if (r == -ENOENT || r == -ENOTDIR)
-                return 0;
-        strlist_sort(&names);
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 if (storage_id_is_valid(names.items[i], strlen(names.items[i])))
                         r = strlist_adds(ret, names.items[i]);

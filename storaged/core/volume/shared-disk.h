@@ -6,7 +6,6 @@
  */
 #include "core/volume/lease.h"
 
-int shared_disk_path(const Paths *p, const char *volid, char **ret);
 /* These may block. 1, 0, or -errno. */
 int shared_disk_get(const Paths *p, const char *volid, struct storaged_error *err);
 int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fence *fence, struct storaged_error *err);

@@ -139,12 +139,7 @@ int ticket_check_done(const Lease *l, enum ticket_state decision, const char *ta
 
 int ticket_path(const Paths *p, const char *volume, char **ret)
 {
-        AUTO(freep) char *id = NULL, *name = NULL;
-        int r = volid_canonical(volume, &id);
-
-        if (r >= 0)
-                r = record_name(id, &name);
-        return r < 0 ? r : str_printf(ret, "%s/storaged/tickets/%s", p->priv, name);
+        return record_path(p, RECORD_TICKET, volume, ret);
 }
 
 static int state_from_string(const char *s, enum ticket_state *ret)
@@ -177,6 +172,11 @@ static int ticket_from_json(json_object *o, Ticket *ret)
                 return -EBADMSG;
         *ret = t;
         return 0;
+}
+
+bool ticket_is_valid(json_object *record)
+{
+        return ticket_from_json(record, &TICKET_INIT) >= 0;
 }
 
 /* 0.2.0 decides or renews a linked clone's ticket in only one of its files. */
@@ -286,16 +286,16 @@ void ticket_touch(const char *path)
 }
 
 /* Leaves out what an interrupted write left: its name does not match its contents. */
-static int list_one(const char *dir, const char *name, StrList *ret)
+static int list_one(const Paths *p, const char *name, StrList *ret)
 {
         AUTO(freep) char *path = NULL, *expected = NULL;
         AUTO_JSON *o = NULL;
         Ticket t = TICKET_INIT;
-        int r = str_printf(&path, "%s/%s", dir, name);
+        int r = record_path(p, RECORD_TICKET, name, &path);
 
         if (r < 0)
                 return r;
-        if (record_read(path, &o) < 0 || ticket_from_json(o, &t) < 0)
+        if (record_load_file(RECORD_TICKET, path, &o) < 0 || ticket_from_json(o, &t) < 0)
                 return 0;
         r = record_name(t.volume, &expected);
         if (r < 0)
@@ -309,16 +309,10 @@ static int list_one(const char *dir, const char *name, StrList *ret)
 int ticket_list(const Paths *p, StrList *ret)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, "%s/storaged/tickets", p->priv);
+        int r = record_list_names(p, RECORD_TICKET, &names, NULL);
 
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        if (r < 0)
-                return r == -ENOENT || r == -ENOTDIR ? 0 : r;
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                if (names.items[i][0] != '.')
-                        r = ret->n >= TICKETS_MAX ? -E2BIG : list_one(dir, names.items[i], ret);
+                r = ret->n >= TICKETS_MAX ? -E2BIG : list_one(p, names.items[i], ret);
         if (r < 0)
                 return r;
         strlist_sort(ret);

@@ -77,5 +77,7 @@ int ticket_store(const char *path, const Ticket *t, const Fence *fence, struct s
 void ticket_touch(const char *path);
 /* The volumes that have a ticket, each once, sorted. */
 int ticket_list(const Paths *p, StrList *ret);
+/* Whether the content of one file makes sense. */
+bool ticket_is_valid(json_object *record);
 
 const char *ticket_state_to_string(enum ticket_state state);
