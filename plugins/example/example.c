@@ -106,8 +106,11 @@ static int example_identify(void *self, const struct storaged_identify_spec *spe
         char name[64];
         int r = open_dir(e, &dir, err);
 
-        if (r < 0)
-                return r;
+        (void) snprintf(ret->kind, sizeof(ret->kind), "directory");
+        (void) snprintf(ret->detail, sizeof(ret->detail), "%s", e->path);
+        ret->mark = spec->mark == STORAGED_MARK_NONE ? STORAGED_MARK_NONE : STORAGED_MARK_MISSING;
+        if (r < 0) /* the directory is created by the first activation */
+                return r == -ENOENT && spec->mark != STORAGED_MARK_WRITE ? 0 : r;
         (void) snprintf(name, sizeof(name), ".mark-%s", spec->name ? spec->name : "");
         if (spec->mark == STORAGED_MARK_WRITE && mknodat(dir, name, S_IFREG | 0600, 0) < 0 && errno != EEXIST)
                 return error_errno(err, -errno, "write a mark in", e->path);
@@ -116,9 +119,8 @@ static int example_identify(void *self, const struct storaged_identify_spec *spe
         r = spec->mark == STORAGED_MARK_LOOK ? faccessat(dir, name, F_OK, 0) : 0;
         if (r < 0 && errno != ENOENT)
                 return error_errno(err, -errno, "look for a mark in", e->path);
-        ret->mark = r < 0 ? STORAGED_MARK_MISSING : spec->mark;
-        (void) snprintf(ret->kind, sizeof(ret->kind), "directory");
-        (void) snprintf(ret->detail, sizeof(ret->detail), "%s", e->path);
+        if (r == 0)
+                ret->mark = spec->mark;
         return 0;
 }
 

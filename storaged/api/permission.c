@@ -10,6 +10,7 @@
 #include "api/hidden.h"
 #include "base/log.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
 #include "wire/json.h"
 
 #define FAILED "Permission check failed"
@@ -65,7 +66,7 @@ static int check_named_storage(const Request *r, struct storaged_error *err)
         if (id && access_is_denied(r->core, r->user, "/storage", id))
                 return access_require(r->core, r->user, PRIV_SEE_STORAGE, "/storage", id, err);
         for (size_t i = 0; vg && i < config->n_storages; i++)
-                if (str_eq(storage_config_get(config->storages[i], "vgname"), vg) &&
+                if (str_eq(storage_get_volume_group(config->storages[i]), vg) &&
                     access_is_denied(r->core, r->user, "/storage", config->storages[i]->id))
                         return error_set(err, -EACCES, FAILED ": " HIDDEN_TEXT);
         return 0;

@@ -15,6 +15,7 @@
 #include "host/guest-process.h"
 #include "wire/guest.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 
 #define ID_MAX 400
 
@@ -78,13 +79,17 @@ int open_files_of_guest(pid_t pid, json_object *places, const Subject *s, json_o
 
 static bool is_volume_device(const char *path)
 {
-        return str_skip(path, "/dev/dm-") || str_skip(path, "/dev/mapper/") || str_skip(path, "/dev/rbd");
+        char entry[sizeof("/sys/class/block") + NAME_MAX + 1];
+
+        (void) snprintf(entry, sizeof(entry), "/sys/class/block%s", strrchr(path, '/'));
+        return str_skip(path, "/dev/dm-") || str_skip(path, "/dev/mapper/") || str_skip(path, "/dev/rbd") ||
+               access(entry, F_OK) == 0;
 }
 
 /* A node has many descriptors, so the name decides which get a closer look. udev reads each device that has changed. */
 static bool may_matter(const Subject *s, const char *path, bool is_written)
 {
-        if (str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/"))
+        if (path_is_device(path))
                 return is_written && is_volume_device(path);
         return !s->volid || strstr(path, volid_get_file_name(s->volid));
 }
@@ -112,7 +117,7 @@ static int add_other(Files *files, const char *id, json_object *guests)
         if (!id)
                 return 0;
         row = json_push_object(guests);
-        if (json_add_string(row, "id", id) < 0 || json_add_string(row, "owner", "none") < 0 ||
+        if (json_add_string(row, "id", id) < 0 || json_add_string(row, "owner", guest_owners[GUEST_NONE].name) < 0 ||
             json_add_bool01(row, "running", true) < 0 || json_add(row, "open", TAKE(written)) < 0)
                 return -ENOMEM;
         return json_add(row, "read", TAKE(read));

@@ -13,6 +13,7 @@
 #include "wire/guest.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
+#include "wire/traits.h"
 #include "wire/volname.h"
 
 static char *read_attribute(dev_t device, const char *name)
@@ -62,15 +63,6 @@ static char *name_link(const char *path)
         return b.len > 0 ? strbuf_take(&b) : NULL;
 }
 
-static char *resolve(const char *path)
-{
-        AUTO(lookup_deinit) Lookup found = { 0 };
-
-        if (lookup_path(path, &found) < 0)
-                return name_link(path);
-        return S_ISBLK(found.st.st_mode) ? name_device(found.st.st_rdev) : TAKE(found.real);
-}
-
 /* It is looked up once, and noted in the place. */
 static const char *get_real_dir(json_object *place)
 {
@@ -84,13 +76,53 @@ static const char *get_real_dir(json_object *place)
         return json_get_string(place, "real");
 }
 
+/* The entry of that directory which leads to the device; or NULL. */
+static char *find_entry(const char *dir, dev_t device)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        (void) fs_list_dir(dir, &names); /* it does not exist while no volume is active */
+        for (size_t i = 0; i < names.n; i++) {
+                AUTO(freep) char *path = NULL;
+                struct stat st;
+
+                if (str_printf(&path, "%s/%s", dir, names.items[i]) >= 0 && stat(path, &st) >= 0 &&
+                    S_ISBLK(st.st_mode) && st.st_rdev == device)
+                        return TAKE(path);
+        }
+        return NULL;
+}
+
+/* Sysfs does not know the names of other types' devices, but their storages have a link to each. */
+static char *find_device(json_object *places, dev_t device)
+{
+        char *path = name_device(device);
+
+        for (size_t i = 0; !path && i < json_count_rows(places); i++) {
+                json_object *place = json_get_row(places, i);
+                const char *dir = json_get_string(place, "dir");
+
+                if (json_get_bool(place, "flat", false) && (path_is_device(dir) || (dir = get_real_dir(place))))
+                        path = find_entry(dir, device);
+        }
+        return path;
+}
+
+static char *resolve(json_object *places, const char *path)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        if (lookup_path(path, &found) < 0)
+                return name_link(path);
+        return S_ISBLK(found.st.st_mode) ? find_device(places, found.st.st_rdev) : TAKE(found.real);
+}
+
 /* The rest of the path, if it is in that place. */
 static const char *match(json_object *place, const char *path, bool is_resolved)
 {
         const char *dir = json_get_string(place, "dir") ?: "", *rest;
-        bool is_flat = str_skip(dir, "rbd:") != NULL; /* or it would match the images of its namespaces */
-        bool is_device = str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/");
-        const char *real = is_resolved && path[0] == '/' && !is_device ? get_real_dir(place) : NULL;
+        bool is_flat = json_get_bool(place, "flat", false); /* or it would match the volumes of its namespaces */
+        const char *real = is_resolved && path_is_local(path) && !path_is_device(path) ? get_real_dir(place) : NULL;
 
         rest = str_skip(path, real ?: dir);
         if (!rest || rest[0] != '/' || strstr(rest, "/.") || strstr(rest, "//") || (is_flat && strchr(rest + 1, '/')))
@@ -152,7 +184,7 @@ int place_find(json_object *places, const char *name, json_object *volids)
         if (r >= 0 && path)
                 r = collect(places, name, path, false, volids);
         if (r == 0 && path && path[0] == '/')
-                real = resolve(path);
+                real = resolve(places, path);
         if (real)
                 r = collect(places, name, real, true, volids);
         return r < 0 ? r : 0;
@@ -226,12 +258,12 @@ static bool is_same_entry(const char *own, const char *other)
                lookup_path(own, &found) >= 0 && is_same_directory(a, b);
 }
 
-/* The id that the file would have in that place; images lie one directory deeper. */
+/* The id that the file would have in that place; in a tree, images lie one directory deeper. */
 static int guess_id(json_object *place, const char *path, char **ret)
 {
         const char *prefix = json_get_string(place, "prefix"), *name = strrchr(path, '/');
 
-        if (!prefix && name > path)
+        if (!prefix && !json_get_bool(place, "flat", false) && name > path)
                 name = memrchr(path, '/', (size_t) (name - path));
         return str_printf(ret, "%s:%s%s", json_get_string(place, "storage"), prefix ?: "", name + 1);
 }
@@ -275,10 +307,10 @@ static int add_if_subject(json_object *places, const char *subject, const char *
 
 int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row)
 {
-        AUTO(freep) char *path = name[0] == '/' ? resolve(name) : NULL;
+        AUTO(freep) char *path = name[0] == '/' ? resolve(places, name) : NULL;
         int r = name[0] == '/' ? 0 : place_name(places, name, &path);
 
-        if (r < 0 || !path || path[0] != '/' || (str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/")))
+        if (r < 0 || !path_is_local(path) || path_is_device(path))
                 return r == -ENOENT ? 0 : r;
         r = add_if_subject(places, subject, path, row);
         if (r < 0 || json_get(row, "volume") || path[length_of_name(path)] == '\0')

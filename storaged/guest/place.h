@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Which volume a guest's file is. `places` says where the storages keep their volumes: [{"storage", "dir": a directory,
- * /dev/VG or rbd:POOL[/NAMESPACE], "prefix": of the volumes' names, "hints": [what identifies its Ceph cluster],
- * "remote": its directory is not touched}].
+ * Which volume a guest's file is. `places` says where the storages keep their volumes: an array of the Place of
+ * core/guest/places.h, as [{"storage", "dir", "prefix"?, "hints"?, "flat"?, "remote"?}].
  */
 #include "wire/json.h"
 

@@ -8,7 +8,7 @@
 #include <storaged/types.h>
 
 #include "wire/guestconf.h"
-#include "wire/json-rows.h"
+#include "wire/json-struct.h"
 #include "wire/volname.h"
 
 #define RAW STORAGED_FORMAT_RAW
@@ -37,107 +37,63 @@ static const char *const roles[NEED_ROLE_MAX] = {
         [NEED_FILE] = "file",
 };
 
-/* A member of a struct. A number or a flag is left out while it is 0, unless it is FIELD_BOOL. */
-typedef struct Field {
-        const char *key;
-        enum { FIELD_TEXT, FIELD_NUMBER, FIELD_FLAG, FIELD_BOOL } type;
-        size_t offset;
-} Field;
-
-static const Field need_fields[] = {
-        { "key", FIELD_TEXT, offsetof(Need, slot) },
-        { "section", FIELD_TEXT, offsetof(Need, section) },
-        { "volume", FIELD_TEXT, offsetof(Need, volid) },
-        { "path", FIELD_TEXT, offsetof(Need, path) },
-        { "format", FIELD_TEXT, offsetof(Need, format) },
-        { "pinned", FIELD_TEXT, offsetof(Need, pinned) },
-        { "io-status", FIELD_TEXT, offsetof(Need, io_status) },
-        { "device", FIELD_TEXT, offsetof(Need, device) },
-        { "qdev", FIELD_TEXT, offsetof(Need, qdev) },
-        { "node-name", FIELD_TEXT, offsetof(Need, node_name) },
-        { "size", FIELD_NUMBER, offsetof(Need, size) },
-        { "drive", FIELD_FLAG, offsetof(Need, is_drive) },
-        { "configured", FIELD_FLAG, offsetof(Need, is_configured) },
-        { "attached", FIELD_FLAG, offsetof(Need, is_attached) },
-        { "written", FIELD_FLAG, offsetof(Need, is_written) },
-        { "snapshot", FIELD_FLAG, offsetof(Need, is_in_snapshot) },
-        { "shared", FIELD_FLAG, offsetof(Need, is_everywhere) },
-        { "fixed-chain", FIELD_FLAG, offsetof(Need, has_fixed_chain) },
-        { "unmaps", FIELD_FLAG, offsetof(Need, can_unmap) },
-        { "detect-zeroes", FIELD_FLAG, offsetof(Need, has_zero_detection) },
-        { "readonly", FIELD_BOOL, offsetof(Need, is_readonly) },
-        { "cdrom", FIELD_BOOL, offsetof(Need, is_cdrom) },
-        { "shareable", FIELD_BOOL, offsetof(Need, is_shareable) },
+static const JsonField need_fields[] = {
+        JSON_STRING(Need, slot, "key", JSON_LENIENT),
+        JSON_STRING(Need, section, "section", JSON_LENIENT),
+        JSON_STRING(Need, volid, "volume", JSON_LENIENT),
+        JSON_STRING(Need, path, "path", JSON_LENIENT),
+        JSON_STRING(Need, format, "format", JSON_LENIENT),
+        JSON_STRING(Need, pinned, "pinned", JSON_LENIENT),
+        JSON_STRING(Need, io_status, "io-status", JSON_LENIENT),
+        JSON_STRING(Need, device, "device", JSON_LENIENT),
+        JSON_STRING(Need, qdev, "qdev", JSON_LENIENT),
+        JSON_STRING(Need, node_name, "node-name", JSON_LENIENT),
+        JSON_UINT(Need, size, "size", JSON_LENIENT),
+        JSON_BOOL(Need, is_drive, "drive", JSON_LENIENT),
+        JSON_BOOL(Need, is_configured, "configured", JSON_LENIENT),
+        JSON_BOOL(Need, is_attached, "attached", JSON_LENIENT),
+        JSON_BOOL(Need, is_written, "written", JSON_LENIENT),
+        JSON_BOOL(Need, is_in_snapshot, "snapshot", JSON_LENIENT),
+        JSON_BOOL(Need, is_everywhere, "shared", JSON_LENIENT),
+        JSON_BOOL(Need, has_fixed_chain, "fixed-chain", JSON_LENIENT),
+        JSON_BOOL(Need, can_unmap, "unmaps", JSON_LENIENT),
+        JSON_BOOL(Need, has_zero_detection, "detect-zeroes", JSON_LENIENT),
+        JSON_BOOL(Need, is_readonly, "readonly", JSON_LENIENT, JSON_ALWAYS),
+        JSON_BOOL(Need, is_cdrom, "cdrom", JSON_LENIENT, JSON_ALWAYS),
+        JSON_BOOL(Need, is_shareable, "shareable", JSON_LENIENT, JSON_ALWAYS),
+        JSON_STRINGS(Need, aliases, "aliases", JSON_LENIENT),
+        JSON_TREE(Need, mirror, "mirror"),
         { 0 },
 };
 
-static const Field guest_fields[] = {
-        { "id", FIELD_TEXT, offsetof(Guest, id) },
-        { "name", FIELD_TEXT, offsetof(Guest, name) },
-        { "uuid", FIELD_TEXT, offsetof(Guest, uuid) },
-        { "node", FIELD_TEXT, offsetof(Guest, node) },
-        { "state", FIELD_TEXT, offsetof(Guest, state) },
-        { "started", FIELD_TEXT, offsetof(Guest, started) },
-        { "qmp", FIELD_TEXT, offsetof(Guest, qmp) },
-        { "problem", FIELD_TEXT, offsetof(Guest, problem) },
-        { "pinned", FIELD_TEXT, offsetof(Guest, pinned) },
-        { "lock", FIELD_TEXT, offsetof(Guest, lock) },
-        { "vmstatestorage", FIELD_TEXT, offsetof(Guest, state_storage) },
-        { "vmid", FIELD_NUMBER, offsetof(Guest, vmid) },
-        { "pid", FIELD_NUMBER, offsetof(Guest, pid) },
-        { "running", FIELD_BOOL, offsetof(Guest, is_running) },
+static const JsonField guest_fields[] = {
+        JSON_STRING(Guest, id, "id", JSON_LENIENT),
+        JSON_STRING(Guest, name, "name", JSON_LENIENT),
+        JSON_STRING(Guest, uuid, "uuid", JSON_LENIENT),
+        JSON_STRING(Guest, node, "node", JSON_LENIENT),
+        JSON_STRING(Guest, state, "state", JSON_LENIENT),
+        JSON_STRING(Guest, started, "started", JSON_LENIENT),
+        JSON_STRING(Guest, qmp, "qmp", JSON_LENIENT),
+        JSON_STRING(Guest, problem, "problem", JSON_LENIENT),
+        JSON_STRING(Guest, pinned, "pinned", JSON_LENIENT),
+        JSON_STRING(Guest, lock, "lock", JSON_LENIENT),
+        JSON_STRING(Guest, state_storage, "vmstatestorage", JSON_LENIENT),
+        JSON_UINT(Guest, vmid, "vmid", JSON_LENIENT),
+        JSON_UINT(Guest, pid, "pid", JSON_LENIENT),
+        JSON_BOOL(Guest, is_running, "running", JSON_LENIENT, JSON_ALWAYS),
+        JSON_UINT(Guest, order, "order", JSON_LENIENT, JSON_IF(Guest, has_order)),
         { 0 },
 };
-
-#define MEMBER(type, base, field) ((type *) ((const char *) (base) + (field)->offset))
-
-static void fields_free(const Field *fields, void *base)
-{
-        for (const Field *f = fields; f->key; f++)
-                if (f->type == FIELD_TEXT)
-                        free(*MEMBER(char *, base, f));
-}
-
-static int fields_read(const Field *fields, json_object *o, void *base)
-{
-        for (const Field *f = fields; f->key; f++) {
-                const char *text = f->type == FIELD_TEXT ? json_get_string(o, f->key) : NULL;
-
-                if (text && !(*MEMBER(char *, base, f) = strdup(text)))
-                        return -ENOMEM;
-                if (f->type == FIELD_NUMBER)
-                        *MEMBER(uint64_t, base, f) = json_get_uint(o, f->key, 0);
-                else if (f->type != FIELD_TEXT)
-                        *MEMBER(bool, base, f) = json_get_bool(o, f->key, false);
-        }
-        return 0;
-}
-
-static int fields_write(const Field *fields, const void *base, json_object *o)
-{
-        int r = o ? 0 : -ENOMEM;
-
-        for (const Field *f = fields; r >= 0 && f->key; f++)
-                if (f->type == FIELD_TEXT)
-                        r = json_add_string(o, f->key, *MEMBER(char *const, base, f));
-                else if (f->type == FIELD_NUMBER && *MEMBER(const uint64_t, base, f) > 0)
-                        r = json_add_uint(o, f->key, *MEMBER(const uint64_t, base, f));
-                else if (f->type == FIELD_BOOL || (f->type == FIELD_FLAG && *MEMBER(const bool, base, f)))
-                        r = json_add_bool01(o, f->key, *MEMBER(const bool, base, f));
-        return r;
-}
 
 void need_deinit(Need *n)
 {
-        fields_free(need_fields, n);
-        strlist_deinit(&n->aliases);
-        json_object_put(n->mirror);
+        json_struct_deinit(need_fields, n);
         *n = (Need) { 0 };
 }
 
 void guest_deinit(Guest *g)
 {
-        fields_free(guest_fields, g);
+        json_struct_deinit(guest_fields, g);
         for (size_t i = 0; i < g->needs.n; i++)
                 need_deinit(&g->needs.items[i]);
         VEC_DEINIT(&g->needs);
@@ -185,6 +141,11 @@ const char *volid_get_file_name(const char *volid)
         return slash ? slash + 1 : colon ? colon + 1 : volid;
 }
 
+bool volid_is_on(const char *volid, const char *storage)
+{
+        return volid && (str_skip(volid, storage) ?: "")[0] == ':';
+}
+
 static bool has_word(const char *text, const char *word)
 {
         size_t len = strlen(word);
@@ -195,16 +156,21 @@ static bool has_word(const char *text, const char *word)
         return false;
 }
 
-bool need_is_on(const Need *n, const char *volid)
+bool need_has_id(const Need *n, const char *volid)
 {
         for (size_t i = 0; i < n->aliases.n; i++)
                 if (volid_is_same(n->aliases.items[i], volid))
                         return true;
+        return n->volid && volid_is_same(n->volid, volid);
+}
+
+bool need_is_on(const Need *n, const char *volid)
+{
+        if (need_has_id(n, volid))
+                return true;
         if (n->role == NEED_DIRECTORY && n->volid && (str_skip(volid, n->volid) ?: "")[0] == '/')
                 return true; /* the directory of a guest's images */
-        if (n->volid)
-                return volid_is_same(n->volid, volid);
-        return n->role == NEED_UNKNOWN && n->path && has_word(n->path, volid_get_file_name(volid));
+        return !n->volid && n->role == NEED_UNKNOWN && n->path && has_word(n->path, volid_get_file_name(volid));
 }
 
 bool file_is_snapshot_of(const char *name, const char *volume_name)
@@ -254,6 +220,16 @@ bool need_is_in_use(const Guest *g, const Need *n)
                n->role == NEED_UNKNOWN;
 }
 
+bool need_is_drive(const Need *n)
+{
+        return n->is_drive && !n->section;
+}
+
+bool need_is_unshared(const Need *n)
+{
+        return !n->is_readonly && !n->is_cdrom && !n->is_shareable;
+}
+
 bool need_is_exclusive(const Need *n)
 {
         bool is_disk = n->role == NEED_DISK || n->role == NEED_EFI || n->role == NEED_TPM;
@@ -281,6 +257,21 @@ const Need *guest_find_need(const Guest *g, const char *volid)
         return best;
 }
 
+const Need *guest_find_drive(const Guest *g, const char *volid)
+{
+        if (!g || !volid)
+                return NULL;
+        GUEST_EACH_NEED (n, g)
+                if (need_is_drive(n) && (need_has_id(n, volid) || str_eq(n->path, volid)))
+                        return n;
+        return NULL;
+}
+
+bool guest_has_name(const Guest *g, const char *name)
+{
+        return str_eq(g->id, name) || str_eq(g->name, name);
+}
+
 /* --- from JSON */
 
 /* A role of a later release is not understood. */
@@ -298,16 +289,18 @@ static enum need_role role_from_json(json_object *o)
         return json_get_bool(o, "cdrom", false) ? NEED_MEDIUM : NEED_DISK;
 }
 
+/* What is not an object has no members. */
+static int read_fields(const JsonField *fields, json_object *o, void *ret)
+{
+        return json_object_is_type(o, json_type_object) ? json_struct_read(fields, o, ret, NULL) : 0;
+}
+
 int need_from_json(json_object *o, Need *ret)
 {
-        json_object *aliases = json_get(o, "aliases");
-        int r = fields_read(need_fields, o, ret);
+        int r = read_fields(need_fields, o, ret);
 
         ret->role = role_from_json(o);
         ret->is_drive |= !json_get(o, "role");
-        ret->mirror = json_object_get(json_get(o, "mirror"));
-        for (size_t i = 0; r >= 0 && i < json_count_rows(aliases); i++)
-                r = strlist_adds(&ret->aliases, json_object_get_string(json_get_row(aliases, i)) ?: "");
         return r < 0 || ret->slot ? r : str_printf(&ret->slot, "%s", roles[ret->role]);
 }
 
@@ -337,15 +330,13 @@ int guest_from_json(json_object *o, Guest *ret)
         static const Need read = { NEED_FILE, "open file", .is_attached = true, .is_readonly = true };
         static const Need unused = { NEED_UNUSED, "unused", .is_configured = true };
         json_object *rows = json_get(o, "needs") ?: json_get(o, "disks");
-        int r = fields_read(guest_fields, o, ret);
+        int r = read_fields(guest_fields, o, ret);
 
         for (enum guest_owner owner = 0; owner < GUEST_OWNER_MAX; owner++)
                 if (str_eq(guest_owners[owner].name, json_get_string(o, "owner")))
                         ret->owner = owner;
         ret->is_container = str_eq(json_get_string(o, "type"), "lxc");
         ret->is_persistent = json_get_bool(o, "persistent", false);
-        ret->has_order = json_get(o, "order");
-        ret->order = json_get_uint(o, "order", 0);
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
                 AUTO(need_deinit) Need n = { 0 };
 
@@ -375,14 +366,10 @@ json_object *need_to_json(const Guest *g, const Need *n)
 {
         AUTO_JSON *o = json_object_new_object();
         uint32_t formats = need_get_formats(g, n);
-        int r = fields_write(need_fields, n, o);
+        int r = json_struct_write(need_fields, n, o);
 
         if (r >= 0)
                 r = json_add_string(o, "role", roles[n->role]);
-        if (r >= 0 && n->mirror)
-                r = json_add(o, "mirror", json_object_get(n->mirror));
-        if (r >= 0 && n->aliases.n > 0)
-                r = push_all(json_ensure(o, "aliases", json_object_new_array), &n->aliases);
         for (uint32_t format = 1; r >= 0 && format <= formats; format <<= 1)
                 if (formats & format)
                         r = json_push_unique(json_ensure(o, "formats", json_object_new_array),
@@ -400,7 +387,7 @@ static int add_views(const Need *n, json_object *row, json_object *o)
 {
         json_object *volumes = json_get(o, "volumes"), *open = json_get(o, "open");
         bool is_listed = false;
-        int r = n->is_drive && !n->section ? json_push(json_get(o, "disks"), json_object_get(row)) : 0;
+        int r = need_is_drive(n) ? json_push(json_get(o, "disks"), json_object_get(row)) : 0;
 
         if (r < 0 || !n->volid || !is_own(n))
                 return r;
@@ -418,11 +405,10 @@ json_object *guest_to_json(const Guest *g)
         AUTO_JSON *o = json_object_new_object();
         json_object *needs = json_ensure(o, "needs", json_object_new_array);
 
-        if (!needs || fields_write(guest_fields, g, o) < 0 ||
+        if (!needs || json_struct_write(guest_fields, g, o) < 0 ||
             json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 ||
             json_add_string(o, "owner", guest_owners[g->owner].name) < 0 ||
             (g->owner == GUEST_LIBVIRT && json_add_bool01(o, "persistent", g->is_persistent) < 0) ||
-            (g->has_order && json_add_uint(o, "order", g->order) < 0) ||
             !json_ensure(o, "disks", json_object_new_array) || !json_ensure(o, "volumes", json_object_new_array) ||
             (g->pid > 0 && !json_ensure(o, "open", json_object_new_array)))
                 return NULL;

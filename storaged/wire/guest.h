@@ -105,11 +105,15 @@ int guest_add_need(Guest *g, Need *n);
 
 /* The last part of its name: vm-100-disk-0.raw. Borrowed. */
 const char *volid_get_file_name(const char *volid);
+/* Whether the volume, which may be NULL, is on that storage. */
+bool volid_is_on(const char *volid, const char *storage);
 /* Whether that is the name of a file in the chain of the other: snap-NAME-vm-100-disk-0.qcow2. */
 bool file_is_snapshot_of(const char *name, const char *volume_name);
 const char *need_role_to_string(enum need_role role);
 /* The formats in which the guest's owner accepts it. */
 uint32_t need_get_formats(const Guest *g, const Need *n);
+/* Whether that is its volume id, or one of its aliases. */
+bool need_has_id(const Need *n, const char *volid);
 /* Whether it is that volume. A reference that is not understood counts if it has the volume's name. */
 bool need_is_on(const Need *n, const char *volid);
 /* Whether it is one of the snapshot files that are deleted with the volume. */
@@ -118,6 +122,10 @@ bool need_is_on_snapshot_of(const Need *n, const char *volid);
 bool need_is_current(const Need *n);
 /* Whether the guest uses it now, or may do so because its node was not asked. */
 bool need_is_in_use(const Guest *g, const Need *n);
+/* Whether it is a drive of the current configuration: one of "disks" in JSON. */
+bool need_is_drive(const Need *n);
+/* Whether the drive is writable, and not meant for several guests. */
+bool need_is_unshared(const Need *n);
 /* Whether it is a disk that only this guest may use, so that it needs a lease. */
 bool need_is_exclusive(const Need *n);
 /*
@@ -125,6 +133,10 @@ bool need_is_exclusive(const Need *n);
  * files. Borrowed, or NULL.
  */
 const Need *guest_find_need(const Guest *g, const char *volid);
+/* The drive with this volume id or path. Borrowed, or NULL. Both arguments may be NULL. */
+const Need *guest_find_drive(const Guest *g, const char *volid);
+/* Whether that is its id or its name. */
+bool guest_has_name(const Guest *g, const char *name);
 
 /* Also reads what a node of 0.2.0 sends, which has no "needs". 0 or -ENOMEM; deinit *ret in both cases. */
 int guest_from_json(json_object *o, Guest *ret);

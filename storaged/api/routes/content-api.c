@@ -11,6 +11,7 @@
 #include "api/routes/volume-api.h"
 #include "api/volume-permission.h"
 #include "core/config/config-file.h"
+#include "core/config/traits.h"
 #include "core/daemon.h"
 #include "core/volume/prune.h"
 #include "wire/json.h"
@@ -35,12 +36,6 @@ static void prune(Request *r)
         prune_call(r->core, &call, call.is_dry_run ? request_on_volumes : request_on_reply, r);
 }
 
-/* The plugin interface promises whole KiB. These types of our own also make images that end with half a KiB. */
-static bool takes_sectors(const StorageConfig *s)
-{
-        return s && (str_eq(s->type_name, "dir") || str_eq(s->type_name, "nfs") || str_eq(s->type_name, "lvm"));
-}
-
 static void alloc(Request *r)
 {
         AUTO_JSON *args = params_to_args(&r->params, r->route->params);
@@ -49,7 +44,9 @@ static void alloc(Request *r)
         if (args && bytes > 0 && bytes != size && bytes + SECTOR_BYTES != size)
                 request_fail_status(r, 400, "bytes", "invalid value %llu: use the bytes of 'size', %llu, or 512 fewer",
                                     (unsigned long long) bytes, (unsigned long long) size);
-        else if (bytes > 0 && takes_sectors(config_find(r->core->config, request_get(r, "storage"))) &&
+        else if (bytes > 0 &&
+                 storage_has_trait(config_find(r->core->config, request_get(r, "storage")),
+                                   STORAGED_TRAIT_SECTOR_SIZES) &&
                  json_add_uint(args, "size", bytes) < 0)
                 request_fail(r, -ENOMEM, NULL);
         else

@@ -2,6 +2,7 @@
 /* A node as a machine: its load and its disks. */
 
 #include "api/request.h"
+#include "core/config/traits.h"
 #include "core/nodes/machine.h"
 #include "core/storage/action.h"
 #include "wire/json.h"
@@ -26,7 +27,7 @@ static bool is_wanted(const Request *r, json_object *disk)
 static int run_disks(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = job_act_here(j, &(ActionCall) { .type = "multipath", .action = "disks" }, &answer, err);
+        int r = job_act_here(j, &(ActionCall) { .type = LUN_PLUGIN, .action = "disks" }, &answer, err);
 
         if (r < 0)
                 return r;

@@ -4,6 +4,7 @@
 
 #include "api/request.h"
 #include "core/config/schema.h"
+#include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "core/san/lun.h"
@@ -48,8 +49,8 @@ static int decode(const Request *r, json_object *o, struct storaged_error *err)
             !str_eq(request_get(r, "confirm"), node))
                 return error_set_param(err, -EINVAL, "confirm", "expected the node's name, '%s'; nothing was changed",
                                        node);
-        if (request_get(r, "wwid") && !str_eq(request_get(r, "type"), "lvm"))
-                return error_set_param(err, -EINVAL, "wwid", "a LUN needs --type lvm");
+        if (request_get(r, "wwid") && !str_eq(request_get(r, "type"), VOLUME_GROUP_PLUGIN))
+                return error_set_param(err, -EINVAL, "wwid", "a LUN needs --type " VOLUME_GROUP_PLUGIN);
         if (request_get(r, "wwid") && luns_resolve(r->core, request_get(r, "wwid"), wwid, err) < 0)
                 return -EINVAL;
         if (json_add_string(o, "node", node) < 0 || json_add_string(o, "user", r->user) < 0 ||

@@ -9,6 +9,7 @@
 #include "api/volume-permission.h"
 #include "core/config/options.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
@@ -135,18 +136,19 @@ static void download_url(Request *r)
         job_begin(r->core, &spec, on_prepared, r);
 }
 
-/* It needs no storage; any type that can download lends its worker. */
+/* It needs no storage; the type of `local`, which every node has, lends its worker. */
 static int run_query(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Request *r = data;
         AUTO_JSON *args = params_to_args(&r->params, r->route->params);
-        const Type *type = schema_find(r->core->schema, "dir");
+        const Type *type = schema_find(r->core->schema, CONFIG_LOCAL_TYPE);
         int n = args ? prepare_fetch(j, r, args, err) : error_set(err, -ENOMEM, "out of memory");
 
         if (n < 0)
                 return n;
         if (!type || !type->has_plugin)
-                return error_set(err, -EOPNOTSUPP, "can't query a URL: the plugin for type 'dir' is not installed");
+                return error_set(err, -EOPNOTSUPP,
+                                 "can't query a URL: the plugin for type '" CONFIG_LOCAL_TYPE "' is not installed");
         return job_worker(j, type, NULL, &(StorageCall) { .op = "query_url", .args = args, .fd = -1 }, ret, err);
 }
 

@@ -175,7 +175,7 @@ int storage_config_add_path(StorageConfig *s, unsigned flags)
 {
         AUTO(freep) char *path = NULL;
 
-        if (str_eq(s->id, CONFIG_LOCAL_ID) && str_eq(s->type_name, "dir"))
+        if (str_eq(s->id, CONFIG_LOCAL_ID) && str_eq(s->type_name, CONFIG_LOCAL_TYPE))
                 return storage_config_add(s, "path", CONFIG_LOCAL_PATH, 0, flags);
         if (!storage_has_trait(s, STORAGED_TRAIT_MOUNTED))
                 return 0;

@@ -18,7 +18,22 @@ bool schema_is_beside_pve(const Schema *s)
 
 bool storage_is_foreign(const Schema *schema, const StorageConfig *s)
 {
-        return schema->is_beside_pve && !(s->type && s->type->has_plugin) && !str_eq(s->type_name, "multipath");
+        return schema->is_beside_pve && !(s->type && s->type->has_plugin) && !storage_is_added_type(s);
+}
+
+bool storage_is_added_type(const StorageConfig *s)
+{
+        return str_eq(s->type_name, "multipath");
+}
+
+bool type_has_package(const char *name)
+{
+        static const char *const ours[] = { "cephfs", "dir", "lvm", "lvmthin", "multipath", "nfs", "rbd" };
+
+        for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++)
+                if (str_eq(name, ours[i]))
+                        return true;
+        return false;
 }
 
 int storage_refuse_unserved(const Schema *schema, const StorageConfig *s, const char *node, struct storaged_error *err)

@@ -10,3 +10,7 @@ bool schema_is_beside_pve(const Schema *s);
 bool storage_is_foreign(const Schema *schema, const StorageConfig *s);
 /* Says why there is no plugin for the storage on `node`, and returns -EOPNOTSUPP. */
 int storage_refuse_unserved(const Schema *schema, const StorageConfig *s, const char *node, struct storaged_error *err);
+/* Whether Proxmox VE knows its type only through our storage plugin. */
+bool storage_is_added_type(const StorageConfig *s);
+/* Whether storaged comes with a plugin for that type, installed or not. */
+bool type_has_package(const char *name);

@@ -12,6 +12,7 @@
 #define VOLUME_GROUP_PLUGIN "lvm"
 #define LUN_PLUGIN "multipath"
 #define VOLUME_GROUP_PROPERTY "vgname"
+#define CONFIG_LOCAL_TYPE "dir" /* of the storage `local` */
 
 /* Never NULL. They belong to the schema, so they stay valid across a wait. */
 const struct storaged_traits *storage_get_traits(const StorageConfig *s);

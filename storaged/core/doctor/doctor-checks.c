@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
+#include "core/config/traits.h"
 #include "core/members/renewal.h"
 #include "core/nodes/links.h"
 #include "core/storage/action.h"
@@ -128,13 +129,13 @@ static void check_unlocked_group(Doctor *d, const char *storage)
 {
         const Config *config = d->core->config;
         const StorageConfig *s = config_find(config, storage);
-        const char *vg = s && s->is_shared ? storage_config_get(s, "vgname") : NULL;
+        const char *vg = s && s->is_shared ? storage_get_volume_group(s) : NULL;
 
         for (size_t i = 0; vg && i < config->n_storages; i++) {
                 const StorageConfig *other = config->storages[i];
 
                 if (other != s && storage_config_is_enabled_on(other, d->core->node) &&
-                    str_eq(storage_config_get(other, "vgname"), vg))
+                    str_eq(storage_get_volume_group(other), vg))
                         doctor_row(d, "error", "VG_USED_TWICE", storage,
                                    "deactivate all volumes and run `pvesm vg convert`; or make all guests use one of "
                                    "the storages, then disable the other",
@@ -168,11 +169,8 @@ static void ask_health(Doctor *d, const StorageConfig *s)
 /* Other programs read storage.cfg, too, and lose the storage with this node's name. */
 static const char *advise_on_plugin(const char *type)
 {
-        static const char *const ours[] = { "cephfs", "dir", "lvm", "lvmthin", "multipath", "nfs", "rbd" };
-
-        for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++)
-                if (str_eq(type, ours[i]))
-                        return "install storaged's package for this type, then restart storaged";
+        if (type_has_package(type))
+                return "install storaged's package for this type, then restart storaged";
         return "storaged does not support this type: use the storage with its own tools; if nothing on this node needs "
                "it, list only the other nodes in its 'nodes'";
 }

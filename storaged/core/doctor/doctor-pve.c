@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "core/config/foreign.h"
 #include "core/doctor/doctor.h"
 #include "core/job/thread.h"
 #include "core/pve/host.h"
@@ -25,7 +26,7 @@ static const char *find_dependent(const Core *c, const StrList *managed)
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if (strlist_has(managed, s->id) || str_eq(s->type_name, PVE_ADDED_TYPE) ||
+                if (strlist_has(managed, s->id) || storage_is_added_type(s) ||
                     storage_config_get(s, PVE_ADDED_PROPERTY))
                         return s->id;
         }

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/guest/overlays.h"
 #include "core/guest/records.h"
 #include "core/guest/switch.h"
@@ -95,8 +96,7 @@ static bool changes_chain(const VolumeJob *request)
 {
         const StorageConfig *s = config_find(request->core->config, request->storage);
 
-        return s && str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1") &&
-               str_ends_with(request->volname, ".qcow2") &&
+        return storage_has_chains(s) && str_ends_with(request->volname, ".qcow2") &&
                (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
                 is_op(request, VOLUME_ROLLBACK));
 }

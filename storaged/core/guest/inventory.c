@@ -102,6 +102,19 @@ const Guest *inventory_find_user(const Inventory *v, const char *volid, const ch
         return NULL;
 }
 
+const Guest *inventory_find_named(const Inventory *v, const char *name)
+{
+        const Guest *by_id = NULL, *by_name = NULL;
+
+        INVENTORY_EACH (g, v) {
+                if (str_eq(g->id, name) && !(by_id && by_id->is_running))
+                        by_id = g;
+                if (str_eq(g->name, name) && !(by_name && by_name->is_running))
+                        by_name = g;
+        }
+        return by_id ?: by_name;
+}
+
 /* Only a guest's own node can tell which volume a path is. */
 static void mark_unasked(Guest *g)
 {

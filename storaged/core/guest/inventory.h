@@ -71,6 +71,8 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
 const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node);
 /* A guest on `node` (NULL: on any) that uses the volume now, or may do so: need_is_in_use(). Borrowed, or NULL. */
 const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node);
+/* The guest with this id, else with this name; one that runs is preferred. Borrowed, or NULL. */
+const Guest *inventory_find_named(const Inventory *v, const char *name);
 /* New reference; NULL: out of memory. */
 json_object *inventory_to_json(const Inventory *v);
 

@@ -17,6 +17,7 @@
 #include "core/storage/storage.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 #include "wire/volname.h"
 
 #define HEADERS_BATCH 32
@@ -24,7 +25,7 @@
 
 typedef struct Local {
         const InventoryQuery *query;
-        json_object *args; /* for the agents: the places of the storages */
+        Places places;
         json_object *scan; /* the answer of storaged-guest */
         bool is_foreign;   /* the guests are those of another node */
         Inventory found;
@@ -32,7 +33,7 @@ typedef struct Local {
 
 static void local_deinit(Local *l)
 {
-        json_object_put(l->args);
+        places_deinit(&l->places);
         json_object_put(l->scan);
         inventory_deinit(&l->found);
 }
@@ -43,6 +44,17 @@ static void move_text(char **to, char **from)
                 return;
         free(*to);
         *to = TAKE(*from);
+}
+
+/* For an agent that lists guests; NULL: out of memory. */
+static json_object *make_args(const Local *l)
+{
+        AUTO_JSON *args = places_to_args(&l->places);
+
+        if (json_add_bool01(args, "others", l->query->with_others) < 0 ||
+            json_add_string(args, "storage", l->query->storage) < 0)
+                return NULL;
+        return TAKE(args);
 }
 
 /* --- libvirt */
@@ -92,7 +104,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO(inventory_deinit) Inventory domains = { 0 };
-        AUTO_JSON *answer = NULL;
+        AUTO_JSON *args = NULL, *answer = NULL;
         bool is_needed;
         int r = 0;
 
@@ -101,7 +113,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         is_needed = has_definitions(c);
         if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
             inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
-                r = job_agent(j, AGENT_LIBVIRT, "list", NULL, l->args, &answer, err);
+                r = (args = make_args(l)) ? job_agent(j, AGENT_LIBVIRT, "list", NULL, args, &answer, err) : -ENOMEM;
         if (r < 0 && (l->query->depth == INVENTORY_VISIBLE || (!is_needed && (r == -ENOPKG || r == -ECONNREFUSED))))
                 return job_check_stop(j, err);
         if (r >= 0)
@@ -114,16 +126,13 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
 
 /* --- <vmid>.conf, of Proxmox VE and of plain QEMU */
 
-static int take_location(json_object *place, Need *n)
+static int take_location(Need *found, Need *n)
 {
-        AUTO(need_deinit) Need found = { 0 };
-        int r = need_from_json(place, &found);
-
-        n->aliases = found.aliases;
-        found.aliases = STRLIST_INIT;
-        if (r < 0 || n->volid)
-                return r;
-        n->volid = TAKE(found.volid);
+        n->aliases = found->aliases;
+        found->aliases = STRLIST_INIT;
+        if (n->volid)
+                return 0;
+        n->volid = TAKE(found->volid);
         if (n->volid)
                 return str_printf(&n->pinned, "its configuration has the path: change that to the volume id");
         if (!n->is_drive && guestconf_may_name_volume(n->path))
@@ -137,7 +146,7 @@ static const char *name_to_locate(const Local *l, const Need *n)
         const char *only = l->query->volid;
 
         if (!n->volid)
-                return n->path[0] == '/' ? n->path : NULL;
+                return path_is_local(n->path) ? n->path : NULL;
         return !only || str_eq(volid_get_file_name(n->volid), volid_get_file_name(only)) ? n->volid : NULL;
 }
 
@@ -150,22 +159,23 @@ static bool is_irrelevant(const Need *n)
 
 static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storaged_error *err)
 {
-        AUTO_JSON *names = json_object_new_array(), *places = NULL;
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(locations_deinit) Locations found = { 0 };
         size_t next = 0;
-        int r = names ? 0 : -ENOMEM;
+        int r = 0;
 
         INVENTORY_EACH (g, confs)
                 GUEST_EACH_NEED (n, g)
                         if (r >= 0 && name_to_locate(l, n))
-                                r = json_push(names, json_object_new_string(name_to_locate(l, n)));
-        if (r >= 0 && json_count_rows(names) > 0)
-                r = job_guest_locate_all(j, l->args, names, true, &places, err);
+                                r = strlist_adds(&names, name_to_locate(l, n));
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, .with_ids = true }, &found, err);
         INVENTORY_EACH (g, confs) {
                 size_t kept = 0;
 
                 GUEST_EACH_NEED (n, g) {
                         if (r >= 0 && name_to_locate(l, n))
-                                r = take_location(json_get_row(places, next++), n);
+                                r = take_location(&found.items[next++], n);
                         if (is_irrelevant(n))
                                 need_deinit(n);
                         else
@@ -443,9 +453,9 @@ static int add_layer(const Image *image, json_object *row)
 
 static int read_headers(Job *j, const Local *l, const Image *images, size_t n, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object(), *chains = NULL;
+        AUTO_JSON *args = places_to_args(&l->places), *chains = NULL;
         json_object *disks = json_ensure(args, "disks", json_object_new_array);
-        int r = json_copy_members(args, l->args, (const char *const[]) { "places", NULL });
+        int r = disks ? 0 : -ENOMEM;
 
         for (size_t i = 0; r >= 0 && i < n; i++) {
                 json_object *disk = need_to_json(images[i].guest, &images[i].guest->needs.items[images[i].index]);
@@ -513,11 +523,6 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
 
 /* --- a second way to the storage, such as a bind mount or a linked directory */
 
-static bool is_on_storage(const char *volid, const char *storage)
-{
-        return volid && (str_skip(volid, storage) ?: "")[0] == ':';
-}
-
 static bool is_shared(const Core *c, const char *volid)
 {
         char id[STORAGE_ID_MAX];
@@ -536,9 +541,9 @@ static const char *name_if_elsewhere(const Core *c, const Local *l, const Need *
         if (l->is_foreign && !is_shared(c, n->volid)) /* it means something else here */
                 return NULL;
         if (!n->volid)
-                return n->path && n->path[0] == '/' ? n->path : NULL;
+                return path_is_local(n->path) ? n->path : NULL;
         if (!q->volid)
-                return is_on_storage(n->volid, q->storage) ? NULL : n->volid;
+                return volid_is_on(n->volid, q->storage) ? NULL : n->volid;
         if (need_is_on(n, q->volid) || need_is_on_snapshot_of(n, q->volid))
                 return NULL;
         name = volid_get_file_name(n->volid);
@@ -566,7 +571,8 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
 {
         const InventoryQuery *q = l->query;
         const Core *c = job_get_core(j);
-        AUTO_JSON *args = json_object_new_object(), *names = json_object_new_array(), *found = NULL;
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(locations_deinit) Locations found = { 0 };
         size_t next = 0;
         int r = 0;
 
@@ -575,17 +581,14 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_NEED (n, g)
                         if (r >= 0 && name_if_elsewhere(c, l, n))
-                                r = json_push(names, json_object_new_string(name_if_elsewhere(c, l, n)));
-        if (r < 0 || json_count_rows(names) == 0)
-                return r;
-        r = json_copy_members(args, l->args, (const char *const[]) { "places", NULL })
-                    ?: json_add_string(args, "subject", q->volid ?: q->storage);
+                                r = strlist_adds(&names, name_if_elsewhere(c, l, n));
         if (r >= 0)
-                r = job_guest_locate_all(j, args, names, true, &found, err);
+                r = job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, true, q->volid ?: q->storage }, &found,
+                                         err);
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_NEED (n, g)
-                        if (r >= 0 && name_if_elsewhere(c, l, n))
-                                r = pin_indirect(g, n, json_get_string(json_get_row(found, next++), "volume"));
+                        if (r >= 0 && next < found.n && name_if_elsewhere(c, l, n))
+                                r = pin_indirect(g, n, found.items[next++].volid);
         return r;
 }
 
@@ -593,12 +596,10 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
 
 int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
 {
-        AUTO_JSON *args = guest_places_for(job_get_core(j), q->volid);
-        Local l = {
-                .query = q, .args = args, .is_foreign = true, .found = *v
-        }; /* no guest is added, so it is borrowed */
-        int r = args ? (add_layers(j, &l, err) ?: add_indirect(j, &l, err)) : -ENOMEM;
+        Local l = { .query = q, .is_foreign = true, .found = *v }; /* no guest is added, so it is borrowed */
+        int r = places_collect(job_get_core(j), q->volid, &l.places) ?: add_layers(j, &l, err) ?: add_indirect(j, &l, err);
 
+        places_deinit(&l.places);
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
@@ -627,12 +628,13 @@ static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
 
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
-        AUTO(local_deinit) Local l = { .query = q, .args = guest_places_for(job_get_core(j), q->volid) };
+        AUTO(local_deinit) Local l = { .query = q };
         bool is_first_part = q->part == INVENTORY_BEFORE_LOCK;
-        int r = json_add_bool01(l.args, "others", q->with_others) ?: json_add_string(l.args, "storage", q->storage);
+        AUTO_JSON *args = NULL;
+        int r = places_collect(job_get_core(j), q->volid, &l.places);
 
         if (r >= 0 && !is_first_part)
-                r = job_agent(j, AGENT_QEMU, "scan", NULL, l.args, &l.scan, err);
+                r = (args = make_args(&l)) ? job_agent(j, AGENT_QEMU, "scan", NULL, args, &l.scan, err) : -ENOMEM;
         if (r >= 0)
                 r = inventory_add_json(&l.found, json_get(l.scan, "guests"));
         for (size_t i = 0; r >= 0 && i < sizeof(stages) / sizeof(stages[0]); i++)

@@ -8,7 +8,6 @@
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
 #include "core/storage/storage.h"
-#include "wire/guestconf.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -23,99 +22,90 @@ const Need *overlays_get(const Inventory *v, const char *volid)
         return NULL;
 }
 
-static int add_overlay(Inventory *v, json_object *row, json_object *location)
+/* Adds what an image needs, if `location` is a volume. Takes its texts. */
+static int add_overlay(Inventory *v, json_object *row, Need *location)
 {
-        AUTO(need_deinit) Need n = { 0 };
-        int r = json_copy_members(row, location, (const char *const[]) { "volume", "aliases", NULL });
+        Need *n;
 
-        if (r >= 0)
-                r = need_from_json(row, &n);
-        if (r < 0 || !n.volid)
-                return r;
-        r = VEC_PUSH(&v->overlays, n);
-        if (r >= 0)
-                n = (Need) { 0 };
-        return r;
-}
-
-/* An image may name its backing file through a second mount of the storage. */
-static int add_indirect(Job *j, json_object *places, const char *storage, json_object *rows, json_object *paths,
-                        Inventory *v, struct storaged_error *err)
-{
-        AUTO_JSON *args = json_object_new_object(), *located = NULL;
-        int r = json_copy_members(args, places, (const char *const[]) { "places", NULL })
-                        ?: json_add_string(args, "subject", storage);
-
-        if (r >= 0)
-                r = job_guest_locate_all(j, args, paths, false, &located, err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
-                const char *volid = json_get_string(json_get_row(located, i), "volume");
-
-                if (!volid || guestconf_disk_is(json_get_row(rows, i), volid))
-                        continue;
-                json_object_object_del(json_get_row(rows, i), "aliases");
-                r = add_overlay(v, json_get_row(rows, i), json_get_row(located, i));
-        }
-        return r;
+        if (!location->volid)
+                return 0;
+        if (VEC_PUSH(&v->overlays, (Need) { 0 }) < 0)
+                return -ENOMEM;
+        n = &v->overlays.items[v->overlays.n - 1];
+        if (need_from_json(row, n) < 0)
+                return -ENOMEM;
+        n->volid = TAKE(location->volid);
+        n->aliases = location->aliases;
+        location->aliases = STRLIST_INIT;
+        return 0;
 }
 
 /* `storage` is the one whose volumes the images in `dir` may be built on. */
-static int read_directory(Job *j, json_object *places, const char *storage, const char *dir, uint64_t timeout_usec,
+static int read_directory(Job *j, const Places *places, const char *storage, const char *dir, uint64_t timeout_usec,
                           Inventory *v, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object(), *paths = json_object_new_array(), *rows = NULL, *located = NULL;
+        AUTO_JSON *args = json_object_new_object(), *rows = NULL;
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        AUTO(locations_deinit) Locations direct = { 0 }, indirect = { 0 };
         int r = json_add_string(args, "dir", dir) ?: job_agent_within(j, timeout_usec, "overlays", args, &rows, err);
-        size_t n = json_count_rows(rows);
 
-        for (size_t i = 0; r >= 0 && i < n; i++)
-                r = json_push(paths, json_object_get(json_get(json_get_row(rows, i), "path")));
-        if (r >= 0 && n > 0)
-                r = job_guest_locate_all(j, places, paths, false, &located, err);
-        for (size_t i = 0; r >= 0 && i < n; i++)
-                r = add_overlay(v, json_get_row(rows, i), json_get_row(located, i));
-        if (r >= 0 && n > 0)
-                r = add_indirect(j, places, storage, rows, paths, v, err);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
+                r = strlist_adds(&paths, json_get_string(json_get_row(rows, i), "path") ?: "");
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { places, &paths }, &direct, err);
+        /* An image may name its backing file through a second mount of the storage. */
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { places, &paths, .subject = storage }, &indirect, err);
+        for (size_t i = 0; i < direct.n && r != -ENOMEM; i++) {
+                Need *other = i < indirect.n ? &indirect.items[i] : NULL;
+                bool is_new = other && other->volid && !need_has_id(&direct.items[i], other->volid);
+
+                if (add_overlay(v, json_get_row(rows, i), &direct.items[i]) < 0 ||
+                    (is_new && add_overlay(v, json_get_row(rows, i), other) < 0))
+                        r = -ENOMEM;
+        }
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
-/* The storage of a place that is a directory of images, if it is in use here; or NULL. */
-static const StorageConfig *find_storage(Core *c, json_object *place)
+/* The storage of a place that is a tree of images, if it is in use here; or NULL. */
+static const StorageConfig *find_storage(Core *c, const Place *place)
 {
-        if (!json_get(place, "remote") || json_get(place, "prefix"))
-                return NULL;
-        return core_find_usable(c, json_get_string(place, "storage"), NULL);
+        return place->is_flat || place->prefix ? NULL : core_find_usable(c, place->storage, NULL);
 }
 
 /* Another storage that does not answer is left out, or it would stop the work on all. */
 int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        AUTO_JSON *places = guest_places(c);
-        json_object *place;
-        int r = places ? 0 : error_set(err, -ENOMEM, "out of memory");
+        AUTO(places_deinit) Places places = { 0 };
+        int r;
 
-        for (size_t i = 0; r >= 0 && (place = json_get_row(json_get(places, "places"), i)); i++) {
+        if (places_collect(c, NULL, &places) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        VEC_EACH (place, &places.all) {
                 const StorageConfig *s = find_storage(c, place);
                 bool is_own = s && str_eq(s->id, storage);
 
                 if (!s || (!is_own && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE))
                         continue;
-                r = read_directory(j, places, storage, json_get_string(place, "dir"),
-                                   is_own ? OWN_TIMEOUT_USEC : OTHER_TIMEOUT_USEC, v, err);
+                r = read_directory(j, &places, storage, place->dir, is_own ? OWN_TIMEOUT_USEC : OTHER_TIMEOUT_USEC, v,
+                                   err);
                 if (r < 0 && r != -ENOMEM && !is_own && (r = job_check_stop(j, err)) >= 0)
-                        log_warning("can't look for overlays on storage '%s': %s", json_get_string(place, "storage"),
-                                    err->text);
+                        log_warning("can't look for overlays on storage '%s': %s", place->storage, err->text);
+                if (r < 0)
+                        return r;
         }
-        return r;
+        return 0;
 }
 
 int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        AUTO_JSON *places = guest_places_for(c, volid);
-        json_object *place;
+        AUTO(places_deinit) Places places = { 0 };
 
-        for (size_t i = 0; (place = json_get_row(json_get(places, "places"), i)); i++) {
+        if (places_collect(c, volid, &places) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        VEC_EACH (place, &places.all) {
                 const StorageConfig *s = find_storage(c, place);
                 const char *rest = s ? str_skip(volid, s->id) : NULL;
                 const char *name = rest && rest[0] == ':' ? volname_canonical(rest + 1) : NULL;
@@ -123,9 +113,9 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
 
                 if (!name || storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE)
                         continue; /* the operation itself reports that */
-                if (str_printf(&dir, "%s/%.*s", json_get_string(place, "dir"), (int) strcspn(name, "/"), name) < 0)
+                if (str_printf(&dir, "%s/%.*s", place->dir, (int) strcspn(name, "/"), name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-                return read_directory(j, places, json_get_string(place, "storage"), dir, OTHER_TIMEOUT_USEC, v, err);
+                return read_directory(j, &places, place->storage, dir, OTHER_TIMEOUT_USEC, v, err);
         }
-        return places ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return 0;
 }

@@ -2,159 +2,193 @@
 /* Derived from storage.cfg alone: disabled storages and those that hang may have running guests, too. */
 #include "core/guest/places.h"
 
-#include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/guest/agent.h"
 #include "core/volume/volume.h"
-#include "wire/json-rows.h"
+#include "wire/json-struct.h"
 #include "wire/volname.h"
 
 #define BATCH_BYTES (32u << 10) /* of names; a call of storaged-guest has a size limit */
 
-static json_object *add_place(json_object *places, const StorageConfig *s, const char *top, const char *below)
+static const JsonField place_fields[] = {
+        JSON_STRING(Place, storage, "storage"),
+        JSON_STRING(Place, dir, "dir"),
+        JSON_STRING(Place, prefix, "prefix"),
+        JSON_STRINGS(Place, hints, "hints"),
+        JSON_BOOL(Place, is_flat, "flat"),
+        JSON_BOOL(Place, is_remote, "remote"),
+        { 0 },
+};
+
+static const JsonField places_fields[] = {
+        JSON_STRUCTS(Places, all, "places", place_fields, JSON_ALWAYS),
+        JSON_STRING(Places, volid, "volume"),
+        { 0 },
+};
+
+typedef struct ContentDir {
+        const char *key, *dir, *prefix; /* in content-dirs; by default; of the volumes' names */
+} ContentDir;
+
+static const ContentDir content_dirs[] = {
+        { "images=", "images", NULL },
+        { "iso=", "template/iso", "iso/" },
+        { "snippets=", "snippets", "snippets/" },
+        { "import=", "import", "import/" },
+        { "vztmpl=", "template/cache", "vztmpl/" },
+        { "backup=", "dump", "backup/" },
+};
+
+void places_deinit(Places *p)
+{
+        json_struct_deinit(places_fields, p);
+}
+
+json_object *places_to_args(const Places *p)
+{
+        return json_struct_new(places_fields, p);
+}
+
+/* Without repeated slashes, and without one at the end. */
+static char *join_path(const char *top, const char *below)
 {
         AUTO(strlist_deinit) StrList parts = STRLIST_INIT;
         AUTO(strbuf_deinit) StrBuf dir = STRBUF_INIT;
-        json_object *place = json_push_object(places);
 
-        if (strlist_split(&parts, top, "/") < 0 || strlist_split(&parts, below ?: "", "/") < 0)
+        if (strlist_split(&parts, top, "/") < 0 || strlist_split(&parts, below, "/") < 0)
                 return NULL;
         for (size_t i = 0; i < parts.n; i++)
-                strbuf_addf(&dir, "%s%s", i > 0 || top[0] == '/' ? "/" : "rbd:", parts.items[i]);
-        if (strbuf_error(&dir) < 0 || json_add_string(place, "storage", s->id) < 0 ||
-            json_add_string(place, "dir", dir.data) < 0)
-                return NULL;
-        return place;
+                strbuf_addf(&dir, "%s%s", i > 0 || path_is_local(top) ? "/" : "", parts.items[i]);
+        return strbuf_take(&dir);
 }
 
-static int add_pool(json_object *places, const StorageConfig *s)
+static int list_servers(const StorageConfig *s, StrList *ret)
 {
-        json_object *place =
-                add_place(places, s, storage_config_get(s, "pool") ?: "rbd", storage_config_get(s, "namespace"));
-        json_object *hints = json_ensure(place, "hints", json_object_new_array);
         AUTO(strlist_deinit) StrList hosts = STRLIST_INIT;
-        int r = hints ? strlist_split(&hosts, storage_config_get(s, "monhost") ?: "/ceph.conf", " ,;") : -ENOMEM;
+        AUTO(freep) char *text = NULL;
+        int r = storage_expand(s, storage_get_traits(s)->servers, &text) ?: strlist_split(&hosts, text, " ,;");
 
         for (size_t i = 0; r >= 0 && i < hosts.n; i++) {
                 char *port = strchr(hosts.items[i], ':');
 
                 if (port && port > hosts.items[i] && !strchr(port + 1, ':'))
                         *port = '\0';
-                r = json_push_unique(hints, hosts.items[i]);
+                if (!strlist_has(ret, hosts.items[i]))
+                        r = strlist_adds(ret, hosts.items[i]);
         }
-        return r;
+        return r == -ENOENT ? 0 : r;
 }
 
-static int add_directory(const Core *c, json_object *places, const StorageConfig *s, bool may_hang, const char *key,
-                         const char *dir, const char *prefix)
+/* `content` NULL: the storage has all its volumes in `top`. */
+static int add_place(Places *places, const StorageConfig *s, const char *top, const ContentDir *content, bool may_hang)
 {
         AUTO(strlist_deinit) StrList overrides = STRLIST_INIT;
-        AUTO(freep) char *top = NULL;
-        json_object *place;
-        int r = paths_of_storage(&c->paths, storage_config_get(s, "path"), &top);
+        const char *below = content ? content->dir : "";
+        Place *p;
 
-        if (r >= 0)
-                r = strlist_split(&overrides, storage_config_get(s, "content-dirs") ?: "", ",");
-        if (r < 0)
-                return r;
-        for (size_t i = 0; i < overrides.n; i++)
-                if (str_skip(overrides.items[i], key))
-                        dir = overrides.items[i] + strlen(key);
-        place = add_place(places, s, top, dir);
-        r = json_add_bool01(place, "remote", may_hang || !str_eq(s->type_name, "dir"));
-        return r < 0 ? r : json_add_string(place, "prefix", prefix);
+        if (strlist_split(&overrides, storage_config_get(s, "content-dirs") ?: "", ",") < 0 ||
+            VEC_PUSH(&places->all, (Place) { 0 }) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; content && i < overrides.n; i++)
+                below = str_skip(overrides.items[i], content->key) ?: below;
+        p = &places->all.items[places->all.n - 1];
+        p->storage = strdup(s->id);
+        p->dir = join_path(top, below);
+        p->is_flat = !content;
+        p->is_remote =
+                (content || !path_is_device(top)) && (may_hang || !storage_has_trait(s, STORAGED_TRAIT_LOCAL_PATH));
+        if (!p->storage || !p->dir || (content && content->prefix && !(p->prefix = strdup(content->prefix))))
+                return -ENOMEM;
+        return list_servers(s, &p->hints);
 }
 
-static int add_storage(const Core *c, json_object *places, const StorageConfig *s, const char *volid)
+static int add_storage(const Core *c, Places *places, const StorageConfig *s)
 {
-        static const struct {
-                const char *key, *dir, *prefix; /* in content-dirs; by default; of the volumes' names */
-        } directories[] = {
-                { "images=", "images", NULL },
-                { "iso=", "template/iso", "iso/" },
-                { "snippets=", "snippets", "snippets/" },
-                { "import=", "import", "import/" },
-                { "vztmpl=", "template/cache", "vztmpl/" },
-                { "backup=", "dump", "backup/" },
-        };
-        bool is_subject = volid && (str_skip(volid, s->id) ?: "")[0] == ':';
-        int r = 0;
+        bool is_subject = volid_is_on(places->volid, s->id), may_hang = places->volid && !is_subject;
+        AUTO(freep) char *location = NULL, *top = NULL;
+        int r;
 
         if (s->nodes.n > 0 && !strlist_has(&s->nodes, c->node) && !is_subject)
                 return 0;
-        if (str_eq(s->type_name, "rbd"))
-                return add_pool(places, s);
-        if (storage_config_get(s, "vgname"))
-                return add_place(places, s, "/dev", storage_config_get(s, "vgname")) ? 0 : -ENOMEM;
-        if (!storage_config_get(s, "path"))
+        r = storage_expand(s, storage_get_traits(s)->location, &location);
+        if (r == -ENOENT)
                 return 0;
-        for (size_t i = 0; r >= 0 && i < sizeof(directories) / sizeof(directories[0]); i++)
-                r = add_directory(c, places, s, volid && !is_subject, directories[i].key, directories[i].dir,
-                                  directories[i].prefix);
+        if (r >= 0)
+                r = paths_of_storage(&c->paths, location, &top);
+        if (r >= 0 && !storage_has_trait(s, STORAGED_TRAIT_CONTENT_DIRS))
+                return add_place(places, s, top, NULL, may_hang);
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(content_dirs); i++)
+                r = add_place(places, s, top, &content_dirs[i], may_hang);
         return r;
 }
 
-json_object *guest_places_for(const Core *c, const char *volid)
+int places_collect(const Core *c, const char *volid, Places *ret)
 {
-        AUTO_JSON *args = json_object_new_object();
-        json_object *places = json_ensure(args, "places", json_object_new_array);
-        int r = places ? json_add_string(args, "volume", volid) : -ENOMEM;
+        int r = volid ? str_printf(&ret->volid, "%s", volid) : 0;
 
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
-                r = add_storage(c, places, c->config->storages[i], volid);
-        return r < 0 ? NULL : TAKE(args);
+                r = add_storage(c, ret, c->config->storages[i]);
+        return r;
 }
 
-json_object *guest_places(const Core *c)
+/* --- questions to storaged-guest */
+
+void locations_deinit(Locations *l)
 {
-        return guest_places_for(c, NULL);
+        for (size_t i = 0; i < l->n; i++)
+                need_deinit(&l->items[i]);
+        VEC_DEINIT(l);
 }
 
-static int locate_batch(Job *j, json_object *places, json_object *names, bool with_ids, json_object **ret,
-                        struct storaged_error *err)
+/* Asks for the names from *next on, as many as fit into a call. */
+static int locate_batch(Job *j, const LocateQuery *q, size_t *next, Locations *ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = places_to_args(q->places), *found = NULL;
+        json_object *names = json_ensure(args, "names", json_object_new_array);
+        int r = json_add_bool01(args, "ids", q->with_ids) ?: json_add_string(args, "subject", q->subject);
 
-        if (!places || json_copy_members(args, places, (const char *const[]) { "places", "subject", NULL }) < 0 ||
-            json_add(args, "names", json_object_get(names)) < 0 || json_add_bool01(args, "ids", with_ids) < 0)
+        for (size_t bytes = 0; r >= 0 && *next < q->names->n && bytes < BATCH_BYTES; ++*next) {
+                bytes += strlen(q->names->items[*next]) + strlen("\"\",");
+                r = json_push(names, json_object_new_string(q->names->items[*next]));
+        }
+        if (r >= 0)
+                r = job_agent(j, AGENT_QEMU, "locate", NULL, args, &found, err);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++)
+                r = VEC_PUSH(ret, (Need) { 0 }) ?: need_from_json(json_get_row(found, i), &ret->items[ret->n - 1]);
+        return r;
+}
+
+int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t next = 0; r >= 0 && next < q->names->n;)
+                r = locate_batch(j, q, &next, ret, err);
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}
+
+static int locate_one(Job *j, const char *name, Need *ret, struct storaged_error *err)
+{
+        AUTO(places_deinit) Places places = { 0 };
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(locations_deinit) Locations found = { 0 };
+        int r;
+
+        if (places_collect(job_get_core(j), NULL, &places) < 0 || strlist_adds(&names, name ?: "") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        return job_agent(j, AGENT_QEMU, "locate", NULL, args, ret, err);
-}
-
-int job_guest_locate_all(Job *j, json_object *places, json_object *names, bool with_ids, json_object **ret,
-                         struct storaged_error *err)
-{
-        AUTO_JSON *all = json_object_new_array();
-        size_t i = 0;
-
-        do {
-                AUTO_JSON *batch = json_object_new_array(), *found = NULL;
-                int r = all && batch ? 0 : -ENOMEM;
-
-                for (size_t bytes = 0; r >= 0 && i < json_count_rows(names) && bytes < BATCH_BYTES; i++) {
-                        bytes += (size_t) json_object_get_string_len(json_get_row(names, i)) + strlen("\"\",");
-                        r = json_object_array_add(batch, json_object_get(json_get_row(names, i))) < 0 ? -ENOMEM : 0;
-                }
-                if (r >= 0)
-                        r = locate_batch(j, places, batch, with_ids, &found, err);
-                for (size_t k = 0; r >= 0 && k < json_count_rows(batch); k++)
-                        r = json_object_array_add(all, json_object_get(json_get_row(found, k))) < 0 ? -ENOMEM : 0;
-                if (r < 0)
-                        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
-        } while (i < json_count_rows(names));
-        *ret = TAKE(all);
-        return 0;
+        r = job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err);
+        if (r >= 0)
+                *ret = found.items[--found.n];
+        return r;
 }
 
 int job_guest_locate(Job *j, const char *name, json_object *disk, struct storaged_error *err)
 {
-        AUTO_JSON *places = guest_places(job_get_core(j)), *names = json_object_new_array(), *found = NULL;
-        int r = names ? json_push_unique(names, name ?: "") : -ENOMEM;
+        AUTO(need_deinit) Need n = { 0 };
+        int r = locate_one(j, name, &n, err) ?: json_add_string(disk, "volume", n.volid);
 
-        if (r >= 0)
-                r = job_guest_locate_all(j, places, names, false, &found, err);
-        if (r >= 0)
-                r = json_copy_members(disk, json_get_row(found, 0),
-                                      (const char *const[]) { "volume", "aliases", NULL });
+        for (size_t i = 0; r >= 0 && i < n.aliases.n; i++)
+                r = json_push_unique(json_ensure(disk, "aliases", json_object_new_array), n.aliases.items[i]);
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
@@ -178,8 +212,8 @@ int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *args = json_object_new_object(), *answer = NULL;
-        json_object *places = json_ensure(args, "places", json_object_new_array);
+        AUTO(places_deinit) Places places = { 0 };
+        AUTO_JSON *args = NULL, *answer = NULL;
         VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
         const Core *c = job_get_core(j);
         const StorageConfig *from, *to = config_find(c->config, storage);
@@ -189,20 +223,22 @@ int job_is_also_on(Job *j, const char *volid, const char *storage, struct storag
 
         if (r < 0 || !(from = config_find(c->config, id)) || !to)
                 return r;
-        if (!places || add_storage(c, places, from, NULL) < 0 || add_storage(c, places, to, NULL) < 0 ||
+        if (add_storage(c, &places, from) < 0 || add_storage(c, &places, to) < 0 || !(args = places_to_args(&places)) ||
             str_printf(&other, "%s:%s", storage, call.volname) < 0 || json_add_string(args, "volume", volid) < 0 ||
             json_add_string(args, "other", other) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = job_agent(j, AGENT_QEMU, "compare", NULL, args, &answer, err);
         if (r < 0 || !json_get_bool(answer, "same", false))
                 return r;
-        /* An lvm and an lvmthin storage may share a volume group. */
+        /* Storages of two types may share a volume group. */
         return job_volume(j, &call, NULL, &ignored) >= 0 ? 1 : job_check_stop(j, err);
 }
 
 int job_is_link(Job *j, const char *volid, struct storaged_error *err)
 {
-        AUTO_JSON *args = guest_places_for(job_get_core(j), volid), *chains = NULL;
+        AUTO(places_deinit) Places places = { 0 };
+        AUTO_JSON *args = places_collect(job_get_core(j), volid, &places) < 0 ? NULL : places_to_args(&places),
+                  *chains = NULL;
         json_object *disk = json_push_object(json_ensure(args, "disks", json_object_new_array));
         int r;
 
@@ -217,13 +253,11 @@ int job_is_link(Job *j, const char *volid, struct storaged_error *err)
 static int locate_run(Job *j, void *name, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *place = json_object_new_object(), *info = NULL;
+        AUTO_JSON *info = NULL;
         AUTO(need_deinit) Need n = { 0 };
         Core *c = job_get_core(j);
-        int r = name ? job_guest_locate(j, name, place, err) : -ENOMEM;
+        int r = name ? locate_one(j, name, &n, err) : -ENOMEM;
 
-        if (r >= 0)
-                r = need_from_json(place, &n);
         if (r >= 0)
                 r = job_guest_choose_volume(j, &n, err);
         if (r < 0 || !n.volid || volume_info(c, n.volid, &info, &ignored) < 0)

@@ -1,18 +1,45 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
+/* Where this node's storages keep their volumes, and so which volume a guest's file is. */
 #include "core/job/job.h"
 #include "wire/guest.h"
 
-/* {"places": where this node's storages keep their volumes (guest/place.h)}; new reference, NULL: out of memory. */
-json_object *guest_places(const Core *c);
-/* The same with "volume", if only that one (or NULL) matters: the directories of other storages are not touched. */
-json_object *guest_places_for(const Core *c, const char *volid);
+/* A directory, or the beginning of QEMU's file names, in which volumes are entries. */
+typedef struct Place {
+        char *storage, *dir;
+        char *prefix;   /* of the volumes' names: "iso/"; NULL: they are images */
+        StrList hints;  /* the servers that tell it from another place with the same `dir` */
+        bool is_flat;   /* it has no subdirectories for guests */
+        bool is_remote; /* it is not touched, because it may hang */
+} Place;
+
+typedef struct Places {
+        VEC(Place) all;
+        char *volid; /* the only volume that matters, or NULL */
+} Places;
+
+void places_deinit(Places *p);
+/* Those of this node. With `volid`, the directories of other storages are not touched. 0 or -ENOMEM. */
+int places_collect(const Core *c, const char *volid, Places *ret);
+/* The arguments that tell them to an agent: {"places", "volume"?}. New reference; NULL: out of memory. */
+json_object *places_to_args(const Places *p);
+
+/* Only their `volid` and `aliases` matter. */
+typedef VEC(Need) Locations;
+void locations_deinit(Locations *l);
+
+typedef struct LocateQuery {
+        const Places *places;
+        const StrList *names; /* file names of QEMU */
+        bool with_ids;        /* those that are no paths are volume ids */
+        const char *subject; /* a volume or storage: looks only for a second way to it, such as a bind mount; or NULL */
+} LocateQuery;
+
+/* Appends one location for each name. */
+int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct storaged_error *err);
 /* Sets "volume" and "aliases" of `disk` if QEMU's file name is that of a volume. */
 int job_guest_locate(Job *j, const char *name, json_object *disk, struct storaged_error *err);
-/* The same for an array of names: an array of such disks. with_ids: those that are no paths are volume ids. */
-int job_guest_locate_all(Job *j, json_object *places, json_object *names, bool with_ids, json_object **ret,
-                         struct storaged_error *err);
-/* Of its aliases, picks the one that exists: an lvm and an lvmthin storage may share a volume group. */
+/* Of its aliases, picks the one that exists: storages of two types may share a volume group. */
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err);
 /* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);

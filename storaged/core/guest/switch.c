@@ -134,9 +134,16 @@ int job_guest_lock(Job *j, json_object *use, int *ret_fd, struct storaged_error 
 
 /* --- libvirt */
 
+static json_object *make_args(Job *j)
+{
+        AUTO(places_deinit) Places places = { 0 };
+
+        return places_collect(job_get_core(j), NULL, &places) < 0 ? NULL : places_to_args(&places);
+}
+
 int job_guest_domain(Job *j, json_object *use, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = guest_places(job_get_core(j));
+        AUTO_JSON *args = make_args(j);
         int r = args ? job_agent(j, AGENT_LIBVIRT, "describe", use, args, ret, err)
                      : error_set(err, -ENOMEM, "out of memory");
 
@@ -145,7 +152,7 @@ int job_guest_domain(Job *j, json_object *use, json_object **ret, struct storage
 
 static int switch_domain(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
-        AUTO_JSON *args = guest_places(job_get_core(j));
+        AUTO_JSON *args = make_args(j);
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         int r;
 

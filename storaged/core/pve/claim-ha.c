@@ -13,6 +13,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/config/schema.h"
+#include "core/config/traits.h"
 #include "core/storage/action.h"
 
 #define STATUS_SIZE_MAX (1u << 20) /* of any file on pmxcfs */
@@ -74,9 +75,10 @@ static int watch_run(Job *j, void *data, json_object **ret, struct storaged_erro
         const Member *m = data;
         Core *c = job_get_core(j);
         char id[16];
-        ActionCall call = {
-                .type = "lvm", .action = "dlm-fenced", .args = &(struct storaged_pair) { "node-id", id }, .n_args = 1
-        };
+        ActionCall call = { .type = VOLUME_GROUP_PLUGIN,
+                            .action = "dlm-fenced",
+                            .args = &(struct storaged_pair) { "node-id", id },
+                            .n_args = 1 };
         int r = 0;
 
         (void) ret;
@@ -102,7 +104,8 @@ static void on_watched(void *userdata, const Reply *reply, const struct storaged
 static bool has_shared_group(const Config *config)
 {
         for (size_t i = 0; config && i < config->n_storages; i++)
-                if (config->storages[i]->is_shared && str_eq(config->storages[i]->type_name, "lvm"))
+                if (config->storages[i]->is_shared &&
+                    storage_has_trait(config->storages[i], STORAGED_TRAIT_GROUP_LOCKS))
                         return true;
         return false;
 }

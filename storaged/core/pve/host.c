@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "cluster/membership.h"
+#include "core/config/traits.h"
 #include "core/guest/inventory.h"
 #include "core/job/thread.h"
 #include "core/nodes/everywhere.h"
@@ -184,7 +185,7 @@ int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struc
 
         if (str_eq(locking, "none") || !pve_is_host(job_get_core(j)))
                 return 0;
-        r = job_pve_require(j, "lvm", NULL, &why);
+        r = job_pve_require(j, VOLUME_GROUP_PLUGIN, NULL, &why);
         return r >= 0 ? 0
                       : error_set(err, r,
                                   "volume group \"%s\": Proxmox VE's own code can't migrate guests on a group with %s "

@@ -21,7 +21,6 @@ int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_
 int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err);
 
 /* What only the plugin adds to Proxmox VE's schema. */
-#define PVE_ADDED_TYPE "multipath"
 #define PVE_ADDED_PROPERTY "auto-repair"
 
 /* Pure: fails if that state of a node shows that the plugin doesn't serve the type. `type` NULL: any. */

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "core/config/config.h"
+#include "core/config/foreign.h"
 #include "core/pve/host.h"
 #include "core/pve/manage.h"
 #include "core/volume/managed.h"
@@ -27,10 +28,10 @@ static void warn(Defining *d, const char *fmt, ...)
 /* Why the change can't do without the plugin, as an error; 0 if it can. */
 static int find_need(const Defining *d, struct storaged_error *ret)
 {
-        if (d->is_new && str_eq(d->storage->type_name, PVE_ADDED_TYPE))
+        if (d->is_new && storage_is_added_type(d->storage))
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
-                                       "Proxmox VE's own code deletes storages of type '" PVE_ADDED_TYPE
-                                       "' from storage.cfg");
+                                       "Proxmox VE's own code deletes storages of type '%s' from storage.cfg",
+                                       d->storage->type_name);
         if (pairs_get(d->given, PVE_ADDED_PROPERTY))
                 return error_set_param(ret, -EOPNOTSUPP, PVE_ADDED_PROPERTY,
                                        "Proxmox VE's own code deletes the property '" PVE_ADDED_PROPERTY

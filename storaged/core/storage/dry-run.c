@@ -14,6 +14,7 @@
 #include "cluster/membership.h"
 #include "core/config/pairs.h"
 #include "core/config/secret.h"
+#include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/stream.h"
 #include "core/storage/identity.h"
@@ -124,23 +125,16 @@ static void check_path(const DryRun *t)
 /* Only a warning: two storages on one pool or export may be meant to differ in their options. */
 static void warn_of_twin(const DryRun *t, json_object *row)
 {
-        static const char *const places[][4] = {
-                { "vgname", "thinpool" },
-                { "export", "server" },
-                { "pool", "namespace", "monhost" },
-                { "fs-name", "subdir", "monhost" },
-        };
+        AUTO(strlist_deinit) StrList keys = STRLIST_INIT;
+        int r = strlist_split(&keys, storage_get_traits(t->storage)->source ?: "", " ");
+        const char *name = r >= 0 && keys.n > 0 ? storage_config_get(t->storage, keys.items[0]) : NULL;
+        const StorageConfig *twin = name ? find_twin(t, (const char *const *) keys.items) : NULL;
+        char text[600];
 
-        for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-                const char *name = storage_config_get(t->storage, places[i][0]);
-                const StorageConfig *twin = name ? find_twin(t, places[i]) : NULL;
-                char text[600];
-
-                if (!twin)
-                        continue;
-                (void) snprintf(text, sizeof(text), TWIN_TEXT, twin->id, name);
-                (void) json_add_string(row, "warning", text);
-        }
+        if (!twin)
+                return;
+        (void) snprintf(text, sizeof(text), TWIN_TEXT, twin->id, name);
+        (void) json_add_string(row, "warning", text);
 }
 
 static int take_secrets(DryRun *t, const Type *type, const DefinitionChange *change, Pairs *ret_rest)

@@ -7,13 +7,14 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "core/config/traits.h"
 #include "core/job/record.h"
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
 
 const char *group_get_name(const StorageConfig *s)
 {
-        return s ? storage_config_get(s, "vgname") : NULL;
+        return storage_get_volume_group(s);
 }
 
 /* --- records */
@@ -174,7 +175,8 @@ int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t
 int job_group_ask_active(Job *j, const char *vg, const char *const *nodes, Answers *ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        JobAction a = { "lvm", "vg-active", .nodes = nodes, .is_question = true, .args = { { "vgname", vg } } };
+        JobAction a = { VOLUME_GROUP_PLUGIN, "vg-active", .nodes = nodes, .is_question = true,
+                        .args = { { "vgname", vg } } };
         int r = nodes && nodes[0] ? job_act(j, &a, ret, &why) : 0;
 
         if (r < 0 && ret->n == 0)

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "core/config/traits.h"
 #include "core/nodes/fenced.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
@@ -72,7 +73,7 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
 {
         Check *k = data;
         const StorageConfig *s = config_find(job_get_core(j)->config, k->request->storage);
-        JobAction a = { "lvm", "forget", .storage = k->request->storage,
+        JobAction a = { VOLUME_GROUP_PLUGIN, "forget", .storage = k->request->storage,
                         .args = { { "volume", k->request->volname } } };
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;

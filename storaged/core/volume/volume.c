@@ -15,6 +15,7 @@
 #include "base/guard.h"
 #include "base/log.h"
 #include "cluster/lock.h"
+#include "core/config/traits.h"
 #include "core/job/task.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
@@ -456,12 +457,11 @@ static int alloc_format(const StorageConfig *s, const char *filename, const char
                                        filename);
         if (!by_name && s->type->naming == STORAGED_NAMING_LVM && filename && *filename && !wish)
                 by_name = STORAGED_FORMAT_RAW;
-        format = by_name      ? by_name
-                 : wish       ? format_from_string(wish)
-                 : configured ? format_from_string(configured)
-                 : s->type->naming == STORAGED_NAMING_LVM && has_flag(s, "snapshot-as-volume-chain")
-                         ? STORAGED_FORMAT_QCOW2
-                         : s->type->default_format;
+        format = by_name                                                           ? by_name
+                 : wish                                                            ? format_from_string(wish)
+                 : configured                                                      ? format_from_string(configured)
+                 : s->type->naming == STORAGED_NAMING_LVM && storage_has_chains(s) ? STORAGED_FORMAT_QCOW2
+                                                                                   : s->type->default_format;
         if (!(format & s->type->formats))
                 return error_set_param(err, -EINVAL, "format", "storage '%s' of type '%s' has no format '%s'", s->id,
                                        s->type_name,

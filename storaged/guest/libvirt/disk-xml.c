@@ -4,6 +4,7 @@
 #include "guest/libvirt/secret.h"
 #include "guest/place.h"
 #include "wire/qemu-args.h"
+#include "wire/traits.h"
 
 DEFINE_CLEANUP(virStoragePool *, virStoragePoolFree)
 DEFINE_CLEANUP(virStorageVol *, virStorageVolFree)
@@ -143,10 +144,12 @@ static bool add_slice(xmlNode *source, json_object *size)
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err)
 {
         const char *path = json_get_string(target, "path") ?: "", *format = json_get_string(target, "format");
-        bool is_rbd = str_skip(path, "rbd:"), is_device = str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/");
+        bool is_rbd = str_skip(path, "rbd:"), is_device = path_is_device(path);
         xmlNode *old = xml_child(disk, "source"), *source = xml_add(disk, "source"), *label;
         xmlNode *driver = xml_child(disk, "driver") ?: xml_add(disk, "driver");
 
+        if (!is_rbd && !path_is_local(path))
+                return error_set(err, -EOPNOTSUPP, "can't describe '%s' to libvirt: move it to another storage", path);
         if (!source ||
             !xml_set(disk, "type",
                      is_rbd      ? "network"

@@ -338,7 +338,7 @@ struct storaged_traits {
         const char *location;
         /* The template of a list of servers. They tell storages with the same `location` apart. */
         const char *servers;
-        /* QEMU's block driver, and libvirt's protocol, for those results of `path` that don't begin with a slash. */
+        /* QEMU's block driver for results of `path` that don't begin with a slash. libvirt is only given "rbd". */
         const char *qemu_protocol;
         /*
          * The properties that say where the data is, separated by spaces: "export server". Storages that agree in all
