@@ -56,6 +56,45 @@ struct storaged_proc_result {
         char last_error[512]; /* last line of stderr */
 };
 
+enum storaged_disk_flags {
+        STORAGED_DISK_ZEROED = 1 << 0,  /* a target that reads as zeroes, so none are written */
+        STORAGED_DISK_GROWING = 1 << 1, /* a file that takes the whole stream, whatever size that announces */
+};
+
+/* What the host copies to or from a stream: `image` if it is set, else the functions if they are set, else `fd`. */
+struct storaged_disk {
+        uint32_t size;
+        uint32_t flags;   /* enum storaged_disk_flags */
+        const char *name; /* for messages */
+        int fd;           /* borrowed; a regular file or a block device */
+        /* A file name for qemu-nbd, which trusts the image's header. `format` NULL: the name contains it. */
+        const char *image, *format, *snapshot;
+        /* Several threads call these at once. They return 0 or a negative errno. */
+        uint64_t bytes;
+        void *self;
+        int (*read)(void *self, void *buf, size_t n, uint64_t offset);
+        int (*write)(void *self, const void *buf, size_t n, uint64_t offset);
+        /* Whether there is a hole at `offset`, and where that hole or that data ends; or NULL. */
+        bool (*is_hole)(void *self, uint64_t offset, uint64_t *ret_end);
+        /* For any kind of disk: makes the error for a failed read or write, and returns its code; or NULL. */
+        int (*explain)(void *self, int code, bool is_write, uint64_t offset, struct storaged_error *err);
+};
+
+/* The stream of export_stream or import_stream. */
+struct storaged_stream {
+        uint32_t size;
+        int fd;              /* borrowed */
+        const char *storage; /* for messages */
+        uint64_t bytes;      /* the size that it announces; for stream_send, STORAGED_SIZE_UNKNOWN: the disk's */
+        uint64_t received;   /* set by stream_receive; less than `bytes` if the stream ended early */
+        /*
+         * A name by which a storage of the same type may copy the volume itself; or NULL. The exporter sets it, and
+         * stream_open passes it on within one node. An importer that has made such a copy sets `is_copied`.
+         */
+        const char *origin;
+        bool is_copied;
+};
+
 /* The services of the host. Valid from `start` to `stop`, and during check_config, scan and act. */
 struct storaged_host {
         uint32_t size;
@@ -105,6 +144,17 @@ struct storaged_host {
          * the call at the latest.
          */
         int (*lock)(void *handle, bool take, struct storaged_error *err);
+        /*
+         * The host's copy engine: several requests in flight, no page cache, holes, reflinks, progress, limits and
+         * cancelling. An export calls stream_send; an import calls stream_open, which reads the size, and then
+         * stream_receive, which flushes the disk. With `disk` NULL the plugin writes or reads what follows the size
+         * itself, unless `is_copied` is set afterwards.
+         */
+        int (*stream_send)(void *handle, struct storaged_stream *stream, const struct storaged_disk *disk,
+                           struct storaged_error *err);
+        int (*stream_open)(void *handle, struct storaged_stream *stream, struct storaged_error *err);
+        int (*stream_receive)(void *handle, struct storaged_stream *stream, const struct storaged_disk *disk,
+                              struct storaged_error *err);
         /* append only */
 };
 
@@ -319,6 +369,8 @@ enum storaged_trait {
         STORAGED_TRAIT_GROUP_LOCKS = 1 << 7,
         /* The volumes are LUNs, whose paths the monitor watches. */
         STORAGED_TRAIT_LUNS = 1 << 8,
+        /* Every new volume's stream goes through the host's stream_send, or stream_open and stream_receive. */
+        STORAGED_TRAIT_HOST_STREAMS = 1 << 9,
 };
 
 /*
