@@ -84,6 +84,7 @@ static const Duty *const duties[] = {
         &bootstrap_duty,        /* core/members/bootstrap.c */
         &renewal_duty,          /* core/members/renewal.c */
         &lun_remove_duty,       /* core/san/lun-remove.c */
+        &drain_resume_duty,     /* core/drain/drain.c */
         NULL,
 };
 
@@ -359,7 +360,6 @@ static void on_cluster_answers(Core *c)
         membership_refresh(c->members);
         duties_notify(c, &(DutyEvent) { DUTY_ON_FILE });
         duties_notify(c, &(DutyEvent) { DUTY_ON_READY });
-        drains_resume(c);
 }
 
 static void on_config_changed(Core *c)
@@ -573,7 +573,6 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
                 config_read_later(c);
         else
                 duties_notify(c, &(DutyEvent) { DUTY_ON_READY });
-        drains_resume(c);
         *ret = TAKE(c);
         return 0;
 }

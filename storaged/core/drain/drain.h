@@ -2,9 +2,9 @@
 #pragma once
 /*
  * Empties a storage for maintenance (docs/drain.md). A request is {"storage", "user", "to": [ids], "parallel"?,
- * "bwlimit"?, "drop_snapshots"?, "partial"?}; these functions keep a reference to it.
+ * "bwlimit"?, "drop_snapshots"?, "partial"?}; these functions copy it.
  */
-#include "core/core.h"
+#include "core/job/duty.h"
 
 #define DRAIN_PARALLEL_MAX 16
 
@@ -14,5 +14,5 @@ void drain_show(Core *c, json_object *request, reply_fn fn, void *userdata);
 void drain_begin(Core *c, json_object *request, reply_fn fn, void *userdata);
 /* Stops a drain and enables the storage. Volumes that have moved stay where they are. */
 void drain_undo(Core *c, json_object *request, reply_fn fn, void *userdata);
-/* Continues the drains that this node was running when it stopped, in the background. */
-void drains_resume(Core *c);
+/* Continues the drains that this node was running when it stopped. */
+extern const Duty drain_resume_duty;

@@ -3,131 +3,93 @@
  * The record of a drain has the request and the task that owns it, but no progress: what is left to do is what is
  * still on the storage, and each move has a journal of its own.
  */
+#include <assert.h>
+
 #include "base/fault.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/drain/parts.h"
-#include "core/storage/draining.h"
+#include "core/job/record.h"
 #include "core/storage/definition.h"
-#include "core/volume/lease.h"
 
 #define LOCK_WAIT_USEC (130 * USEC_PER_SEC) /* the lock of a dead node expires by then */
-#define VERSION 1
 
-typedef struct File {
-        const char *storage;
-        json_object *record;
-        Fence fence;
-} File;
+static const char *const states[] = { [DRAIN_RUNNING] = "draining", [DRAIN_STOPPED] = "stopped" };
 
-static void unlockp(ClusterLock **lock)
+static const JsonField fields[] = {
+        JSON_STRINGS(DrainRecord, targets, "to", JSON_IF(DrainRecord, has_targets)),
+        JSON_UINT(DrainRecord, parallel, "parallel", JSON_LENIENT),
+        JSON_BOOL(DrainRecord, is_partial, "partial", JSON_LITERAL, JSON_IF(DrainRecord, has_partial)),
+        JSON_BOOL(DrainRecord, drops_snapshots, "drop_snapshots", JSON_LITERAL,
+                  JSON_IF(DrainRecord, has_drop_snapshots)),
+        JSON_INT(DrainRecord, bwlimit, "bwlimit", JSON_LENIENT, JSON_IF(DrainRecord, has_bwlimit)),
+        JSON_STRING(DrainRecord, storage, "storage", JSON_REQUIRED),
+        JSON_STRING(DrainRecord, user, "user", JSON_REQUIRED),
+        JSON_ENUM(DrainRecord, state, "state", states, JSON_LENIENT),
+        JSON_STRING(DrainRecord, node, "node"),
+        JSON_STRING(DrainRecord, upid, "upid"),
+        JSON_STRING(DrainRecord, error, "error", JSON_LENIENT),
+        JSON_BOOL(DrainRecord, is_emptied, "emptied"),
+        JSON_REST(DrainRecord, rest),
+        { 0 },
+};
+
+int drain_record_from_json(json_object *o, DrainRecord *ret)
 {
-        (void) cluster_lock_release(*lock);
+        return json_struct_read(fields, o, ret, NULL);
 }
 
-static bool is_valid(json_object *record, const char *storage)
+json_object *drain_record_to_json(const DrainRecord *record)
 {
-        return json_get_int(record, "version", 0) == VERSION && str_eq(json_get_string(record, "storage"), storage) &&
-               json_get_string(record, "user") && json_get_string(record, "node") && json_get_string(record, "upid") &&
-               json_get_string(record, "state") && json_count_rows(json_get(record, "to")) > 0;
+        return json_struct_new(fields, record);
 }
 
-static int read_file(Core *c, void *data, struct storaged_error *err)
+void drain_record_deinit(DrainRecord *record)
 {
-        AUTO(freep) char *path = NULL;
-        AUTO_JSON *record = NULL;
-        File *f = data;
-        int r = draining_locate(c, f->storage, &path);
-
-        if (r >= 0)
-                r = record_read(path, &record);
-        if (r == -EBADMSG || (r >= 0 && !is_valid(record, f->storage)))
-                return error_set(
-                        err, -EBADMSG,
-                        "storage '%s': the record of its drain is damaged: run 'pvesm undrain %s' and drain it again",
-                        f->storage, f->storage);
-        if (r < 0 && r != -ENOENT)
-                return error_set(err, r, "storage '%s': can't read the record of its drain: %s", f->storage,
-                                 fs_strerror(r));
-        f->record = TAKE(record);
-        return 0;
+        json_struct_deinit(fields, record);
 }
 
-int drain_read(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+int drain_read(Job *j, const char *storage, DrainRecord *ret, struct storaged_error *err)
 {
-        File f = { .storage = storage };
-        int r = job_aside(j, read_file, &f, err);
+        AUTO_JSON *stored = NULL;
+        int r = job_record_read(j, RECORD_DRAIN, storage, &stored, err);
 
-        *ret = f.record;
-        return r;
+        if (r < 0 || !stored)
+                return r;
+        r = drain_record_from_json(stored, ret);
+        if (r == -EBADMSG)
+                return record_damaged(&job_get_core(j)->paths, RECORD_DRAIN, storage, err);
+        return r < 0 ? error_oom(err) : 0;
 }
 
-static int read_all(Core *c, void *records, struct storaged_error *err)
+static int store(Job *j, const ClusterLock *lock, const DrainRecord *record, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, DRAINING_DIRECTORY, c->paths.priv);
+        AUTO_JSON *o = drain_record_to_json(record);
 
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                File f = { .storage = names.items[i] };
-
-                if (!str_ends_with(f.storage, ".json"))
-                        continue;
-                names.items[i][strlen(f.storage) - strlen(".json")] = '\0';
-                if (read_file(c, &f, NULL) >= 0 && f.record)
-                        r = json_push(records, f.record);
-        }
-        return r < 0 && r != -ENOENT ? error_set(err, r, "can't list the drains: %s", fs_strerror(r)) : 0;
-}
-
-int drain_read_all(Job *j, json_object *records, struct storaged_error *err)
-{
-        return job_aside(j, read_all, records, err);
-}
-
-static int write_file(Core *c, void *data, struct storaged_error *err)
-{
-        AUTO(freep) char *path = NULL;
-        const File *f = data;
-        int r = draining_locate(c, f->storage, &path);
-
-        if (r >= 0)
-                r = f->record ? record_write(path, f->record, &f->fence) : draining_remove(c, f->storage, &f->fence);
-        return r < 0 ? error_set(err, r, "storage '%s': can't write the record of its drain: %s", f->storage,
-                                 fs_strerror(r))
-                     : 0;
-}
-
-/* record NULL: removes it. */
-static int store(Job *j, const ClusterLock *lock, const char *storage, json_object *record, struct storaged_error *err)
-{
-        File f = { .storage = storage, .record = record };
-        int r = cluster_lock_prove(lock, &f.fence, err);
-
-        if (r >= 0)
-                r = job_aside(j, write_file, &f, err);
-        fence_deinit(&f.fence);
-        return r;
+        assert(lock && record->state != DRAIN_UNRECORDED && str_eq(record->upid, job_get_upid(j)));
+        return o ? job_record_write(j, RECORD_DRAIN, record->storage, o, lock, err) : error_oom(err);
 }
 
 static int check_owner(Job *j, const Drain *d, const char *upid, struct storaged_error *err)
 {
-        AUTO_JSON *now = NULL;
+        AUTO(drain_record_deinit) DrainRecord now = { 0 };
         int r = drain_read(j, d->storage, &now, err);
 
-        if (r < 0 || str_eq(json_get_string(now, "upid"), upid))
+        if (r < 0 || str_eq(now.upid, upid))
                 return r;
-        if (!now)
+        if (!now.upid)
                 return error_set(err, -ESRCH, "the drain of storage '%s' was ended by another command", d->storage);
-        return error_set(err, -ESRCH, "the drain of storage '%s' now belongs to task %s", d->storage,
-                         json_get_string(now, "upid"));
+        return error_set(err, -ESRCH, "the drain of storage '%s' now belongs to task %s", d->storage, now.upid);
 }
 
 int drain_check_owner(Job *j, const Drain *d, struct storaged_error *err)
 {
         return check_owner(j, d, job_get_upid(j), err);
+}
+
+static void unlockp(ClusterLock **lock)
+{
+        (void) cluster_lock_release(*lock);
 }
 
 static int take_lock(Job *j, ClusterLock **ret, struct storaged_error *err)
@@ -142,15 +104,15 @@ static int replace(Job *j, const Drain *d, const char *owner, struct storaged_er
 
         if (r >= 0)
                 r = check_owner(j, d, owner, err);
-        return r < 0 ? r : store(j, lock, d->storage, d->record, err);
+        return r < 0 ? r : store(j, lock, &d->record, err);
 }
 
 int drain_claim(Job *j, Drain *d, const char *previous, struct storaged_error *err)
 {
-        if (json_add_int(d->record, "version", VERSION) < 0 || json_add_string(d->record, "state", "draining") < 0 ||
-            json_add_string(d->record, "node", job_get_core(j)->node) < 0 ||
-            json_add_string(d->record, "upid", job_get_upid(j)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        if (drain_set_text(&d->record.node, job_get_core(j)->node) < 0 ||
+            drain_set_text(&d->record.upid, job_get_upid(j)) < 0)
+                return error_oom(err);
+        d->record.state = DRAIN_RUNNING;
         d->is_begun = true;
         return replace(j, d, previous, err);
 }
@@ -164,7 +126,7 @@ static int set_disabled(Job *j, const Drain *d, bool is_disabled, struct storage
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, d->storage);
         struct storaged_pair pair = { .key = "disable", .value = is_disabled ? "1" : "0" };
-        DefinitionChange change = { .id = d->storage, .pairs = &pair, .n_pairs = 1, .user = d->user };
+        DefinitionChange change = { .id = d->storage, .pairs = &pair, .n_pairs = 1, .user = d->record.user };
         JobCall *call;
 
         if (!s || s->is_disabled == is_disabled)
@@ -176,18 +138,17 @@ static int set_disabled(Job *j, const Drain *d, bool is_disabled, struct storage
         return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
 }
 
-int drain_finish(Job *j, const Drain *d, struct storaged_error *err)
+int drain_finish(Job *j, Drain *d, struct storaged_error *err)
 {
         AUTO(unlockp) ClusterLock *lock = NULL;
         int r = take_lock(j, &lock, err);
 
         if (r >= 0)
                 r = drain_check_owner(j, d, err);
-        /* A disabled storage can't be listed, so after a crash only this says that it was found empty. */
-        if (r >= 0 && json_add_bool01(d->record, "emptied", true) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
-        if (r >= 0)
-                r = store(j, lock, d->storage, d->record, err);
+        if (r < 0)
+                return r;
+        d->record.is_emptied = true;
+        r = store(j, lock, &d->record, err);
         if (r < 0)
                 return r;
         (void) fault_point("drain.emptied");
@@ -195,7 +156,7 @@ int drain_finish(Job *j, const Drain *d, struct storaged_error *err)
         if (r < 0)
                 return r;
         (void) fault_point("drain.disabled");
-        return store(j, lock, d->storage, NULL, err);
+        return job_record_remove(j, RECORD_DRAIN, d->storage, lock, err);
 }
 
 int drain_reopen(Job *j, const Drain *d, struct storaged_error *err)
@@ -207,5 +168,5 @@ int drain_reopen(Job *j, const Drain *d, struct storaged_error *err)
                 r = job_read_config(j, err);
         if (r >= 0)
                 r = set_disabled(j, d, false, err);
-        return r < 0 ? r : store(j, lock, d->storage, NULL, err);
+        return r < 0 ? r : job_record_remove(j, RECORD_DRAIN, d->storage, lock, err);
 }

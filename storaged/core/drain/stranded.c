@@ -24,17 +24,25 @@ static bool is_foreign_base(const StorageConfig *s, const Guest *g, const Need *
         return true;
 }
 
+static bool is_listed(const DrainVolumes *listed, const char *volid)
+{
+        for (size_t i = 0; i < listed->n; i++)
+                if (str_eq(listed->items[i].volid, volid))
+                        return true;
+        return false;
+}
+
 /* A configuration in Latin-1 is read as UTF-8, but a file with such a name is not listed. */
-static bool may_be_misspelled(const char *volid, json_object *listed)
+static bool may_be_misspelled(const char *volid, const DrainVolumes *listed)
 {
         for (const char *p = volid_get_file_name(volid); *p; p++)
                 if ((unsigned char) *p >= 0x80)
-                        return !json_find_row(listed, "volid", volid);
+                        return !is_listed(listed, volid);
         return false;
 }
 
 /* A volume that the storage would list and does not is gone; the files of a chain go with their volume. */
-static bool is_unlisted(Core *c, const StorageConfig *s, json_object *listed, const char *volid)
+static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *listed, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const char *file = volid_get_file_name(volid);
@@ -50,7 +58,7 @@ static bool is_unlisted(Core *c, const StorageConfig *s, json_object *listed, co
 }
 
 /* `top` (or NULL): the storage's directory. With aliases, another storage has the file, too. */
-static bool is_stranded(Core *c, const StorageConfig *s, const char *top, json_object *listed, const Need *n)
+static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const Need *n)
 {
         const char *rest = top && n->path ? str_skip(n->path, top) : NULL;
 
@@ -59,21 +67,16 @@ static bool is_stranded(Core *c, const StorageConfig *s, const char *top, json_o
         return rest && (rest[0] == '/' || rest[0] == '\0');
 }
 
-static int block(json_object *blocked, const Guest *g, const char *code, const char *reason, const char *remedy)
+static int block(DrainPlan *plan, const Guest *g, enum drain_cause cause, const char *reason, const char *remedy)
 {
-        json_object *item;
-
-        if (json_find_row(blocked, "reason", reason))
-                return 0;
-        item = json_push_object(blocked);
-        if (json_add_string(item, "node", g->node) < 0 || json_add_string(item, "guest", g->id) < 0 ||
-            json_add_string(item, "code", code) < 0 || json_add_string(item, "reason", reason) < 0)
-                return -ENOMEM;
-        return json_add_string(item, "remedy", remedy);
+        for (size_t i = 0; i < plan->blocked.n; i++)
+                if (str_eq(plan->blocked.items[i].refusal.reason, reason))
+                        return 0;
+        return drain_plan_block_node(plan, g->node, g->id, cause, reason, remedy);
 }
 
-static int check_guest(Core *c, const StorageConfig *s, const char *top, json_object *listed, const Guest *g,
-                       json_object *blocked)
+static int check_guest(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const Guest *g,
+                       DrainPlan *plan)
 {
         char reason[STORAGED_ERROR_TEXT];
         int r = 0;
@@ -82,41 +85,41 @@ static int check_guest(Core *c, const StorageConfig *s, const char *top, json_ob
                 return 0;
         if (str_eq(g->state_storage, s->id)) {
                 (void) snprintf(reason, sizeof(reason), "guest %s saves its memory there (vmstatestorage)", g->id);
-                r = block(blocked, g, "referenced", reason, "set the guest's vmstatestorage to another storage");
+                r = block(plan, g, CAUSE_REFERENCED, reason, "set the guest's vmstatestorage to another storage");
         }
         GUEST_EACH_NEED (n, g) {
                 if (r >= 0 && is_foreign_base(s, g, n)) {
                         (void) snprintf(reason, sizeof(reason),
                                         "guest %s has a disk (%s) elsewhere that is built on '%s'", g->id, n->slot,
                                         n->volid);
-                        r = block(blocked, g, "backing", reason, "detach that disk with `qemu-img rebase -b ''`");
+                        r = block(plan, g, CAUSE_BACKING, reason, "detach that disk with `qemu-img rebase -b ''`");
                 }
                 if (r >= 0 && is_on(s, n->volid) && str_eq(n->pinned, GUEST_LINKED)) {
                         (void) snprintf(reason, sizeof(reason), "guest %s has '%s' (%s), which is a symbolic link",
                                         g->id, n->volid, n->slot);
-                        r = block(blocked, g, "link", reason,
+                        r = block(plan, g, CAUSE_LINK, reason,
                                   "give the guest the file itself, or a link on another storage");
                 }
                 if (r < 0 || !is_stranded(c, s, top, listed, n))
                         continue;
                 (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
                                 n->path ?: n->volid, n->slot);
-                r = block(blocked, g, "unlisted", reason, "move it by hand, and change the guest's configuration");
+                r = block(plan, g, CAUSE_UNLISTED, reason, "move it by hand, and change the guest's configuration");
         }
         return r;
 }
 
-int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *listed, json_object *blocked,
-                        struct storaged_error *err)
+int drain_find_stranded(Job *j, const Drain *d, DrainSurvey *survey, const char *node, const DrainVolumes *listed,
+                        DrainPlan *plan, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         const StorageConfig *s = config_find(c->config, d->storage);
         InventoryQuery q = { INVENTORY_ALL, .with_layers = true, .node = node };
         bool is_surveyed = !s || s->is_shared || str_eq(node, c->node);
         AUTO(inventory_deinit) Inventory there = { 0 };
-        const Inventory *v = is_surveyed ? &d->survey->guests : &there;
+        const Inventory *v = is_surveyed ? &survey->here.guests : &there;
         AUTO(freep) char *top = NULL;
-        int r = is_surveyed ? job_move_survey(j, d->storage, d->survey, err) : job_inventory(j, &q, &there, err);
+        int r = is_surveyed ? job_move_survey(j, d->storage, &survey->here, err) : job_inventory(j, &q, &there, err);
 
         s = config_find(c->config, d->storage);
         if (r < 0 || !s)
@@ -125,6 +128,6 @@ int drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *l
                 r = paths_of_storage(&c->paths, storage_config_get(s, "path"), &top);
         INVENTORY_EACH (g, v)
                 if (r >= 0)
-                        r = check_guest(c, s, top, listed, g, blocked);
+                        r = check_guest(c, s, top, listed, g, plan);
         return r < 0 ? error_set(err, r, "out of memory") : 0;
 }

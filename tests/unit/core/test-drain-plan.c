@@ -14,37 +14,35 @@
 #define ROOM(bytes) "'possible':true,'avail':" #bytes
 #define LOSES "'snapshots':{'fate':'lost'}"
 
-static const char *volumes;
 static json_object *answers; /* {target: its row for every volume} */
+static json_object *listed;
 static Drain drain = { .storage = "old" };
 
-int __wrap_drain_list(Job *j, const Drain *d, const char *node, json_object **ret, struct storaged_error *err);
-int __wrap_drain_list(Job *j, const Drain *d, const char *node, json_object **ret, struct storaged_error *err)
+int __wrap_job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storaged_error *err);
+int __wrap_job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storaged_error *err)
 {
-        (void) j, (void) d;
-        *ret = play_json("[%s]", volumes);
-        return play_step(err, "list %s", node);
+        (void) j;
+        *ret = json_object_get(listed);
+        return play_step(err, "list %s", call->node);
 }
 
-int __wrap_drain_try_move(Job *j, const Drain *d, json_object *item, const char *target, json_object **ret,
-                          struct storaged_error *err);
-int __wrap_drain_try_move(Job *j, const Drain *d, json_object *item, const char *target, json_object **ret,
-                          struct storaged_error *err)
+int __wrap_job_move_survey(Job *j, const char *storage, MoveSurvey *s, struct storaged_error *err);
+int __wrap_job_move_survey(Job *j, const char *storage, MoveSurvey *s, struct storaged_error *err)
 {
-        (void) j, (void) d;
-        *ret = play_json("%s", json_text(json_get(answers, target)));
-        (void) json_add_string(*ret, "storage", target);
-        (void) json_add_uint(*ret, "needed", json_get_uint(item, "size", 0));
-        return play_step(err, "try %d", (int) json_get_int(item, "vmid", 0));
-}
-
-int __wrap_drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *blocked,
-                               struct storaged_error *err);
-int __wrap_drain_find_stranded(Job *j, const Drain *d, const char *node, json_object *blocked,
-                               struct storaged_error *err)
-{
-        (void) j, (void) d, (void) node, (void) blocked, (void) err;
+        (void) j, (void) storage, (void) s, (void) err;
         return 0;
+}
+
+int __wrap_job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
+int __wrap_job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
+{
+        json_object *volume = json_find_row(listed, "volid", spec->volumes[0]);
+
+        (void) j;
+        *ret = play_json("[%s]", json_text(json_get(answers, spec->storage)));
+        (void) json_add_string(json_get_row(*ret, 0), "storage", spec->storage);
+        (void) json_add_uint(json_get_row(*ret, 0), "needed", json_get_uint(volume, "size", 0));
+        return play_step(err, "try %d", (int) json_get_int(volume, "vmid", 0));
 }
 
 static int setup(void **state)
@@ -62,8 +60,11 @@ static int setup(void **state)
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
+        AUTO(drain_plan_deinit) DrainPlan made = { 0 };
+
         (void) data;
-        return drain_plan(j, &drain, ret, err);
+        *ret = json_object_new_object();
+        return drain_plan(j, &drain, &made, err) ?: drain_plan_write(&made, *ret);
 }
 
 /* Returns VMID>TARGET for each move, VMID!CODE for each blocked volume, and VMID for each old one. */
@@ -73,13 +74,15 @@ static const char *plan(const char *list, const char *targets, const char *rows)
                                                 { "blocked", "!", "code" },
                                                 { "old", "", "" } };
         static char text[256];
-        AUTO_JSON *record = play_json("{'to':[%s]}", targets), *played = play_json("{%s}", rows);
+        AUTO_JSON *record = play_json("{'storage':'old','user':'root@pam','to':[%s]}", targets);
+        AUTO_JSON *played = play_json("{%s}", rows), *volumes = play_json("[%s]", list);
         int len = 0;
 
-        volumes = list;
+        listed = volumes;
         answers = played;
-        drain.record = record;
+        assert_int_equal(drain_record_from_json(record, &drain.record), 0);
         (void) play_job(run);
+        drain_record_deinit(&drain.record);
         for (size_t k = 0; k < 3; k++)
                 for (size_t i = 0; i < json_count_rows(json_get(play->result, kinds[k][0])); i++) {
                         json_object *item = json_get_row(json_get(play->result, kinds[k][0]), i);
@@ -158,6 +161,47 @@ static void what_cant_be_read_blocks_the_drain(void **state)
         assert_string_equal(plan(VOLUME(101, 1), "'aa'", "'aa':{" ROOM(9) "}"), "0!unreadable");
 }
 
+static void invalid_answer_blocks_the_volume(void **state)
+{
+        (void) state;
+        assert_string_equal(plan(VOLUME(101, 1), "'aa'", "'aa':{" ROOM(9) ",'snapshots':{'referenced':'yes'}}"),
+                            "101!unreadable");
+        assert_string_equal(plan(VOLUME(101, 1), "'aa'", "'aa':{}"), "101!unsupported");
+}
+
+static void answer_has_only_the_members_that_apply(void **state)
+{
+        (void) state;
+        (void) plan(VOLUME(101, 0), "'aa'", "'aa':{" ROOM(9) ",'format':'raw','method':'copy'}");
+        assert_string_equal(
+                json_text(play->result),
+                "{\"blocked\":[],\"moves\":[{\"node\":\"n1\",\"volid\":\"old:101/vm-101-disk-0.raw\",\"vmid\":101,"
+                "\"size\":0,\"target\":\"aa\",\"format\":\"raw\",\"method\":\"copy\"}],\"old\":[]}");
+}
+
+static void record_keeps_all_members_and_adds_none(void **state)
+{
+        static const char *const texts[] = {
+                "'state':'draining'",
+                "'state':'stopped','error':'no','parallel':2,'partial':false,'drop_snapshots':true,'bwlimit':0,'"
+                "emptied':1",
+                "'state':'of a newer release','pause':{'until':5}",
+        };
+
+        (void) state;
+        for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
+                AUTO_JSON *stored = play_json(
+                        "{'to':['aa'],'storage':'old','user':'a@pve','version':1,'node':'n1','upid':'U',%s}", texts[i]);
+                AUTO(drain_record_deinit) DrainRecord record = { 0 };
+                AUTO_JSON *written = NULL;
+
+                assert_int_equal(drain_record_from_json(stored, &record), 0);
+                assert_int_equal(record.state == DRAIN_RUNNING, i == 0);
+                written = drain_record_to_json(&record);
+                assert_true(json_object_equal(stored, written));
+        }
+}
+
 static void invalid_targets_are_refused(void **state)
 {
         (void) state;
@@ -180,6 +224,9 @@ int main(void)
                 cmocka_unit_test_setup_teardown(old_copies_belong_to_a_drain_only_once_it_has_begun, setup,
                                                 play_teardown),
                 cmocka_unit_test_setup_teardown(what_cant_be_read_blocks_the_drain, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(invalid_answer_blocks_the_volume, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(answer_has_only_the_members_that_apply, setup, play_teardown),
+                cmocka_unit_test(record_keeps_all_members_and_adds_none),
                 cmocka_unit_test_setup_teardown(invalid_targets_are_refused, setup, play_teardown),
         };
 
