@@ -9,7 +9,7 @@
 #include <arpa/inet.h>
 
 #include "base/clock.h"
-#include "host/worker.h"
+#include "core/job/helper.h"
 
 #define HASHING_MAX 2u /* processes that only compute */
 #define ASKING_MAX 8u  /* of a realm that waits for a server */
@@ -30,22 +30,11 @@ typedef struct Turn {
 } Turn;
 
 struct Verifiers {
-        WorkerPool *pool;
-        TAILQ_HEAD(, Turn) turns; /* the oldest first */
-        Worker *spare;            /* an idle process for hashes */
-        sd_event_source *idle_timer;
+        Helper helper;
+        TAILQ_HEAD(, Turn) turns;                         /* the oldest first */
         unsigned by_address[COUNTERS], by_user[COUNTERS]; /* by hash, so that strangers can't make them grow */
         uint64_t halved_usec;
 };
-
-static int on_idle(sd_event_source *source, uint64_t usec, void *userdata)
-{
-        Verifiers *v = userdata;
-
-        (void) source, (void) usec;
-        v->spare = worker_free(v->spare);
-        return 0;
-}
 
 int verifiers_new(Verifiers **ret, sd_event *event, const char *program)
 {
@@ -56,9 +45,7 @@ int verifiers_new(Verifiers **ret, sd_event *event, const char *program)
         if (!v)
                 return -ENOMEM;
         TAILQ_INIT(&v->turns);
-        r = worker_pool_new(&v->pool, event, program, &limits);
-        if (r >= 0)
-                r = sd_event_add_time(event, &v->idle_timer, CLOCK_MONOTONIC, UINT64_MAX, 0, on_idle, v);
+        r = helper_init(&v->helper, event, program, &limits, IDLE_USEC);
         if (r < 0)
                 (void) verifiers_free(v);
         else
@@ -70,9 +57,7 @@ Verifiers *verifiers_free(Verifiers *v)
 {
         if (!v)
                 return NULL;
-        (void) sd_event_source_disable_unref(v->idle_timer);
-        (void) worker_free(v->spare);
-        (void) worker_pool_free(v->pool);
+        helper_deinit(&v->helper);
         free(v);
         return NULL;
 }
@@ -167,54 +152,20 @@ static enum job_stop stop_waiting(void *data, bool is_end)
 
 /* --- one call */
 
-static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
-{
-        Verifiers *v = userdata;
-
-        (void) why;
-        if (v->spare == w)
-                v->spare = worker_free(w);
-}
-
-static enum job_stop stop_call(void *data, bool is_end)
-{
-        Worker **w = data;
-
-        (void) is_end;
-        *w = worker_free(*w);
-        return JOB_STOP_OVER;
-}
-
 static int run(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret, struct storaged_error *err)
 {
-        /* PAM modules and libldap keep state, so they get a new process each time. */
-        AUTO(worker_freep) Worker *w = call->is_hash ? TAKE(v->spare) : NULL;
-        WorkerSpec spec = { .plugin_path = call->realm,
-                            .label = call->realm,
-                            .is_essential = call->is_hash,
-                            .gone = on_gone,
-                            .userdata = v };
-        WorkerCall request = { .op = call->op,
-                               .args = call->args,
-                               .fd = -1,
-                               .timeout_usec = (call->timeout_s ?: TIMEOUT_S) * USEC_PER_SEC,
-                               .done = job_call_on_body };
-        int r = w ? 0 : worker_new(v->pool, &spec, &w, err);
+        char step[160];
+        const HelperCall request = { .label = call->realm,
+                                     .step = step,
+                                     .op = call->op,
+                                     .args = call->args,
+                                     .timeout_usec = (call->timeout_s ?: TIMEOUT_S) * USEC_PER_SEC,
+                                     .needs_new_process = !call->is_hash, /* PAM modules and libldap keep state */
+                                     .is_essential = call->is_hash,
+                                     .is_stoppable = true };
 
-        if (r < 0)
-                return r;
-        request.userdata = job_call_new(j, err, "asking realm '%s'", call->realm);
-        if (!request.userdata)
-                return err->code;
-        if (worker_call(w, &request, err) < 0)
-                job_call_done(request.userdata, NULL, err);
-        r = job_call_wait(request.userdata, stop_call, &w, ret, err);
-        if (call->is_hash && w && worker_is_idle(w) && !v->spare) {
-                v->spare = TAKE(w);
-                (void) sd_event_source_set_time_relative(v->idle_timer, IDLE_USEC);
-                (void) sd_event_source_set_enabled(v->idle_timer, SD_EVENT_ONESHOT);
-        }
-        return r;
+        (void) snprintf(step, sizeof(step), "asking realm '%s'", call->realm);
+        return job_helper_call(j, &v->helper, &request, ret, err);
 }
 
 int job_verify(Job *j, Verifiers *v, const VerifierCall *call, json_object **ret, struct storaged_error *err)

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A process has one owner at a time: the call that uses it, the caller that holds it, or the Helper as its spare. */
+#include "core/job/helper.h"
+
+#include "base/timer.h"
+
+int helper_init(Helper *h, sd_event *event, const char *program, const WorkerLimits *limits, uint64_t idle_usec)
+{
+        h->idle_usec = idle_usec;
+        return worker_pool_new(&h->pool, event, program, limits);
+}
+
+void helper_deinit(Helper *h)
+{
+        h->idle_timer = sd_event_source_disable_unref(h->idle_timer);
+        h->spare = worker_free(h->spare);
+        h->pool = worker_pool_free(h->pool);
+}
+
+static int on_idle(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Helper *h = userdata;
+
+        (void) source, (void) usec;
+        h->spare = worker_free(h->spare);
+        return 0;
+}
+
+static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
+{
+        Helper *h = userdata;
+
+        (void) why;
+        if (h->spare == w)
+                h->spare = worker_free(w);
+}
+
+static int take_process(Helper *h, const HelperCall *call, Worker **ret, struct storaged_error *err)
+{
+        const WorkerSpec spec = { .plugin_path = call->label,
+                                  .label = call->label,
+                                  .is_essential = call->is_essential,
+                                  .gone = on_gone,
+                                  .userdata = h };
+
+        if (!h->spare || call->needs_new_process)
+                return worker_new(h->pool, &spec, ret, err);
+        *ret = TAKE(h->spare);
+        return 0;
+}
+
+static enum job_stop kill_process(void *data, bool is_end)
+{
+        Worker **w = data;
+
+        (void) is_end;
+        *w = worker_free(*w);
+        return JOB_STOP_OVER;
+}
+
+static enum job_stop kill_at_end(void *data, bool is_end)
+{
+        return is_end ? kill_process(data, is_end) : JOB_STOP_FOLLOW;
+}
+
+/* Afterwards *w is NULL, or ready for another call. */
+static int ask(Job *j, Worker **w, const HelperCall *call, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const WorkerCall request = { .op = call->op,
+                                     .args = call->args,
+                                     .fd = -1,
+                                     .timeout_usec = call->timeout_usec,
+                                     .done = job_call_on_body,
+                                     .userdata = job_call_new(j, err, "%s", call->step) };
+        int r;
+
+        if (!request.userdata)
+                return err->code;
+        if (worker_call(*w, &request, &why) < 0)
+                job_call_done(request.userdata, NULL, &why);
+        r = job_call_wait(request.userdata, call->is_stoppable ? kill_process : kill_at_end, w, ret, &why);
+        if (*w && !worker_is_idle(*w))
+                *w = worker_free(*w);
+        if (r >= 0)
+                return 0;
+        if (call->subject)
+                return error_set(err, r, "%s: %s", call->subject, why.text);
+        *err = why;
+        return r;
+}
+
+int job_helper_call(Job *j, Helper *h, const HelperCall *call, json_object **ret, struct storaged_error *err)
+{
+        AUTO(worker_freep) Worker *own = NULL;
+        Worker **w = call->hold ?: &own;
+        int r = *w ? 0 : take_process(h, call, w, err);
+
+        if (r < 0)
+                return r;
+        r = ask(j, w, call, ret, err);
+        if (own && !call->needs_new_process && !h->spare) {
+                h->spare = TAKE(own);
+                h->idle_timer = sd_event_source_disable_unref(h->idle_timer); /* it may be due earlier */
+                timer_arm(job_get_core(j)->event, &h->idle_timer, h->idle_usec, on_idle, h);
+        }
+        return r;
+}
