@@ -27,6 +27,7 @@ struct Offload {
 
         pthread_t thread;
         bool has_thread;
+        unsigned n_jobs;
         int fd; /* eventfd: a job is done */
         sd_event_source *source;
 };
@@ -69,17 +70,25 @@ static OffloadJob *take_finished(Offload *o)
         return job;
 }
 
+static void call_done(Offload *o)
+{
+        OffloadJob *job;
+
+        while ((job = take_finished(o))) {
+                o->n_jobs--;
+                job->done(job);
+        }
+}
+
 static int on_finished(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
         Offload *o = userdata;
-        OffloadJob *job;
         eventfd_t n;
 
         (void) source;
         (void) events;
         (void) eventfd_read(fd, &n);
-        while ((job = take_finished(o)))
-                job->done(job);
+        call_done(o);
         return 0;
 }
 
@@ -106,7 +115,13 @@ int offload_submit(Offload *o, OffloadJob *job)
         STAILQ_INSERT_TAIL(&o->waiting, job, entry);
         (void) pthread_cond_signal(&o->work);
         (void) pthread_mutex_unlock(&o->mutex);
+        o->n_jobs++;
         return 0;
+}
+
+unsigned offload_count(const Offload *o)
+{
+        return o->n_jobs;
 }
 
 int offload_new(Offload **ret, sd_event *event)
@@ -170,4 +185,11 @@ bool offload_end(Offload *o, uint64_t wait_usec)
         closep(&o->fd);
         free(o);
         return false;
+}
+
+void offload_finish(Offload *o, uint64_t wait_usec)
+{
+        if (o && o->has_thread && wait_ended(o, wait_usec))
+                call_done(o);
+        (void) offload_end(o, 0);
 }

@@ -24,8 +24,13 @@ typedef struct OffloadJob {
 int offload_new(Offload **ret, sd_event *event);
 /* 0, or -errno if no thread can be started: then the job still belongs to the caller. */
 int offload_submit(Offload *o, OffloadJob *job);
+/* How many jobs were submitted and are not done yet. */
+unsigned offload_count(const Offload *o);
 /*
  * Ends the thread. Submitted jobs are run, without `done`. If that takes longer than wait_usec, true is returned: the
  * thread hangs in the kernel, and neither it nor the jobs may ever be touched again.
  */
 bool offload_end(Offload *o, uint64_t wait_usec);
+
+/* The same, but calls `done` of each job, unless the thread hangs. */
+void offload_finish(Offload *o, uint64_t wait_usec);

@@ -95,21 +95,21 @@ static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_o
 }
 
 typedef struct Saving {
-        BackgroundWork work;
+        OffloadJob work;
         char *path, *text;
         int error;
 } Saving;
 
-static void saving_run(void *userdata)
+static void saving_run(OffloadJob *work)
 {
-        Saving *s = userdata;
+        Saving *s = work->userdata;
 
         s->error = fs_write_atomic(s->path, s->text, strlen(s->text), 0600);
 }
 
-static void saving_done(void *userdata)
+static void saving_done(OffloadJob *work)
 {
-        Saving *s = userdata;
+        Saving *s = work->userdata;
 
         if (s->error < 0)
                 log_warning("can't save the alarms, so a restart sends them again: %s", strerror(-s->error));
@@ -125,14 +125,14 @@ static void save_local(Monitor *m)
 
         if (!s)
                 return;
-        s->work = (BackgroundWork) { .run = saving_run, .done = saving_done, .userdata = s };
+        s->work = (OffloadJob) { .run = saving_run, .done = saving_done, .userdata = s };
         s->text = strdup(json_text(m->alarms.local));
         r = s->text ? str_printf(&s->path, LOCAL_FILE, m->core->paths.lib) : -ENOMEM;
         if (r >= 0)
-                r = background_begin(&m->history.files, m->core->event, &s->work);
+                r = history_submit(m, &s->work);
         if (r < 0) {
                 s->error = r;
-                saving_done(s);
+                saving_done(&s->work);
         }
 }
 

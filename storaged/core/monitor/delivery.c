@@ -12,6 +12,7 @@
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/options.h"
+#include "core/job/thread.h"
 #include "core/monitor/monitor.h"
 #include "wire/command-name.h"
 #include "wire/json.h"
@@ -19,11 +20,8 @@
 #define DEADLINE_MS 20000
 
 typedef struct Sending {
-        BackgroundWork work;
         Delivery *delivery;
-        JobCall *call;
         char *program, *input;
-        struct storaged_error err;
 } Sending;
 
 static Sending *sending_free(Sending *s)
@@ -47,22 +45,18 @@ int delivery_init(Delivery *d, const char *worker_path)
 
 void delivery_deinit(Delivery *d)
 {
-        atomic_store(&d->is_stopping, true);
-        background_end(&d->processes);
         free(TAKE(d->helper_path));
         (void) json_object_put(TAKE(d->options));
 }
 
-static int is_cancelled(void *userdata)
+static int is_set(void *flag)
 {
-        Delivery *d = userdata;
-
-        return atomic_load(&d->is_stopping);
+        return *(atomic_bool *) flag;
 }
 
-static void sending_run(void *userdata)
+static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error *err)
 {
-        Sending *s = userdata;
+        const Sending *s = data;
         AUTO(closep)
         int input = memfd_create("notification", MFD_CLOEXEC), null = open("/dev/null", O_WRONLY | O_CLOEXEC);
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
@@ -71,28 +65,19 @@ static void sending_run(void *userdata)
                                 .stdin_fd = input,
                                 .stdout_fd = null,
                                 .deadline_ms = DEADLINE_MS,
-                                .cancelled = is_cancelled,
-                                .userdata = s->delivery };
+                                .cancelled = is_set,
+                                .userdata = is_ending };
         char shown[300];
+        int r;
 
         if (input < 0 || dprintf(input, "%s\n", s->input) < 0 || lseek(input, 0, SEEK_SET) < 0)
-                (void) error_set(&s->err, -errno, "can't prepare the message: %m");
-        else if (proc_run(&spec, &result, &s->err) < 0 || result.status == 0)
-                return;
-        else if (result.last_error[0])
-                (void) error_set(&s->err, -EIO, "%s",
-                                 str_show(result.last_error, strlen(result.last_error), shown, sizeof(shown)));
-        else
-                (void) error_set(&s->err, -EIO, "%s exited with status %d", s->program, result.status);
-}
-
-static void sending_done(void *userdata)
-{
-        AUTO(sending_freep) Sending *s = userdata;
-
-        s->delivery->n_sent += s->err.code == 0;
-        s->delivery->n_failed += s->err.code != 0;
-        job_call_done(s->call, NULL, s->err.code ? &s->err : NULL);
+                return error_set(err, -errno, "can't prepare the message: %m");
+        r = proc_run(&spec, &result, err);
+        if (r < 0 || result.status == 0)
+                return r;
+        if (!result.last_error[0])
+                return error_set(err, -EIO, "%s exited with status %d", s->program, result.status);
+        return error_set(err, -EIO, "%s", str_show(result.last_error, strlen(result.last_error), shown, sizeof(shown)));
 }
 
 /* "text" is the member that chat services show. */
@@ -127,8 +112,6 @@ static Sending *sending_new(Core *c, json_object *target, const char *event, jso
         }
         if (!s || !text)
                 return NULL;
-        s->work = (BackgroundWork) { .run = sending_run, .done = sending_done, .userdata = s };
-        s->err = (struct storaged_error) STORAGED_ERROR_INIT;
         s->delivery = &c->monitor->delivery;
         s->program = strdup(script ? script : s->delivery->helper_path);
         if (script)
@@ -160,22 +143,19 @@ int job_deliver(Job *j, json_object *target, const char *event, json_object *ala
 {
         Core *c = job_get_core(j);
         AUTO(sending_freep) Sending *s = sending_new(c, target, event, alarm);
-        AUTO(freep) char *name = strdup(json_get_string(target, "name"));
+        AUTO(freep) char *name = strdup(json_get_string(target, "name")), *step = NULL;
         struct storaged_error why = STORAGED_ERROR_INIT;
-        JobCall *call;
         int r;
 
-        if (!s || !name || (str_eq(json_get_string(target, "type"), "webhook") && add_proxy(j, s) < 0))
+        if (!s || !name || str_printf(&step, "notifying '%s'", name) < 0 ||
+            (str_eq(json_get_string(target, "type"), "webhook") && add_proxy(j, s) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
-        call = s->call = job_call_new(j, err, "notifying '%s'", name);
-        if (!call)
-                return err->code;
-        r = background_begin(&s->delivery->processes, c->event, &s->work);
+        r = job_check_stop(j, err);
         if (r < 0)
-                job_call_fail(call, r, "%s", strerror(-r));
-        else
-                (void) TAKE(s);
-        r = job_call_wait(call, NULL, NULL, NULL, &why);
+                return r;
+        r = job_thread(j, step, sending_run, s, &why);
+        s->delivery->n_sent += r >= 0;
+        s->delivery->n_failed += r < 0;
         return r < 0 ? error_set(err, r == -ECANCELED ? r : -EIO, "can't notify '%s': %s", name, why.text) : 0;
 }
 

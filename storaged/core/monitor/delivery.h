@@ -1,19 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Sends a notification to a target, by a process of its own. */
-#include <stdatomic.h>
-
 #include "core/job/job.h"
-#include "core/monitor/background.h"
 
 typedef struct Delivery {
-        Background processes;
         char *helper_path;
         json_object *options; /* datacenter.cfg, when it could last be read */
-        atomic_bool is_stopping;
         uint64_t n_sent, n_failed;
 } Delivery;
 
+/* storaged-notify is expected beside the worker. */
 int delivery_init(Delivery *d, const char *worker_path);
 void delivery_deinit(Delivery *d);
 
@@ -22,4 +18,5 @@ void delivery_deinit(Delivery *d);
  * used after the wait has begun.
  */
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err);
+/* Sends a made-up alarm. */
 int job_deliver_test(Job *j, json_object *target, struct storaged_error *err);

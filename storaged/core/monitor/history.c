@@ -15,11 +15,13 @@
 #include "core/monitor/monitor.h"
 #include "wire/json.h"
 
+#define WAITING_MAX 16384u
+#define END_WAIT_USEC (5 * USEC_PER_SEC)
 #define PAGE_BYTES 4096u
 #define KEEP_REMOVED_S (7 * 86400) /* a storage that was removed by mistake gets its history back */
 
 typedef struct FileWork {
-        BackgroundWork work;
+        OffloadJob work;
         Monitor *monitor;
         char *path;
         uint64_t location;
@@ -80,11 +82,11 @@ static void format_forecast(const Forecast *f, StrBuf *to)
         jsonw_object_end(to);
 }
 
-static void file_run(void *userdata)
+static void file_run(OffloadJob *work)
 {
         AUTO(freep) Series *old = calloc(1, sizeof(*old)), *series = malloc(sizeof(*series));
         int64_t now = time(NULL);
-        FileWork *f = userdata;
+        FileWork *f = work->userdata;
 
         f->error = old && series ? read_series(f->path, old) : -ENOMEM;
         if (f->error < 0)
@@ -101,6 +103,15 @@ static void file_run(void *userdata)
 }
 
 /* --- in the event loop */
+
+int history_submit(Monitor *m, OffloadJob *work)
+{
+        Offload *files = m->history.files;
+
+        if (!files)
+                return -ECANCELED;
+        return offload_count(files) < WAITING_MAX ? offload_submit(files, work) : -EAGAIN;
+}
 
 static void file_report(const FileWork *f, const char *storage)
 {
@@ -120,9 +131,9 @@ static void file_report(const FileWork *f, const char *storage)
         }
 }
 
-static void file_done(void *userdata)
+static void file_done(OffloadJob *work)
 {
-        FileWork *f = userdata;
+        FileWork *f = work->userdata;
         const char *storage = strrchr(f->path, '/') + 1;
         WatchedStorage *w = storage_watch_find(f->monitor, storage);
 
@@ -138,14 +149,14 @@ static void file_begin(Monitor *m, const WatchedStorage *w, FileWork *spec)
 {
         FileWork *f = malloc(sizeof(*f));
 
-        spec->work = (BackgroundWork) { .run = file_run, .done = file_done, .userdata = f };
+        spec->work = (OffloadJob) { .run = file_run, .done = file_done, .userdata = f };
         spec->monitor = m;
         spec->location = w->location;
         spec->sample = w->minute;
         spec->error = f ? str_printf(&spec->path, "%s/history/%s", m->core->paths.lib, w->id) : -ENOMEM;
         if (spec->error >= 0) {
                 *f = *spec;
-                spec->error = background_begin(&m->history.files, m->core->event, &f->work);
+                spec->error = history_submit(m, &f->work);
         }
         if (spec->error >= 0)
                 return;
@@ -197,7 +208,7 @@ void history_query_forecast(Monitor *m, const char *storage, reply_fn fn, void *
 /* Not on demand: the first write may come at the stop, when the event loop takes no new sources. */
 int history_init(Monitor *m)
 {
-        return offload_new(&m->history.files.offload, m->core->event);
+        return offload_new(&m->history.files, m->core->event);
 }
 
 void history_deinit(Monitor *m)
@@ -206,21 +217,21 @@ void history_deinit(Monitor *m)
 
         LIST_FOREACH (w, &m->storages.items, entry)
                 write_minute(m, w);
-        background_end(&m->history.files);
+        offload_finish(TAKE(m->history.files), END_WAIT_USEC);
 }
 
 /* --- files of removed storages */
 
 typedef struct Pruning {
-        BackgroundWork work;
+        OffloadJob work;
         char *dir;
         StrList defined;
 } Pruning;
 
-static void prune_run(void *userdata)
+static void prune_run(OffloadJob *work)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        const Pruning *p = userdata;
+        const Pruning *p = work->userdata;
         AUTO(closep) int dir = open(p->dir, O_DIRECTORY | O_CLOEXEC);
         struct stat st;
 
@@ -232,9 +243,9 @@ static void prune_run(void *userdata)
                         (void) unlinkat(dir, names.items[i], 0);
 }
 
-static void prune_done(void *userdata)
+static void prune_done(OffloadJob *work)
 {
-        Pruning *p = userdata;
+        Pruning *p = work->userdata;
 
         strlist_deinit(&p->defined);
         free(p->dir);
@@ -249,10 +260,10 @@ void history_prune(Monitor *m)
 
         if (!p)
                 return;
-        p->work = (BackgroundWork) { .run = prune_run, .done = prune_done, .userdata = p };
+        p->work = (OffloadJob) { .run = prune_run, .done = prune_done, .userdata = p };
         r = str_printf(&p->dir, "%s/history", m->core->paths.lib);
         for (size_t i = 0; i < config->n_storages && r >= 0; i++)
                 r = strlist_adds(&p->defined, config->storages[i]->id);
-        if (r < 0 || background_begin(&m->history.files, m->core->event, &p->work) < 0)
-                prune_done(p);
+        if (r < 0 || history_submit(m, &p->work) < 0)
+                prune_done(&p->work);
 }

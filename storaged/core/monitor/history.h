@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The history of each storage on this node, in <lib>/history/<storage>. */
-#include "core/monitor/background.h"
+#include "base/offload.h"
 #include "core/monitor/storage-watch.h"
 
 typedef struct History {
-        Background files;
+        Offload *files;  /* the thread for monitoring's local files */
         bool is_failing; /* the last write failed, which was logged */
 } History;
 
+/* 0 or -errno. */
 int history_init(Monitor *m);
 /* Writes the samples that are still in memory. */
 void history_deinit(Monitor *m);
+/* Adds a sample to the storage's current minute. */
 void history_record(Monitor *m, WatchedStorage *w, uint64_t total, uint64_t used, uint64_t latency_usec);
+/* Runs work in that thread, in this order. After a failure the work is the caller's; -EAGAIN: too much is waiting. */
+int history_submit(Monitor *m, OffloadJob *work);
 /* Removes the files of storages that are long gone. */
 void history_prune(Monitor *m);
 

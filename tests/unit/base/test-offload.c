@@ -107,10 +107,25 @@ static void hung_work_is_abandoned(void **state)
         (void) sd_event_unref(event);
 }
 
+static void finishing_completes_all_without_the_loop(void **state)
+{
+        sd_event *event = NULL;
+        Work w[3];
+        Offload *o = begin(&event, w, 3);
+
+        (void) state;
+        assert_int_equal(offload_count(o), 3);
+        offload_finish(o, 20 * USEC_PER_SEC);
+        for (unsigned i = 0; i < 3; i++)
+                assert_int_equal(w[i].nth_done, i + 1);
+        (void) sd_event_unref(event);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(completes_in_order_on_the_loop),
+                cmocka_unit_test(finishing_completes_all_without_the_loop),
                 cmocka_unit_test(shutdown_waits_for_queued_work),
                 cmocka_unit_test(hung_work_is_abandoned),
         };
