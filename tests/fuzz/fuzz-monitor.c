@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/monitor/event-log.h"
+#include "core/job/record.h"
 #include "core/monitor/ledger.h"
 #include "core/monitor/notify-edit.h"
 #include "core/monitor/reason.h"
@@ -45,6 +46,14 @@ static void check_config(const char *text, size_t len)
         check_edit(&c, &(NotifyEdit) { NOTIFY_SET, "mail", NULL, comment, true }, text, len);
         check_edit(&c, &(NotifyEdit) { NOTIFY_REMOVE, "mail", NULL, none, true }, text, len);
         check_edit(&c, &(NotifyEdit) { NOTIFY_SETTINGS, NULL, NULL, delay, true }, text, len);
+}
+
+static json_object *ledger_parse(const char *text, size_t len)
+{
+        json_object *record = NULL;
+
+        (void) record_parse(RECORD_ALARMS, NULL, text, len, &record); /* a damaged one counts as missing */
+        return ledger_from_record(record);
 }
 
 /* What was sent is not due again. */

@@ -21,7 +21,6 @@
 #include "core/fencing/step.h"
 #include "core/fencing/watchdog.h"
 #include "core/job/record.h"
-#include "core/volume/lease.h"
 #include "host/uevents.h"
 #include "wire/json-rows.h"
 
@@ -169,16 +168,15 @@ static void on_uevent(void *userdata, const Uevent *e)
 /* The LVM plugin registers the key in this file when it starts a group's locks. `key` "": none. */
 static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
+        const Paths *p = &f->core->paths;
         int r;
 
         if (f->fenced && str_eq(key, f->key))
                 return 0;
-        r = str_printf(&path, "%s/reservation-key", f->core->paths.run);
-        if (r >= 0)
-                r = *key ? fs_write_atomic(path, key, strlen(key), 0600) : fs_unlink(path);
+        r = *key ? record_store_text(p, RECORD_RESERVATION_KEY, NULL, key, NULL, err)
+                 : record_remove(p, RECORD_RESERVATION_KEY, NULL, NULL, err);
         if (r < 0)
-                return error_set(err, r, "can't write %s/reservation-key: %s", f->core->paths.run, strerror(-r));
+                return r;
         (void) snprintf(f->key, sizeof(f->key), "%s", key);
         if (*key)
                 duty_want(f->core, &keys_duty, 0);
@@ -325,25 +323,37 @@ typedef struct Probe {
         json_object *fenced; /* NULL: it can't be read */
 } Probe;
 
+/* Whether the cluster file system's own status says so. An answer that we can't parse must not reset all nodes. */
+static bool has_quorum(const char *text, size_t len)
+{
+        AUTO_JSON *status = NULL;
+        int r = json_parse(text, len, &status);
+
+        if (r == -ENOMEM)
+                return false;
+        return !json_object_is_type(status, json_type_object) ||
+               json_get_int(json_get(status, "cluster"), "quorate", 0) == 1;
+}
+
 /* It only reads: a write would make storaged unkillable for as long as Corosync hangs. */
 static int probe_files(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(freep) char *options = NULL, *members = NULL;
-        AUTO_JSON *status = NULL;
+        AUTO(freep) char *options = NULL, *members = NULL, *text = NULL;
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         Probe *p = data;
+        size_t len = 0;
         int r;
 
         if (str_printf(&options, "%s/cluster.cfg", c->paths.cluster) < 0 ||
             str_printf(&members, "%s/.members", c->paths.cluster) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = record_read(members, &status);
-        if (r == -ENOENT) /* a plain directory; or an empty mount point, which has no cluster.cfg */
+        r = fs_read_file(members, RECORD_SIZE_MAX, &text, &len);
+        if (r == -ENOENT || r == -ENOTDIR) /* a plain directory; or an empty mount point, which has no cluster.cfg */
                 p->is_in_step = fs_exists(options) > 0;
-        else /* an answer that we can't parse must not reset all nodes */
-                p->is_in_step = r == -EBADMSG || json_get_int(json_get(status, "cluster"), "quorate", 0) == 1;
+        else
+                p->is_in_step = r >= 0 ? has_quorum(text, len) : r == -EFBIG;
         if (p->is_in_step)
-                (void) fenced_load(&c->paths, &p->fenced, &ignored); /* nor must a damaged record */
+                (void) fenced_load(&c->paths, &p->fenced, &ignored); /* a damaged record must not reset all nodes */
         return 0;
 }
 

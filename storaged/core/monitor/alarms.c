@@ -8,13 +8,12 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/job/record.h"
 #include "core/monitor/alarm-checks.h"
 #include "core/monitor/monitor.h"
-#include "core/monitor/shared-file.h"
 #include "wire/json.h"
 
-#define SHARED_FILE "priv/storaged/alarms.json"
-#define LOCAL_FILE "%s/alarms.json"
+#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
 #define SENDING_USEC (LEDGER_CLAIM_S / 3 * USEC_PER_SEC)
 
 /* Changes a copy of a ledger. May be called twice. */
@@ -22,13 +21,12 @@ typedef int (*ledger_edit_fn)(json_object *ledger, void *data);
 
 int alarms_init(Monitor *m)
 {
-        AUTO(freep) char *path = NULL, *text = NULL;
         Alarms *a = &m->alarms;
-        size_t len = 0;
+        json_object *record;
 
-        if (str_printf(&path, LOCAL_FILE, m->core->paths.lib) >= 0)
-                (void) fs_read_file(path, SHARED_FILE_MAX, &text, &len); /* without it, alarms are raised again */
-        a->local = ledger_parse(text ? text : "", len);
+        /* Without it, alarms are raised again. */
+        (void) record_load(&m->core->paths, RECORD_LOCAL_ALARMS, NULL, &record, NULL);
+        a->local = ledger_from_record(record);
         a->shared = json_object_new_object();
         return a->local && a->shared ? 0 : -ENOMEM;
 }
@@ -96,7 +94,8 @@ static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_o
 
 typedef struct Saving {
         OffloadJob work;
-        char *path, *text;
+        char *path;
+        json_object *ledger; /* a copy */
         int error;
 } Saving;
 
@@ -104,7 +103,7 @@ static void saving_run(OffloadJob *work)
 {
         Saving *s = work->userdata;
 
-        s->error = fs_write_atomic(s->path, s->text, strlen(s->text), 0600);
+        s->error = record_store_file(RECORD_LOCAL_ALARMS, s->path, s->ledger, NULL);
 }
 
 static void saving_done(OffloadJob *work)
@@ -114,7 +113,7 @@ static void saving_done(OffloadJob *work)
         if (s->error < 0)
                 log_warning("can't save the alarms, so a restart sends them again: %s", strerror(-s->error));
         free(s->path);
-        free(s->text);
+        json_object_put(s->ledger);
         free(s);
 }
 
@@ -126,8 +125,9 @@ static void save_local(Monitor *m)
         if (!s)
                 return;
         s->work = (OffloadJob) { .run = saving_run, .done = saving_done, .userdata = s };
-        s->text = strdup(json_text(m->alarms.local));
-        r = s->text ? str_printf(&s->path, LOCAL_FILE, m->core->paths.lib) : -ENOMEM;
+        r = json_object_deep_copy(m->alarms.local, &s->ledger, NULL) < 0
+                    ? -ENOMEM
+                    : record_path(&m->core->paths, RECORD_LOCAL_ALARMS, NULL, &s->path);
         if (r >= 0)
                 r = history_submit(m, &s->work);
         if (r < 0) {
@@ -151,14 +151,15 @@ static int edit_local(Job *j, ledger_edit_fn edit, void *data, struct storaged_e
 
 static int read_shared(Job *j, struct storaged_error *err)
 {
-        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
         Core *c = job_get_core(j);
-        json_object *ledger;
-        int r = membership_is_cluster(c->members) ? job_shared_file_read(j, SHARED_FILE, &text, err) : 0;
+        json_object *record = NULL, *ledger;
+        int r = 0;
 
+        if (membership_is_cluster(c->members)) /* a file system that hangs must not delay the stop */
+                r = job_check_stop(j, err) ?: job_record_read(j, RECORD_ALARMS, NULL, &record, err);
         if (r < 0)
                 return r;
-        ledger = ledger_parse(text.data ? text.data : "", text.len);
+        ledger = ledger_from_record(record);
         if (!ledger)
                 return error_set(err, -ENOMEM, "out of memory");
         json_object_put(c->monitor->alarms.shared);
@@ -178,7 +179,6 @@ static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, voi
 {
         Monitor *m = job_get_core(j)->monitor;
         AUTO_JSON *old = NULL, *new = NULL;
-        const char *text;
         int r = read_shared(j, err);
 
         if (r < 0)
@@ -187,8 +187,7 @@ static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, voi
         r = try_edit(old, edit, data, &new, err);
         if (r <= 0)
                 return r;
-        text = json_text(new);
-        r = job_shared_file_write(j, SHARED_FILE, lock, text, strlen(text), err);
+        r = job_record_write(j, RECORD_ALARMS, NULL, new, lock, err);
         if (r >= 0)
                 replace(m, &m->alarms.shared, old, TAKE(new));
         return r;
@@ -202,7 +201,7 @@ static int edit_shared(Job *j, ledger_edit_fn edit, void *data, struct storaged_
 
         if (r <= 0)
                 return r;
-        r = job_lock(j, "storaged-alarms", false, SHARED_FILE_LOCK_WAIT_USEC, &lock, err);
+        r = job_lock(j, "storaged-alarms", false, LOCK_WAIT_USEC, &lock, err);
         if (r >= 0)
                 r = edit_locked(j, lock, edit, data, err);
         (void) cluster_lock_release(lock);

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
+#include "core/job/record.h"
 #include "core/monitor/monitor.h"
 #include "wire/json.h"
 
@@ -153,7 +154,7 @@ static void file_begin(Monitor *m, const WatchedStorage *w, FileWork *spec)
         spec->monitor = m;
         spec->location = w->location;
         spec->sample = w->minute;
-        spec->error = f ? str_printf(&spec->path, "%s/history/%s", m->core->paths.lib, w->id) : -ENOMEM;
+        spec->error = f ? record_path(&m->core->paths, RECORD_HISTORY, w->id, &spec->path) : -ENOMEM;
         if (spec->error >= 0) {
                 *f = *spec;
                 spec->error = history_submit(m, &f->work);
@@ -261,7 +262,7 @@ void history_prune(Monitor *m)
         if (!p)
                 return;
         p->work = (OffloadJob) { .run = prune_run, .done = prune_done, .userdata = p };
-        r = str_printf(&p->dir, "%s/history", m->core->paths.lib);
+        r = record_directory(&m->core->paths, RECORD_HISTORY, &p->dir);
         for (size_t i = 0; i < config->n_storages && r >= 0; i++)
                 r = strlist_adds(&p->defined, config->storages[i]->id);
         if (r < 0 || history_submit(m, &p->work) < 0)

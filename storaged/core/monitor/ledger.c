@@ -23,19 +23,15 @@ static bool is_well_formed(json_object *alarm)
                has_object(alarm, "sent");
 }
 
-json_object *ledger_parse(const char *text, size_t len)
+json_object *ledger_from_record(json_object *record)
 {
-        AUTO_JSON *ledger = NULL;
-
-        if (json_parse(text, len, &ledger) == -ENOMEM)
-                return NULL;
-        if (!json_object_is_type(ledger, json_type_object))
+        if (!record)
                 return json_object_new_object();
-        json_object_object_foreach (ledger, id, alarm) {
+        json_object_object_foreach (record, id, alarm) {
                 if (!is_well_formed(alarm))
-                        json_object_object_del(ledger, id);
+                        json_object_object_del(record, id);
         }
-        return TAKE(ledger);
+        return record;
 }
 
 static bool is_open(json_object *alarm)

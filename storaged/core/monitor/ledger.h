@@ -28,8 +28,9 @@ typedef struct Report {
         json_object *members;   /* {node: whether it is online} */
 } Report;
 
-/* Accepts any text, and leaves out what is damaged. NULL: out of memory. */
-json_object *ledger_parse(const char *text, size_t len);
+/* Takes the stored object, or NULL if there is none, and leaves out what is damaged. NULL: out of memory. */
+json_object *ledger_from_record(json_object *record);
+/* Whether a node reports that alarm. */
 bool ledger_is_open(json_object *ledger, const char *id);
 /* Whether that node reports an alarm. */
 bool ledger_names_node(json_object *ledger, const char *node);

@@ -6,14 +6,13 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/timer.h"
+#include "core/job/record.h"
 #include "core/monitor/fingerprint.h"
 #include "core/monitor/monitor.h"
 #include "core/san/lun.h"
 #include "wire/json.h"
 
 #define SETTLE_USEC (200 * USEC_PER_MSEC) /* a lost port is a burst of kernel events */
-#define LOSSES_FILE "%s/lost-paths.json"  /* below /run, so its monotonic times stay valid */
-#define LOSSES_MAX (4u << 20)
 
 static void watched_remove(LunWatch *table, WatchedLun *w)
 {
@@ -42,22 +41,17 @@ static WatchedLun *watched_get(LunWatch *table, const char *wwid)
         return w;
 }
 
+/* The record is below /run, so its monotonic times stay valid. */
 void lun_watch_init(Monitor *m)
 {
-        AUTO(freep) char *path = NULL, *text = NULL;
-        size_t len;
-
-        if (str_printf(&path, LOSSES_FILE, m->core->paths.run) >= 0 && fs_read_file(path, LOSSES_MAX, &text, &len) >= 0)
-                (void) json_parse(text, len, &m->luns.losses);
+        (void) record_load(&m->core->paths, RECORD_LOST_PATHS, NULL, &m->luns.losses, NULL);
 }
 
 /* The next daemon can't see the paths that the kernel has deleted, and would end their alarm. */
-static int save_losses(Monitor *m)
+static int save_losses(Monitor *m, struct storaged_error *err)
 {
         AUTO_JSON *losses = json_object_new_object();
-        AUTO(freep) char *path = NULL;
         const WatchedLun *w;
-        const char *text;
 
         LIST_FOREACH (w, &m->luns.items, entry) {
                 AUTO_JSON *loss = w->lost_usec ? json_object_new_object() : NULL;
@@ -66,16 +60,15 @@ static int save_losses(Monitor *m)
                     (json_add_uint(loss, "paths", w->n_expected) < 0 ||
                      json_add_uint(loss, "since", w->lost_usec) < 0 ||
                      json_add_uint(loss, "timeout", w->timeout_s) < 0 || json_add(losses, w->wwid, TAKE(loss)) < 0))
-                        return -ENOMEM;
+                        return error_oom(err);
         }
-        text = losses ? json_text(losses) : NULL;
-        if (!text || str_printf(&path, LOSSES_FILE, m->core->paths.run) < 0)
-                return -ENOMEM;
+        if (!losses)
+                return error_oom(err);
         if (m->luns.losses ? json_object_equal(losses, m->luns.losses) : json_object_object_length(losses) == 0)
                 return 0;
         json_object_put(m->luns.losses);
         m->luns.losses = TAKE(losses);
-        return fs_write_atomic(path, text, strlen(text), 0600);
+        return record_store(&m->core->paths, RECORD_LOST_PATHS, NULL, m->luns.losses, NULL, err);
 }
 
 void lun_watch_deinit(LunWatch *table)
@@ -178,8 +171,8 @@ void job_lun_watch_read(Job *j)
 
 void lun_watch_update(Monitor *m, json_object *inventory)
 {
+        struct storaged_error err = STORAGED_ERROR_INIT;
         json_object *luns = json_get(inventory, "luns");
-        int r;
 
         if (!luns) {
                 if (lun_watch_is_following(m))
@@ -200,7 +193,6 @@ void lun_watch_update(Monitor *m, json_object *inventory)
         json_object_put(m->luns.inventory);
         m->luns.inventory = json_object_get(inventory);
         storage_watch_take_luns(m);
-        r = save_losses(m);
-        if (r < 0)
-                log_warning("can't save the lost paths, so a restart forgets them: %s", strerror(-r));
+        if (save_losses(m, &err) < 0)
+                log_warning("can't save the lost paths, so a restart forgets them: %s", err.text);
 }

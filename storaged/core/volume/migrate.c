@@ -20,6 +20,7 @@
 #include "cluster/watch.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
+#include "core/job/record.h"
 #include "core/volume/activation.h"
 #include "core/config/guest-files.h"
 #include "core/volume/volume.h"
@@ -365,7 +366,7 @@ static int watch_tickets(Recovery *r)
 {
         AUTO(freep) char *dir = NULL;
         int n = guard_covers(r->core->paths.priv) ? -EOPNOTSUPP
-                                                  : str_printf(&dir, "%s/storaged/tickets", r->core->paths.priv);
+                                                  : record_directory(&r->core->paths, RECORD_TICKET, &dir);
 
         if (n >= 0)
                 n = fs_mkdir_p(dir, 0700);
