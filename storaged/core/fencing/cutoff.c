@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "cluster/membership.h"
+#include "core/config/traits.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 
@@ -175,7 +176,7 @@ int cutoff_enter(Roster *r, const char *node, const char *state, struct storaged
 static const char *get_place(const Cutoff *x)
 {
         const StorageConfig *s = find_storage(x);
-        const char *vg = s ? storage_config_get(s, "vgname") : NULL;
+        const char *vg = storage_get_volume_group(s);
 
         return vg ? vg : x->storage;
 }
@@ -469,7 +470,7 @@ int cutoff_list_reserved(const Core *c, json_object *fenced, const char *node, S
         json_object_object_foreach (json_get(json_get(fenced, node), "storages"), id, row) {
                 const StorageConfig *s = config_find(c->config, id);
 
-                if (s && storage_config_get(s, "vgname") && json_get(row, "params") && strlist_adds(ret, id) < 0)
+                if (storage_get_volume_group(s) && json_get(row, "params") && strlist_adds(ret, id) < 0)
                         return -ENOMEM;
         }
         return 0;

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/rules.h"
 #include "core/storage/action.h"
@@ -52,9 +53,8 @@ static int list_groups(const Core *c, json_object *entry, StrList *ret_storages,
         json_object_object_foreach (json_get(entry, "storages"), id, row) {
                 const StorageConfig *s = config_find(c->config, id);
 
-                if (s && str_eq(s->type_name, "lvm") && json_get_int(row, "fenced", 0) == 1 &&
-                    (strlist_adds(ret_storages, id) < 0 ||
-                     strlist_adds(ret_groups, storage_config_get(s, "vgname")) < 0))
+                if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && json_get_int(row, "fenced", 0) == 1 &&
+                    (strlist_adds(ret_storages, id) < 0 || strlist_adds(ret_groups, storage_get_volume_group(s)) < 0))
                         return -ENOMEM;
         }
         return 0;
@@ -76,7 +76,9 @@ static int check_unused(Job *j, const Roster *roster, struct storaged_error *err
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < roster->nodes.n; i++) {
-                const JobAction a = { .type = "lvm", .action = "dlm-unused", .node = roster->nodes.items[i] };
+                const JobAction a = { .type = VOLUME_GROUP_PLUGIN,
+                                      .action = "dlm-unused",
+                                      .node = roster->nodes.items[i] };
                 AUTO(answers_deinit) Answers answers = { 0 };
 
                 if (roster_is_online(job_get_core(j), a.node))
@@ -92,8 +94,9 @@ static int tell(Job *j, const char *node, uint32_t id, struct storaged_error *er
 
         (void) snprintf(text, sizeof(text), "%u", id);
         log_info("DLM no longer has to wait for node '%s'", node);
-        return job_act_here(j, &(ActionCall) { .type = "lvm", .action = "dlm-fenced", .args = &arg, .n_args = 1 }, NULL,
-                            err);
+        return job_act_here(
+                j, &(ActionCall) { .type = VOLUME_GROUP_PLUGIN, .action = "dlm-fenced", .args = &arg, .n_args = 1 },
+                NULL, err);
 }
 
 /*
@@ -126,7 +129,7 @@ int job_dlm_wait_end(Job *j, struct storaged_error *err)
         AUTO(roster_deinit) Roster roster = { 0 };
         AUTO_JSON *ids = NULL;
         const Core *c = job_get_core(j);
-        int r = job_act_here(j, &(ActionCall) { .type = "lvm", .action = "dlm-awaited" }, &ids, err);
+        int r = job_act_here(j, &(ActionCall) { .type = VOLUME_GROUP_PLUGIN, .action = "dlm-awaited" }, &ids, err);
         size_t n = json_count_rows(ids);
 
         if (r >= 0 && n > 0)

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
+#include "core/config/traits.h"
 #include "core/fencing/aftercare.h"
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/rules.h"
@@ -75,21 +76,22 @@ static int list_storages(Job *j, const char *node, StrList *ret, struct storaged
 /* The fence holds without this, so a failure only delays the takeover. */
 static void release_locks(Job *j, Roster *roster, const char *node, const StrList *storages)
 {
-        AUTO(strlist_deinit) StrList groups = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList groups = STRLIST_INIT, types = STRLIST_INIT;
         AUTO(freep) char *joined = NULL;
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         for (size_t i = 0; i < storages->n; i++) {
                 const StorageConfig *s = config_find(job_get_core(j)->config, storages->items[i]);
 
-                if (s && str_eq(s->type_name, "lvm"))
-                        (void) strlist_adds(&groups, storage_config_get(s, "vgname"));
+                if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && strlist_adds(&types, s->type_name) >= 0)
+                        (void) strlist_adds(&groups, storage_get_volume_group(s));
         }
         /* DLM takes no locks from a member, so it has to give them up itself. */
         for (size_t i = 0; i < groups.n && roster_is_online(job_get_core(j), node); i++) {
-                JobAction a = {
-                        .type = "lvm", .action = "cut-off", .node = node, .args = { { "vgname", groups.items[i] } }
-                };
+                JobAction a = { .type = types.items[i],
+                                .action = "cut-off",
+                                .node = node,
+                                .args = { { VOLUME_GROUP_PROPERTY, groups.items[i] } } };
                 AUTO(answers_deinit) Answers answers = { 0 };
 
                 if (job_act(j, &a, &answers, &why) < 0)

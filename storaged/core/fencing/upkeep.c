@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/config/traits.h"
 #include "core/fencing/aftercare.h"
 #include "core/fencing/dlm-wait.h"
 #include "core/fencing/fence-node.h"
@@ -120,7 +121,7 @@ static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *
                 return r;
         s = config_find(f->core->config, storage);
         if (!s || !membership_is_majority(f->core->members) ||
-            !fencing_explains_reservation(current.fenced, storage_config_get(s, "vgname")))
+            !fencing_explains_reservation(current.fenced, storage_get_volume_group(s)))
                 return error_set(err, -ESHUTDOWN,
                                  "its LUNs are reserved without this node's key, and another part of the cluster may "
                                  "have fenced this node");

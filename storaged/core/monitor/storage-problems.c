@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The problems of a storage: whatever keeps a guest on this node from using it, or soon will. */
 #include "core/monitor/group-problems.h"
+#include "core/config/traits.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/problems.h"
 #include "core/monitor/reason.h"
@@ -80,16 +81,14 @@ static void check_health(Problems *list, const StorageConfig *s, const WatchedSt
 {
         const StorageStatus *status = storage_get_status(list->core, s);
         AUTO_JSON *current = status->reason[0] ? json_object_new_array() : NULL, *inspected = NULL;
-        const char *of_ceph = str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs")
-                                      ? "run `pvesm ceph health` for details"
-                                      : NULL;
+        const char *remedy = storage_get_traits(s)->health_remedy;
         json_object *check;
 
         if (status->reason[0])
                 list->has_failed |= reason_add_checks(status->reason, current) < 0;
         for (size_t i = 0; (check = json_get_row(current, i)); i++)
                 add_check(list, s, check,
-                          (Problem) { .remedy = json_get_string(check, "action") ?: of_ceph, .since = status->since });
+                          (Problem) { .remedy = json_get_string(check, "action") ?: remedy, .since = status->since });
         if (status->reason[0] && json_count_rows(current) == 0)
                 problem_add(list,
                             &(Problem) { "DEGRADED", .storage = s->id, .since = status->since,

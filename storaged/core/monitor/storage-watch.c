@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/timer.h"
+#include "core/config/traits.h"
 #include "core/monitor/fingerprint.h"
 #include "core/monitor/monitor.h"
 #include "core/san/lun-storages.h"
@@ -124,7 +125,7 @@ static void keep_lost_luns(const Monitor *m, const WatchedStorage *w, json_objec
 
 static bool offers_luns(const Core *c, const StorageConfig *s)
 {
-        return str_eq(s->type_name, "multipath") && storage_config_is_enabled_on(s, c->node);
+        return storage_has_trait(s, STORAGED_TRAIT_LUNS) && storage_config_is_enabled_on(s, c->node);
 }
 
 /* Such a storage has every map as a volume, and may have thousands, so it names only those in trouble. */
@@ -291,7 +292,7 @@ void storage_watch_take_status(Monitor *m, const char *id)
         if (state != w->state) { /* Ceph names its health checks in the reason */
                 w->inspected_usec = 0;
                 inspection_request(m);
-                if (storage_config_get(s, "vgname") || offers_luns(m->core, s))
+                if (storage_get_volume_group(s) || offers_luns(m->core, s))
                         lun_watch_request(m);
         }
         w->state = state;
