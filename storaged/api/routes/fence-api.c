@@ -5,13 +5,14 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "core/fencing/fence-node.h"
+#include "core/fencing/fence-problems.h"
 #include "core/fencing/step.h"
 #include "core/nodes/nodes.h"
 #include "wire/json.h"
 
 static void get_state(Request *r)
 {
-        fence_node_query(r->core, request_on_reply, r);
+        fence_status_query(r->core, request_on_reply, r);
 }
 
 static void change(Request *r)

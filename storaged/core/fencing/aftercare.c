@@ -3,11 +3,19 @@
 #include "core/fencing/aftercare.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/fencing/cutoff-parts.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
+#include "core/storage/action.h"
+#include "wire/json-rows.h"
+
+#define DIR_CLUSTER "/sys/kernel/config/dlm/cluster"
 
 /* --- a split has healed, and the other side's files have won */
 
@@ -87,4 +95,137 @@ bool aftercare_is_retry_due(const Core *c, const Roster *roster, const char *nod
                 facts.has_failed_storage |= json_get_int(row, "fenced", 0) != 1 &&
                                             fencing_step_is_offered(config_find(c->config, id), "fence");
         return fencing_wants_retry(&facts) && is_keeper(c, roster, entry);
+}
+
+/* --- DLM waits for a node */
+
+/*
+ * dlm_controld wants every node fenced that leaves Corosync while its own dlm_controld runs, and every change of any
+ * lockspace waits for that. One node's word reaches all, and is ignored if nobody waits for it.
+ */
+bool dlm_wait_is_possible(const Core *c)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s" DIR_CLUSTER, c->paths.root) >= 0 && access(path, F_OK) == 0;
+}
+
+/* Returns its name, which belongs to the roster; or NULL. */
+static const char *find_node(const Core *c, const Roster *roster, uint32_t id, AwaitedFacts *ret)
+{
+        const char *name = NULL;
+
+        *ret = (AwaitedFacts) { 0 };
+        for (size_t i = 0; i < roster->removed.n; i++)
+                if (roster->removed.items[i].id == id) {
+                        name = roster->removed.items[i].name;
+                        ret->has_left_cleanly = roster->removed.items[i].is_clean;
+                }
+        for (size_t i = 0; i < roster->nodes.n; i++)
+                if (roster_get_id(roster, c, roster->nodes.items[i]) == id) {
+                        name = roster->nodes.items[i];
+                        ret->is_member = true;
+                        ret->is_online = roster_is_online(c, name);
+                }
+        if (name && roster_get_id(roster, c, name) == id) /* else a newer node has its name */
+                ret->state = json_get_string(json_get(roster->fenced, name), "state");
+        return name;
+}
+
+static int list_groups(const Core *c, json_object *entry, StrList *ret_storages, StrList *ret_groups)
+{
+        json_object_object_foreach (json_get(entry, "storages"), id, row) {
+                const StorageConfig *s = config_find(c->config, id);
+
+                if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && json_get_int(row, "fenced", 0) == 1 &&
+                    (strlist_adds(ret_storages, id) < 0 || strlist_adds(ret_groups, storage_get_volume_group(s)) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int tell_by_groups(Job *j, Roster *roster, const char *node, const StrList *storages, const StrList *groups,
+                          struct storaged_error *err)
+{
+        AUTO(freep) char *joined = strlist_join(groups, ",");
+        int r = joined ? 0 : error_set(err, -ENOMEM, "out of memory");
+
+        for (size_t i = 0; r >= 0 && i < storages->n; i++)
+                r = cutoff_unlock(&(Cutoff) { j, roster, node, storages->items[i], 0 }, joined, err);
+        return r;
+}
+
+static int check_unused(Job *j, const Roster *roster, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < roster->nodes.n; i++) {
+                const JobAction a = { .type = VOLUME_GROUP_PLUGIN,
+                                      .action = "dlm-unused",
+                                      .node = roster->nodes.items[i] };
+                AUTO(answers_deinit) Answers answers = { 0 };
+
+                if (roster_is_online(job_get_core(j), a.node))
+                        r = job_act(j, &a, &answers, err);
+        }
+        return r;
+}
+
+static int tell(Job *j, const char *node, uint32_t id, struct storaged_error *err)
+{
+        char text[16];
+        const struct storaged_pair arg = { "node-id", text };
+
+        (void) snprintf(text, sizeof(text), "%u", id);
+        log_info("DLM no longer has to wait for node '%s'", node);
+        return job_act_here(
+                j, &(ActionCall) { .type = VOLUME_GROUP_PLUGIN, .action = "dlm-fenced", .args = &arg, .n_args = 1 },
+                NULL, err);
+}
+
+/*
+ * It takes no lock, which the node may have held when it died. An unfence that overtakes it does no harm: that needs a
+ * node that has rebooted or is off.
+ */
+static int end_wait(Job *j, Roster *roster, uint32_t id, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, groups = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        AwaitedFacts facts;
+        const char *node = find_node(c, roster, id, &facts);
+        enum awaited_verdict verdict;
+        int r;
+
+        if (facts.state && list_groups(c, json_get(roster->fenced, node), &storages, &groups) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        facts.n_groups = groups.n;
+        verdict = fencing_judge_awaited(&facts);
+        if (verdict == AWAITED_WAIT)
+                return 0;
+        if (verdict == AWAITED_BY_GROUPS)
+                return tell_by_groups(j, roster, node, &storages, &groups, err);
+        r = verdict == AWAITED_IF_UNUSED ? check_unused(j, roster, err) : 0;
+        return r < 0 ? r : tell(j, node, id, err);
+}
+
+int job_dlm_wait_end(Job *j, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *ids = NULL;
+        const Core *c = job_get_core(j);
+        int r = job_act_here(j, &(ActionCall) { .type = VOLUME_GROUP_PLUGIN, .action = "dlm-awaited" }, &ids, err);
+        size_t n = json_count_rows(ids);
+
+        if (r >= 0 && n > 0)
+                r = job_roster_load(j, &roster, err);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; r != -ECANCELED && i < n && membership_is_quorate(c->members); i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                uint32_t id = (uint32_t) json_object_get_int64(json_get_row(ids, i));
+
+                if (!fenced_has(roster.fenced, c->node) && end_wait(j, &roster, id, &why) < 0)
+                        r = error_set(err, why.code, "DLM keeps waiting for the node with id %u: %.900s", id, why.text);
+        }
+        return r < 0 ? r : (int) n;
 }

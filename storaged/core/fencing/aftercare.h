@@ -13,3 +13,11 @@ int job_aftercare_restore(Job *j, json_object *entry, struct storaged_error *err
 
 /* Whether this node has to repeat the fence of that one. */
 bool aftercare_is_retry_due(const Core *c, const Roster *roster, const char *node);
+
+/* Whether dlm_controld runs on this node. */
+bool dlm_wait_is_possible(const Core *c);
+/*
+ * Ends DLM's wait for the fencing of nodes that are fenced, or that were removed while they held no lock. Returns for
+ * how many nodes DLM was waiting.
+ */
+int job_dlm_wait_end(Job *j, struct storaged_error *err);

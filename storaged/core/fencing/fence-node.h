@@ -20,5 +20,3 @@ typedef struct FenceRequest {
 
 /* The reply is a UPID; for automatic work it comes when the task has ended. */
 void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata);
-/* The reply of GET /cluster/fence. */
-void fence_node_query(Core *c, reply_fn fn, void *userdata);

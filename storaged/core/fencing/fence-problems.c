@@ -7,6 +7,61 @@
 #include "cluster/membership.h"
 #include "core/fencing/roster.h"
 
+/* --- the status */
+
+static int add_rows(json_object *rows, json_object *to)
+{
+        json_object_object_foreach (rows, id, row) {
+                json_object_object_del(row, "params");
+                json_object_object_del(row, "place");
+                if (json_add_string(row, "storage", id) < 0 || json_push(to, json_object_get(row)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int add_node(const Roster *roster, const char *node, json_object *to)
+{
+        AUTO_JSON *o = json_object_new_object(), *rows = json_object_new_array();
+        json_object *entry = json_get(roster->fenced, node);
+
+        if ((entry && add_rows(json_get(entry, "storages"), rows) < 0) || json_add_string(o, "node", node) < 0 ||
+            json_add_string(o, "state", entry ? json_get_string(entry, "state") : "unfenced") < 0 ||
+            json_add_string(o, "addresses", roster_get_text(roster, node, "addresses")) < 0 ||
+            json_add_bool01(o, "watchdog", roster_has_watchdog(roster, node)) < 0 ||
+            json_add_new(o, "storages", TAKE(rows)) < 0)
+                return -ENOMEM;
+        return json_push(to, TAKE(o));
+}
+
+static int query(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *o = json_object_new_object(), *nodes = json_object_new_array();
+        int r = job_roster_load(j, &roster, err);
+
+        (void) data;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; r >= 0 && i < roster.nodes.n; i++)
+                r = add_node(&roster, roster.nodes.items[i], nodes);
+        json_object_object_foreach (roster.fenced, node, entry)
+                if (r >= 0 && entry && !strlist_has(&roster.nodes, node))
+                        r = add_node(&roster, node, nodes);
+        if (r < 0 || json_add_string(o, "mode", roster.options.is_automatic ? "auto" : "manual") < 0 ||
+            json_add_text(o, "error", roster.options.error) < 0 || json_add_new(o, "nodes", TAKE(nodes)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = TAKE(o);
+        return 0;
+}
+
+void fence_status_query(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "fencestatus", .id = "cluster", .run = query }, fn, userdata);
+}
+
+/* --- the problems */
+
 static const char *find_failure(Problems *list, json_object *entry)
 {
         json_object_object_foreach (json_get(entry, "storages"), id, row)

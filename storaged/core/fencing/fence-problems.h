@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the doctor and the alarms say about fencing. */
+/* What `pvesm fence-status`, the doctor and the alarms say about fencing. */
 #include "core/problem/problem.h"
 
+/* The reply of GET /cluster/fence. */
+void fence_status_query(Core *c, reply_fn fn, void *userdata);
+/* A check of problem/problem.h. It waits for the cluster directory. */
 void problems_of_fences(Problems *list);

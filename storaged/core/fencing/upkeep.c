@@ -15,7 +15,6 @@
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/fencing/aftercare.h"
-#include "core/fencing/dlm-wait.h"
 #include "core/fencing/fence-node.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/rules.h"

@@ -4,12 +4,18 @@
 
 #include "base/clock.h"
 #include "base/timer.h"
+#include "cluster/lock.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/job/task.h"
 #include "core/monitor/monitor.h"
 #include "wire/json.h"
+#include "wire/volname.h"
 
 #define WAKE_USEC (10 * USEC_PER_MSEC) /* a burst of events costs each listener one write */
 #define BEAT_USEC (15 * USEC_PER_SEC)
 #define LINGER_USEC (120 * USEC_PER_SEC)
+#define CHANGES_USEC (100 * USEC_PER_MSEC)
 
 static int on_wake(sd_event_source *source, uint64_t usec, void *userdata)
 {
@@ -95,13 +101,6 @@ void events_leave(Monitor *m, EventListener *l)
         m->events.linger_usec = now_usec() + LINGER_USEC;
 }
 
-void events_deinit(Events *e)
-{
-        e->log = event_log_free(e->log);
-        e->wake = sd_event_source_disable_unref(e->wake);
-        e->beat = sd_event_source_disable_unref(e->beat);
-}
-
 void events_add(Monitor *m, EventType type, json_object *data, bool is_relayed)
 {
         if (!m->events.log)
@@ -130,4 +129,112 @@ void events_reset(Monitor *m, const char *node, const char *reason)
         bool is_complete = json_add_string(o, "node", node) >= 0 && json_add_string(o, "reason", reason) >= 0;
 
         events_add(m, EVENT_RESET, is_complete ? o : NULL, false);
+}
+
+/* --- changes of tasks, locks, volumes and members */
+
+/* Tasks and locks may change thousands of times a second, so only their latest state is published, after a delay. */
+static int on_changes(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Monitor *m = userdata;
+
+        (void) source, (void) usec;
+        for (size_t i = 0; i < m->events.tasks.n; i++) {
+                AUTO_JSON *status = NULL;
+
+                if (task_store_status(m->core->tasks, m->events.tasks.items[i], &status, NULL) >= 0)
+                        json_object_object_del(status, "result"); /* it may have any size */
+                events_add(m, EVENT_TASK, status, true);
+        }
+        strlist_deinit(&m->events.tasks);
+        if (m->events.have_locks_changed)
+                events_publish(m, EVENT_LOCKS, NULL);
+        m->events.have_locks_changed = false;
+        return 0;
+}
+
+static void on_task(void *userdata, const char *upid)
+{
+        Monitor *m = userdata;
+
+        if (!m->events.log || strlist_has(&m->events.tasks, upid))
+                return;
+        if (strlist_adds(&m->events.tasks, upid) < 0)
+                events_add(m, EVENT_TASK, NULL, true);
+        timer_arm(m->core->event, &m->events.changes, CHANGES_USEC, on_changes, m);
+}
+
+static void on_locks(void *userdata)
+{
+        Monitor *m = userdata;
+
+        if (!m->events.log)
+                return;
+        m->events.have_locks_changed = true;
+        timer_arm(m->core->event, &m->events.changes, CHANGES_USEC, on_changes, m);
+}
+
+void events_init(Monitor *m)
+{
+        task_store_watch(m->core->tasks, on_task, m);
+        cluster_locks_watch(m->core->locks, on_locks, m);
+}
+
+void events_deinit(Monitor *m)
+{
+        Events *e = &m->events;
+
+        task_store_watch(m->core->tasks, NULL, NULL);
+        cluster_locks_watch(m->core->locks, NULL, NULL);
+        strlist_deinit(&e->tasks);
+        e->log = event_log_free(e->log);
+        e->wake = sd_event_source_disable_unref(e->wake);
+        e->beat = sd_event_source_disable_unref(e->beat);
+        e->changes = sd_event_source_disable_unref(e->changes);
+}
+
+void events_report_volume(Monitor *m, const char *storage, const char *action, const char *volname)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const StorageConfig *s = config_find(m->core->config, storage);
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        AUTO(freep) char *volid = NULL;
+        struct storaged_volname name;
+
+        if (!m->events.log)
+                return;
+        jsonw_object_begin(&b);
+        jsonw_add_string(&b, "storage", storage);
+        jsonw_add_string(&b, "action", action);
+        /* The name comes only with its content type and owner, which decide who may see it. */
+        if (s && s->type && volname_parse(s->type->naming, volname, &name, &ignored) >= 0 &&
+            str_printf(&volid, "%s:%s", storage, volname) >= 0) {
+                jsonw_add_string(&b, "volid", volid);
+                jsonw_add_string(&b, "content", content_to_string(name.content));
+                if (name.vmid)
+                        jsonw_add_uint(&b, "vmid", name.vmid);
+        }
+        jsonw_object_end(&b);
+        events_publish(m, EVENT_VOLUME, &b);
+}
+
+void events_report_members(Monitor *m)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        size_t n;
+        const Member *members = membership_get_members(m->core->members, &n);
+
+        jsonw_object_begin(&b);
+        jsonw_add_uint(&b, "quorate", membership_is_quorate(m->core->members));
+        jsonw_key(&b, "nodes");
+        jsonw_array_begin(&b);
+        for (size_t i = 0; i < n; i++) {
+                jsonw_object_begin(&b);
+                jsonw_add_string(&b, "name", members[i].name);
+                jsonw_add_uint(&b, "online", members[i].is_online);
+                jsonw_object_end(&b);
+        }
+        jsonw_array_end(&b);
+        jsonw_object_end(&b);
+        events_publish(m, EVENT_CLUSTER, &b);
 }

@@ -20,16 +20,24 @@ typedef struct Events {
         unsigned n_listeners;
         uint64_t linger_usec; /* until then the last listener can resume */
         FsSeen users_seen;
-        sd_event_source *wake, *beat;
+        StrList tasks; /* UPIDs with news */
+        bool have_locks_changed;
+        sd_event_source *wake, *beat, *changes;
 } Events;
 
+/* Begins to watch tasks and locks. */
+void events_init(Monitor *m);
+/* Before tasks and locks are freed. */
+void events_deinit(Monitor *m);
+
+/* Adds a listener, which must not move until it leaves. 0 or -ENOMEM. */
 int events_listen(Monitor *m, EventListener *l);
+/* Events are kept for a while, so that it can resume. */
 void events_leave(Monitor *m, EventListener *l);
 /* Whether this node has listeners, or had one a moment ago. */
 bool events_have_listeners(const Monitor *m);
 /* Begins to keep events. That ends by itself when nobody wants them. */
 int events_open(Monitor *m);
-void events_deinit(Events *e);
 
 /* Does nothing while no events are kept. `data` is borrowed. */
 void events_add(Monitor *m, EventType type, json_object *data, bool is_relayed);
@@ -39,3 +47,7 @@ void events_publish(Monitor *m, EventType type, const StrBuf *data);
 void events_reset(Monitor *m, const char *node, const char *reason);
 /* user.cfg may have changed. */
 void events_check_rights(Monitor *m);
+/* `volname` is "" if the action concerns the whole storage. */
+void events_report_volume(Monitor *m, const char *storage, const char *action, const char *volname);
+/* Publishes the members and the quorum. */
+void events_report_members(Monitor *m);

@@ -29,7 +29,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks)
                 r = alarms_init(m);
         if (r < 0)
                 return r;
-        changes_init(m);
+        events_init(m);
         lun_watch_init(m);
         storage_watch_sync(m);
         relay_resume(m);
@@ -48,8 +48,7 @@ void monitor_close(Core *c)
         history_deinit(m);
         alarms_deinit(&m->alarms);
         relay_deinit(&m->relay);
-        events_deinit(&m->events);
-        changes_deinit(m);
+        events_deinit(m);
         dead_holders_deinit(&m->holders);
         lun_watch_deinit(&m->luns);
         storage_watch_deinit(&m->storages);
@@ -64,7 +63,7 @@ int monitor_check(const Core *c, struct storaged_error *err)
 
 static void on_members(Monitor *m)
 {
-        changes_report_members(m);
+        events_report_members(m);
         relay_advance(m);
         dead_holders_request(m);
         if (rounds_are_wanted(m))
@@ -82,12 +81,12 @@ static void on_file(Monitor *m, const char *name)
 
 static void on_volume(Monitor *m, const DutyEvent *e)
 {
-        changes_report_volume(m, e->storage, e->action, e->volname);
+        events_report_volume(m, e->storage, e->action, e->volname);
         storage_watch_touch(m, e->storage);
         if (m->holders.found.n > 0)
                 dead_holders_request(m);
         if (str_eq(e->action, "repair"))
-                inspection_request(m);
+                rounds_request_inspection(m);
 }
 
 static void on_event(Core *c, const DutyEvent *e)

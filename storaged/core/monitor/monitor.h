@@ -3,12 +3,10 @@
 /* Events, history, metrics and alarms: the state that they share, and how the other rooms report to them. */
 #include "core/job/duty.h"
 #include "core/monitor/alarms.h"
-#include "core/monitor/changes.h"
 #include "core/monitor/delivery.h"
 #include "core/monitor/events.h"
 #include "core/monitor/history.h"
 #include "core/monitor/holders.h"
-#include "core/monitor/inspection.h"
 #include "core/monitor/lun-watch.h"
 #include "core/monitor/notify-config.h"
 #include "core/monitor/relay.h"
@@ -24,7 +22,6 @@ struct Monitor {
         LunWatch luns;
         DeadHolders holders;
         const ProblemCheck *checks;
-        Changes changes;
         Events events;
         Relay relay;
         History history;

@@ -14,12 +14,14 @@ typedef struct Rounds {
 
 /* Whether anybody uses the results. If not, the node has no timer and stays silent. */
 bool rounds_are_wanted(const Monitor *m);
+/* Whether somebody has read the metrics lately. */
 bool rounds_are_scraped(const Monitor *m);
-/* A refresh or an inspection has ended. */
-void rounds_note_answer(Core *c);
 /* Somebody has read the metrics. */
 void rounds_note_scrape(Monitor *m);
 /* Reads notifications.cfg and the alarms soon, and makes a round if one is wanted. */
 void rounds_request(Monitor *m);
 /* The same at once, or after the round that is running. */
 void rounds_begin(Monitor *m);
+
+/* Soon inspects the storages that are due, if the node is monitored. */
+void rounds_request_inspection(Monitor *m);

@@ -291,7 +291,7 @@ void storage_watch_take_status(Monitor *m, const char *id)
                 return;
         if (state != w->state) { /* Ceph names its health checks in the reason */
                 w->inspected_usec = 0;
-                inspection_request(m);
+                rounds_request_inspection(m);
                 if (storage_get_volume_group(s) || offers_luns(m->core, s))
                         lun_watch_request(m);
         }
