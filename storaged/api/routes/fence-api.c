@@ -5,7 +5,7 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "core/fencing/fence-node.h"
-#include "core/fencing/fence-problems.h"
+#include "core/fencing/fence-status.h"
 #include "core/fencing/step.h"
 #include "core/nodes/nodes.h"
 #include "wire/json.h"

@@ -2,7 +2,7 @@
 /* The checks that make up the list of problems. */
 #include "core/doctor/problem-checks.h"
 
-#include "core/fencing/fence-problems.h"
+#include "core/fencing/fence-status.h"
 #include "core/monitor/problems.h"
 
 const ProblemCheck problem_checks[] = {

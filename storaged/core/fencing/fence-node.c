@@ -13,7 +13,7 @@
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/traits.h"
-#include "core/fencing/aftercare.h"
+#include "core/fencing/follow-up.h"
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
@@ -425,7 +425,7 @@ static bool is_alone(const Core *c, const Roster *roster)
 static bool is_needed(const Core *c, const Roster *roster, const FenceNode *f)
 {
         if (f->work == FENCE_NODE_AGAIN)
-                return aftercare_is_retry_due(c, roster, f->node);
+                return follow_up_is_retry_due(c, roster, f->node);
         return f->work != FENCE_NODE_LOST || (membership_is_majority(c->members) && !roster_is_online(c, f->node) &&
                                               roster_has_watchdog(roster, f->node));
 }

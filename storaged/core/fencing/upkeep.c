@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
-#include "core/fencing/aftercare.h"
+#include "core/fencing/follow-up.h"
 #include "core/fencing/fence-node.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/rules.h"
@@ -190,7 +190,7 @@ static int restore_dropped(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         while (r >= 0 && json_count_rows(f->dropped) > 0) {
-                r = job_aftercare_restore(j, json_get_row(f->dropped, 0), err);
+                r = job_follow_up_restore(j, json_get_row(f->dropped, 0), err);
                 if (r >= 0)
                         (void) json_object_array_del_idx(f->dropped, 0, 1);
         }
@@ -205,7 +205,7 @@ static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error
         bool had_fences = has_fences(f), was_out = json_get(f->fenced, c->node);
         int r = publish_key(f, fenced_has(roster->fenced, c->node) ? "" : roster_get_key(roster, c, c->node, key), err);
 
-        if (aftercare_find_dropped(c->node, f->fenced, roster->fenced, &f->dropped) < 0)
+        if (follow_up_find_dropped(c->node, f->fenced, roster->fenced, &f->dropped) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
         if (json_count_rows(f->dropped) > 0)
                 duty_want(f->core, &restore_duty, 0);
@@ -243,7 +243,7 @@ static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
         if (r < 0)
                 return r;
         json_object_object_foreach (roster.fenced, node, entry)
-                if (entry && aftercare_is_retry_due(job_get_core(j), &roster, node) && strlist_adds(ret, node) < 0)
+                if (entry && follow_up_is_retry_due(job_get_core(j), &roster, node) && strlist_adds(ret, node) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         return 0;
 }
@@ -270,7 +270,7 @@ static void plan_retries(Fencing *f, const Roster *roster)
         size_t n = 0;
 
         json_object_object_foreach (roster->fenced, node, entry)
-                n += entry && aftercare_is_retry_due(f->core, roster, node);
+                n += entry && follow_up_is_retry_due(f->core, roster, node);
         if (n > f->n_unfinished) {
                 duty_reset_pause(f->core, &retries_duty);
                 duty_want(f->core, &retries_duty, RETRY_USEC);

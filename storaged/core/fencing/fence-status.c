@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A fence is a problem for as long as it lasts: the node runs no guests, and the LUNs stay reserved. */
-#include "core/fencing/fence-problems.h"
+#include "core/fencing/fence-status.h"
 
 #include <errno.h>
 

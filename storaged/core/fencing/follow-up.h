@@ -7,12 +7,12 @@
  * Compares two readings of the record. Appends the entries that `self` made without a majority and that are gone to the
  * array *dropped, which it creates if need be. Each gets the member "node".
  */
-int aftercare_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
+int follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
 /* Puts such an entry back, if a storage confirms that it still refuses the node. */
-int job_aftercare_restore(Job *j, json_object *entry, struct storaged_error *err);
+int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err);
 
 /* Whether this node has to repeat the fence of that one. */
-bool aftercare_is_retry_due(const Core *c, const Roster *roster, const char *node);
+bool follow_up_is_retry_due(const Core *c, const Roster *roster, const char *node);
 
 /* Whether dlm_controld runs on this node. */
 bool dlm_wait_is_possible(const Core *c);

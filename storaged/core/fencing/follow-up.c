@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The record and the storages can drift apart. The storages are right. */
-#include "core/fencing/aftercare.h"
+#include "core/fencing/follow-up.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -19,7 +19,7 @@
 
 /* --- a split has healed, and the other side's files have won */
 
-int aftercare_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped)
+int follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped)
 {
         if (!before)
                 return 0;
@@ -47,7 +47,7 @@ static bool is_confirmed(Job *j, json_object *entry)
         return false;
 }
 
-int job_aftercare_restore(Job *j, json_object *entry, struct storaged_error *err)
+int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err)
 {
         AUTO(roster_deinit) Roster roster = { 0 };
         const char *node = json_get_string(entry, "node");
@@ -82,7 +82,7 @@ static bool is_keeper(const Core *c, const Roster *roster, json_object *entry)
         return keeper < n && str_eq(roster->nodes.items[keeper], c->node);
 }
 
-bool aftercare_is_retry_due(const Core *c, const Roster *roster, const char *node)
+bool follow_up_is_retry_due(const Core *c, const Roster *roster, const char *node)
 {
         json_object *entry = json_get(roster->fenced, node);
         RetryFacts facts = { .state = json_get_string(entry, "state"),
