@@ -14,6 +14,7 @@ typedef struct VerifierCall {
         unsigned timeout_s;         /* 0: that of a login */
 } VerifierCall;
 
+/* `program` is the path of storaged-login. Starts no process yet. */
 int verifiers_new(Verifiers **ret, sd_event *event, const char *program);
 /* After all jobs have ended. */
 Verifiers *verifiers_free(Verifiers *v);

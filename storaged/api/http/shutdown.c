@@ -21,7 +21,7 @@
 static unsigned count_requests(const Core *core, const ApiServer *server, uint64_t begun_usec)
 {
         return api_server_count_requests(server, begun_usec) + streams_count(core->streams) +
-               core->monitor->alarms.is_sending;
+               core->monitor->alarms->is_sending;
 }
 
 /* Waits for the work that began at or before begun_usec. */

@@ -58,7 +58,7 @@ static void add_head(EventStream *s, const char *type)
 {
         char id[EVENT_ID_SIZE];
 
-        event_log_format_id(s->monitor->events.log, s->position, id);
+        event_log_format_id(s->monitor->events->log, s->position, id);
         strbuf_addf(&s->unsent, "id: %s\nevent: %s\ndata: ", id, type);
 }
 
@@ -83,7 +83,7 @@ static void add_event(EventStream *s, const Event *e)
 
 static void fill(EventStream *s, size_t size)
 {
-        const EventLog *log = s->monitor->events.log;
+        const EventLog *log = s->monitor->events->log;
         EventListener *l = &s->listener;
 
         if (s->position == log->next && !l->is_ping_due)
@@ -171,7 +171,7 @@ static void greet(EventStream *s)
 {
         const char *header = request_header(s->request, "Last-Event-ID"),
                    *id = header ? header : request_get(s->request, "last-event-id");
-        const EventLog *log = s->monitor->events.log;
+        const EventLog *log = s->monitor->events->log;
         bool is_resumed = id && event_log_find_id(log, id, &s->position) >= 0;
 
         if (!is_resumed)
@@ -192,7 +192,7 @@ static size_t user_length(const char *caller)
 
 static int check_room(const Request *r, struct storaged_error *err)
 {
-        const Events *events = &r->core->monitor->events;
+        const Events *events = r->core->monitor->events;
         size_t len = user_length(r->user);
         const EventListener *l;
         unsigned n = 0;

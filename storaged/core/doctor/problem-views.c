@@ -49,7 +49,7 @@ void job_problems_refresh(Job *j, const char *storage)
         if (has_group(c, storage) ||
             (storage ? storage_watch_get_luns(c, storage) != NULL : lun_watch_is_following(c->monitor)))
                 job_lun_watch_read(j);
-        if (!storage || c->monitor->holders.found.n > 0)
+        if (!storage || c->monitor->holders->found.n > 0)
                 job_dead_holders_read(j);
         job_open_volumes_read(j, storage);
 }

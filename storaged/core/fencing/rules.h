@@ -23,6 +23,7 @@ typedef struct WatchdogFacts {
         uint64_t files_age_usec; /* since the cluster file system last answered that it has quorum */
 } WatchdogFacts;
 
+/* How often a node with a watchdog of that timeout checks its cluster file system. */
 uint64_t fencing_get_probe_interval_usec(unsigned timeout_s);
 /* Why the watchdog must not be fed, after "this node"; or NULL. */
 const char *fencing_judge_watchdog(const WatchdogFacts *f);
@@ -64,6 +65,7 @@ typedef struct RetryFacts {
         bool has_failed_storage; /* of a type that can fence */
 } RetryFacts;
 
+/* Whether a fence that is unfinished or has failed is repeated automatically. */
 bool fencing_wants_retry(const RetryFacts *f);
 
 /* Whether it is normal that a storage refuses writes. `options`: those of its mount, or NULL. */

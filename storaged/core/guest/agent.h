@@ -13,6 +13,7 @@ enum guest_agent { AGENT_QEMU, AGENT_LIBVIRT, AGENT_MAX };
 typedef struct QmpHold {
         Worker *worker;
 } QmpHold;
+/* Closes the connection. */
 void qmp_hold_deinit(QmpHold *h);
 
 /*
@@ -30,4 +31,5 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest
 int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                      struct storaged_error *err);
 
+/* Ends their processes, after the jobs have ended. */
 void guest_agents_end(Core *c);

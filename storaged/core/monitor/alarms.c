@@ -9,9 +9,14 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
+#include "core/monitor/delivery.h"
+#include "core/monitor/events.h"
+#include "core/monitor/history.h"
 #include "core/monitor/ledger.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/lun-watch.h"
 #include "core/monitor/problems.h"
+#include "core/monitor/rounds.h"
+#include "core/monitor/state.h"
 #include "wire/json.h"
 
 #define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
@@ -23,7 +28,7 @@ typedef int (*ledger_edit_fn)(json_object *ledger, void *data);
 
 int alarms_init(Monitor *m)
 {
-        Alarms *a = &m->alarms;
+        Alarms *a = m->alarms;
         json_object *record;
 
         /* Without it, alarms are raised again. */
@@ -42,19 +47,19 @@ void alarms_deinit(Alarms *a)
 
 bool alarms_are_open(const Monitor *m)
 {
-        return json_object_object_length(m->alarms.local) > 0 || ledger_names_node(m->alarms.shared, m->core->node);
+        return json_object_object_length(m->alarms->local) > 0 || ledger_names_node(m->alarms->shared, m->core->node);
 }
 
 void alarms_forget_suspects(Monitor *m)
 {
-        json_object_put(TAKE(m->alarms.suspects));
+        json_object_put(TAKE(m->alarms->suspects));
 }
 
 json_object *alarms_to_json(const Monitor *m)
 {
         AUTO_JSON *rows = json_object_new_array();
 
-        return ledger_list(m->alarms.local, rows) < 0 || ledger_list(m->alarms.shared, rows) < 0 ? NULL : TAKE(rows);
+        return ledger_list(m->alarms->local, rows) < 0 || ledger_list(m->alarms->shared, rows) < 0 ? NULL : TAKE(rows);
 }
 
 /* --- the ledgers */
@@ -127,7 +132,7 @@ static void save_local(Monitor *m)
         if (!s)
                 return;
         s->work = (OffloadJob) { .run = saving_run, .done = saving_done, .userdata = s };
-        r = json_object_deep_copy(m->alarms.local, &s->ledger, NULL) < 0
+        r = json_object_deep_copy(m->alarms->local, &s->ledger, NULL) < 0
                     ? -ENOMEM
                     : record_path(&m->core->paths, RECORD_LOCAL_ALARMS, NULL, &s->path);
         if (r >= 0)
@@ -142,11 +147,11 @@ static int edit_local(Job *j, ledger_edit_fn edit, void *data, struct storaged_e
 {
         Monitor *m = job_get_core(j)->monitor;
         json_object *new = NULL;
-        int r = try_edit(m->alarms.local, edit, data, &new, err);
+        int r = try_edit(m->alarms->local, edit, data, &new, err);
 
         if (r <= 0)
                 return r;
-        replace(m, &m->alarms.local, m->alarms.local, new);
+        replace(m, &m->alarms->local, m->alarms->local, new);
         save_local(m);
         return 0;
 }
@@ -164,8 +169,8 @@ static int read_shared(Job *j, struct storaged_error *err)
         ledger = ledger_from_record(record);
         if (!ledger)
                 return error_set(err, -ENOMEM, "out of memory");
-        json_object_put(c->monitor->alarms.shared);
-        c->monitor->alarms.shared = ledger;
+        json_object_put(c->monitor->alarms->shared);
+        c->monitor->alarms->shared = ledger;
         return 0;
 }
 
@@ -174,7 +179,7 @@ void job_alarms_read(Job *j)
         struct storaged_error err = STORAGED_ERROR_INIT;
 
         (void) read_shared(j, &err);
-        job_get_core(j)->monitor->alarms.read_error = err;
+        job_get_core(j)->monitor->alarms->read_error = err;
 }
 
 static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, void *data, struct storaged_error *err)
@@ -185,13 +190,13 @@ static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, voi
 
         if (r < 0)
                 return r;
-        old = json_object_get(m->alarms.shared);
+        old = json_object_get(m->alarms->shared);
         r = try_edit(old, edit, data, &new, err);
         if (r <= 0)
                 return r;
         r = job_record_write(j, RECORD_ALARMS, NULL, new, lock, err);
         if (r >= 0)
-                replace(m, &m->alarms.shared, old, TAKE(new));
+                replace(m, &m->alarms->shared, old, TAKE(new));
         return r;
 }
 
@@ -199,7 +204,7 @@ static int edit_shared(Job *j, ledger_edit_fn edit, void *data, struct storaged_
 {
         AUTO_JSON *preview = NULL;
         ClusterLock *lock = NULL;
-        int r = try_edit(job_get_core(j)->monitor->alarms.shared, edit, data, &preview, err);
+        int r = try_edit(job_get_core(j)->monitor->alarms->shared, edit, data, &preview, err);
 
         if (r <= 0)
                 return r;
@@ -237,15 +242,15 @@ static int suspect(Findings *f, Problems *list, const Problem *p)
         json_object *to;
 
         problem_format_alarm_id(p, node, id);
-        since = json_get_uint(m->alarms.suspects, id, now);
+        since = json_get_uint(m->alarms->suspects, id, now);
         if (json_add_uint(f->suspects, id, since) < 0)
                 return -ENOMEM;
         if (now - since < m->config.delay_s * USEC_PER_SEC) {
                 problem_undecided(list, id, NULL);
                 return 0;
         }
-        to = a->is_isolated || !membership_is_cluster(m->core->members) || json_get(m->alarms.local, id) ? f->local
-                                                                                                         : f->shared;
+        to = a->is_isolated || !membership_is_cluster(m->core->members) || json_get(m->alarms->local, id) ? f->local
+                                                                                                          : f->shared;
         if (json_get(to, id) && !is_error)
                 return 0;
         o = json_object_new_object();
@@ -327,7 +332,7 @@ static int run_checks(Job *j, Findings *f, struct storaged_error *err)
         if (make_report(f, &list) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         alarms_forget_suspects(m);
-        m->alarms.suspects = TAKE(f->suspects);
+        m->alarms->suspects = TAKE(f->suspects);
         return 0;
 }
 
@@ -367,7 +372,7 @@ static void send_all(Job *j, json_object *outbox)
         uint64_t end = now_usec() + SENDING_USEC;
         size_t n = json_object_array_length(outbox);
         /* From another one each time, so that a message that a target refuses does not block those behind it. */
-        size_t first = (size_t) job_get_core(j)->monitor->delivery.n_failed;
+        size_t first = (size_t) job_get_core(j)->monitor->delivery->n_failed;
 
         for (size_t i = 0; i < n && now_usec() < end && !job_get_core(j)->is_stopping; i++) {
                 json_object *item = json_object_array_get_idx(outbox, (first + i) % n),
@@ -394,10 +399,10 @@ static int update_ledger(Job *j, Findings *f, bool is_local, struct storaged_err
         u.report.found = is_local ? f->local : f->shared;
         r = edit_ledger(j, is_local, merge_and_claim, &u, err);
         if (r >= 0 && json_object_array_length(u.outbox) > 0) {
-                u.monitor->alarms.is_sending = true;
+                u.monitor->alarms->is_sending = true;
                 send_all(j, u.outbox);
                 r = edit_ledger(j, is_local, settle, &u, err);
-                u.monitor->alarms.is_sending = false;
+                u.monitor->alarms->is_sending = false;
         }
         json_object_put(u.outbox);
         f->n_left_out += u.n_left_out > 0 ? u.n_left_out : 0;
@@ -408,7 +413,7 @@ int job_alarms_update(Job *j, struct storaged_error *err)
 {
         AUTO(findings_deinit) Findings f = { 0 };
         Core *c = job_get_core(j);
-        Alarms *a = &c->monitor->alarms;
+        Alarms *a = c->monitor->alarms;
         int r = run_checks(j, &f, err);
 
         if (r >= 0)
@@ -444,7 +449,7 @@ static int acknowledge(json_object *ledger, void *data)
 int job_alarms_acknowledge(Job *j, const char *id, const char *user, struct storaged_error *err)
 {
         Monitor *m = job_get_core(j)->monitor;
-        bool is_local = ledger_is_open(m->alarms.local, id);
+        bool is_local = ledger_is_open(m->alarms->local, id);
         int r = is_local ? 0 : read_shared(j, err);
 
         if (r >= 0)

@@ -14,7 +14,9 @@ typedef struct Alarms {
         bool is_sending; /* a stop should wait, or the next daemon sends the same again */
 } Alarms;
 
+/* Reads the local ledger. 0 or -ENOMEM. */
 int alarms_init(Monitor *m);
+/* Frees the ledgers; it saves nothing. */
 void alarms_deinit(Alarms *a);
 /* Whether this node reports one, and so has to go on looking until it ends. */
 bool alarms_are_open(const Monitor *m);
@@ -27,4 +29,5 @@ json_object *alarms_to_json(const Monitor *m);
 void job_alarms_read(Job *j);
 /* Runs the checks, raises and ends alarms, and sends what is due. */
 int job_alarms_update(Job *j, struct storaged_error *err);
+/* Notes who has acknowledged an alarm, and tells the targets. -ENOENT: it is not open. */
 int job_alarms_acknowledge(Job *j, const char *id, const char *user, struct storaged_error *err);

@@ -13,7 +13,7 @@
 #include "core/config/foreign.h"
 #include "core/config/options.h"
 #include "core/job/thread.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/state.h"
 #include "wire/command-name.h"
 #include "wire/json.h"
 
@@ -112,7 +112,7 @@ static Sending *sending_new(Core *c, json_object *target, const char *event, jso
         }
         if (!s || !text)
                 return NULL;
-        s->delivery = &c->monitor->delivery;
+        s->delivery = c->monitor->delivery;
         s->program = strdup(script ? script : s->delivery->helper_path);
         if (script)
                 s->input = strdup(text);

@@ -11,6 +11,7 @@ typedef struct Delivery {
 
 /* storaged-notify is expected beside the worker. */
 int delivery_init(Delivery *d, const char *worker_path);
+/* After the jobs have ended. */
 void delivery_deinit(Delivery *d);
 
 /*

@@ -49,7 +49,9 @@ typedef struct EventLog {
 /* -EINVAL if there is no such type. */
 int event_type_from_name(const char *name);
 
+/* NULL: out of memory. */
 EventLog *event_log_new(void);
+/* NULL is fine; returns NULL. */
 EventLog *event_log_free(EventLog *l);
 /* Drops old events to make room. If the event can't be stored, or `data` is NULL, every reader falls behind. */
 void event_log_add(EventLog *l, EventType type, json_object *data, bool is_relayed);

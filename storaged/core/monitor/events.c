@@ -8,7 +8,8 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/job/task.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/relay.h"
+#include "core/monitor/state.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -22,7 +23,7 @@ static int on_wake(sd_event_source *source, uint64_t usec, void *userdata)
         Monitor *m = userdata;
 
         (void) source, (void) usec;
-        for (EventListener *l = LIST_FIRST(&m->events.listeners), *next; l; l = next) {
+        for (EventListener *l = LIST_FIRST(&m->events->listeners), *next; l; l = next) {
                 next = LIST_NEXT(l, entry);
                 l->wake(l->userdata);
         }
@@ -32,12 +33,12 @@ static int on_wake(sd_event_source *source, uint64_t usec, void *userdata)
 
 static void wake_soon(Monitor *m)
 {
-        timer_arm(m->core->event, &m->events.wake, WAKE_USEC, on_wake, m);
+        timer_arm(m->core->event, &m->events->wake, WAKE_USEC, on_wake, m);
 }
 
 bool events_have_listeners(const Monitor *m)
 {
-        return m->events.n_listeners > 0 || now_usec() < m->events.linger_usec;
+        return m->events->n_listeners > 0 || now_usec() < m->events->linger_usec;
 }
 
 static int on_beat(sd_event_source *source, uint64_t usec, void *userdata)
@@ -47,13 +48,13 @@ static int on_beat(sd_event_source *source, uint64_t usec, void *userdata)
 
         (void) source, (void) usec;
         if (!events_have_listeners(m) && !relay_is_feeding(m)) {
-                m->events.log = event_log_free(m->events.log);
+                m->events->log = event_log_free(m->events->log);
                 return 0;
         }
-        LIST_FOREACH (l, &m->events.listeners, entry)
+        LIST_FOREACH (l, &m->events->listeners, entry)
                 l->is_ping_due = true;
         wake_soon(m);
-        timer_arm(m->core->event, &m->events.beat, BEAT_USEC, on_beat, m);
+        timer_arm(m->core->event, &m->events->beat, BEAT_USEC, on_beat, m);
         return 0;
 }
 
@@ -62,23 +63,23 @@ void events_check_rights(Monitor *m)
         AUTO(freep) char *path = NULL;
         FsSeen seen;
 
-        if (!m->events.log || str_printf(&path, "%s/user.cfg", m->core->paths.cluster) < 0 ||
-            fs_glance(path, &seen) < 0 || memcmp(&seen, &m->events.users_seen, sizeof(seen)) == 0)
+        if (!m->events->log || str_printf(&path, "%s/user.cfg", m->core->paths.cluster) < 0 ||
+            fs_glance(path, &seen) < 0 || memcmp(&seen, &m->events->users_seen, sizeof(seen)) == 0)
                 return;
-        m->events.users_seen = seen;
+        m->events->users_seen = seen;
         events_reset(m, m->core->node, "rights");
 }
 
 int events_open(Monitor *m)
 {
-        if (m->events.log)
+        if (m->events->log)
                 return 0;
-        m->events.log = event_log_new();
-        if (!m->events.log)
+        m->events->log = event_log_new();
+        if (!m->events->log)
                 return -ENOMEM;
-        timer_arm(m->core->event, &m->events.beat, BEAT_USEC, on_beat, m);
+        timer_arm(m->core->event, &m->events->beat, BEAT_USEC, on_beat, m);
         events_check_rights(m);
-        rounds_request(m);
+        m->events->on_open(m);
         return 0;
 }
 
@@ -88,8 +89,8 @@ int events_listen(Monitor *m, EventListener *l)
 
         if (r < 0)
                 return r;
-        LIST_INSERT_HEAD(&m->events.listeners, l, entry);
-        m->events.n_listeners++;
+        LIST_INSERT_HEAD(&m->events->listeners, l, entry);
+        m->events->n_listeners++;
         relay_advance(m);
         return 0;
 }
@@ -97,15 +98,15 @@ int events_listen(Monitor *m, EventListener *l)
 void events_leave(Monitor *m, EventListener *l)
 {
         LIST_REMOVE(l, entry);
-        m->events.n_listeners--;
-        m->events.linger_usec = now_usec() + LINGER_USEC;
+        m->events->n_listeners--;
+        m->events->linger_usec = now_usec() + LINGER_USEC;
 }
 
 void events_add(Monitor *m, EventType type, json_object *data, bool is_relayed)
 {
-        if (!m->events.log)
+        if (!m->events->log)
                 return;
-        event_log_add(m->events.log, type, data, is_relayed);
+        event_log_add(m->events->log, type, data, is_relayed);
         wake_soon(m);
 }
 
@@ -114,7 +115,7 @@ void events_publish(Monitor *m, EventType type, const StrBuf *data)
         bool is_seen_everywhere = type == EVENT_STORAGE || type == EVENT_CLUSTER;
         AUTO_JSON *o = NULL;
 
-        if (!m->events.log)
+        if (!m->events->log)
                 return;
         if (!data)
                 o = json_object_new_object();
@@ -139,17 +140,17 @@ static int on_changes(sd_event_source *source, uint64_t usec, void *userdata)
         Monitor *m = userdata;
 
         (void) source, (void) usec;
-        for (size_t i = 0; i < m->events.tasks.n; i++) {
+        for (size_t i = 0; i < m->events->tasks.n; i++) {
                 AUTO_JSON *status = NULL;
 
-                if (task_store_status(m->core->tasks, m->events.tasks.items[i], &status, NULL) >= 0)
+                if (task_store_status(m->core->tasks, m->events->tasks.items[i], &status, NULL) >= 0)
                         json_object_object_del(status, "result"); /* it may have any size */
                 events_add(m, EVENT_TASK, status, true);
         }
-        strlist_deinit(&m->events.tasks);
-        if (m->events.have_locks_changed)
+        strlist_deinit(&m->events->tasks);
+        if (m->events->have_locks_changed)
                 events_publish(m, EVENT_LOCKS, NULL);
-        m->events.have_locks_changed = false;
+        m->events->have_locks_changed = false;
         return 0;
 }
 
@@ -157,32 +158,33 @@ static void on_task(void *userdata, const char *upid)
 {
         Monitor *m = userdata;
 
-        if (!m->events.log || strlist_has(&m->events.tasks, upid))
+        if (!m->events->log || strlist_has(&m->events->tasks, upid))
                 return;
-        if (strlist_adds(&m->events.tasks, upid) < 0)
+        if (strlist_adds(&m->events->tasks, upid) < 0)
                 events_add(m, EVENT_TASK, NULL, true);
-        timer_arm(m->core->event, &m->events.changes, CHANGES_USEC, on_changes, m);
+        timer_arm(m->core->event, &m->events->changes, CHANGES_USEC, on_changes, m);
 }
 
 static void on_locks(void *userdata)
 {
         Monitor *m = userdata;
 
-        if (!m->events.log)
+        if (!m->events->log)
                 return;
-        m->events.have_locks_changed = true;
-        timer_arm(m->core->event, &m->events.changes, CHANGES_USEC, on_changes, m);
+        m->events->have_locks_changed = true;
+        timer_arm(m->core->event, &m->events->changes, CHANGES_USEC, on_changes, m);
 }
 
-void events_init(Monitor *m)
+void events_init(Monitor *m, void (*on_open)(Monitor *m))
 {
+        m->events->on_open = on_open;
         task_store_watch(m->core->tasks, on_task, m);
         cluster_locks_watch(m->core->locks, on_locks, m);
 }
 
 void events_deinit(Monitor *m)
 {
-        Events *e = &m->events;
+        Events *e = m->events;
 
         task_store_watch(m->core->tasks, NULL, NULL);
         cluster_locks_watch(m->core->locks, NULL, NULL);
@@ -201,7 +203,7 @@ void events_report_volume(Monitor *m, const char *storage, const char *action, c
         AUTO(freep) char *volid = NULL;
         struct storaged_volname name;
 
-        if (!m->events.log)
+        if (!m->events->log)
                 return;
         jsonw_object_begin(&b);
         jsonw_add_string(&b, "storage", storage);

@@ -16,6 +16,7 @@ typedef struct EventListener {
 
 typedef struct Events {
         EventLog *log; /* NULL while no listener or other node wants events */
+        void (*on_open)(Monitor *m);
         LIST_HEAD(, EventListener) listeners;
         unsigned n_listeners;
         uint64_t linger_usec; /* until then the last listener can resume */
@@ -25,8 +26,8 @@ typedef struct Events {
         sd_event_source *wake, *beat, *changes;
 } Events;
 
-/* Begins to watch tasks and locks. */
-void events_init(Monitor *m);
+/* Begins to watch tasks and locks. `on_open` is called whenever events begin to be kept. */
+void events_init(Monitor *m, void (*on_open)(Monitor *m));
 /* Before tasks and locks are freed. */
 void events_deinit(Monitor *m);
 

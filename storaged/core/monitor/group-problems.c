@@ -6,7 +6,9 @@
 
 #include "core/guest/records.h"
 #include "core/job/duty.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/lun-watch.h"
+#include "core/monitor/state.h"
+#include "core/monitor/storage-watch.h"
 #include "core/storage/group.h"
 #include "core/storage/sharing.h"
 #include "core/volume/unleased.h"
@@ -165,7 +167,7 @@ static void check_lookalikes(Problems *list, const StorageConfig *s, const Watch
         const Monitor *m = list->core->monitor;
         json_object *row;
 
-        if (!m->luns.inventory || json_get(m->luns.inventory, "stale") || !lun_watch_is_following(m)) {
+        if (!m->luns->inventory || json_get(m->luns->inventory, "stale") || !lun_watch_is_following(m)) {
                 leave_undecided(list, s, "VG_COPY");
                 leave_undecided(list, s, "VG_NAMESAKE");
         }

@@ -7,4 +7,5 @@
 
 /* Asks the nodes which volumes they have open, and again from time to time while two have the same. NULL: all. */
 void job_open_volumes_read(Job *j, const char *storage);
+/* Adds what is known about the storage's volume group, without waiting. */
 void problems_of_group(Problems *list, const StorageConfig *s);

@@ -13,7 +13,8 @@
 #include "base/log.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/state.h"
+#include "core/monitor/storage-watch.h"
 #include "wire/json.h"
 
 #define WAITING_MAX 16384u
@@ -107,7 +108,7 @@ static void file_run(OffloadJob *work)
 
 int history_submit(Monitor *m, OffloadJob *work)
 {
-        Offload *files = m->history.files;
+        Offload *files = m->history->files;
 
         if (!files)
                 return -ECANCELED;
@@ -117,7 +118,7 @@ int history_submit(Monitor *m, OffloadJob *work)
 static void file_report(const FileWork *f, const char *storage)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        History *h = &f->monitor->history;
+        History *h = f->monitor->history;
 
         if (!f->fn) {
                 if (f->error < 0 && !h->is_failing)
@@ -209,16 +210,16 @@ void history_query_forecast(Monitor *m, const char *storage, reply_fn fn, void *
 /* Not on demand: the first write may come at the stop, when the event loop takes no new sources. */
 int history_init(Monitor *m)
 {
-        return offload_new(&m->history.files, m->core->event);
+        return offload_new(&m->history->files, m->core->event);
 }
 
 void history_deinit(Monitor *m)
 {
         WatchedStorage *w;
 
-        LIST_FOREACH (w, &m->storages.items, entry)
+        LIST_FOREACH (w, &m->storages->items, entry)
                 write_minute(m, w);
-        offload_finish(TAKE(m->history.files), END_WAIT_USEC);
+        offload_finish(TAKE(m->history->files), END_WAIT_USEC);
 }
 
 /* --- files of removed storages */

@@ -20,6 +20,7 @@ int history_submit(Monitor *m, OffloadJob *work);
 /* Removes the files of storages that are long gone. */
 void history_prune(Monitor *m);
 
-/* The replies of GET …/rrddata and GET …/forecast. Both update the storage's forecast. */
+/* The reply of GET …/rrddata. It also updates the storage's forecast. */
 void history_query(Monitor *m, const char *storage, Timeframe timeframe, bool is_max, reply_fn fn, void *userdata);
+/* The same for GET …/forecast. */
 void history_query_forecast(Monitor *m, const char *storage, reply_fn fn, void *userdata);

@@ -4,7 +4,8 @@
 
 #include "cluster/membership.h"
 #include "core/job/duty.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/state.h"
+#include "core/monitor/storage-watch.h"
 #include "core/volume/held.h"
 
 #define SETTLE_USEC (200 * USEC_PER_MSEC)
@@ -62,7 +63,7 @@ static const Duty holders_duty = { "read", "leases", .run = read_leases };
 /* The storages of the old result and of the new one have changed. */
 static void replace(Monitor *m, DeadHolders *new)
 {
-        DeadHolders *h = &m->holders;
+        DeadHolders *h = m->holders;
         AUTO(dead_holders_deinit) DeadHolders old = { .found = h->found };
 
         h->found = new->found;
@@ -97,12 +98,12 @@ void job_dead_holders_read(Job *j)
                 return;
         if (r >= 0)
                 replace(c->monitor, &s.result);
-        if (r < 0 || c->monitor->holders.found.n > 0)
+        if (r < 0 || c->monitor->holders->found.n > 0)
                 duty_want(c, &holders_duty, AGAIN_USEC);
 }
 
 void dead_holders_request(Monitor *m)
 {
-        if (membership_is_cluster(m->core->members) || m->holders.found.n > 0)
+        if (membership_is_cluster(m->core->members) || m->holders->found.n > 0)
                 duty_want(m->core, &holders_duty, SETTLE_USEC);
 }

@@ -18,6 +18,7 @@ typedef struct DeadHolders {
         VEC(DeadHolder) found;
 } DeadHolders;
 
+/* Frees the last result. */
 void dead_holders_deinit(DeadHolders *h);
 /* Soon reads the leases, and again from time to time while there are such volumes. */
 void dead_holders_request(Monitor *m);

@@ -4,8 +4,10 @@
 #include <time.h>
 
 #include "base/clock.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/lun-watch.h"
 #include "core/monitor/problems.h"
+#include "core/monitor/state.h"
+#include "core/monitor/storage-watch.h"
 #include "core/storage/storage.h"
 #include "wire/json-rows.h"
 
@@ -85,7 +87,7 @@ static void check_paths(Problems *list, const LunWatch *watch)
 void problems_of_luns(Problems *list)
 {
         const Monitor *m = list->core->monitor;
-        json_object *inventory = m ? m->luns.inventory : NULL, *luns = json_get(inventory, "luns");
+        json_object *inventory = m ? m->luns->inventory : NULL, *luns = json_get(inventory, "luns");
         const char *error = json_get_string(json_get(inventory, "multipathd"), "error");
         Problem p = { "MULTIPATHD_DOWN", SEVERITY_ERROR, .remedy = "install multipath-tools and start multipathd",
                       .alarm.name = "multipathd-down" };
@@ -99,7 +101,7 @@ void problems_of_luns(Problems *list)
                 problem_undecided(list, p.alarm.name, NULL);
                 return;
         }
-        check_paths(list, &m->luns);
+        check_paths(list, m->luns);
         for (size_t i = 0; i < json_count_rows(luns); i++)
                 has_map |= json_get(json_get_row(luns, i), "dm") != NULL;
         if (!has_map || !error)
@@ -137,7 +139,7 @@ const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
                 const char *wwid = json_get_string(lun, "wwid"), *failure = find_failure(lun, is_active);
                 uint64_t n_active = json_get_uint(lun, "n_active", 0), n_paths = json_get_uint(lun, "n_paths", 0);
                 Problem p = { NULL, SEVERITY_ERROR,     s->id,
-                              wwid, .remedy = SHOW_LUN, .since = lost_since(strmap_get(&m->luns.by_wwid, wwid)) };
+                              wwid, .remedy = SHOW_LUN, .since = lost_since(strmap_get(&m->luns->by_wwid, wwid)) };
 
                 if (failure) {
                         p.code = "STORAGE_LUN_BROKEN";

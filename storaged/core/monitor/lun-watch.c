@@ -7,8 +7,11 @@
 #include "base/log.h"
 #include "base/timer.h"
 #include "core/job/record.h"
+#include "core/monitor/events.h"
 #include "core/monitor/fingerprint.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/rounds.h"
+#include "core/monitor/state.h"
+#include "core/monitor/storage-watch.h"
 #include "core/san/lun.h"
 #include "wire/json.h"
 
@@ -44,7 +47,7 @@ static WatchedLun *watched_get(LunWatch *table, const char *wwid)
 /* The record is below /run, so its monotonic times stay valid. */
 void lun_watch_init(Monitor *m)
 {
-        (void) record_load(&m->core->paths, RECORD_LOST_PATHS, NULL, &m->luns.losses, NULL);
+        (void) record_load(&m->core->paths, RECORD_LOST_PATHS, NULL, &m->luns->losses, NULL);
 }
 
 /* The next daemon can't see the paths that the kernel has deleted, and would end their alarm. */
@@ -53,7 +56,7 @@ static int save_losses(Monitor *m, struct storaged_error *err)
         AUTO_JSON *losses = json_object_new_object();
         const WatchedLun *w;
 
-        LIST_FOREACH (w, &m->luns.items, entry) {
+        LIST_FOREACH (w, &m->luns->items, entry) {
                 AUTO_JSON *loss = w->lost_usec ? json_object_new_object() : NULL;
 
                 if (w->lost_usec &&
@@ -64,11 +67,11 @@ static int save_losses(Monitor *m, struct storaged_error *err)
         }
         if (!losses)
                 return error_oom(err);
-        if (m->luns.losses ? json_object_equal(losses, m->luns.losses) : json_object_object_length(losses) == 0)
+        if (m->luns->losses ? json_object_equal(losses, m->luns->losses) : json_object_object_length(losses) == 0)
                 return 0;
-        json_object_put(m->luns.losses);
-        m->luns.losses = TAKE(losses);
-        return record_store(&m->core->paths, RECORD_LOST_PATHS, NULL, m->luns.losses, NULL, err);
+        json_object_put(m->luns->losses);
+        m->luns->losses = TAKE(losses);
+        return record_store(&m->core->paths, RECORD_LOST_PATHS, NULL, m->luns->losses, NULL, err);
 }
 
 void lun_watch_deinit(LunWatch *table)
@@ -115,7 +118,7 @@ static void count_paths(WatchedLun *w, json_object *lun)
 static void take_lun(Monitor *m, json_object *lun)
 {
         static const char *const keys[] = { "state", "reason", "name", "content", "vg" };
-        WatchedLun *w = watched_get(&m->luns, json_get_string(lun, "wwid"));
+        WatchedLun *w = watched_get(m->luns, json_get_string(lun, "wwid"));
         uint64_t state = FINGERPRINT_INIT + json_get_uint(lun, "size", 0);
         json_object *paths = json_get(lun, "paths");
 
@@ -149,13 +152,13 @@ static int on_settled(sd_event_source *source, uint64_t usec, void *userdata)
 
 bool lun_watch_is_following(const Monitor *m)
 {
-        return !m->core->is_stopping && (m->luns.is_used || rounds_are_wanted(m));
+        return !m->core->is_stopping && (m->luns->is_used || rounds_are_wanted(m));
 }
 
 void lun_watch_request(Monitor *m)
 {
         if (!m->core->is_stopping)
-                timer_arm(m->core->event, &m->luns.timer, 0, on_settled, m);
+                timer_arm(m->core->event, &m->luns->timer, 0, on_settled, m);
 }
 
 void job_lun_watch_read(Job *j)
@@ -176,22 +179,22 @@ void lun_watch_update(Monitor *m, json_object *inventory)
 
         if (!luns) {
                 if (lun_watch_is_following(m))
-                        timer_arm(m->core->event, &m->luns.timer, SETTLE_USEC, on_settled, m);
+                        timer_arm(m->core->event, &m->luns->timer, SETTLE_USEC, on_settled, m);
                 return;
         }
         for (size_t i = 0; i < json_object_array_length(luns); i++)
                 take_lun(m, json_object_array_get_idx(luns, i));
-        for (WatchedLun *w = LIST_FIRST(&m->luns.items), *next; w; w = next) {
+        for (WatchedLun *w = LIST_FIRST(&m->luns->items), *next; w; w = next) {
                 next = LIST_NEXT(w, entry);
                 if (w->is_listed) {
                         w->is_listed = false;
                         continue;
                 }
                 publish(m, w->wwid, NULL);
-                watched_remove(&m->luns, w);
+                watched_remove(m->luns, w);
         }
-        json_object_put(m->luns.inventory);
-        m->luns.inventory = json_object_get(inventory);
+        json_object_put(m->luns->inventory);
+        m->luns->inventory = json_object_get(inventory);
         storage_watch_take_luns(m);
         if (save_losses(m, &err) < 0)
                 log_warning("can't save the lost paths, so a restart forgets them: %s", err.text);

@@ -26,7 +26,9 @@ typedef struct LunWatch {
         json_object *losses;    /* as saved for the next daemon: {wwid: {paths, since, timeout}}; or NULL */
 } LunWatch;
 
+/* Reads the lost paths that the last daemon has saved. */
 void lun_watch_init(Monitor *m);
+/* Forgets all LUNs. */
 void lun_watch_deinit(LunWatch *w);
 /* As CoreEvents.luns_changed. */
 void lun_watch_update(Monitor *m, json_object *inventory);

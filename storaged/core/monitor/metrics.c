@@ -5,7 +5,12 @@
 #include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/job/task.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/alarms.h"
+#include "core/monitor/delivery.h"
+#include "core/monitor/events.h"
+#include "core/monitor/lun-watch.h"
+#include "core/monitor/state.h"
+#include "core/monitor/storage-watch.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 #include "core/storage/status.h"
@@ -148,10 +153,10 @@ static void add_luns(Page *p)
         const WatchedLun *w;
 
         family(p, "lun_paths", "Paths to the LUN, including failed ones that the kernel has deleted.");
-        LIST_FOREACH (w, &p->monitor->luns.items, entry)
+        LIST_FOREACH (w, &p->monitor->luns->items, entry)
                 sample(p, LABELS("wwid", w->wwid), (double) (w->n_expected ? w->n_expected : w->n_paths));
         family(p, "lun_paths_active", "Usable paths to the LUN.");
-        LIST_FOREACH (w, &p->monitor->luns.items, entry)
+        LIST_FOREACH (w, &p->monitor->luns->items, entry)
                 sample(p, LABELS("wwid", w->wwid), (double) w->n_active);
 }
 
@@ -211,9 +216,9 @@ static void add_monitoring(Page *p, json_object *alarms)
 
         single(p, "alarms", "Open alarms of the cluster.", json_object_array_length(alarms));
         family(p, "notifications_total", "Attempts to send a notification.");
-        sample(p, LABELS("result", "ok"), (double) m->delivery.n_sent);
-        sample(p, LABELS("result", "error"), (double) m->delivery.n_failed);
-        single(p, "event_listeners", "Open event streams.", m->events.n_listeners);
+        sample(p, LABELS("result", "ok"), (double) m->delivery->n_sent);
+        sample(p, LABELS("result", "error"), (double) m->delivery->n_failed);
+        single(p, "event_listeners", "Open event streams.", m->events->n_listeners);
         family(p, "start_timestamp_seconds", "When the daemon started.");
         sample(p, LABELS("version", STORAGED_VERSION), (double) p->core->start_usec / USEC_PER_SEC);
 }

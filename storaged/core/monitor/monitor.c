@@ -8,9 +8,39 @@
 
 static const StorageFacts storage_facts = { problems_of_storage, storage_watch_get_luns };
 
+/* One block of memory, which begins with the Monitor. */
+static Monitor *monitor_new(void)
+{
+        struct {
+                Monitor monitor;
+                StorageWatch storages;
+                LunWatch luns;
+                DeadHolders holders;
+                Events events;
+                Relay relay;
+                History history;
+                Rounds rounds;
+                Alarms alarms;
+                Delivery delivery;
+        } *all = calloc(1, sizeof(*all));
+
+        if (!all)
+                return NULL;
+        all->monitor = (Monitor) { .storages = &all->storages,
+                                   .luns = &all->luns,
+                                   .holders = &all->holders,
+                                   .events = &all->events,
+                                   .relay = &all->relay,
+                                   .history = &all->history,
+                                   .rounds = &all->rounds,
+                                   .alarms = &all->alarms,
+                                   .delivery = &all->delivery };
+        return &all->monitor;
+}
+
 int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks)
 {
-        Monitor *m = calloc(1, sizeof(*m));
+        Monitor *m = monitor_new();
         int r;
 
         if (!m)
@@ -20,7 +50,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks)
         m->checks = checks;
         c->monitor = m;
         storage_table_set_facts(c->storages, &storage_facts);
-        r = delivery_init(&m->delivery, worker_path);
+        r = delivery_init(m->delivery, worker_path);
         if (r >= 0)
                 r = notify_config_parse("", 0, &m->config);
         if (r >= 0)
@@ -29,7 +59,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks)
                 r = alarms_init(m);
         if (r < 0)
                 return r;
-        events_init(m);
+        events_init(m, rounds_request);
         lun_watch_init(m);
         storage_watch_sync(m);
         relay_resume(m);
@@ -44,14 +74,14 @@ void monitor_close(Core *c)
 
         if (!m)
                 return;
-        delivery_deinit(&m->delivery);
+        delivery_deinit(m->delivery);
         history_deinit(m);
-        alarms_deinit(&m->alarms);
-        relay_deinit(&m->relay);
+        alarms_deinit(m->alarms);
+        relay_deinit(m->relay);
         events_deinit(m);
-        dead_holders_deinit(&m->holders);
-        lun_watch_deinit(&m->luns);
-        storage_watch_deinit(&m->storages);
+        dead_holders_deinit(m->holders);
+        lun_watch_deinit(m->luns);
+        storage_watch_deinit(m->storages);
         notify_config_deinit(&m->config);
         free(m);
 }
@@ -83,7 +113,7 @@ static void on_volume(Monitor *m, const DutyEvent *e)
 {
         events_report_volume(m, e->storage, e->action, e->volname);
         storage_watch_touch(m, e->storage);
-        if (m->holders.found.n > 0)
+        if (m->holders->found.n > 0)
                 dead_holders_request(m);
         if (str_eq(e->action, "repair"))
                 rounds_request_inspection(m);
@@ -124,8 +154,3 @@ const Duty monitor_duty = {
         .files = DUTY_FILES("user.cfg", NOTIFY_FILE),
         .on_event = on_event,
 };
-
-void monitor_ignore_reply(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        (void) userdata, (void) reply, (void) err;
-}

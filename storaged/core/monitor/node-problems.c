@@ -4,9 +4,11 @@
 
 #include "base/clock.h"
 #include "cluster/membership.h"
+#include "core/monitor/alarms.h"
 #include "core/monitor/ledger.h"
-#include "core/monitor/monitor.h"
 #include "core/monitor/problems.h"
+#include "core/monitor/rounds.h"
+#include "core/monitor/state.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 #include "host/abandoned.h"
@@ -44,7 +46,7 @@ static void check_quorum(Problems *list, const Member *members, size_t n)
                 if (members[i].is_online)
                         first = &members[i];
         problem_format_alarm_id(&p, c->node, id);
-        if (first && !first->is_local && !(c->monitor && ledger_is_open(c->monitor->alarms.local, id)))
+        if (first && !first->is_local && !(c->monitor && ledger_is_open(c->monitor->alarms->local, id)))
                 p.alarm.name = NULL;
         p.alarm.text = problem_text(list, "node '%s' has no quorum: shared storages can't be changed there", c->node);
         problem_add(list, &p, "%s", membership_check_quorum(c->members, &why) < 0 ? why.text : p.alarm.text);
@@ -83,7 +85,7 @@ void problems_of_cluster_directory(Problems *list)
                 problem_undecided(list, p.alarm.name, NULL);
                 return;
         }
-        failure = m->alarms.read_error.code ? &m->alarms.read_error : &m->alarms.write_error;
+        failure = m->alarms->read_error.code ? &m->alarms->read_error : &m->alarms->write_error;
         if (failure->code)
                 problem_add(list, &p, "node '%s' can't use the cluster directory: %s", list->core->node, failure->text);
 }

@@ -2,7 +2,8 @@
 #include "core/monitor/notify-file.h"
 
 #include "core/config/cluster-file.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/rounds.h"
+#include "core/monitor/state.h"
 #include "core/nodes/everywhere.h"
 
 static const ClusterFileType notify_file = { .name = NOTIFY_FILE, .lock = "storaged-notifications" };

@@ -6,8 +6,11 @@
 
 /* node-problems.c */
 void problems_of_members(Problems *list);
+/* The cluster file system, and the alarms' ledger in it. */
 void problems_of_cluster_directory(Problems *list);
+/* Those of this node that expire soon. */
 void problems_of_certificates(Problems *list);
+/* Workers that hang, and their limits. */
 void problems_of_workers(Problems *list);
 /* lun-problems.c */
 void problems_of_luns(Problems *list);
@@ -15,6 +18,7 @@ void problems_of_luns(Problems *list);
 const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
 /* storage-problems.c */
 void problems_of_storages(Problems *list);
+/* The same for one storage. */
 void problems_of_storage(Problems *list, const StorageConfig *s);
 /* Whether its usage has reached the limit of the alarm. */
 bool storage_is_nearly_full(Core *c, const StorageConfig *s);

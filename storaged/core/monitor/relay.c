@@ -13,7 +13,8 @@
 #include "base/log.h"
 #include "base/timer.h"
 #include "cluster/membership.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/events.h"
+#include "core/monitor/state.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "wire/json.h"
@@ -45,7 +46,7 @@ static RelayPeer *peer_get(Monitor *m, const char *node)
 {
         RelayPeer *p;
 
-        LIST_FOREACH (p, &m->relay.peers, entry)
+        LIST_FOREACH (p, &m->relay->peers, entry)
                 if (str_eq(p->node, node))
                         return p;
         p = calloc(1, sizeof(*p));
@@ -53,7 +54,7 @@ static RelayPeer *peer_get(Monitor *m, const char *node)
                 return NULL;
         p->monitor = m;
         (void) snprintf(p->node, sizeof(p->node), "%s", node);
-        LIST_INSERT_HEAD(&m->relay.peers, p, entry);
+        LIST_INSERT_HEAD(&m->relay->peers, p, entry);
         return p;
 }
 
@@ -66,7 +67,7 @@ static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
 
 static void advance_after(Monitor *m, uint64_t usec)
 {
-        timer_arm(m->core->event, &m->relay.timer, usec, on_timer, m);
+        timer_arm(m->core->event, &m->relay->timer, usec, on_timer, m);
 }
 
 /* If that time has not come yet, relay_advance() runs again then. */
@@ -214,7 +215,7 @@ static int peer_renew(RelayPeer *p)
         p->lease_usec = now_usec() + LEASE_USEC;
         p->send_usec = 0;
         if (is_new) {
-                p->position = p->monitor->events.log->next;
+                p->position = p->monitor->events->log->next;
                 p->has_gap = true;
                 note_subscription(p);
         }
@@ -263,7 +264,7 @@ static void on_sent(void *userdata, int status, const char *body, size_t len, co
 /* Returns the number of events. */
 static size_t take_batch(RelayPeer *p, StrBuf *batch)
 {
-        const EventLog *log = p->monitor->events.log;
+        const EventLog *log = p->monitor->events->log;
         size_t n = 0;
 
         if (p->position < log->first) {
@@ -313,7 +314,7 @@ void relay_advance(Monitor *m)
                 return;
         if (events_have_listeners(m))
                 subscribe_everywhere(m);
-        LIST_FOREACH (p, &m->relay.peers, entry)
+        LIST_FOREACH (p, &m->relay->peers, entry)
                 if (p->lease_usec)
                         peer_feed(p);
 }
@@ -322,7 +323,7 @@ bool relay_is_feeding(const Monitor *m)
 {
         const RelayPeer *p;
 
-        LIST_FOREACH (p, &m->relay.peers, entry)
+        LIST_FOREACH (p, &m->relay->peers, entry)
                 if (p->lease_usec)
                         return true;
         return false;

@@ -12,6 +12,7 @@ typedef struct Relay {
 
 /* Takes over the subscriptions that the last daemon served. */
 void relay_resume(Monitor *m);
+/* After the links to other nodes have ended. */
 void relay_deinit(Relay *r);
 /* Sends what is due: there are new events, listeners or members. */
 void relay_advance(Monitor *m);

@@ -12,10 +12,13 @@
 #include "base/clock.h"
 #include "base/timer.h"
 #include "core/job/duty.h"
+#include "core/monitor/alarms.h"
+#include "core/monitor/events.h"
 #include "core/monitor/group-problems.h"
-#include "core/monitor/monitor.h"
 #include "core/monitor/notify-file.h"
 #include "core/monitor/reason.h"
+#include "core/monitor/state.h"
+#include "core/monitor/storage-watch.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
 
@@ -26,15 +29,16 @@
 #define INTERVALS_WHEN_HEALTHY 10
 #define CHECKS_MAX 32u
 
-bool rounds_are_scraped(const Monitor *m)
+/* Whether somebody has read the metrics lately. */
+static bool is_scraped(const Monitor *m)
 {
-        return now_usec() < m->rounds.scraped_usec;
+        return now_usec() < m->rounds->scraped_usec;
 }
 
 bool rounds_are_wanted(const Monitor *m)
 {
-        return !m->core->is_stopping && (m->config.is_always || m->config.n_usable > 0 || m->events.log ||
-                                         rounds_are_scraped(m) || alarms_are_open(m));
+        return !m->core->is_stopping &&
+               (m->config.is_always || m->config.n_usable > 0 || m->events->log || is_scraped(m) || alarms_are_open(m));
 }
 
 static const Duty round_duty, inspection_duty;
@@ -46,14 +50,14 @@ static int on_impatient(sd_event_source *source, uint64_t usec, void *userdata)
         Monitor *m = userdata;
 
         (void) source, (void) usec;
-        if (m->rounds.call)
-                job_call_done(TAKE(m->rounds.call), NULL, NULL);
+        if (m->rounds->call)
+                job_call_done(TAKE(m->rounds->call), NULL, NULL);
         return 0;
 }
 
 static bool is_asking(const Monitor *m)
 {
-        return m->rounds.n_refreshing > 0 || duty_is_running(m->core, &inspection_duty);
+        return m->rounds->n_refreshing > 0 || duty_is_running(m->core, &inspection_duty);
 }
 
 /* A refresh or an inspection has ended. */
@@ -61,8 +65,8 @@ static void note_answer(Core *c)
 {
         Monitor *m = c->monitor;
 
-        if (m->rounds.call && !is_asking(m))
-                job_call_done(TAKE(m->rounds.call), NULL, NULL);
+        if (m->rounds->call && !is_asking(m))
+                job_call_done(TAKE(m->rounds->call), NULL, NULL);
 }
 
 static enum job_stop stop_waiting(void *data, bool is_end)
@@ -70,7 +74,7 @@ static enum job_stop stop_waiting(void *data, bool is_end)
         Monitor *m = data;
 
         (void) is_end;
-        m->rounds.call = NULL;
+        m->rounds->call = NULL;
         return JOB_STOP_OVER;
 }
 
@@ -81,11 +85,11 @@ static int wait_for_answers(Job *j, Monitor *m, struct storaged_error *err)
 
         if (!is_asking(m))
                 return 0;
-        m->rounds.call = job_call_new(j, err, "asking the storages");
-        if (!m->rounds.call)
+        m->rounds->call = job_call_new(j, err, "asking the storages");
+        if (!m->rounds->call)
                 return err->code;
         timer_arm(m->core->event, &timer, PATIENCE_USEC, on_impatient, m);
-        return job_call_wait(m->rounds.call, stop_waiting, m, NULL, err);
+        return job_call_wait(m->rounds->call, stop_waiting, m, NULL, err);
 }
 
 /* --- an inspection */
@@ -226,8 +230,7 @@ static void inspect_volumes(Job *j, Monitor *m, const char *id)
 {
         const StorageConfig *s = find_active(m->core, id);
         AUTO_JSON *sums = NULL;
-        bool is_known =
-                s && rounds_are_scraped(m) && type_has_op(s->type, SCHEMA_OP_LIST) && sum_volumes(j, s, &sums) >= 0;
+        bool is_known = s && is_scraped(m) && type_has_op(s->type, SCHEMA_OP_LIST) && sum_volumes(j, s, &sums) >= 0;
         WatchedStorage *w = storage_watch_find(m, id);
 
         if (!w)
@@ -243,7 +246,7 @@ static bool is_due(const Monitor *m, const WatchedStorage *w)
 
         /* A check that is raised is repeated in every round, so that its alarm rests on more than one answer. */
         return w->inspected_usec == 0 || now_usec() - w->inspected_usec >= INTERVALS_WHEN_HEALTHY * interval ||
-               (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds.begun_usec);
+               (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds->begun_usec);
 }
 
 static int inspect_all(Job *j, void *data, struct storaged_error *err)
@@ -253,7 +256,7 @@ static int inspect_all(Job *j, void *data, struct storaged_error *err)
         WatchedStorage *w;
 
         (void) data, (void) err;
-        LIST_FOREACH (w, &m->storages.items, entry)
+        LIST_FOREACH (w, &m->storages->items, entry)
                 if (is_due(m, w) && find_active(m->core, w->id) && strlist_adds(&due, w->id) >= 0)
                         w->inspected_usec = now_usec();
         for (size_t i = 0; i < due.n && !m->core->is_stopping; i++)
@@ -279,7 +282,7 @@ static void on_refreshed(void *userdata)
 
         if (!c->monitor) /* the storages outlive it */
                 return;
-        c->monitor->rounds.n_refreshing--;
+        c->monitor->rounds->n_refreshing--;
         note_answer(c);
 }
 
@@ -291,7 +294,7 @@ static void refresh_storages(Monitor *m)
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 if (storage_get_status(c, c->config->storages[i])->state == STORAGE_UNRESPONSIVE)
                         continue;
-                m->rounds.n_refreshing++;
+                m->rounds->n_refreshing++;
                 storage_refresh(c, c->config->storages[i], on_refreshed, c);
         }
 }
@@ -308,7 +311,7 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
                 alarms_forget_suspects(m);
                 return 0;
         }
-        m->rounds.begun_usec = now_usec();
+        m->rounds->begun_usec = now_usec();
         refresh_storages(m);
         r = wait_for_answers(j, m, err);
         if (r < 0)
@@ -343,10 +346,10 @@ void rounds_note_scrape(Monitor *m)
 {
         WatchedStorage *w;
 
-        if (!rounds_are_scraped(m)) {
-                LIST_FOREACH (w, &m->storages.items, entry)
+        if (!is_scraped(m)) {
+                LIST_FOREACH (w, &m->storages->items, entry)
                         w->inspected_usec = 0;
                 rounds_request(m);
         }
-        m->rounds.scraped_usec = now_usec() + SCRAPED_FOR_USEC;
+        m->rounds->scraped_usec = now_usec() + SCRAPED_FOR_USEC;
 }

@@ -14,8 +14,6 @@ typedef struct Rounds {
 
 /* Whether anybody uses the results. If not, the node has no timer and stays silent. */
 bool rounds_are_wanted(const Monitor *m);
-/* Whether somebody has read the metrics lately. */
-bool rounds_are_scraped(const Monitor *m);
 /* Somebody has read the metrics. */
 void rounds_note_scrape(Monitor *m);
 /* Reads notifications.cfg and the alarms soon, and makes a round if one is wanted. */

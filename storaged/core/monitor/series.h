@@ -43,7 +43,9 @@ typedef struct Forecast {
 void series_validate(Series *s, uint64_t location);
 /* `sample` counts as one, whatever its own n is. */
 void series_point_merge(SeriesPoint *p, const SeriesPoint *sample);
+/* Merges a sample into its point of each timeframe. */
 void series_add(Series *s, const SeriesPoint *sample);
 /* Appends the JSON array of GET …/rrddata. */
 void series_format(const Series *s, Timeframe timeframe, bool is_max, int64_t now, StrBuf *to);
+/* How fast the usage grows, and when the storage will be full. */
 Forecast series_forecast(const Series *s, int64_t now);

@@ -2,9 +2,12 @@
 /* The problems of a storage: whatever keeps a guest on this node from using it, or soon will. */
 #include "core/monitor/group-problems.h"
 #include "core/config/traits.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/holders.h"
 #include "core/monitor/problems.h"
 #include "core/monitor/reason.h"
+#include "core/monitor/rounds.h"
+#include "core/monitor/state.h"
+#include "core/monitor/storage-watch.h"
 #include "core/storage/storage.h"
 #include "wire/json-rows.h"
 
@@ -107,7 +110,7 @@ static void check_health(Problems *list, const StorageConfig *s, const WatchedSt
 
 static void check_holders(Problems *list, const StorageConfig *s)
 {
-        const DeadHolders *all = &list->core->monitor->holders;
+        const DeadHolders *all = list->core->monitor->holders;
 
         for (size_t i = 0; i < all->found.n; i++) {
                 const DeadHolder *h = &all->found.items[i];

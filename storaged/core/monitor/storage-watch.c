@@ -5,8 +5,12 @@
 #include "base/clock.h"
 #include "base/timer.h"
 #include "core/config/traits.h"
+#include "core/monitor/events.h"
 #include "core/monitor/fingerprint.h"
-#include "core/monitor/monitor.h"
+#include "core/monitor/history.h"
+#include "core/monitor/lun-watch.h"
+#include "core/monitor/rounds.h"
+#include "core/monitor/state.h"
 #include "core/san/lun-storages.h"
 #include "core/san/lun.h"
 #include "core/storage/status.h"
@@ -19,7 +23,7 @@
 
 WatchedStorage *storage_watch_find(const Monitor *m, const char *id)
 {
-        return strmap_get(&m->storages.by_id, id);
+        return strmap_get(&m->storages->by_id, id);
 }
 
 static void watched_remove(StorageWatch *table, WatchedStorage *w)
@@ -70,7 +74,7 @@ static void publish_status(Monitor *m, const StorageConfig *s)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
-        if (m->events.log && status_add_row(&b, m->core, s) >= 0)
+        if (m->events->log && status_add_row(&b, m->core, s) >= 0)
                 events_publish(m, EVENT_STATUS, &b);
 }
 
@@ -87,7 +91,7 @@ void storage_watch_announce(Monitor *m, const char *id)
 static json_object *describe_lun(const Monitor *m, json_object *lun)
 {
         static const char *const keys[] = { "wwid", "state", "reason", "n_paths", "n_active", NULL };
-        const WatchedLun *w = strmap_get(&m->luns.by_wwid, json_get_string(lun, "wwid"));
+        const WatchedLun *w = strmap_get(&m->luns->by_wwid, json_get_string(lun, "wwid"));
         AUTO_JSON *row = json_object_new_object();
 
         if (json_copy_members(row, lun, keys) < 0)
@@ -109,7 +113,7 @@ static void keep_lost_luns(const Monitor *m, const WatchedStorage *w, json_objec
 
         for (size_t i = 0; (old = json_get_row(w->luns, i)); i++) {
                 const char *wwid = json_get_string(old, "wwid");
-                json_object *lun = json_find_row(json_get(m->luns.inventory, "luns"), "wwid", wwid), *row;
+                json_object *lun = json_find_row(json_get(m->luns->inventory, "luns"), "wwid", wwid), *row;
 
                 if (json_find_row(json_get(by_storage, w->id), "wwid", wwid) ||
                     (lun ? json_get_uint(lun, "n_active", 0) > 0
@@ -133,7 +137,7 @@ static void add_troubled_maps(const Monitor *m, json_object *to)
 {
         json_object *lun;
 
-        for (size_t i = 0; (lun = json_get_row(json_get(m->luns.inventory, "luns"), i)); i++) {
+        for (size_t i = 0; (lun = json_get_row(json_get(m->luns->inventory, "luns"), i)); i++) {
                 AUTO_JSON *row = json_get(lun, "dm") ? describe_lun(m, lun) : NULL;
 
                 if (row && !str_eq(json_get_string(row, "state"), "ok"))
@@ -158,7 +162,7 @@ static bool take_lookalikes(Monitor *m, json_object *luns)
                             json_add_string(row, "kind", json_get_string(of, "kind")) < 0)
                                 return true;
                 }
-        LIST_FOREACH (w, &m->storages.items, entry) {
+        LIST_FOREACH (w, &m->storages->items, entry) {
                 if (json_object_equal(w->lookalikes, json_get(by_storage, w->id)))
                         continue;
                 json_object_put(w->lookalikes);
@@ -171,7 +175,7 @@ static bool take_lookalikes(Monitor *m, json_object *luns)
 void storage_watch_take_luns(Monitor *m)
 {
         AUTO_JSON *by_storage = json_object_new_object();
-        json_object *luns = json_get(m->luns.inventory, "luns"), *lun, *id;
+        json_object *luns = json_get(m->luns->inventory, "luns"), *lun, *id;
         WatchedStorage *w;
 
         if (!luns || !by_storage || luns_mark_storages(m->core, luns) < 0)
@@ -180,7 +184,7 @@ void storage_watch_take_luns(Monitor *m)
                 for (size_t k = 0; (id = json_get_row(json_get(lun, "storages"), k)); k++)
                         (void) json_push(json_ensure(by_storage, json_object_get_string(id), json_object_new_array),
                                          describe_lun(m, lun));
-        LIST_FOREACH (w, &m->storages.items, entry) {
+        LIST_FOREACH (w, &m->storages->items, entry) {
                 const StorageConfig *s = config_find(m->core->config, w->id);
 
                 if (s && offers_luns(m->core, s))
@@ -193,7 +197,7 @@ void storage_watch_take_luns(Monitor *m)
                 w->luns = json_object_get(json_get(by_storage, w->id));
                 storage_watch_announce(m, w->id);
         }
-        m->luns.is_used = take_lookalikes(m, luns) || json_object_object_length(by_storage) > 0;
+        m->luns->is_used = take_lookalikes(m, luns) || json_object_object_length(by_storage) > 0;
 }
 
 json_object *storage_watch_get_luns(const Core *c, const char *id)
@@ -227,7 +231,7 @@ static uint64_t location_of(const StorageConfig *s)
 
 static void take_definition(Monitor *m, const StorageConfig *s)
 {
-        WatchedStorage *old = storage_watch_find(m, s->id), *w = old ? old : watched_add(&m->storages, s->id);
+        WatchedStorage *old = storage_watch_find(m, s->id), *w = old ? old : watched_add(m->storages, s->id);
         uint64_t definition = definition_of(s);
 
         if (!w || w->definition == definition)
@@ -250,12 +254,12 @@ void storage_watch_sync(Monitor *m)
         const Config *config = m->core->config;
         bool has_removed = false;
 
-        for (WatchedStorage *w = LIST_FIRST(&m->storages.items), *next; w; w = next) {
+        for (WatchedStorage *w = LIST_FIRST(&m->storages->items), *next; w; w = next) {
                 next = LIST_NEXT(w, entry);
                 if (config_find(config, w->id))
                         continue;
                 publish_definition(m, w->id, "removed");
-                watched_remove(&m->storages, w);
+                watched_remove(m->storages, w);
                 has_removed = true;
         }
         for (size_t i = 0; i < config->n_storages; i++)
@@ -313,7 +317,7 @@ static int on_touched(sd_event_source *source, uint64_t usec, void *userdata)
         WatchedStorage *w;
 
         (void) source, (void) usec;
-        LIST_FOREACH (w, &m->storages.items, entry) {
+        LIST_FOREACH (w, &m->storages->items, entry) {
                 const StorageConfig *s = w->is_touched ? config_find(m->core->config, w->id) : NULL;
 
                 if (!s)
@@ -332,8 +336,8 @@ void storage_watch_touch(Monitor *m, const char *id)
         if (!w)
                 return;
         w->inspected_usec = 0;
-        if (!m->events.log)
+        if (!m->events->log)
                 return;
         w->is_touched = true;
-        timer_arm(m->core->event, &m->storages.timer, TOUCH_DELAY_USEC, on_touched, m);
+        timer_arm(m->core->event, &m->storages->timer, TOUCH_DELAY_USEC, on_touched, m);
 }

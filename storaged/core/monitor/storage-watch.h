@@ -35,6 +35,7 @@ typedef struct StorageWatch {
         sd_event_source *timer;
 } StorageWatch;
 
+/* Forgets all storages. */
 void storage_watch_deinit(StorageWatch *w);
 /* Valid until storage.cfg is read again. NULL if there is none. */
 WatchedStorage *storage_watch_find(const Monitor *m, const char *id);

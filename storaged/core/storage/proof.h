@@ -11,6 +11,7 @@ extern const Duty proof_duty;
 
 /* 0 or -ENOMEM. */
 int proofs_new(Proofs **ret);
+/* NULL is fine; returns NULL. */
 Proofs *proofs_free(Proofs *p);
 DEFINE_CLEANUP(Proofs *, proofs_free)
 
