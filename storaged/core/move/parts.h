@@ -92,11 +92,7 @@ bool source_needs_lease(json_object *source);
 
 /* --- plan.c: the rows of job_move_plan() */
 int plan_make(Job *j, const MoveSpec *spec, json_object *source, json_object **ret, struct storaged_error *err);
-
-/* --- survey.c: job_move_plan() for a spec with a round */
-int survey_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
-
-/* --- rights.c: -EACCES unless the user may change each guest that would follow the volume */
+/* -EACCES unless the user may change each guest that would follow the volume */
 int move_require_guests(Core *c, const char *user, json_object *use, struct storaged_error *err);
 
 /* --- target.c */
