@@ -79,6 +79,7 @@ static const Duty *const duties[] = {
         &fencing_duty,          /* core/fencing/upkeep.c */
         &fencing_options_duty,  /* core/fencing/roster.c */
         &claim_ha_duty,         /* core/pve/claim-ha.c */
+        &move_settle_duty,      /* core/move/settle.c */
         &recovery_duty,         /* core/volume/migrate.c */
         &login_key_duty,        /* access/login/state.c */
         &bootstrap_duty,        /* core/members/bootstrap.c */
@@ -515,7 +516,6 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = separate_resume(c);
         if (r < 0)
                 return error_set(err, r, "can't resume the separation of this node: %s", strerror(-r));
-        moves_recover(c);
         r = recovery_new(&c->recovery, c);
         if (r < 0)
                 return error_set(err, r, "can't resume migrations: %s", strerror(-r));

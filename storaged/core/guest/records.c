@@ -9,7 +9,7 @@
 static int load(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *lease = NULL, *ticket = NULL, *mark = NULL;
-        AUTO_JSON *found = NULL;
+        AUTO(mark_deinit) Mark found = { 0 };
         VolumeRecords *v = data;
         char storage[STORAGE_ID_MAX];
         const char *volname;
@@ -25,7 +25,7 @@ static int load(Core *c, void *data, struct storaged_error *err)
                 r = ticket_load(ticket, v->volid, &v->ticket, err);
         if (r >= 0)
                 r = mark_load(mark, &found, err);
-        v->is_moving = found && !str_eq(json_get_string(found, "state"), "moved");
+        v->is_moving = found.state != MARK_NONE && found.state != MARK_MOVED;
         if (r >= 0)
                 r = shared_disk_get(&c->paths, v->volid, err);
         v->is_shared_disk = r > 0;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Short forms of the calls that every step of a move makes. */
+/* Short forms of the calls that every step of a move makes, and its progress. */
 #include "core/move/parts.h"
+
+#include <sys/param.h>
 
 #include "wire/volname.h"
 
@@ -24,12 +26,17 @@ json_object *move_with(json_object *o, const char *key, json_object *value)
 
 int move_check_memory(int r, struct storaged_error *err)
 {
-        return r < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        return r < 0 ? error_oom(err) : 0;
 }
 
 int move_check_fault(int r, struct storaged_error *err)
 {
         return r < 0 ? error_set(err, r, "the move failed at a fault point: %s", strerror(-r)) : 0;
+}
+
+int move_set_text(char **text, const char *value, struct storaged_error *err)
+{
+        return move_check_memory(str_set(text, value), err);
 }
 
 int move_call(Job *j, enum volume_op op, const char *volid, json_object *args, json_object **ret,
@@ -45,7 +52,7 @@ int move_call(Job *j, enum volume_op op, const char *volid, json_object *args, j
                             .is_part = true,
                             .is_move = true };
 
-        return storage && owned ? job_volume(j, &call, ret, err) : move_check_memory(-ENOMEM, err);
+        return storage && owned ? job_volume(j, &call, ret, err) : error_oom(err);
 }
 
 int move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)
@@ -53,12 +60,12 @@ int move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error 
         return move_call(j, op, volid, json_object_new_object(), NULL, err);
 }
 
-int move_note_path(Job *j, const char *volid, json_object *o, const char *key, struct storaged_error *err)
+int move_read_path(Job *j, const char *volid, char **path, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
         int r = move_call(j, VOLUME_PATH, volid, json_object_new_object(), &answer, err);
 
-        return r < 0 ? r : move_check_memory(json_add_string(o, key, json_get_string(answer, "path")), err);
+        return r < 0 ? r : move_set_text(path, json_get_string(answer, "path"), err);
 }
 
 const StorageConfig *move_find_storage(const Job *j, const char *volid, struct storaged_error *err)
@@ -69,16 +76,43 @@ const StorageConfig *move_find_storage(const Job *j, const char *volid, struct s
         return core_find_usable(job_get_core(j), id, err);
 }
 
-void move_report(const Job *j, const Move *m, uint64_t done, uint64_t total)
+/* --- progress */
+
+static const char *const steps[] = { "prepare", "copy", "verify", "switch", "clean up", NULL };
+static const char *const phases[] = { "preparing", "copying", "verifying", "switching", "finishing" };
+
+void move_show_steps(const Job *j)
 {
-        if (m->spec->progress)
-                m->spec->progress(m->spec->userdata, done, total);
-        else
-                job_progress(j, done, total);
+        job_plan(j, steps);
 }
 
-void move_reach(const Job *j, const Move *m, const char *step)
+void move_reach(const Job *j, const Move *m, enum move_phase phase, uint64_t length)
 {
-        if (m->spec->has_steps)
-                job_reach(j, step);
+        MoveMeter *meter = m->meter;
+
+        assert(meter->finished + length <= meter->total);
+        meter->length = length;
+        meter->done = 0;
+        job_reach(j, steps[phase]);
+        task_set_phase(job_get_task(j), phases[phase]);
+        if (meter->is_shown) /* a task has no progress until its data moves */
+                job_progress(j, meter->finished, meter->total);
+}
+
+/* A copy drops holes from its total, and a mirror adds what the guest writes: neither may take the bar back. */
+void move_report(const Job *j, const Move *m, uint64_t done, uint64_t total)
+{
+        MoveMeter *meter = m->meter;
+
+        if (total > 0)
+                done = (uint64_t) ((double) MIN(done, total) / (double) total * (double) meter->length);
+        meter->done = MAX(meter->done, MIN(done, meter->length));
+        meter->is_shown = true;
+        job_progress(j, meter->finished + meter->done, meter->total);
+}
+
+void move_finish_pass(const Move *m)
+{
+        m->meter->finished += m->meter->length;
+        m->meter->length = m->meter->done = 0;
 }

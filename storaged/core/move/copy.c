@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
+#include "wire/traits.h"
 
 /* One call of a worker, fed by an export if `from` is set. */
 typedef struct Pass {
@@ -38,6 +39,11 @@ static void on_progress(void *userdata, uint64_t done, uint64_t total)
                 move_report(call->job, ((Pass *) call->place)->move, done, total);
 }
 
+static void ignore_progress(void *userdata, uint64_t done, uint64_t total)
+{
+        (void) userdata, (void) done, (void) total;
+}
+
 static int on_question(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
 {
         Pass *p = ((JobCall *) userdata)->place;
@@ -58,9 +64,13 @@ static int pass_send(Job *j, void *data, struct storaged_error *err)
         AUTO(closep) int fd = TAKE_FD(p->fds[0]);
         AUTO_JSON *args = stream_args(p, p->from);
         const StorageConfig *s = move_find_storage(j, p->from, err);
-        StorageCall call = {
-                .op = "export", .args = args, .fd = fd, .needs_activation = true, .progress = on_progress
-        };
+        /* The receiver knows how far the pass is, unless it leaves the stream to tar. */
+        StorageCall call = { .op = "export",
+                             .args = args,
+                             .fd = fd,
+                             .needs_activation = true,
+                             .progress = str_eq(p->stream, "tar+size") ? on_progress : ignore_progress,
+                             .userdata = p };
 
         return s ? job_worker(j, s->type, s, &call, NULL, err) : err->code;
 }
@@ -93,7 +103,7 @@ static int pass_run(Job *j, Pass *p, struct storaged_error *err)
         p->storage = p->move->spec->storage;
         p->fds[1] = -1;
         if (!p->args)
-                return move_check_memory(-ENOMEM, err);
+                return error_oom(err);
         if (!p->from)
                 return pass_receive(j, p, err);
         if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, p->fds) < 0)
@@ -105,29 +115,46 @@ static int pass_run(Job *j, Pass *p, struct storaged_error *err)
 }
 
 /* Runs the pass that reads the copy, and compares its checksum with that of the pass that has read the source. */
-static int verify(Job *j, json_object *disk, const Pass *source, Pass *copy, struct storaged_error *err)
+static int verify(Job *j, const MoveDisk *d, const Pass *source, Pass *copy, uint64_t share, struct storaged_error *err)
 {
         const char *expected = json_get_string(source->answer, "checksum"), *found;
         int r;
 
-        move_reach(j, source->move, "verify");
+        move_reach(j, copy->move, PHASE_VERIFY, share);
         r = pass_run(j, copy, err);
         if (r < 0)
                 return r;
         found = json_get_string(copy->answer, "checksum");
         if (!found || !str_eq(found, expected))
-                return error_set(err, -EIO, "the copy '%s' has checksum %s instead of %s: check storage '%s'",
-                                 json_get_string(disk, "to"), found ? found : "none", expected, copy->storage);
+                return error_set(err, -EIO, "the copy '%s' has checksum %s instead of %s: check storage '%s'", d->to,
+                                 found ? found : "none", expected, copy->storage);
         job_log(j, "verified %s%s: checksum %s", source->snapshot ? "snapshot " : "the data",
                 source->snapshot ? source->snapshot : "", found);
         return 0;
 }
 
-static json_object *get_snapshots(json_object *disk)
+static size_t count_snapshots(const MoveDisk *d)
 {
-        json_object *snapshots = json_get(disk, "snapshots");
+        return move_disk_keeps_snapshots(d) ? d->plan.snapshots.names.n : 0;
+}
 
-        return str_eq(json_get_string(snapshots, "fate"), "moved") ? json_get(snapshots, "names") : NULL;
+/* The states of a disk are its snapshots, from the oldest, and then the present one, whose name is NULL. */
+static const char *get_state_name(const MoveDisk *d, size_t state)
+{
+        return state < count_snapshots(d) ? d->plan.snapshots.names.items[state] : NULL;
+}
+
+/* Of the progress. */
+static uint64_t get_share(const MoveDisk *d, size_t state)
+{
+        size_t n = count_snapshots(d);
+
+        return d->share / (n + 1) + (state == n ? d->share % (n + 1) : 0);
+}
+
+uint64_t copy_get_last_share(const MoveDisk *d)
+{
+        return get_share(d, count_snapshots(d));
 }
 
 static bool is_in_files(const Job *j, const char *volid)
@@ -139,14 +166,14 @@ static bool is_in_files(const Job *j, const char *volid)
         return !s || s->type->naming == STORAGED_NAMING_FILE;
 }
 
-static int copy_attributes(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        const char *from = json_get_string(disk, "from_path"), *to = json_get_string(disk, "to_path");
-        const char *volid = json_get_string(disk, "to");
+        const char *from = d->from_path, *to = d->to_path;
+        const char *volid = d->to;
         AUTO(pass_deinit) Pass p = { .move = m, .op = "copy_attributes" };
         int r;
 
-        if (from[0] != '/' || to[0] != '/' || !is_in_files(j, json_get_string(disk, "from")) || !is_in_files(j, volid))
+        if (!path_is_local(from) || !path_is_local(to) || !is_in_files(j, d->from) || !is_in_files(j, volid))
                 return 0;
         p.args = TEXTS("volume", strchr(volid, ':') + 1, "from", from, "to", to);
         r = pass_run(j, &p, err);
@@ -158,179 +185,181 @@ static int copy_attributes(Job *j, Move *m, json_object *disk, struct storaged_e
 
 /* --- by blocks */
 
-static json_object *describe_target(const Job *j, json_object *disk, bool is_first)
+static json_object *describe_target(const Job *j, const MoveDisk *d, bool is_first)
 {
-        const char *format = json_get_string(disk, "format"), *contains = NULL;
-        const StorageConfig *s = config_find(job_get_core(j)->config, json_get_string(disk, "storage"));
+        const char *format = d->plan.format, *contains = NULL;
+        const StorageConfig *s = config_find(job_get_core(j)->config, d->plan.storage);
         const Feature *f = s && s->type ? type_find_feature(s->type, format, false) : NULL;
 
-        if (!is_first || str_eq(json_get_string(disk, "linked"), "kept"))
+        if (!is_first || d->plan.clone == CLONE_KEPT)
                 contains = "earlier";
         else if (!str_eq(format, "raw") || (f && (f->current & STORAGED_FEATURE_SPARSEINIT)))
                 contains = "zeroes";
-        return TEXTS("path", json_get_string(disk, "to_path"), "format", format, "contains", contains);
+        return TEXTS("path", d->to_path, "format", format, "contains", contains);
 }
 
-static int copy_state(Job *j, Move *m, json_object *disk, const char *snapshot, bool is_first,
-                      struct storaged_error *err)
+static int copy_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct storaged_error *err)
 {
-        AUTO(pass_deinit)
-        Pass write = { .move = m, .op = "copy", .snapshot = snapshot }, read = { .move = m, .op = "copy" };
-        json_object *source = json_get(disk, "source");
-        const char *path = json_get_string(disk, "from_path");
+        AUTO(pass_deinit) Pass write = { .move = m, .op = "copy", .snapshot = get_state_name(d, state) };
+        AUTO(pass_deinit) Pass read = { .move = m, .op = "copy" };
         int r;
 
-        write.args = move_with(json_object_new_object(), "target", describe_target(j, disk, is_first));
-        read.args = move_with(json_object_new_object(), "source", describe_target(j, disk, is_first));
+        write.args = move_with(json_object_new_object(), "target", describe_target(j, d, state == 0));
+        read.args = move_with(json_object_new_object(), "source", describe_target(j, d, state == 0));
         /* A raw file or device has no header that its plugin would have to check. */
-        if (!snapshot && path[0] == '/' && source_needs_lease(source) &&
-            str_eq(json_get_string(json_get(source, "row"), "format"), "raw"))
-                write.args = move_with(write.args, "source", TEXTS("path", path, "format", "raw"));
+        if (!write.snapshot && path_is_local(d->from_path) && source_needs_lease(&d->source) &&
+            str_eq(d->source.stat.format, "raw"))
+                write.args = move_with(write.args, "source", TEXTS("path", d->from_path, "format", "raw"));
         else
-                write.from = json_get_string(disk, "from");
-        move_reach(j, m, "copy");
+                write.from = d->from;
+        move_reach(j, m, PHASE_COPY, get_share(d, state));
         r = pass_run(j, &write, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.copied"), err);
-        return r < 0 || m->spec->skip_verify ? r : verify(j, disk, &write, &read, err);
+        if (r >= 0 && !m->spec->skip_verify)
+                r = verify(j, d, &write, &read, get_share(d, state), err);
+        move_finish_pass(m);
+        return r;
 }
 
-static int copy_snapshots(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int copy_snapshots(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        json_object *names = get_snapshots(disk);
-        const char *to = json_get_string(disk, "to");
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++) {
-                const char *name = json_object_get_string(json_get_row(names, i));
-
-                r = copy_state(j, m, disk, name, i == 0, err);
+        for (size_t i = 0; r >= 0 && i < count_snapshots(d); i++) {
+                r = copy_state(j, m, d, i, err);
                 if (r >= 0) /* in a chain, this file becomes the snapshot */
-                        r = copy_attributes(j, m, disk, err);
+                        r = copy_attributes(j, m, d, err);
                 if (r >= 0)
-                        r = move_call(j, VOLUME_SNAPSHOT, to, TEXTS("snapshot", name), NULL, err);
+                        r = move_call(j, VOLUME_SNAPSHOT, d->to, TEXTS("snapshot", get_state_name(d, i)), NULL, err);
                 if (r >= 0) /* a chain has a new top */
-                        r = move_do(j, VOLUME_ACTIVATE, to, err);
+                        r = move_do(j, VOLUME_ACTIVATE, d->to, err);
         }
         return r;
 }
 
-static int copy_blocks(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int copy_blocks(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = target_create(j, m, disk, err);
+        int r = target_create(j, m, d, err);
 
         if (r >= 0)
-                r = copy_snapshots(j, m, disk, err);
-        return r < 0 ? r : copy_state(j, m, disk, NULL, !get_snapshots(disk), err);
+                r = copy_snapshots(j, m, d, err);
+        return r < 0 ? r : copy_state(j, m, d, count_snapshots(d), err);
 }
 
 /* --- around a mirror */
 
 /* The guest sees the part that its target was rounded up by when it is started again. A mirror does not write there. */
-static int clear_tail(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int clear_tail(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass p = { .move = m, .op = "clear" };
-        const char *path = json_get_string(disk, "to_path");
-        uint64_t size = json_get_uint(disk, "size", 0);
+        const char *path = d->to_path;
+        uint64_t size = d->plan.size;
 
         /* Even a thin pool may have old data in the rest of its last block. Ceph and qcow2 have none. */
-        if (json_get_uint(disk, "to_size", 0) <= size || path[0] != '/' ||
-            !str_eq(json_get_string(disk, "format"), "raw"))
+        if (d->to_size <= size || !path_is_local(path) || !str_eq(d->plan.format, "raw"))
                 return 0;
         p.args = move_with(TEXTS("path", path, "format", "raw"), "offset", json_object_new_uint64(size));
         return pass_run(j, &p, err);
 }
 
-int copy_prepare_mirror(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int copy_prepare_mirror(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = target_create(j, m, disk, err);
+        int r = target_create(j, m, d, err);
 
         if (r >= 0)
-                r = clear_tail(j, m, disk, err);
+                r = clear_tail(j, m, d, err);
         if (r >= 0)
-                r = copy_snapshots(j, m, disk, err);
-        return r < 0 ? r : copy_attributes(j, m, disk, err);
+                r = copy_snapshots(j, m, d, err);
+        return r < 0 ? r : copy_attributes(j, m, d, err);
 }
 
-int copy_first_pass(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass p = { .move = m, .op = "copy" };
+        int r;
 
-        p.args = move_with(json_object_new_object(), "target", describe_target(j, disk, true));
-        p.args = move_with(p.args, "source", TEXTS("path", json_get_string(disk, "from_path"), "format", "raw"));
-        p.args = move_with(p.args, "live-size", json_object_new_uint64(json_get_uint(disk, "size", 0)));
-        return pass_run(j, &p, err);
+        p.args = move_with(json_object_new_object(), "target", describe_target(j, d, true));
+        p.args = move_with(p.args, "source", TEXTS("path", d->from_path, "format", "raw"));
+        p.args = move_with(p.args, "live-size", json_object_new_uint64(d->plan.size));
+        move_reach(j, m, PHASE_COPY, copy_get_last_share(d));
+        r = pass_run(j, &p, err);
+        move_finish_pass(m);
+        return r;
 }
 
 /* --- as a whole */
 
-static int import_whole(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int import_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(pass_deinit)
         Pass p = { .move = m,
                    .op = "import",
-                   .from = json_get_string(disk, "from"),
-                   .stream = json_get_string(disk, "stream"),
-                   .with_snapshots = get_snapshots(disk) != NULL };
-        bool is_image = source_is_image(json_get(disk, "source"));
+                   .from = d->from,
+                   .stream = d->plan.stream,
+                   .with_snapshots = move_disk_keeps_snapshots(d) };
+        bool is_image = source_is_image(&d->source);
         AUTO(freep) char *file = NULL;
-        int r = is_image ? target_announce(j, m, disk, err)
+        int r = is_image ? target_announce(j, m, d, err)
                          : move_check_memory(str_printf(&file, "%s%s", m->spec->storage, strchr(p.from, ':')), err);
 
         if (r < 0)
                 return r;
-        p.args = stream_args(&p, is_image ? json_get_string(disk, "temporary") : file);
-        move_reach(j, m, "copy");
+        p.args = stream_args(&p, is_image ? d->temporary : file);
+        move_reach(j, m, PHASE_COPY, d->share);
         r = pass_run(j, &p, err);
         if (r < 0)
                 return r;
-        return is_image ? target_name(j, m, disk, err) : target_adopt(j, m, disk, file, err);
+        return is_image ? target_name(j, m, d, err) : target_adopt(j, m, d, file, err);
 }
 
-static int verify_state(Job *j, Move *m, json_object *disk, const char *snapshot, struct storaged_error *err)
+static int verify_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct storaged_error *err)
 {
-        AUTO(pass_deinit)
-        Pass source = { .move = m, .op = "copy", .from = json_get_string(disk, "from"), .snapshot = snapshot };
-        AUTO(pass_deinit)
-        Pass copy = { .move = m, .op = "copy", .from = json_get_string(disk, "to"), .snapshot = snapshot };
+        const char *snapshot = get_state_name(d, state);
+        AUTO(pass_deinit) Pass source = { .move = m, .op = "copy", .from = d->from, .snapshot = snapshot };
+        AUTO(pass_deinit) Pass copy = { .move = m, .op = "copy", .from = d->to, .snapshot = snapshot };
+        uint64_t share = get_share(d, state);
         int r;
 
-        move_reach(j, m, "verify");
-        if (str_eq(json_get_string(disk, "format"), "subvol")) {
+        if (str_eq(d->plan.format, "subvol")) {
                 source.op = "compare_tree";
                 source.stream = "tar+size";
-                source.args = TEXTS("path", json_get_string(disk, "to_path"));
+                source.args = TEXTS("path", d->to_path);
+                move_reach(j, m, PHASE_VERIFY, share);
                 return pass_run(j, &source, err);
         }
         source.args = json_object_new_object();
         copy.args = json_object_new_object();
+        move_reach(j, m, PHASE_VERIFY, share / 2);
         r = pass_run(j, &source, err);
-        return r < 0 ? r : verify(j, disk, &source, &copy, err);
+        move_finish_pass(m);
+        return r < 0 ? r : verify(j, d, &source, &copy, share - share / 2, err);
 }
 
-static int copy_whole(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int copy_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        const char *notes = json_get_string(json_get(json_get(disk, "source"), "row"), "notes");
-        json_object *names = get_snapshots(disk);
-        size_t n = json_count_rows(names);
-        int r = import_whole(j, m, disk, err);
+        int r = import_whole(j, m, d, err);
 
         if (r >= 0)
                 r = move_check_fault(fault_point("move.copied"), err);
-        for (size_t i = 0; r >= 0 && i <= n && !m->spec->skip_verify; i++)
-                r = verify_state(j, m, disk, i < n ? json_object_get_string(json_get_row(names, i)) : NULL, err);
-        if (r >= 0 && notes)
-                r = move_call(j, VOLUME_SET_ATTRIBUTES, json_get_string(disk, "to"), TEXTS("notes", notes), NULL, err);
+        if (m->spec->skip_verify)
+                move_finish_pass(m);
+        for (size_t i = 0; r >= 0 && i <= count_snapshots(d) && !m->spec->skip_verify; i++) {
+                r = verify_state(j, m, d, i, err);
+                move_finish_pass(m);
+        }
+        if (r >= 0 && d->source.stat.notes)
+                r = move_call(j, VOLUME_SET_ATTRIBUTES, d->to, TEXTS("notes", d->source.stat.notes), NULL, err);
         return r;
 }
 
-int copy_volume(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = (json_get(disk, "stream") ? copy_whole : copy_blocks)(j, m, disk, err);
+        int r = (d->plan.stream ? copy_whole : copy_blocks)(j, m, d, err);
 
         if (r >= 0)
-                r = copy_attributes(j, m, disk, err);
-        if (r >= 0 && source_is_template(json_get(disk, "source")))
-                r = target_make_template(j, m, disk, err);
+                r = copy_attributes(j, m, d, err);
+        if (r >= 0 && d->source.name.is_template)
+                r = target_make_template(j, m, d, err);
         return r;
 }

@@ -3,95 +3,99 @@
  * Moves the disks of Proxmox VE's guests with `qm disk move`, one after another, because Proxmox VE relies on the names
  * of its block nodes. qm switches the guest first and writes the configuration a second or two later; if it dies in
  * between, we write it. Nothing is decided by qm's output: progress and the result are read from QEMU.
- *
- * Notes: "before": the guest's volumes on the target storage when qm was started; "speed"; "ended": qm has succeeded;
- * "live": the guest was seen on this new volume.
  */
 #include <inttypes.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
 #include "core/guest/agent.h"
-#include "core/guest/guest.h"
 #include "core/guest/places.h"
-#include "core/guest/switch.h"
 #include "core/move/driver.h"
-#include "core/volume/volume.h"
+#include "core/move/outcome.h"
+#include "core/move/parts.h"
 #include "wire/guestconf.h"
-#include "wire/json-rows.h"
 #include "wire/volname.h"
 
 #define RETRY_USEC (200 * USEC_PER_MSEC)
 
-/* What the guest has in the place of a disk. The texts belong to `guests`, and are NULL if there is nothing. */
+/* What the guest has in the place of a disk. The pointers are into `guests`, and NULL if there is nothing. */
 typedef struct Slot {
-        json_object *guests;
+        Inventory guests;
+        const Guest *guest;
         const char *live, *configured;
 } Slot;
 
 static void slot_deinit(Slot *s)
 {
-        json_object_put(s->guests);
+        inventory_deinit(&s->guests);
 }
 
-static const char *id_of(const MirrorDisk *d)
+static const char *id_of(const MoveDisk *d)
 {
-        return json_get_string(d->use, "id") ?: "";
+        return d->source.use.guest.id ?: "";
 }
 
-static const char *key_of(const MirrorDisk *d)
+static const char *key_of(const MoveDisk *d)
 {
-        return json_get_string(json_get(d->use, "disk"), "key") ?: "";
+        return d->source.use.disk.slot ?: "";
 }
 
-static int read_slot(Job *j, const MirrorDisk *d, Slot *ret, struct storaged_error *err)
+static int find_guest(Job *j, const MoveDisk *d, Slot *ret, struct storaged_error *err)
 {
-        const char *qdev = json_get_string(json_get(d->use, "disk"), "qdev");
-        int r = job_guests_here(j, &ret->guests, err);
-        json_object *guest = guest_get_by_id(ret->guests, id_of(d)), *disks;
+        const InventoryQuery query = { INVENTORY_ALL };
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        int r = job_inventory_here(j, &query, &ret->guests, err);
 
-        if (r >= 0 && !guest) { /* it has migrated while storaged was down */
-                json_object_put(TAKE(ret->guests));
-                r = job_guests_of_nodes(j, &ret->guests, err);
-                guest = guest_get_by_id(ret->guests, id_of(d));
+        if (r >= 0 && !inventory_find_named(&ret->guests, id_of(d))) { /* it has migrated while storaged was down */
+                r = job_inventory(j, &query, &all, err);
+                INVENTORY_EACH (g, &all)
+                        if (r >= 0 && !g->is_unasked)
+                                r = move_check_memory(inventory_add(&ret->guests, g), err);
         }
-        if (r >= 0 && json_get(guest, "problem"))
-                return error_set(err, -EBUSY, "guest %s: %s", id_of(d), json_get_string(guest, "problem"));
-        disks = json_get(guest, "disks");
-        for (size_t i = 0; i < json_count_rows(disks); i++) {
-                json_object *disk = json_get_row(disks, i);
+        ret->guest = inventory_find_named(&ret->guests, id_of(d));
+        return r;
+}
 
-                if (qdev && str_eq(json_get_string(disk, "qdev"), qdev))
-                        ret->live = json_get_string(disk, "volume") ?: json_get_string(disk, "path");
-                if (json_get_bool(disk, "configured", false) && str_eq(json_get_string(disk, "key"), key_of(d)))
-                        ret->configured = json_get_string(disk, "volume");
+static int read_slot(Job *j, const MoveDisk *d, Slot *ret, struct storaged_error *err)
+{
+        const char *qdev = d->source.use.disk.qdev;
+        int r = find_guest(j, d, ret, err);
+
+        if (r < 0 || !ret->guest)
+                return r;
+        if (ret->guest->problem)
+                return error_set(err, -EBUSY, "guest %s: %s", id_of(d), ret->guest->problem);
+        GUEST_EACH_NEED (n, ret->guest) {
+                if (need_is_drive(n) && qdev && str_eq(n->qdev, qdev))
+                        ret->live = n->volid ?: n->path;
+                if (need_is_drive(n) && n->is_configured && str_eq(n->slot, key_of(d)))
+                        ret->configured = n->volid;
+        }
+        return 0;
+}
+
+/* The guest's volumes on the target storage, except those that were there before. */
+static int list_new(Job *j, const MoveDisk *d, StrList *ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object(), *rows = NULL;
+        int r = move_check_memory(json_add_uint(args, "vmid", d->source.use.guest.vmid), err);
+
+        if (r >= 0)
+                r = job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = d->plan.storage, .args = args }, &rows,
+                               err);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+                const char *volid = json_get_string(json_get_row(rows, i), "volid");
+
+                if (volid && str_eq(json_get_string(json_get_row(rows, i), "content"), "images") &&
+                    !outcome_was_there_before(d, volid) && !strlist_has(ret, volid))
+                        r = move_check_memory(strlist_adds(ret, volid), err);
         }
         return r;
 }
 
-/* The guest's volumes on the target storage, except those that were there before. */
-static int list_new(Job *j, const MirrorDisk *d, json_object **ret, struct storaged_error *err)
-{
-        AUTO_JSON *args = json_object_new_object(), *volids = json_object_new_array(), *rows = NULL;
-        int r = volids ? json_add_uint(args, "vmid", json_get_uint(d->use, "vmid", 0)) : -ENOMEM;
-
-        if (r >= 0)
-                r = job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = d->storage, .args = args }, &rows, err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
-                const char *volid = json_get_string(json_get_row(rows, i), "volid");
-
-                if (str_eq(json_get_string(json_get_row(rows, i), "content"), "images") &&
-                    !guest_has_volume(json_get(d->notes, "before"), volid))
-                        r = json_push_unique(volids, volid);
-        }
-        if (r >= 0)
-                *ret = TAKE(volids);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
-}
-
 /* --- qm */
 
-static int call_qm(Job *j, const MirrorDisk *d, const char *op, json_object *argv, json_object **ret,
+static int call_qm(Job *j, const MoveDisk *d, const char *op, json_object *argv, json_object **ret,
                    struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
@@ -99,48 +103,49 @@ static int call_qm(Job *j, const MirrorDisk *d, const char *op, json_object *arg
 
         if (str_printf(&log, "%s/qm-%s.log", job_get_core(j)->paths.run, d->id) < 0 ||
             json_add_string(args, "log", log) < 0 || json_add(args, "argv", json_object_get(argv)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return job_agent(j, AGENT_QEMU, op, d->use, args, ret, err);
+                return error_oom(err);
+        return job_agent(j, AGENT_QEMU, op, d->source.use.json, args, ret, err);
 }
 
 /* Proxmox VE holds the lock for the whole of a move, and waits only 10 s for it. */
-static int wait_for_lock(Job *j, const MirrorDisk *d, int *ret_fd, struct storaged_error *err)
+static int wait_for_lock(Job *j, const MoveDisk *d, int *ret_fd, struct storaged_error *err)
 {
         int r;
 
         do
-                r = job_guest_lock(j, d->use, ret_fd, err);
+                r = job_guest_lock(j, d->source.use.json, ret_fd, err);
         while (r == -EBUSY);
         return r;
 }
 
-static int run_qm(Job *j, const MirrorDisk *d, struct storaged_error *err)
+static int run_qm(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         char limit[24];
-        const char *const words[] = { "disk",    "move",      id_of(d), key_of(d),  d->storage, "--format",
-                                      d->format, "--bwlimit", limit,    "--delete", "0" };
+        const char *const words[] = { "disk",     "move",         id_of(d),    key_of(d), d->plan.storage,
+                                      "--format", d->plan.format, "--bwlimit", limit,     "--delete",
+                                      "0" };
         AUTO_JSON *argv = json_object_new_array();
         AUTO(freep) char *program = NULL;
         int r = str_printf(&program, "%s" GUEST_QM, job_get_core(j)->paths.root);
 
-        (void) snprintf(limit, sizeof(limit), "%" PRIu64, (json_get_uint(d->notes, "speed", 0) + 1023) / 1024);
+        (void) snprintf(limit, sizeof(limit), "%" PRIu64, (d->notes.speed + 1023) / 1024);
         if (r >= 0)
                 r = json_push(argv, json_object_new_string(program));
-        for (size_t i = 0; r >= 0 && i < sizeof(words) / sizeof(words[0]); i++)
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(words); i++)
                 r = json_push(argv, json_object_new_string(words[i]));
         if (r < 0)
-                return error_set(err, r, "out of memory");
-        job_log(j, "running qm disk move %s %s %s", id_of(d), key_of(d), d->storage);
+                return error_oom(err);
+        job_log(j, "running qm disk move %s %s %s", id_of(d), key_of(d), d->plan.storage);
         r = call_qm(j, d, "qm-start", argv, NULL, err);
         (void) fault_point("guest.pve.started");
         return r;
 }
 
-static int start_disk(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_error *err)
+static int start_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(slot_deinit) Slot slot = { 0 };
         AUTO(closep) int lock = -EBADF;
-        json_object *before = NULL;
+        AUTO(strlist_deinit) StrList before = STRLIST_INIT;
         int r = wait_for_lock(j, d, &lock, err);
 
         if (r >= 0)
@@ -150,9 +155,13 @@ static int start_disk(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_er
                                  d->from, key_of(d));
         if (r >= 0)
                 r = list_new(j, d, &before, err);
-        if (r >= 0)
-                r = json_add(d->notes, "before", before) < 0 ? error_set(err, -ENOMEM, "out of memory")
-                                                             : m->save(j, m, err);
+        if (r < 0)
+                return r;
+        assert(!d->notes.has_before);
+        d->notes.has_before = true;
+        d->notes.before = before;
+        before = STRLIST_INIT;
+        r = move_save(j, m, err);
         closep(&lock);
         return r < 0 ? r : run_qm(j, d, err);
 }
@@ -160,10 +169,10 @@ static int start_disk(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_er
 /* --- qm's block job */
 
 /* It is named drive-KEY, and with -blockdev mirror-KEY. *ret stays NULL if there is none. */
-static int find_job(Job *j, QmpHold *hold, const MirrorDisk *d, json_object **ret, struct storaged_error *err)
+static int find_job(Job *j, QmpHold *hold, const MoveDisk *d, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *jobs = NULL;
-        int r = job_qmp(j, hold, d->use, "query-block-jobs", NULL, &jobs, err);
+        int r = job_qmp(j, hold, d->source.use.json, "query-block-jobs", NULL, &jobs, err);
 
         for (size_t i = 0; i < json_count_rows(jobs) && !*ret; i++) {
                 json_object *job = json_get_row(jobs, i);
@@ -176,32 +185,29 @@ static int find_job(Job *j, QmpHold *hold, const MirrorDisk *d, json_object **re
         return r;
 }
 
-/* A refusal is no error: the job may have ended, or the node be in use. */
-static int try_command(Job *j, QmpHold *hold, const MirrorDisk *d, const char *command, const char *key,
-                       const char *name, json_object *speed, struct storaged_error *err)
+/* Takes `args`. A refusal is no error: the job may have ended, or the node be in use. */
+static int try_command(Job *j, QmpHold *hold, const MoveDisk *d, const char *command, json_object *args,
+                       struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
-        int r;
+        AUTO_JSON *owned = args;
+        int r = owned ? job_qmp(j, hold, d->source.use.json, command, owned, NULL, err) : error_oom(err);
 
-        if (json_add_string(args, key, name) < 0 || (speed && json_add(args, "speed", json_object_get(speed)) < 0))
-                return error_set(err, -ENOMEM, "out of memory");
-        r = job_qmp(j, hold, d->use, command, args, NULL, err);
         return r == -EREMOTEIO ? 0 : r;
 }
 
 /* Only a job that is not ready: qm may have completed a ready one. It can't do so while we hold the monitor. */
-static int cancel_early(Job *j, const MirrorDisk *d, struct storaged_error *err)
+static int cancel_early(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         AUTO(qmp_hold_deinit) QmpHold hold = { 0 };
         AUTO_JSON *job = NULL;
         int r = find_job(j, &hold, d, &job, err);
 
         if (job && !json_get_bool(job, "ready", false))
-                r = try_command(j, &hold, d, "job-cancel", "id", json_get_string(job, "device"), NULL, err);
+                r = try_command(j, &hold, d, "job-cancel", TEXTS("id", json_get_string(job, "device")), err);
         return r == -ESRCH ? 0 : r;
 }
 
-static int end_qm(Job *j, const MirrorDisk *d, struct storaged_error *err)
+static int end_qm(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         for (;;) {
                 AUTO_JSON *status = NULL;
@@ -216,7 +222,7 @@ static int end_qm(Job *j, const MirrorDisk *d, struct storaged_error *err)
 }
 
 /* Removes the job of a qm that was killed. */
-static int end_orphan(Job *j, const MirrorDisk *d, struct storaged_error *err)
+static int end_orphan(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         for (;;) {
                 AUTO_JSON *job = NULL;
@@ -225,7 +231,7 @@ static int end_orphan(Job *j, const MirrorDisk *d, struct storaged_error *err)
                         str_eq(json_get_string(job, "status"), "concluded") ? "job-dismiss" : "job-cancel";
 
                 if (job)
-                        r = try_command(j, NULL, d, command, "id", json_get_string(job, "device"), NULL, err)
+                        r = try_command(j, NULL, d, command, TEXTS("id", json_get_string(job, "device")), err)
                                     ?: job_sleep(j, RETRY_USEC, err);
                 if (r < 0 || !job)
                         return r == -ESRCH ? 0 : r;
@@ -233,13 +239,12 @@ static int end_orphan(Job *j, const MirrorDisk *d, struct storaged_error *err)
 }
 
 /* Deletes the block nodes of a volume that a killed qm has left. Returns how many there were. */
-static int close_volume(Job *j, const MirrorDisk *d, const char *volid, struct storaged_error *err)
+static int close_volume(Job *j, const MoveDisk *d, const char *volid, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object(), *nodes = NULL;
         int n = 0, r = json_add_new(args, "flat", json_object_new_boolean(true));
 
-        r = r < 0 ? error_set(err, r, "out of memory")
-                  : job_qmp(j, NULL, d->use, "query-named-block-nodes", args, &nodes, err);
+        r = r < 0 ? error_oom(err) : job_qmp(j, NULL, d->source.use.json, "query-named-block-nodes", args, &nodes, err);
         for (size_t i = 0; r >= 0 && i < json_count_rows(nodes); i++) { /* parents come first */
                 json_object *node = json_get_row(nodes, i);
 
@@ -247,28 +252,30 @@ static int close_volume(Job *j, const MirrorDisk *d, const char *volid, struct s
                 if (r < 0 || !guestconf_disk_is(node, volid))
                         continue;
                 n++;
-                r = try_command(j, NULL, d, "blockdev-del", "node-name", json_get_string(node, "node-name"), NULL, err);
+                r = try_command(j, NULL, d, "blockdev-del", TEXTS("node-name", json_get_string(node, "node-name")),
+                                err);
         }
         return r < 0 && r != -ESRCH ? r : n;
 }
 
 /* --- the driver */
 
-static int set_speed(Job *j, Mirror *m, uint64_t speed, struct storaged_error *err)
+static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
-        (void) j;
-        for (size_t i = 0; i < m->n_disks; i++) /* only one disk is copied at a time; poll_disk() applies it */
-                if (json_add_uint(m->disks[i].notes, "speed", speed * m->n_disks) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+        (void) j, (void) err;
+        MOVE_EACH_DISK (d, m) { /* only one disk is copied at a time; poll_disk() applies it */
+                d->notes.has_speed = true;
+                d->notes.speed = speed * m->n_disks;
+        }
         return 0;
 }
 
-static int start(Job *j, Mirror *m, uint64_t speed, struct storaged_error *err)
+static int start(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
-        return set_speed(j, m, speed, err) ?: start_disk(j, m, m->disks, err);
+        return set_speed(j, m, speed, err) ?: start_disk(j, m, m->disks[0], err);
 }
 
-static int check_result(Job *j, const MirrorDisk *d, json_object *status, struct storaged_error *err)
+static int check_result(Job *j, MoveDisk *d, json_object *status, struct storaged_error *err)
 {
         AUTO(slot_deinit) Slot slot = { 0 };
         int r = read_slot(j, d, &slot, err);
@@ -279,10 +286,11 @@ static int check_result(Job *j, const MirrorDisk *d, json_object *status, struct
         if (volid_is_same(slot.live ?: slot.configured ?: d->from, d->from))
                 return error_set(err, -EIO, "guest %s: qm disk move failed: %s", id_of(d),
                                  json_get_string(status, "last") ?: "it ended without a message");
-        return json_add_bool01(d->notes, "ended", true) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        d->notes.is_ended = true;
+        return 0;
 }
 
-static int poll_disk(Job *j, const MirrorDisk *d, uint64_t *done, struct storaged_error *err)
+static int poll_disk(Job *j, MoveDisk *d, uint64_t *done, struct storaged_error *err)
 {
         AUTO_JSON *status = NULL, *job = NULL;
         int r = call_qm(j, d, "qm-status", NULL, &status, err);
@@ -295,50 +303,50 @@ static int poll_disk(Job *j, const MirrorDisk *d, uint64_t *done, struct storage
         if (!job)
                 return r == -ETIMEDOUT ? 0 : r; /* Proxmox VE's own tools use the same monitor */
         left = json_get_uint(job, "len", 0) - json_get_uint(job, "offset", 0);
-        *done += json_get_uint(job, "len", 0) > 0 && left < d->size ? d->size - left : 0;
-        if (json_get_uint(job, "speed", 0) == json_get_uint(d->notes, "speed", 0))
+        *done += json_get_uint(job, "len", 0) > 0 && left < d->plan.size ? d->plan.size - left : 0;
+        if (json_get_uint(job, "speed", 0) == d->notes.speed)
                 return 0;
-        return try_command(j, NULL, d, "block-job-set-speed", "device", json_get_string(job, "device"),
-                           json_get(d->notes, "speed"), err);
+        return try_command(j, NULL, d, "block-job-set-speed",
+                           move_with(TEXTS("device", json_get_string(job, "device")), "speed",
+                                     json_object_new_uint64(d->notes.speed)),
+                           err);
 }
 
-static int poll_disks(Job *j, Mirror *m, MirrorProgress *ret, struct storaged_error *err)
+static int poll_disks(Job *j, Move *m, MirrorProgress *ret, struct storaged_error *err)
 {
         int r = 0;
 
         *ret = (MirrorProgress) { .is_ready = true };
-        for (const MirrorDisk *d = m->disks; r >= 0 && d < m->disks + m->n_disks; d++) {
-                if (ret->is_ready && !json_get(d->notes, "ended"))
-                        r = json_get(d->notes, "before") ? poll_disk(j, d, &ret->done, err) : start_disk(j, m, d, err);
-                ret->total += d->size;
-                if (json_get(d->notes, "ended"))
-                        ret->done += d->size;
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0) {
+                if (ret->is_ready && !d->notes.is_ended)
+                        r = d->notes.has_before ? poll_disk(j, d, &ret->done, err) : start_disk(j, m, d, err);
+                ret->total += d->plan.size;
+                if (d->notes.is_ended)
+                        ret->done += d->plan.size;
                 else
                         ret->is_ready = false;
         }
         return r;
 }
 
-static int complete(Job *j, Mirror *m, struct storaged_error *err)
+static int complete(Job *j, Move *m, struct storaged_error *err)
 {
         (void) j, (void) m, (void) err; /* qm has done it */
         return 0;
 }
 
-static int name_target(Job *j, Mirror *m, const MirrorDisk *d, const char *volid, struct storaged_error *err)
+static int name_target(Job *j, Move *m, MoveDisk *d, const char *volid, struct storaged_error *err)
 {
-        return json_add_string(d->notes, "to", volid) < 0 ? error_set(err, -ENOMEM, "out of memory")
-                                                          : m->save(j, m, err);
+        return move_set_text(&d->notes.to, volid, err) ?: move_save(j, m, err);
 }
 
 /* qm removes its target when it fails, but not when it is killed. We only remove what QEMU proves to be that target. */
-static int check_leftover(Job *j, Mirror *m, const MirrorDisk *d, const Slot *slot, const char *volid,
-                          struct storaged_error *err)
+static int check_leftover(Job *j, Move *m, MoveDisk *d, const Slot *slot, const char *volid, struct storaged_error *err)
 {
         enum guest_names names = GUEST_NAMES_NEITHER;
-        int r = job_guest_which(j, d->use, volid, volid, &names, err);
+        int r = job_guest_which(j, d->source.use.json, volid, volid, &names, err);
 
-        if (r < 0 || names != GUEST_NAMES_NEITHER || guest_get_disk(guest_get_by_id(slot->guests, id_of(d)), volid))
+        if (r < 0 || names != GUEST_NAMES_NEITHER || guest_find_drive(slot->guest, volid))
                 return r;
         if (!slot->live)
                 return error_set(
@@ -352,62 +360,56 @@ static int check_leftover(Job *j, Mirror *m, const MirrorDisk *d, const Slot *sl
         return r > 0 ? name_target(j, m, d, volid, err) : r;
 }
 
-static int settle_on_source(Job *j, Mirror *m, const MirrorDisk *d, const Slot *slot, struct storaged_error *err)
+static int settle_on_source(Job *j, Move *m, MoveDisk *d, const Slot *slot, struct storaged_error *err)
 {
-        AUTO_JSON *volids = NULL;
-        int r;
+        AUTO(strlist_deinit) StrList volids = STRLIST_INIT;
+        int r = list_new(j, d, &volids, err);
 
-        if (json_get(d->notes, "live"))
-                return error_set(err, -EBUSY,
-                                 "guest %s was switched to '%s', but runs on the outdated '%s': shut it down", id_of(d),
-                                 json_get_string(d->notes, "live"), d->from);
-        if (slot->configured && !volid_is_same(slot->configured, d->from))
-                return error_set(err, -EBUSY, "guest %s runs on '%s', but its configuration has '%s' as %s: correct it",
-                                 id_of(d), d->from, slot->configured, key_of(d));
-        r = list_new(j, d, &volids, err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(volids); i++)
-                r = check_leftover(j, m, d, slot, json_object_get_string(json_get_row(volids, i)), err);
+        for (size_t i = 0; r >= 0 && i < volids.n; i++)
+                r = check_leftover(j, m, d, slot, volids.items[i], err);
         return r;
 }
 
-/* Returns the side. */
-static int settle_disk(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_error *err)
+static int settle_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct storaged_error *err)
 {
         AUTO(slot_deinit) Slot slot = { 0 };
         AUTO(closep) int lock = -EBADF;
-        GuestSwitch pair = { .from = d->from, .format = d->format };
+        GuestSwitch pair = { .from = d->from, .format = d->plan.format };
         int r = wait_for_lock(j, d, &lock, err) ?: end_orphan(j, d, err) ?: read_slot(j, d, &slot, err);
-        const char *volname;
+        QmOutcome o;
 
         if (r < 0)
                 return r;
-        pair.to = slot.live ?: json_get_string(d->notes, "live") ?: slot.configured ?: d->from;
-        if (volid_is_same(pair.to, d->from))
-                return settle_on_source(j, m, d, &slot, err) ?: MIRROR_SOURCE;
-        volname = str_skip(pair.to, d->storage);
-        if (!volname || volname[0] != ':' || guest_has_volume(json_get(d->notes, "before"), pair.to)) {
-                job_log(j, "somebody else has changed %s of guest %s to '%s'", key_of(d), id_of(d), pair.to);
-                /* Either way, nothing is deleted that the guest has used. */
-                return json_get(d->notes, "live") ? MIRROR_TARGET : MIRROR_SOURCE;
+        o = outcome_of_qm(d, slot.live, slot.configured, err);
+        *ret = o.side;
+        if (o.is_foreign) {
+                job_log(j, "somebody else has changed %s of guest %s to '%s'", key_of(d), id_of(d), o.volid);
+                return 0;
         }
-        if (pair.to != json_get_string(d->notes, "live") && json_add_string(d->notes, "live", pair.to) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        if (o.side != SIDE_TO)
+                return o.side == SIDE_FROM ? settle_on_source(j, m, d, &slot, err) : err->code;
+        r = move_set_text(&d->notes.live, o.volid, err);
+        pair.to = d->notes.live;
         closep(&lock);
-        r = name_target(j, m, d, pair.to, err) ?: job_guest_switch(j, d->use, &pair, 1, err) ?: close_volume(j, d, d->from, err);
-        return r < 0 ? r : MIRROR_TARGET;
+        if (r >= 0)
+                r = name_target(j, m, d, pair.to, err);
+        if (r >= 0)
+                r = job_guest_switch(j, d->source.use.json, &pair, 1, err);
+        return r < 0 ? r : close_volume(j, d, d->from, err);
 }
 
-static int settle(Job *j, Mirror *m, enum mirror_side *ret, struct storaged_error *err)
+static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *err)
 {
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                r = end_qm(j, &m->disks[i], err);
+                r = end_qm(j, m->disks[i], err);
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++) {
-                r = json_get(m->disks[i].notes, "before") ? settle_disk(j, m, &m->disks[i], err) : MIRROR_SOURCE;
-                ret[i] = r == MIRROR_TARGET ? MIRROR_TARGET : MIRROR_SOURCE;
+                ret[i] = SIDE_FROM;
+                if (m->disks[i]->notes.has_before)
+                        r = settle_disk(j, m, m->disks[i], &ret[i], err);
                 if (r >= 0)
-                        r = call_qm(j, &m->disks[i], "qm-forget", NULL, NULL, err);
+                        r = call_qm(j, m->disks[i], "qm-forget", NULL, NULL, err);
         }
         return r;
 }

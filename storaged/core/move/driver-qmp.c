@@ -2,7 +2,7 @@
 /*
  * Mirrors the disks of plain QEMU. A job that is not finalized automatically stops in the state "pending": both copies
  * are equal and flushed, and the guest's writes are held. When all disks are there, we commit: by the guest's
- * configuration, or by the note "committed" if it has none. Then the jobs are finalized. So at any moment the commit
+ * configuration, or by a note if it has none. Then the jobs are finalized. So at any moment the commit
  * says which copy has all confirmed writes, even if QEMU dies.
  *
  * The guest is paused for the switch: QEMU 7.2 aborts in job-finalize if a device such as IDE has queued a write.
@@ -11,10 +11,6 @@
  * blockdev-add, accepts Ceph's options as `pvesm path` prints them, inherits the aio mode, and closes its target.
  * But it opens no backing file until the switch, so QEMU would take the empty top of a chain for a disk of zeroes.
  * A target that may have one is therefore opened with blockdev-add.
- *
- * Notes: "nodes" (of the source, top down), "added" (we may have used blockdev-add); on the first disk "committed",
- * "paused" (by us), "spoiled", "first" (bytes of the first pass), "close" (since when little is left after that),
- * "done" (bytes at the last poll).
  */
 #include "core/move/driver.h"
 
@@ -22,10 +18,10 @@
 #include <sys/param.h>
 
 #include "base/fault.h"
+#include "core/config/traits.h"
 #include "core/guest/agent.h"
-#include "core/guest/guest.h"
-#include "core/guest/switch.h"
 #include "core/move/graph.h"
+#include "core/move/outcome.h"
 #include "core/move/parts.h"
 
 #define NAME_SIZE 32
@@ -38,7 +34,8 @@
 
 typedef struct Session {
         Job *job;
-        Mirror *mirror;
+        Move *move;
+        DriverNotes *notes; /* of the first disk */
         QmpHold hold;
         bool is_held;
         json_object *jobs; /* the last answer to query-jobs */
@@ -51,7 +48,9 @@ static void session_deinit(Session *s)
         json_object_put(s->jobs);
 }
 
-#define SESSION(s, held) AUTO(session_deinit) Session s = { .job = j, .mirror = m, .is_held = (held), .err = err }
+#define SESSION(s, held)     \
+        AUTO(session_deinit) \
+        Session s = { .job = j, .move = m, .notes = &m->disks[0]->notes, .is_held = (held), .err = err }
 
 /* Takes `args`. */
 static int execute(Session *s, const char *command, json_object *args, json_object **ret)
@@ -59,8 +58,9 @@ static int execute(Session *s, const char *command, json_object *args, json_obje
         AUTO_JSON *owned = args;
 
         if (!owned)
-                return move_check_memory(-ENOMEM, s->err);
-        return job_qmp(s->job, s->is_held ? &s->hold : NULL, s->mirror->disks[0].use, command, owned, ret, s->err);
+                return error_oom(s->err);
+        return job_qmp(s->job, s->is_held ? &s->hold : NULL, s->move->disks[0]->source.use.json, command, owned, ret,
+                       s->err);
 }
 
 static int query(Session *s, const char *command, json_object **ret)
@@ -69,7 +69,7 @@ static int query(Session *s, const char *command, json_object **ret)
 }
 
 /* Of the disk's job and of its new node. */
-static const char *get_name(const MirrorDisk *d, char buf[static NAME_SIZE])
+static const char *get_name(const MoveDisk *d, char buf[static NAME_SIZE])
 {
         (void) snprintf(buf, NAME_SIZE, "storaged-%s", d->id);
         return buf;
@@ -83,21 +83,14 @@ static int read_jobs(Session *s)
 }
 
 /* NULL: there is no job. */
-static const char *get_status(const Session *s, const MirrorDisk *d)
+static const char *get_status(const Session *s, const MoveDisk *d)
 {
         return json_get_string(json_find_row(s->jobs, "id", NAME(d)), "status");
 }
 
-static bool has_note(const Mirror *m, const char *key)
+static int save(Session *s)
 {
-        return json_get_bool(m->disks[0].notes, key, false);
-}
-
-static int set_note(Session *s, const char *key, bool value)
-{
-        int r = move_check_memory(json_add_bool01(s->mirror->disks[0].notes, key, value), s->err);
-
-        return r < 0 ? r : s->mirror->save(s->job, s->mirror, s->err);
+        return move_save(s->job, s->move, s->err);
 }
 
 /* Waits a little, and longer as the time since `begun` grows. */
@@ -107,7 +100,7 @@ static int linger(Session *s, uint64_t begun)
 
         if (usec > SWITCH_USEC)
                 return error_set(s->err, -ETIMEDOUT, "the mirror of '%s' hangs: check both storages",
-                                 s->mirror->disks[0].from);
+                                 s->move->disks[0]->from);
         return job_sleep(s->job, USEC_PER_MSEC + usec / 32, s->err);
 }
 
@@ -124,11 +117,6 @@ static json_object *find_image(json_object *devices, const char *node)
         return NULL;
 }
 
-static const char *get_root(const MirrorDisk *d)
-{
-        return json_get_string(json_get(d->use, "disk"), "node-name");
-}
-
 static int read_nodes(Session *s, json_object **ret)
 {
         return execute(s, "query-named-block-nodes",
@@ -136,13 +124,13 @@ static int read_nodes(Session *s, json_object **ret)
 }
 
 /* Takes `node`. QEMU keeps it until it is deleted, so the journal must know of it first. */
-static int add_node(Session *s, const MirrorDisk *d, json_object *node)
+static int add_node(Session *s, MoveDisk *d, json_object *node)
 {
         AUTO_JSON *named = move_with(node, "node-name", json_object_new_string(NAME(d)));
-        int r = move_check_memory(json_add_bool01(d->notes, "added", true), s->err);
+        int r;
 
-        if (r >= 0)
-                r = s->mirror->save(s->job, s->mirror, s->err);
+        d->notes.is_added = true;
+        r = save(s);
         return r < 0 ? r : execute(s, "blockdev-add", TAKE(named), NULL);
 }
 
@@ -154,7 +142,7 @@ static int delete_node(Session *s, const char *name)
         return r == -EREMOTEIO ? 0 : r;
 }
 
-static int read_allocation(Session *s, const MirrorDisk *d, uint64_t *ret)
+static int read_allocation(Session *s, const MoveDisk *d, uint64_t *ret)
 {
         AUTO_JSON *nodes = NULL;
         int r = read_nodes(s, &nodes);
@@ -164,7 +152,7 @@ static int read_allocation(Session *s, const MirrorDisk *d, uint64_t *ret)
 }
 
 /* Has QEMU zero the beginning of the empty target, as the mirror would, and looks whether that takes space. */
-static int qmp_fills_holes(Job *j, Mirror *m, const MirrorDisk *d, struct storaged_error *err)
+static int qmp_fills_holes(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         SESSION(s, true);
         uint64_t before = 0, after = 0;
@@ -172,7 +160,7 @@ static int qmp_fills_holes(Job *j, Mirror *m, const MirrorDisk *d, struct storag
         int r = add_node(&s, d, TEXTS("driver", "file", "filename", d->to_path, "discard", "unmap"));
 
         (void) snprintf(line, sizeof(line), "qemu-io %s \"write -q -z -u 0 %" PRIu64 "\"", NAME(d),
-                        MIN(d->size, PROBE_BYTES));
+                        MIN(d->plan.size, PROBE_BYTES));
         if (r >= 0)
                 r = read_allocation(&s, d, &before);
         if (r < 0)
@@ -185,7 +173,7 @@ static int qmp_fills_holes(Job *j, Mirror *m, const MirrorDisk *d, struct storag
         return r < 0 ? r : after > before;
 }
 
-static int wait_for_job(Session *s, const MirrorDisk *d, const char *wanted)
+static int wait_for_job(Session *s, const MoveDisk *d, const char *wanted)
 {
         for (uint64_t begun = now_usec();;) {
                 int r = read_jobs(s);
@@ -201,7 +189,7 @@ static int wait_for_job(Session *s, const MirrorDisk *d, const char *wanted)
 }
 
 /* From "ready" on, it notes every write of the guest. On standby, it does not touch the target. */
-static int hold_job(Session *s, const MirrorDisk *d)
+static int hold_job(Session *s, const MoveDisk *d)
 {
         int r = wait_for_job(s, d, "ready");
 
@@ -210,7 +198,7 @@ static int hold_job(Session *s, const MirrorDisk *d)
         return r < 0 ? r : wait_for_job(s, d, "standby");
 }
 
-static int set_job_speed(Session *s, const MirrorDisk *d, uint64_t speed)
+static int set_job_speed(Session *s, const MoveDisk *d, uint64_t speed)
 {
         int r = execute(s, "block-job-set-speed",
                         move_with(TEXTS("device", NAME(d)), "speed", json_object_new_uint64(speed)), NULL);
@@ -218,7 +206,7 @@ static int set_job_speed(Session *s, const MirrorDisk *d, uint64_t speed)
         return r == -EREMOTEIO ? 0 : r; /* the job has ended: the next query says why */
 }
 
-static int qmp_resume(Job *j, Mirror *m, const MirrorDisk *d, uint64_t speed, struct storaged_error *err)
+static int qmp_resume(Job *j, Move *m, const MoveDisk *d, uint64_t speed, struct storaged_error *err)
 {
         SESSION(s, false);
 
@@ -227,15 +215,15 @@ static int qmp_resume(Job *j, Mirror *m, const MirrorDisk *d, uint64_t speed, st
 }
 
 /* A target with the snapshots of a chain already has all that is below its top. */
-static const char *choose_sync(const MirrorDisk *d, const DiskGraph *source)
+static const char *choose_sync(const MoveDisk *d, const DiskGraph *source)
 {
-        return d->skips_first_pass ? "none" : d->with_snapshots && source->is_chain ? "top" : "full";
+        return d->skips_first_pass ? "none" : move_disk_keeps_snapshots(d) && source->is_chain ? "top" : "full";
 }
 
-static int start_disk(Session *s, const MirrorDisk *d, const DiskGraph *source, uint64_t speed)
+static int start_disk(Session *s, MoveDisk *d, const char *driver, const DiskGraph *source, uint64_t speed)
 {
-        bool is_layered = d->with_snapshots && str_eq(d->format, "qcow2");
-        AUTO_JSON *target = graph_describe_target(d, source);
+        bool is_layered = move_disk_keeps_snapshots(d) && str_eq(d->plan.format, "qcow2");
+        AUTO_JSON *target = graph_describe_target(d, driver, source);
         AUTO(freep) char *name = NULL;
         json_object *args;
         int r = is_layered
@@ -244,10 +232,10 @@ static int start_disk(Session *s, const MirrorDisk *d, const DiskGraph *source, 
 
         if (r < 0)
                 return r;
-        args = TEXTS("job-id", NAME(d), "device", get_root(d), "sync", choose_sync(d, source), "replaces",
-                     str_eq(source->replaced, get_root(d)) ? NULL : source->replaced, "target", name ?: NAME(d),
-                     "node-name", name ? NAME(d) : NULL, "format", json_get_string(target, "driver"), "mode",
-                     name ? "existing" : NULL);
+        args = TEXTS("job-id", NAME(d), "device", d->source.use.disk.node_name, "sync", choose_sync(d, source),
+                     "replaces", str_eq(source->replaced, d->source.use.disk.node_name) ? NULL : source->replaced,
+                     "target", name ?: NAME(d), "node-name", name ? NAME(d) : NULL, "format",
+                     json_get_string(target, "driver"), "mode", name ? "existing" : NULL);
         args = move_with(args, "speed", json_object_new_uint64(d->skips_first_pass ? 0 : speed));
         args = move_with(args, "buf-size", json_object_new_uint64(BUFFER_BYTES));
         args = move_with(args, "auto-finalize", json_object_new_boolean(false));
@@ -259,28 +247,39 @@ static int start_disk(Session *s, const MirrorDisk *d, const DiskGraph *source, 
         return r >= 0 && d->skips_first_pass ? hold_job(s, d) : r;
 }
 
-static int qmp_start(Job *j, Mirror *m, uint64_t speed, struct storaged_error *err)
+static const StorageConfig *find_storage(const Session *s, const char *id)
+{
+        return config_find(job_get_core(s->job)->config, id);
+}
+
+static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
         SESSION(s, false);
         AUTO_JSON *nodes = NULL, *stats = NULL;
         DiskGraph graphs[MOVE_DISKS_MAX] = { 0 };
+        const char *drivers[MOVE_DISKS_MAX] = { 0 };
         int r = read_nodes(&s, &nodes);
 
         if (r >= 0)
                 r = query(&s, "query-blockstats", &stats);
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++) {
-                const MirrorDisk *d = &m->disks[i];
-                json_object *row = json_find_row(stats, "node-name", get_root(d));
+                MoveDisk *d = m->disks[i];
+                json_object *row = json_find_row(stats, "node-name", d->source.use.disk.node_name);
 
-                r = graph_read(d, row, nodes, &graphs[i], err);
-                if (r >= 0 && (json_add_new(d->notes, "nodes", json_object_new_array()) < 0 ||
-                               graph_list_nodes(row, json_get(d->notes, "nodes")) < 0))
-                        r = move_check_memory(-ENOMEM, err);
+                drivers[i] = storage_get_qemu_driver(find_storage(&s, m->storage), d->to_path);
+                if (!drivers[i])
+                        return error_set(err, -EOPNOTSUPP,
+                                         "storage '%s' does not say how QEMU opens '%s': stop the guest to move it",
+                                         m->storage, d->to_path);
+                r = graph_read(d, storage_get_traits(find_storage(&s, d->source.name.storage))->qemu_protocol, row,
+                               nodes, &graphs[i], err);
+                if (r >= 0)
+                        r = move_check_memory(graph_list_nodes(row, &d->notes.nodes), err);
         }
         if (r >= 0)
-                r = m->save(j, m, err);
+                r = save(&s);
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                r = start_disk(&s, &m->disks[i], &graphs[i], speed);
+                r = start_disk(&s, m->disks[i], drivers[i], &graphs[i], speed);
         return r;
 }
 
@@ -289,7 +288,7 @@ static int count_jobs(Session *s, const char *wanted)
 {
         int n = 0, r = read_jobs(s);
 
-        for (const MirrorDisk *d = s->mirror->disks; r >= 0 && d < s->mirror->disks + s->mirror->n_disks; d++) {
+        MOVE_EACH_DISK_WHILE (d, s->move, r >= 0) {
                 const char *status = get_status(s, d),
                            *why = json_get_string(json_find_row(s->jobs, "id", NAME(d)), "error");
 
@@ -316,58 +315,56 @@ static int count_writes(Session *s, MirrorProgress *p)
         return r;
 }
 
-static int qmp_poll(Job *j, Mirror *m, MirrorProgress *ret, struct storaged_error *err)
+static int qmp_poll(Job *j, Move *m, MirrorProgress *ret, struct storaged_error *err)
 {
         SESSION(s, false);
         MirrorProgress p = { 0 };
-        uint64_t first = json_get_uint(m->disks[0].notes, "first", 0);
-        uint64_t since = json_get_uint(m->disks[0].notes, "close", now_usec());
+        DriverNotes *notes = s.notes;
         int n = count_jobs(&s, "ready"), r = n < 0 ? n : count_writes(&s, &p);
 
         if (r < 0)
                 return r;
-        for (const MirrorDisk *d = m->disks; d < m->disks + m->n_disks; d++) {
+        MOVE_EACH_DISK (d, m) {
                 json_object *job = json_find_row(s.jobs, "id", NAME(d));
 
                 p.done += json_get_uint(job, "current-progress", 0);
                 p.total += json_get_uint(job, "total-progress", 0);
         }
-        if (first == 0 || p.done < first || p.total - p.done > CLOSE_BYTES)
-                since = now_usec();
+        if (notes->first_pass == 0 || p.done < notes->first_pass || p.total - p.done > CLOSE_BYTES)
+                notes->close_usec = now_usec();
         /* If the mirror does not advance, its target may hang, and pausing the guest would block QEMU on it. */
         p.is_ready = ((size_t) n == m->n_disks && p.total - p.done <= CLOSE_BYTES) ||
-                     (now_usec() - since > CLOSE_USEC && p.done > json_get_uint(m->disks[0].notes, "done", 0));
+                     (now_usec() - notes->close_usec > CLOSE_USEC && p.done > notes->done);
+        notes->is_polled = true;
+        notes->done = p.done;
+        notes->first_pass = notes->first_pass ?: p.total;
         *ret = p;
-        if (json_add_uint(m->disks[0].notes, "done", p.done) < 0)
-                return move_check_memory(-ENOMEM, err);
-        if (first == 0 && json_add_uint(m->disks[0].notes, "first", p.total) < 0)
-                return move_check_memory(-ENOMEM, err);
-        return move_check_memory(json_add_uint(m->disks[0].notes, "close", since), err);
+        return 0;
 }
 
-static int qmp_set_speed(Job *j, Mirror *m, uint64_t speed, struct storaged_error *err)
+static int qmp_set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
         SESSION(s, false);
         int r = 0;
 
-        for (const MirrorDisk *d = m->disks; r >= 0 && d < m->disks + m->n_disks; d++)
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
                 r = set_job_speed(&s, d, speed);
         return r;
 }
 
 /* --- switching */
 
-/* If the guest runs, sets the note and pauses it. */
-static int pause_guest(Session *s, const char *note)
+/* If the guest runs, notes that, and pauses it. spoils: it should have been paused already. */
+static int pause_guest(Session *s, bool spoils)
 {
         AUTO_JSON *status = NULL;
         int r = query(s, "query-status", &status);
 
         if (r < 0 || !json_get_bool(status, "running", false))
                 return r;
-        r = move_check_memory(json_add_bool01(s->mirror->disks[0].notes, "paused", true), s->err);
-        if (r >= 0)
-                r = set_note(s, note, true);
+        s->notes->was_paused = s->notes->is_paused = true;
+        s->notes->is_spoiled |= spoils;
+        r = save(s);
         return r < 0 ? r : query(s, "stop", NULL);
 }
 
@@ -376,12 +373,15 @@ static int resume_guest(Session *s)
         AUTO_JSON *status = NULL;
         int r;
 
-        if (!has_note(s->mirror, "paused"))
+        if (!s->notes->is_paused)
                 return 0;
         r = query(s, "query-status", &status);
         if (r >= 0 && str_eq(json_get_string(status, "status"), "paused"))
                 r = query(s, "cont", NULL);
-        return r < 0 ? r : set_note(s, "paused", false);
+        if (r < 0)
+                return r;
+        s->notes->is_paused = false;
+        return save(s);
 }
 
 static int wait_for_all(Session *s, const char *status)
@@ -389,12 +389,11 @@ static int wait_for_all(Session *s, const char *status)
         for (uint64_t begun = now_usec();;) {
                 int r = count_jobs(s, status);
 
-                if (r < 0 || (size_t) r == s->mirror->n_disks)
+                if (r < 0 || (size_t) r == s->move->n_disks)
                         return r;
-                if (now_usec() - begun > PAUSE_AFTER_USEC && !has_note(s->mirror, "paused") &&
-                    str_eq(status, "ready")) {
-                        r = pause_guest(s, "paused");
-                        if (has_note(s->mirror, "paused"))
+                if (now_usec() - begun > PAUSE_AFTER_USEC && !s->notes->is_paused && str_eq(status, "ready")) {
+                        r = pause_guest(s, false);
+                        if (s->notes->is_paused)
                                 job_log(s->job,
                                         "the guest writes faster than the mirror copies: pausing it for the rest");
                 }
@@ -405,55 +404,41 @@ static int wait_for_all(Session *s, const char *status)
         }
 }
 
-static GuestSwitch make_pair(const MirrorDisk *d, enum mirror_side side)
-{
-        if (side == MIRROR_TARGET)
-                return (GuestSwitch) { .from = d->from,
-                                       .to = d->to,
-                                       .to_path = d->to_path,
-                                       .format = d->format,
-                                       .with_snapshots = d->with_snapshots };
-        return (GuestSwitch) { .from = d->to,
-                               .to = d->from,
-                               .to_path = d->from_path,
-                               .format = d->from_format,
-                               .with_snapshots = d->with_snapshots };
-}
-
 static int commit(Session *s)
 {
-        const Mirror *m = s->mirror;
+        const Move *m = s->move;
         GuestSwitch pairs[MOVE_DISKS_MAX];
 
-        if (!guest_has_config(m->disks[0].use))
-                return set_note(s, "committed", true);
+        assert(m->state == MOVE_SWITCHING);
+        if (!guest_use_has_config(&m->disks[0]->source.use)) {
+                s->notes->is_committed = true;
+                return save(s);
+        }
         for (size_t i = 0; i < m->n_disks; i++)
-                pairs[i] = make_pair(&m->disks[i], MIRROR_TARGET);
-        return job_guest_switch(s->job, m->disks[0].use, pairs, m->n_disks, s->err);
+                pairs[i] = move_disk_switch_to(m->disks[i], SIDE_TO);
+        return job_guest_switch(s->job, m->disks[0]->source.use.json, pairs, m->n_disks, s->err);
 }
 
 static bool has_failed(const Session *s)
 {
-        for (const MirrorDisk *d = s->mirror->disks; d < s->mirror->disks + s->mirror->n_disks; d++)
+        MOVE_EACH_DISK (d, s->move)
                 if (json_get(json_find_row(s->jobs, "id", NAME(d)), "error"))
                         return true;
         return false;
 }
 
 /* What scripts that talk to QEMU have to know. */
-static void report_changes(Job *j, const MirrorDisk *d)
+static void report_changes(Job *j, const MoveDisk *d)
 {
-        json_object *nodes = json_get(d->notes, "nodes");
-
-        for (size_t i = 0; i < json_count_rows(nodes); i++)
-                if (json_object_get_string(json_get_row(nodes, i))[0] != '#') { /* QEMU has not made that name up */
+        for (size_t i = 0; i < d->notes.nodes.n; i++)
+                if (d->notes.nodes.items[i][0] != '#') { /* QEMU has not made that name up */
                         job_log(j, "until the guest is restarted, QEMU's node '%s' replaces the named nodes of '%s'",
                                 NAME(d), d->from);
                         break;
                 }
 }
 
-static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
+static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
 {
         SESSION(s, true);
         uint64_t begun;
@@ -463,11 +448,11 @@ static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
                 r = wait_for_all(&s, "ready");
         begun = now_usec();
         if (r >= 0)
-                r = pause_guest(&s, "paused");
+                r = pause_guest(&s, false);
         if (r >= 0) /* pausing puts the jobs on standby for a moment */
                 r = wait_for_all(&s, "ready");
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                r = execute(&s, "job-complete", TEXTS("id", NAME(&m->disks[i])), NULL);
+                r = execute(&s, "job-complete", TEXTS("id", NAME(m->disks[i])), NULL);
         if (r >= 0)
                 r = wait_for_all(&s, "pending");
         if (r >= 0)
@@ -477,7 +462,7 @@ static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
         if (r >= 0)
                 r = move_check_fault(fault_point("move.committed"), err);
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++) {
-                r = execute(&s, "job-finalize", TEXTS("id", NAME(&m->disks[i])), NULL);
+                r = execute(&s, "job-finalize", TEXTS("id", NAME(m->disks[i])), NULL);
                 if (r >= 0)
                         r = move_check_fault(fault_point("move.finalized"), err);
         }
@@ -488,38 +473,34 @@ static int qmp_complete(Job *j, Mirror *m, struct storaged_error *err)
         if (r >= 0)
                 job_log(j, "the switch took %u ms", (unsigned) ((now_usec() - begun) / USEC_PER_MSEC));
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                report_changes(j, &m->disks[i]);
+                report_changes(j, m->disks[i]);
         return r;
 }
 
 /* --- settling */
 
 /* Which side the commit names: neither, if the configuration no longer has the disk. */
-static int read_commit(Session *s, const MirrorDisk *d, enum guest_names *ret)
+static int read_commit(Session *s, const MoveDisk *d, enum guest_names *ret)
 {
-        if (!s->mirror->is_switching)
-                *ret = GUEST_NAMES_FROM;
-        else if (guest_has_config(d->use))
-                return job_guest_which(s->job, d->use, d->from, d->to, ret, s->err);
-        else
-                *ret = json_get_bool(d->notes, "switched", has_note(s->mirror, "committed")) ? GUEST_NAMES_TO
-                                                                                             : GUEST_NAMES_FROM;
+        if (outcome_is_in_config(s->move, d))
+                return job_guest_which(s->job, d->source.use.json, d->from, d->to, ret, s->err);
+        *ret = outcome_in_notes(s->move, d);
         return 0;
 }
 
 /* Takes one step towards the end of the disk's job. */
-static int end_job(Session *s, const MirrorDisk *d, const char *status)
+static int end_job(Session *s, const MoveDisk *d, const char *status)
 {
         enum guest_names names = GUEST_NAMES_FROM;
         int r = str_eq(status, "pending") ? read_commit(s, d, &names) : 0;
 
         /* If somebody has continued the guest, finalizing could crash it. The source is still as new as the target. */
         if (r >= 0 && names == GUEST_NAMES_TO)
-                r = pause_guest(s, "spoiled");
-        if (has_note(s->mirror, "spoiled"))
+                r = pause_guest(s, true);
+        if (s->notes->is_spoiled)
                 names = GUEST_NAMES_FROM;
         if (r >= 0 && names == GUEST_NAMES_TO) /* a note whose writing has failed is only in memory */
-                r = s->mirror->save(s->job, s->mirror, s->err);
+                r = save(s);
         if (r < 0)
                 return r;
         r = execute(s,
@@ -536,7 +517,7 @@ static int end_jobs(Session *s)
                 bool is_over = true;
                 int r = read_jobs(s);
 
-                for (const MirrorDisk *d = s->mirror->disks; r >= 0 && d < s->mirror->disks + s->mirror->n_disks; d++)
+                MOVE_EACH_DISK_WHILE (d, s->move, r >= 0)
                         if (get_status(s, d)) {
                                 is_over = false;
                                 r = end_job(s, d, get_status(s, d));
@@ -548,12 +529,10 @@ static int end_jobs(Session *s)
         }
 }
 
-static int close_source(Session *s, const MirrorDisk *d)
+static int close_source(Session *s, const MoveDisk *d)
 {
-        json_object *nodes = json_get(d->notes, "nodes");
-
-        for (size_t i = 0; i < json_count_rows(nodes); i++) {
-                int r = delete_node(s, json_object_get_string(json_get_row(nodes, i)));
+        for (size_t i = 0; i < d->notes.nodes.n; i++) {
+                int r = delete_node(s, d->notes.nodes.items[i]);
 
                 if (r < 0)
                         return r;
@@ -561,86 +540,76 @@ static int close_source(Session *s, const MirrorDisk *d)
         return move_check_fault(fault_point("move.closed"), s->err);
 }
 
-/* Without its job, the target's node exists only if the guest uses it. If the disk was unplugged, the commit counts. */
-static int settle_disk(Session *s, const MirrorDisk *d, json_object *nodes, json_object *devices, enum mirror_side *ret)
+/* Makes the commit agree with what the guest uses. */
+static int settle_disk(Session *s, MoveDisk *d, json_object *nodes, json_object *devices, enum move_side *ret)
 {
         enum guest_names names = GUEST_NAMES_NEITHER;
         GuestSwitch pair;
         int r = read_commit(s, d, &names);
-        bool is_switched = json_find_row(nodes, "node-name", NAME(d)) ||
-                           (names == GUEST_NAMES_TO && !find_image(devices, get_root(d)));
 
         if (r < 0)
                 return r;
-        *ret = is_switched ? MIRROR_TARGET : MIRROR_SOURCE;
-        pair = make_pair(d, *ret);
-        if (names == (is_switched ? GUEST_NAMES_FROM : GUEST_NAMES_TO)) {
-                r = move_check_memory(json_add_bool01(d->notes, "switched", is_switched), s->err);
+        *ret = outcome_of_qemu(names, json_find_row(nodes, "node-name", NAME(d)),
+                               find_image(devices, d->source.use.disk.node_name));
+        pair = move_disk_switch_to(d, *ret);
+        if (names == (*ret == SIDE_TO ? GUEST_NAMES_FROM : GUEST_NAMES_TO)) {
+                d->notes.has_switched = true;
+                d->notes.is_switched = *ret == SIDE_TO;
+                r = save(s);
                 if (r >= 0)
-                        r = s->mirror->save(s->job, s->mirror, s->err);
-                if (r >= 0)
-                        r = job_guest_switch(s->job, d->use, &pair, 1, s->err);
+                        r = job_guest_switch(s->job, d->source.use.json, &pair, 1, s->err);
         }
-        return r < 0 || !is_switched ? r : close_source(s, d);
+        return r < 0 || *ret == SIDE_FROM ? r : close_source(s, d);
 }
 
-static int settle_running(Session *s, enum mirror_side *ret)
+static int settle_running(Session *s, enum move_side *ret)
 {
         AUTO_JSON *nodes = NULL, *devices = NULL;
         int r = end_jobs(s);
 
-        if (r == -ETIMEDOUT && !has_note(s->mirror, "spoiled")) /* a target that hangs must not keep the guest paused */
+        if (r == -ETIMEDOUT && !s->notes->is_spoiled) /* a target that hangs must not keep the guest paused */
                 (void) resume_guest(s);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.dismissed"), s->err);
-        for (const MirrorDisk *d = s->mirror->disks; r >= 0 && d < s->mirror->disks + s->mirror->n_disks; d++)
-                if (json_get(d->notes, "added"))
+        MOVE_EACH_DISK_WHILE (d, s->move, r >= 0)
+                if (d->notes.is_added)
                         r = delete_node(s, NAME(d));
         if (r >= 0)
                 r = execute(s, "query-blockstats",
                             move_with(json_object_new_object(), "query-nodes", json_object_new_boolean(true)), &nodes);
         if (r >= 0)
                 r = query(s, "query-block", &devices);
-        for (size_t i = 0; r >= 0 && i < s->mirror->n_disks; i++)
-                r = settle_disk(s, &s->mirror->disks[i], nodes, devices, &ret[i]);
+        for (size_t i = 0; r >= 0 && i < s->move->n_disks; i++)
+                r = settle_disk(s, s->move->disks[i], nodes, devices, &ret[i]);
         return r < 0 ? r : resume_guest(s);
 }
 
-static int settle_gone(Session *s, const MirrorDisk *d, enum mirror_side *ret)
+static int settle_gone(Session *s, const MoveDisk *d, enum move_side *ret)
 {
         enum guest_names names = GUEST_NAMES_NEITHER;
-        AUTO_JSON *use = NULL;
-        int r = s->mirror->is_switching && guest_has_config(d->use)
-                        ? move_read_config(s->job, d->use, d->from, d->to, &names, s->err)
-                        : read_commit(s, d, &names);
+        AUTO(guest_use_deinit) GuestUse now = { 0 };
+        int r = outcome_is_in_config(s->move, d) ? move_read_config(s->job, &d->source.use, d, &names, s->err)
+                                                 : read_commit(s, d, &names);
 
         if (r >= 0 && names != GUEST_NAMES_FROM)
-                r = job_guest_find(s->job, d->from, &use, s->err);
+                r = move_find_use(s->job, d->from, &now, s->err);
         if (r < 0)
                 return r;
-        if (names == GUEST_NAMES_NEITHER)
-                return error_set(s->err, -ESTALE,
-                                 "the guest's configuration names neither '%s' nor '%s': add the one to keep", d->from,
-                                 d->to);
-        if (json_get_bool(use, "running", false))
-                return error_set(s->err, -EBUSY,
-                                 "a guest was started on '%s' after the switch to '%s': both may have new data",
-                                 d->from, d->to);
-        *ret = names == GUEST_NAMES_TO ? MIRROR_TARGET : MIRROR_SOURCE;
-        return 0;
+        *ret = outcome_without_qemu(d, names, now.guest.is_running, s->err);
+        return *ret == SIDE_UNKNOWN ? s->err->code : 0;
 }
 
-static int qmp_settle(Job *j, Mirror *m, enum mirror_side *ret, struct storaged_error *err)
+static int qmp_settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *err)
 {
         SESSION(s, false);
         int r = settle_running(&s, ret);
 
         if (r != -ESRCH)
                 return r;
-        job_log(j, "warning: guest %s is no longer running", json_get_string(m->disks[0].use, "id"));
+        job_log(j, "warning: guest %s is no longer running", m->disks[0]->source.use.guest.id);
         r = 0;
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                r = settle_gone(&s, &m->disks[i], &ret[i]);
+                r = settle_gone(&s, m->disks[i], &ret[i]);
         return r;
 }
 

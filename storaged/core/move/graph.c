@@ -7,6 +7,7 @@
 #include "core/move/graph.h"
 
 #include "core/move/parts.h"
+#include "wire/traits.h"
 
 static bool is_one_of(const char *driver, const char *const *drivers)
 {
@@ -28,20 +29,20 @@ static bool can_stay(const char *driver)
         return str_eq(driver, "throttle") || str_eq(driver, "copy-on-read");
 }
 
-static bool is_plain(const MirrorDisk *d, const char *driver)
+static bool is_plain(const MoveDisk *d, const char *protocol, const char *driver)
 {
-        return str_eq(driver, d->from_format) ||
-               is_one_of(driver, (const char *const[]) { "raw", "file", "host_device", "rbd", NULL });
+        return driver && (str_eq(driver, d->source.stat.format) || str_eq(driver, protocol) ||
+                          is_one_of(driver, (const char *const[]) { "raw", "file", "host_device", NULL }));
 }
 
-int graph_list_nodes(json_object *stats, json_object *names)
+int graph_list_nodes(json_object *stats, StrList *names)
 {
         int r = 0;
 
         for (; r >= 0 && stats; stats = json_get(stats, "backing"))
                 for (json_object *node = stats; r >= 0 && node; node = json_get(node, "parent"))
-                        if (json_get(node, "node-name"))
-                                r = json_push(names, json_object_get(json_get(node, "node-name")));
+                        if (json_get_string(node, "node-name"))
+                                r = strlist_adds(names, json_get_string(node, "node-name"));
         return r;
 }
 
@@ -66,11 +67,12 @@ static bool is_on_snapshot(json_object *node)
 {
         const char *backing = json_get_string(node, "backing_file") ?: "", *slash = strrchr(backing, '/');
 
-        return str_eq(json_get_string(node, "drv"), "qcow2") && str_skip(json_get_string(node, "file") ?: "", "/") &&
+        return str_eq(json_get_string(node, "drv"), "qcow2") && path_is_local(json_get_string(node, "file")) &&
                str_skip(slash ? slash + 1 : backing, "snap");
 }
 
-int graph_read(const MirrorDisk *d, json_object *stats, json_object *nodes, DiskGraph *ret, struct storaged_error *err)
+int graph_read(const MoveDisk *d, const char *protocol, json_object *stats, json_object *nodes, DiskGraph *ret,
+               struct storaged_error *err)
 {
         DiskGraph g = { 0 };
 
@@ -80,7 +82,7 @@ int graph_read(const MirrorDisk *d, json_object *stats, json_object *nodes, Disk
         for (json_object *node; (node = find_node(nodes, stats)); stats = json_get(stats, "parent")) {
                 const char *driver = json_get_string(node, "drv");
 
-                if (!is_filter(driver) && !is_plain(d, driver))
+                if (!is_filter(driver) && !is_plain(d, protocol, driver))
                         return error_set(
                                 err, -EOPNOTSUPP,
                                 "the guest uses volume '%s' through QEMU's driver '%s': stop the guest to move "
@@ -114,17 +116,15 @@ static json_object *describe_cache(const DiskGraph *source)
  * allocate all that the source calls data: the whole of a logical volume, or of a qcow2 file with preallocated
  * metadata. The lower nodes inherit the cache mode.
  */
-json_object *graph_describe_target(const MirrorDisk *d, const DiskGraph *source)
+json_object *graph_describe_target(const MoveDisk *d, const char *driver, const DiskGraph *source)
 {
-        const char *protocol =
-                str_skip(d->to_path, "/dev/") && !str_skip(d->to_path, "/dev/shm/") ? "host_device" : "file";
-        json_object *node = move_with(TEXTS("driver", d->format, "discard", "unmap"), "file",
-                                      TEXTS("driver", d->to_path[0] == '/' ? protocol : "rbd", "filename", d->to_path));
+        json_object *node = move_with(TEXTS("driver", d->plan.format, "discard", "unmap"), "file",
+                                      TEXTS("driver", driver, "filename", d->to_path));
 
-        if (d->to_size != d->size) {
-                if (!str_eq(d->format, "raw"))
+        if (d->to_size != d->plan.size) {
+                if (!str_eq(d->plan.format, "raw"))
                         node = move_with(TEXTS("driver", "raw", "discard", "unmap"), "file", node);
-                node = move_with(node, "size", json_object_new_uint64(d->size));
+                node = move_with(node, "size", json_object_new_uint64(d->plan.size));
         }
         return move_with(move_with(node, "detect-zeroes", json_object_new_string("unmap")), "cache",
                          describe_cache(source));

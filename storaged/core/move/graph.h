@@ -13,11 +13,13 @@ typedef struct DiskGraph {
 } DiskGraph;
 
 /* Adds the names of all nodes in a row of query-blockstats, top down. 0 or -ENOMEM. */
-int graph_list_nodes(json_object *stats, json_object *names);
+int graph_list_nodes(json_object *stats, StrList *names);
 /*
  * `stats`: the disk's row of query-blockstats, or NULL; `nodes`: the answer to query-named-block-nodes.
- * Fails if a mirror would not give the guest what it has now.
+ * `protocol`: QEMU's driver for the source's storage, or NULL. Fails if a mirror would not give the guest what it has
+ * now.
  */
-int graph_read(const MirrorDisk *d, json_object *stats, json_object *nodes, DiskGraph *ret, struct storaged_error *err);
-/* The options of the target, as for blockdev-add. NULL: out of memory. */
-json_object *graph_describe_target(const MirrorDisk *d, const DiskGraph *source);
+int graph_read(const MoveDisk *d, const char *protocol, json_object *stats, json_object *nodes, DiskGraph *ret,
+               struct storaged_error *err);
+/* The options of the target, as for blockdev-add; `driver` opens its path. NULL: out of memory. */
+json_object *graph_describe_target(const MoveDisk *d, const char *driver, const DiskGraph *source);

@@ -1,49 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Writes and lists marks (core/volume/mark.h). They change under the storage's lock, like the leases that they guard.
- */
+/* Writes and lists marks (core/volume/mark.h). They change under the storage's lock, like the leases they guard. */
 #include "core/move/parts.h"
 
 #include "core/config/config.h"
 #include "core/guest/guard.h"
+#include "core/move/outcome.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/call-lock.h"
-#include "core/volume/mark.h"
 
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
 typedef struct MarkFile {
-        char *path;
-        json_object *mark; /* NULL: none */
+        const char *volid;
+        enum record_kind kind;
+        Mark mark;
         ClusterLock *lock;
-        Fence fence;
 } MarkFile;
 
 static void file_deinit(MarkFile *f)
 {
-        free(f->path);
-        json_object_put(f->mark);
-        fence_deinit(&f->fence);
+        mark_deinit(&f->mark);
         (void) cluster_lock_release(f->lock);
-}
-
-static int load(Core *c, void *data, struct storaged_error *err)
-{
-        MarkFile *f = data;
-
-        (void) c;
-        return mark_load(f->path, &f->mark, err);
-}
-
-static int store(Core *c, void *data, struct storaged_error *err)
-{
-        MarkFile *f = data;
-        int r = cluster_lock_check_fence(&f->fence, err);
-
-        (void) c;
-        if (r < 0)
-                return r;
-        r = f->mark ? record_write(f->path, f->mark, &f->fence) : fs_unlink_fenced(f->path, &f->fence);
-        return r < 0 ? error_set(err, r, "can't write %s: %s", f->path, fs_strerror(r)) : 0;
 }
 
 static int file_open(Job *j, const char *volid, bool for_change, MarkFile *f, struct storaged_error *err)
@@ -51,6 +28,7 @@ static int file_open(Job *j, const char *volid, bool for_change, MarkFile *f, st
         Core *c = job_get_core(j);
         char storage[STORAGE_ID_MAX];
         const StorageConfig *s;
+        AUTO_JSON *o = NULL;
         const char *volname;
         int r = volid_split(volid, storage, &volname, err);
 
@@ -59,146 +37,109 @@ static int file_open(Job *j, const char *volid, bool for_change, MarkFile *f, st
         s = config_find(c->config, storage);
         if (!s)
                 return error_set(err, -ENODEV, "storage '%s' does not exist", storage);
-        r = move_check_memory(mark_path(&c->paths, volid, !s->is_shared, &f->path), err);
-        if (r >= 0 && for_change)
+        f->volid = volid;
+        f->kind = mark_get_kind(!s->is_shared);
+        if (for_change)
                 r = node_check_quorum(c, s, err);
         if (r >= 0 && for_change)
                 r = job_lock_storage(j, storage, LOCK_WAIT_USEC, &f->lock, err);
-        return r < 0 ? r : job_aside(j, load, f, err);
+        if (r >= 0)
+                r = job_record_read(j, f->kind, volid, &o, err);
+        if (r < 0 || !o)
+                return r;
+        r = mark_from_json(o, &f->mark);
+        return r == -EBADMSG ? record_damaged(&c->paths, f->kind, volid, err) : move_check_memory(r, err);
 }
 
-static int file_replace(Job *j, MarkFile *f, json_object *mark, struct storaged_error *err)
+static int file_remove(Job *j, const MarkFile *f, struct storaged_error *err)
 {
-        int r = cluster_lock_prove(f->lock, &f->fence, err);
-
-        json_object_put(f->mark);
-        f->mark = json_object_get(mark);
-        return r < 0 ? r : job_aside(j, store, f, err);
+        assert(f->lock);
+        return job_record_remove(j, f->kind, f->volid, f->lock, err);
 }
 
-bool marks_is_stale(json_object *mark, json_object *row)
+int marks_read(Job *j, const char *volid, Mark *ret, struct storaged_error *err)
 {
-        return json_get(mark, "identity") && json_get_int(mark, "identity", 0) != json_get_int(row, "ctime", 0);
-}
-
-static bool is_ours(const Move *m, json_object *mark)
-{
-        return str_eq(json_get_string(mark, "id"), json_get_string(m->journal, "id"));
-}
-
-static bool is_moved(json_object *mark)
-{
-        return str_eq(json_get_string(mark, "state"), "moved");
-}
-
-int marks_read(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
-{
-        AUTO(file_deinit) MarkFile f = { 0 };
+        MarkFile f = { 0 };
         int r = file_open(j, volid, false, &f, err);
 
-        if (r >= 0)
-                *ret = TAKE(f.mark);
+        assert(ret->state == MARK_NONE);
+        *ret = f.mark;
         return r;
 }
 
 int marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err)
 {
-        AUTO_JSON *mark = NULL;
+        AUTO(mark_deinit) Mark mark = { 0 };
         int r = marks_read(j, volid, &mark, err);
 
-        return r < 0 ? r : is_ours(m, mark);
+        return r < 0 ? r : str_eq(mark.id, m->id);
 }
 
 /* A template never changes, so its ctime tells it from a later volume of the same name. 0: unknown. */
 static int64_t identify_template(Job *j, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *row = NULL;
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
 
-        (void) move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, &ignored);
-        return json_get_int(row, "ctime", 0);
+        (void) move_stat(j, volid, &stat, &ignored);
+        return stat.ctime;
 }
 
-bool marks_knows_copy(Job *j, json_object *mark)
+bool marks_knows_copy(Job *j, const Mark *mark)
 {
-        int64_t identity = json_get_int(mark, "copy_identity", 0);
-
-        return identity != 0 && identity == identify_template(j, json_get_string(mark, "to"));
+        return mark->copy_identity != 0 && mark->copy_identity == identify_template(j, mark->to);
 }
 
-int marks_set(Job *j, const Move *m, json_object *disk, const char *side, const char *state, struct storaged_error *err)
+int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,
+              struct storaged_error *err)
 {
-        const char *volid = json_get_string(disk, side);
+        /* It only borrows its texts. */
+        Mark mark = { state, side == SIDE_TO ? d->to : d->from, d->from, d->to, job_get_core(j)->node, m->id };
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
         AUTO(file_deinit) MarkFile f = { 0 };
-        AUTO_JSON *mark = NULL, *row = NULL;
-        int r = str_eq(state, "moved") ? move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err) : 0;
-        int64_t copy = 0;
+        AUTO_JSON *o = NULL;
+        int r = state == MARK_MOVED ? move_stat(j, mark.volume, &stat, err) : 0;
 
-        if (row && source_is_template(json_get(disk, "source")))
-                copy = identify_template(j, json_get_string(disk, "to"));
+        assert(state == MARK_NONE || (side == SIDE_TO) == (state == MARK_INCOMPLETE));
+        assert(state != MARK_MOVED || d->live == SIDE_TO);
+        mark.has_identity = state == MARK_MOVED && r >= 0;
+        mark.identity = stat.ctime;
+        if (mark.has_identity && d->source.name.is_template)
+                mark.copy_identity = identify_template(j, d->to);
         if (r == -ENOENT)
-                state = NULL;
+                state = MARK_NONE;
         if (r >= 0 || r == -ENOENT)
-                r = file_open(j, volid, true, &f, err);
+                r = file_open(j, mark.volume, true, &f, err);
         if (r < 0)
                 return r;
-        if (!state)
-                return is_ours(m, f.mark) ? file_replace(j, &f, NULL, err) : 0;
-        /* A target is new, so any mark with its name is stale. */
-        if (str_eq(side, "from") && f.mark && !is_ours(m, f.mark))
-                return error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", volid,
-                                 json_get_string(f.mark, "node"));
-        if (str_eq(state, "switching") && !is_ours(m, f.mark))
-                return error_set(err, -ESTALE, "volume '%s' was unmarked during its move, and may have changed", volid);
-        mark = TEXTS("volume", volid, "state", state, "from", json_get_string(disk, "from"), "to",
-                     json_get_string(disk, "to"), "node", job_get_core(j)->node, "id",
-                     json_get_string(m->journal, "id"));
-        mark = move_with(mark, "since", json_object_new_uint64(clock_usec(CLOCK_REALTIME) / USEC_PER_SEC));
-        if (row)
-                mark = move_with(mark, "identity", json_object_new_int64(json_get_int(row, "ctime", 0)));
-        if (copy != 0)
-                mark = move_with(mark, "copy_identity", json_object_new_int64(copy));
-        return mark ? file_replace(j, &f, mark, err) : move_check_memory(-ENOMEM, err);
+        if (state == MARK_NONE)
+                return str_eq(f.mark.id, m->id) ? file_remove(j, &f, err) : 0;
+        r = outcome_check_mark(m, d, side, state, &f.mark, err);
+        if (r < 0)
+                return r;
+        mark.since = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
+        o = mark_to_json(&mark);
+        return job_record_write(j, f.kind, f.volid, o, f.lock, err);
 }
 
 /* --- for others */
 
-static int list_directory(Core *c, bool is_local, json_object *rows, struct storaged_error *err)
+static int list(Job *j, enum record_kind kind, json_object *rows, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = mark_directory(&c->paths, is_local, &dir);
+        AUTO(record_list_deinit) RecordList marks = { 0 };
+        int r = job_record_list(j, kind, &marks, err);
 
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        if (r < 0)
-                return r == -ENOENT ? 0 : error_set(err, r, "can't list the moves: %s", fs_strerror(r));
-        strlist_sort(&names);
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                AUTO(freep) char *path = NULL;
-                AUTO_JSON *mark = NULL;
-
-                r = move_check_memory(str_printf(&path, "%s/%s", dir, names.items[i]), err);
-                if (r >= 0 && str_ends_with(path, ".json"))
-                        r = mark_load(path, &mark, err);
-                if (!mark)
-                        continue;
-                r = move_check_memory(json_push(rows, TAKE(mark)), err);
-        }
+        VEC_EACH (mark, &marks)
+                if (r >= 0)
+                        r = mark->data ? move_check_memory(json_push(rows, TAKE(mark->data)), err)
+                                       : record_damaged(&job_get_core(j)->paths, kind, mark->name, err);
         return r;
-}
-
-static int list(Core *c, void *rows, struct storaged_error *err)
-{
-        int r = list_directory(c, false, rows, err);
-
-        return r < 0 ? r : list_directory(c, true, rows, err);
 }
 
 int job_move_list(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? job_aside(j, list, rows, err) : move_check_memory(-ENOMEM, err);
+        int r = rows ? list(j, RECORD_MARK, rows, err) ?: list(j, RECORD_LOCAL_MARK, rows, err) : error_oom(err);
 
         if (r >= 0)
                 *ret = TAKE(rows);
@@ -218,21 +159,22 @@ void move_list(Core *c, reply_fn fn, void *userdata)
 
 int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
 {
-        AUTO_JSON *row = NULL, *mark = NULL;
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
+        AUTO(mark_deinit) Mark mark = { 0 };
         int r;
 
         if (!move_find_storage(j, volid, err))
                 return err->code;
-        r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
+        r = move_stat(j, volid, &stat, err);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         r = marks_read(j, volid, &mark, err);
-        if (r >= 0 && (!is_moved(mark) || marks_is_stale(mark, row)))
+        if (r >= 0 && (mark.state != MARK_MOVED || mark_is_stale(&mark, stat.ctime)))
                 return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
                                  volid);
         if (r >= 0)
                 r = job_guard(j, volid, NULL, GUARD_DISCARD, err);
-        if (r >= 0 && json_get_bool(row, "protected", false)) /* its copy is protected now */
+        if (r >= 0 && stat.is_protected) /* its copy is protected now */
                 r = move_call(j, VOLUME_SET_ATTRIBUTES, volid,
                               move_with(json_object_new_object(), "protected", json_object_new_boolean(false)), NULL,
                               err);
@@ -243,20 +185,20 @@ static int unmark_run(Job *j, void *data, json_object **ret, struct storaged_err
 {
         AUTO(file_deinit) MarkFile f = { 0 };
         const char *volid = data;
-        int r = volid ? file_open(j, volid, true, &f, err) : move_check_memory(-ENOMEM, err);
+        int r = volid ? file_open(j, volid, true, &f, err) : error_oom(err);
         const Move *m;
 
         (void) ret;
         if (r < 0)
                 return r;
-        if (!f.mark)
+        if (f.mark.state == MARK_NONE)
                 return error_set_param(err, -ENOENT, "volume", "volume '%s' is not marked", volid);
         m = move_find(volid);
         if (m && m->spec)
                 return error_set(err, -EBUSY, "volume '%s' is being moved: stop the task instead", volid);
-        if (!is_moved(f.mark) && !str_eq(json_get_string(f.mark, "node"), job_get_core(j)->node))
-                r = node_check_gone(job_get_core(j), json_get_string(f.mark, "node"), err);
-        return r < 0 ? r : file_replace(j, &f, NULL, err);
+        if (f.mark.state != MARK_MOVED && !str_eq(f.mark.node, job_get_core(j)->node))
+                r = node_check_gone(job_get_core(j), f.mark.node, err);
+        return r < 0 ? r : file_remove(j, &f, err);
 }
 
 void move_unmark(Core *c, const char *volid, reply_fn fn, void *userdata)

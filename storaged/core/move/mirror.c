@@ -6,62 +6,20 @@
 
 #include "base/fault.h"
 #include "core/move/pace.h"
+#include "wire/traits.h"
 
 #define POLL_USEC (100 * USEC_PER_MSEC)
 #define STALL_USEC (60 * USEC_PER_SEC)
 
-static const MirrorDriver *find_driver(json_object *use)
+const MirrorDriver *mirror_find_driver(enum guest_owner owner)
 {
-        static const struct {
-                const char *owner;
-                const MirrorDriver *driver;
-        } drivers[] = {
-                { "qemu", &mirror_qmp },
-                { "libvirt", &mirror_libvirt },
-                { "pve", &mirror_pve },
+        static const MirrorDriver *const drivers[GUEST_OWNER_MAX] = {
+                [GUEST_QEMU] = &mirror_qmp,
+                [GUEST_LIBVIRT] = &mirror_libvirt,
+                [GUEST_PVE] = &mirror_pve,
         };
 
-        for (size_t i = 0; i < sizeof(drivers) / sizeof(drivers[0]); i++)
-                if (str_eq(drivers[i].owner, json_get_string(use, "owner")))
-                        return drivers[i].driver;
-        return NULL;
-}
-
-bool mirror_has_driver(json_object *use)
-{
-        return find_driver(use) != NULL;
-}
-
-static int save(Job *j, Mirror *mirror, struct storaged_error *err)
-{
-        return move_save(j, mirror->engine, NULL, err);
-}
-
-static Mirror describe(Move *m, MirrorDisk disks[static MOVE_DISKS_MAX])
-{
-        Mirror mirror = { .disks = disks,
-                          .is_switching = str_eq(json_get_string(m->journal, "state"), "switching"),
-                          .save = save,
-                          .engine = m };
-        json_object *d;
-
-        MOVE_EACH_DISK (d, m)
-                disks[mirror.n_disks++] = (MirrorDisk) {
-                        .id = json_get_string(d, "id"),
-                        .use = json_get(d, "use"),
-                        .from = json_get_string(d, "from"),
-                        .to = json_get_string(json_get(d, "to") ? d : json_get(d, "notes"), "to"),
-                        .from_path = json_get_string(d, "from_path"),
-                        .to_path = json_get_string(d, "to_path"),
-                        .storage = json_get_string(d, "storage"),
-                        .format = json_get_string(d, "format"),
-                        .from_format = json_get_string(json_get(json_get(d, "source"), "row"), "format"),
-                        .size = json_get_uint(d, "size", 0),
-                        .to_size = json_get_uint(d, "to_size", 0),
-                        .with_snapshots = str_eq(json_get_string(json_get(d, "snapshots"), "fate"), "moved"),
-                        .notes = json_get(d, "notes"),
-                };
-        return mirror;
+        return drivers[owner];
 }
 
 /* A limit is only an upper bound. Whoever lifts it explicitly wants full speed, whatever that costs the guest. */
@@ -71,81 +29,86 @@ static uint64_t get_speed(const Move *m, const Pace *pace)
 
         if (limit_get_requested(m->limit) != 0 && pace->speed > 0 && (rate == 0 || pace->speed < rate))
                 rate = pace->speed;
-        return rate / json_count_rows(m->disks);
-}
-
-static bool is_device(const char *path)
-{
-        return str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/");
+        return rate / m->n_disks;
 }
 
 /*
  * QEMU can't be told that a target is empty. It zeroes it, which fills a file that can't have holes punched into it, as
  * on NFS before 4.2. A raw source can be read while its guest runs, so then we copy its data ourselves.
  */
-static int avoid_zeroes(Job *j, Move *m, const MirrorDriver *driver, Mirror *mirror, size_t i,
-                        struct storaged_error *err)
+static int avoid_zeroes(Job *j, Move *m, const MirrorDriver *driver, MoveDisk *d, struct storaged_error *err)
 {
-        MirrorDisk *d = &mirror->disks[i];
-        uint64_t avail = json_get_uint(json_get_row(m->disks, i), "avail", 0);
+        uint64_t avail = d->plan.avail;
         int r;
 
-        if (driver->allocates || !str_eq(d->format, "raw") || d->with_snapshots || d->to_path[0] != '/')
+        if (driver->allocates || !str_eq(d->plan.format, "raw") || move_disk_keeps_snapshots(d) ||
+            !path_is_local(d->to_path))
                 return 0;
-        if (is_device(d->to_path)) {
+        if (path_is_device(d->to_path)) {
                 if (limit_get_rate(m->limit) > 0)
                         job_log(j, "the bandwidth limit does not hold while QEMU zeroes '%s'", d->to);
                 return 0;
         }
-        r = driver->fills_holes ? driver->fills_holes(j, mirror, d, err) : 0;
+        r = driver->fills_holes ? driver->fills_holes(j, m, d, err) : 0;
         if (r <= 0)
                 return r;
-        d->skips_first_pass = str_eq(d->from_format, "raw") && d->from_path[0] == '/';
+        d->skips_first_pass = str_eq(d->source.stat.format, "raw") && path_is_local(d->from_path);
         if (d->skips_first_pass)
                 return 0;
-        if (avail > 0 && d->size > avail)
+        if (avail > 0 && d->plan.size > avail)
                 return error_set(err, -ENOSPC,
                                  "storage '%s' can't punch holes, so a mirror of '%s' needs %" PRIu64
                                  " MiB, and it has %" PRIu64 " MiB free: use --format qcow2, or stop the guest",
-                                 d->storage, d->from, d->size >> 20, avail >> 20);
+                                 d->plan.storage, d->from, d->plan.size >> 20, avail >> 20);
         job_log(j,
                 "warning: storage '%s' can't punch holes: QEMU fills '%s' with zeroes, and ignores the bandwidth limit "
                 "for that",
-                d->storage, d->to);
+                d->plan.storage, d->to);
         return 0;
 }
 
-static int start(Job *j, Move *m, const MirrorDriver *driver, Mirror *mirror, uint64_t speed,
-                 struct storaged_error *err)
+static int start(Job *j, Move *m, const MirrorDriver *driver, uint64_t speed, struct storaged_error *err)
 {
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < mirror->n_disks; i++)
-                r = avoid_zeroes(j, m, driver, mirror, i, err);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = avoid_zeroes(j, m, driver, d, err);
         if (r >= 0)
-                r = driver->start(j, mirror, speed, err);
+                r = driver->start(j, m, speed, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.started"), err);
-        for (size_t i = 0; r >= 0 && i < mirror->n_disks; i++) {
-                if (!mirror->disks[i].skips_first_pass)
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0) {
+                if (!d->skips_first_pass)
                         continue;
-                r = copy_first_pass(j, m, json_get_row(m->disks, i), err);
+                r = copy_first_pass(j, m, d, err);
                 if (r >= 0)
-                        r = driver->resume(j, mirror, &mirror->disks[i], speed, err);
+                        r = driver->resume(j, m, d, speed, err);
         }
         return r;
 }
 
-static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, Mirror *mirror, struct storaged_error *err)
+/* Of the progress: what the mirror copies, and we don't. */
+static uint64_t get_share(const Move *m)
+{
+        uint64_t share = 0;
+
+        MOVE_EACH_DISK (d, m)
+                share += d->skips_first_pass ? 0 : copy_get_last_share(d);
+        return share;
+}
+
+static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, struct storaged_error *err)
 {
         Pace pace = { 0 };
         uint64_t speed = get_speed(m, &pace), least = UINT64_MAX, gained_usec = now_usec();
-        int r = start(j, m, driver, mirror, speed, err);
+        int r = start(j, m, driver, speed, err);
 
+        if (r >= 0)
+                move_reach(j, m, PHASE_COPY, get_share(m));
         while (r >= 0) {
                 MirrorProgress p = { 0 };
 
-                r = driver->poll(j, mirror, &p, err);
+                r = driver->poll(j, m, &p, err);
                 if (r < 0)
                         break;
                 move_report(j, m, p.done, p.total);
@@ -163,65 +126,51 @@ static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, Mirror 
                 r = job_sleep(j, POLL_USEC, err);
                 if (r >= 0 && driver->set_speed && speed != get_speed(m, &pace)) {
                         speed = get_speed(m, &pace);
-                        r = driver->set_speed(j, mirror, speed, err);
+                        r = driver->set_speed(j, m, speed, err);
                 }
         }
         return r;
-}
-
-static int prepare_targets(Job *j, Move *m, struct storaged_error *err)
-{
-        json_object *d;
-
-        MOVE_EACH_DISK (d, m) {
-                int r = copy_prepare_mirror(j, m, d, err);
-
-                if (r < 0)
-                        return r;
-        }
-        return 0;
 }
 
 /* QEMU's savevm is not blocked by a mirror. It also takes a snapshot of the unfinished target. */
 static int announce_if_unchanged(Job *j, Move *m, struct storaged_error *err)
 {
         int r = move_announce_switch(j, m, err);
-        json_object *d;
 
-        MOVE_EACH_DISK (d, m)
-                if (r >= 0)
-                        r = source_check_unchanged(j, json_get(d, "source"), err);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = source_check_unchanged(j, &d->source, err);
         return r;
 }
 
 int mirror_run(Job *j, Move *m, struct storaged_error *err)
 {
-        const MirrorDriver *driver = find_driver(json_get(json_get_row(m->disks, 0), "use"));
-        MirrorDisk disks[MOVE_DISKS_MAX];
-        Mirror mirror;
-        int r = driver->allocates ? move_announce_switch(j, m, err) : prepare_targets(j, m, err);
+        const Guest *guest = &m->disks[0]->source.use.guest;
+        const MirrorDriver *driver = mirror_find_driver(guest->owner);
+        int r;
 
-        if (r >= 0)
-                r = move_check_memory(json_add_bool01(m->journal, "is_started", true), err);
-        if (r >= 0)
-                r = move_save(j, m, NULL, err);
+        assert(driver); /* or the plan would have refused it */
+        r = driver->allocates ? move_announce_switch(j, m, err) : 0;
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0 && !driver->allocates)
+                r = copy_prepare_mirror(j, m, d, err);
         if (r < 0)
                 return r;
-        mirror = describe(m, disks);
-        move_reach(j, m, "copy");
-        r = copy_until_ready(j, m, driver, &mirror, err);
+        m->is_started = true;
+        r = move_save(j, m, err);
+        if (r < 0)
+                return r;
+        move_reach(j, m, PHASE_COPY, 0);
+        r = copy_until_ready(j, m, driver, err);
         if (r == -ESRCH)
-                return error_set(err, r, "guest %s stopped during the move: repeat it",
-                                 json_get_string(disks[0].use, "id"));
+                return error_set(err, r, "guest %s stopped during the move: repeat it", guest->id);
+        move_finish_pass(m);
         if (r >= 0 && !driver->allocates)
                 r = announce_if_unchanged(j, m, err);
         if (r < 0)
                 return r;
         job_undo(j);
-        mirror = describe(m, disks); /* the journal has changed */
-        r = driver->complete(j, &mirror, err);
-        for (const MirrorDisk *d = disks; r >= 0 && d < disks + mirror.n_disks; d++)
-                if (d->to_size > d->size)
+        r = driver->complete(j, m, err);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                if (d->to_size > d->plan.size)
                         job_log(j,
                                 "'%s' was rounded up: the guest keeps its size, and can't resize it until it is "
                                 "restarted",
@@ -231,23 +180,20 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
 
 int mirror_settle(Job *j, Move *m, struct storaged_error *err)
 {
-        enum mirror_side sides[MOVE_DISKS_MAX] = { MIRROR_SOURCE };
-        MirrorDisk disks[MOVE_DISKS_MAX];
-        Mirror mirror = describe(m, disks);
-        const MirrorDriver *driver = find_driver(json_get(json_get_row(m->disks, 0), "use"));
-        int r = driver ? 0 : error_set(err, -EBADMSG, "%s names an unknown owner of guests", m->path);
+        const MirrorDriver *driver = mirror_find_driver(m->disks[0]->source.use.guest.owner);
+        enum move_side sides[MOVE_DISKS_MAX] = { SIDE_UNKNOWN };
+        int r;
 
-        if (r >= 0 && json_get(m->journal, "is_started"))
-                r = driver->settle(j, &mirror, sides, err);
-        for (size_t i = 0; r >= 0 && i < mirror.n_disks; i++) {
-                json_object *d = json_get_row(m->disks, i);
-                const char *made = json_get_string(disks[i].notes, "to");
+        if (!driver)
+                return error_set(err, -EBADMSG, "the journal of move %s names an unknown owner of guests", m->id);
+        r = m->is_started ? driver->settle(j, m, sides, err) : 0;
+        for (size_t i = 0; r >= 0 && i < m->n_disks; i++) {
+                MoveDisk *d = m->disks[i];
 
-                if (driver->allocates && made && !json_get(d, "is_marked"))
-                        r = target_adopt(j, m, d, made, err);
+                if (driver->allocates && d->notes.to && !d->is_marked)
+                        r = target_adopt(j, m, d, d->notes.to, err);
                 if (r >= 0)
-                        r = move_check_memory(json_add_string(d, "side", sides[i] == MIRROR_TARGET ? "to" : "from"),
-                                              err);
+                        d->live = m->is_started ? sides[i] : SIDE_FROM;
         }
         return r;
 }

@@ -6,13 +6,24 @@
 #include "core/move/parts.h"
 
 #include "base/fault.h"
-#include "core/guest/switch.h"
-#include "core/move/driver.h"
 #include "core/storage/storage.h"
 #include "wire/volname.h"
 
 #define RECOVERY_WAIT_USEC (60 * USEC_PER_SEC)
 #define SETTLE_ATTEMPTS 3
+
+typedef struct Batch {
+        const MoveSpec *spec;
+        VEC(MoveDisk *) disks; /* in the order of spec->volumes */
+        MoveMeter meter;
+} Batch;
+
+static void batch_deinit(Batch *b)
+{
+        for (size_t i = 0; i < b->disks.n; i++)
+                (void) move_disk_unref(b->disks.items[i]);
+        VEC_DEINIT(&b->disks);
+}
 
 /* --- planning */
 
@@ -27,149 +38,135 @@ static int wait_for_recovery(Job *j, const char *volid, struct storaged_error *e
         return r;
 }
 
-static int refuse(json_object *disk, struct storaged_error *err)
+static int refuse(const MoveDisk *d, struct storaged_error *err)
 {
-        const char *code = json_get_string(disk, "code");
-        bool is_busy = str_eq(code, "moving") || str_eq(code, "in-use") || str_eq(code, "elsewhere");
+        enum move_obstacle o = d->plan.obstacle;
+        bool is_busy = o == OBSTACLE_MOVING || o == OBSTACLE_IN_USE || o == OBSTACLE_ELSEWHERE;
 
         return error_set(err,
-                         is_busy                 ? -EBUSY
-                         : str_eq(code, "space") ? -ENOSPC
-                                                 : -EINVAL,
-                         "can't move volume '%s': %s; %s", json_get_string(disk, "from"),
-                         json_get_string(disk, "reason"), json_get_string(disk, "remedy"));
+                         is_busy               ? -EBUSY
+                         : o == OBSTACLE_SPACE ? -ENOSPC
+                                               : -EINVAL,
+                         "can't move volume '%s': %s; %s", d->from, d->plan.reason, d->plan.remedy);
 }
 
 /* A repeated request succeeds, as long as the copy is still there. */
-static int accept_moved(Job *j, json_object *disk, struct storaged_error *err)
+static int accept_moved(Job *j, MoveDisk *d, struct storaged_error *err)
 {
-        const char *to = json_get_string(json_get(json_get(disk, "source"), "mark"), "to");
-        const char *rest = to ? str_skip(to, json_get_string(disk, "storage")) : NULL;
-        AUTO_JSON *mark = NULL;
+        const char *to = d->source.mark.to, *rest = to ? str_skip(to, d->plan.storage) : NULL;
+        AUTO(mark_deinit) Mark mark = { 0 };
 
-        if (!rest || *rest != ':' || move_do(j, VOLUME_STAT, to, err) < 0 || marks_read(j, to, &mark, err) < 0 || mark)
-                return refuse(disk, err);
-        if (json_add_string(disk, "to", to) < 0 || json_add_string(disk, "side", "to") < 0)
-                return move_check_memory(-ENOMEM, err);
-        return move_note_path(j, to, disk, "to_path", err);
+        if (!rest || *rest != ':' || move_do(j, VOLUME_STAT, to, err) < 0 || marks_read(j, to, &mark, err) < 0 ||
+            mark.state != MARK_NONE)
+                return refuse(d, err);
+        d->live = SIDE_TO;
+        return move_set_text(&d->to, to, err) ?: move_read_path(j, to, &d->to_path, err);
 }
 
-static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, json_object **ret, struct storaged_error *err)
+static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk **ret, struct storaged_error *err)
 {
-        AUTO_JSON *source = NULL, *rows = NULL;
-        json_object *d, *use;
-        int r = wait_for_recovery(j, volid, err);
+        AUTO(move_disk_unrefp) MoveDisk *d = move_disk_new();
+        int r;
 
+        if (!d)
+                return error_oom(err);
+        r = wait_for_recovery(j, volid, err);
         if (r >= 0)
-                r = source_read(j, spec->guests, volid, &source, err);
+                r = source_read(j, spec->guests, volid, &d->source, err);
         if (r >= 0)
-                r = plan_make(j, spec, source, &rows, err);
+                r = plan_make(j, spec, &d->source, &d->plan, err);
+        if (r >= 0)
+                r = move_set_text(&d->from, volid, err);
         if (r < 0)
                 return r;
-        d = json_get_row(rows, 0);
-        use = json_get(source, "use");
         /* A running guest may see less than the volume's size: after a mirror to a storage that rounds up. */
-        if (json_add_string(d, "from", volid) < 0 || json_add(d, "use", json_object_get(use)) < 0 ||
-            json_add_uint(d, "size", json_get_uint(json_get(use, "disk"), "size", json_get_uint(d, "size", 0))) < 0 ||
-            json_add_bool01(d, "was_active", json_get(source, "holder") != NULL) < 0 ||
-            json_add_new(d, "notes", json_object_new_object()) < 0 ||
-            json_add(d, "source", json_object_get(source)) < 0)
-                return move_check_memory(-ENOMEM, err);
-        json_object_object_del(source, "use");
-        if (str_eq(json_get_string(d, "code"), "moved"))
+        d->plan.size = d->source.use.disk.size ?: d->plan.size;
+        d->was_active = d->source.holder != NULL;
+        if (d->plan.obstacle == OBSTACLE_MOVED)
                 r = accept_moved(j, d, err);
-        else if (json_get(d, "code"))
+        else if (d->plan.obstacle != OBSTACLE_NONE)
                 r = refuse(d, err);
         if (r >= 0)
-                *ret = json_object_get(d);
+                *ret = TAKE(d);
         return r;
 }
 
-static int plan_all(Job *j, const MoveSpec *spec, json_object *disks, struct storaged_error *err)
+static int plan_all(Job *j, Batch *b, struct storaged_error *err)
 {
-        for (size_t i = 0; spec->volumes[i]; i++) {
-                json_object *d = NULL;
+        const char *const *volumes = b->spec->volumes;
+
+        for (size_t i = 0; volumes[i]; i++) {
+                MoveDisk *d = NULL;
                 int r;
 
                 for (size_t k = 0; k < i; k++)
-                        if (volid_is_same(spec->volumes[k], spec->volumes[i]))
-                                return error_set(err, -EINVAL, "volume '%s' is given twice", spec->volumes[i]);
-                r = plan_disk(j, spec, spec->volumes[i], &d, err);
-                if (r >= 0)
-                        r = move_check_memory(json_push(disks, d), err);
+                        if (volid_is_same(volumes[k], volumes[i]))
+                                return error_set(err, -EINVAL, "volume '%s' is given twice", volumes[i]);
+                r = plan_disk(j, b->spec, volumes[i], &d, err);
                 if (r < 0)
                         return r;
+                if (VEC_PUSH(&b->disks, d) < 0) {
+                        (void) move_disk_unref(d);
+                        return error_oom(err);
+                }
+                if (d->live == SIDE_UNKNOWN) /* a directory may have no size */
+                        d->share = d->plan.size ?: d->plan.needed;
+                b->meter.total += d->share;
         }
         return 0;
 }
 
 /* --- one move */
 
-static bool is_live(json_object *disk)
+static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        return str_eq(json_get_string(disk, "method"), "mirror");
-}
-
-static int open_source(Job *j, Move *m, json_object *disk, struct storaged_error *err)
-{
-        const char *from = json_get_string(disk, "from"),
-                   *loss = json_get_string(json_get(disk, "snapshots"), "reason");
-        int r = marks_set(j, m, disk, "from", "moving", err);
+        int r = marks_set(j, m, d, SIDE_FROM, MARK_MOVING, err);
 
         if (r >= 0)
-                job_log(j, "moving '%s' to storage '%s' as %s%s", from, m->spec->storage,
-                        json_get_string(disk, "format"), is_live(disk) ? " while its guest runs" : "");
-        if (r >= 0 && loss)
-                job_log(j, "its snapshots do not go along: %s", loss);
-        if (r >= 0 && source_needs_lease(json_get(disk, "source")))
-                r = move_do(j, VOLUME_ACTIVATE, from, err);
+                job_log(j, "moving '%s' to storage '%s' as %s%s", d->from, m->storage, d->plan.format,
+                        m->method == METHOD_MIRROR ? " while its guest runs" : "");
+        if (r >= 0 && d->plan.snapshots.loss)
+                job_log(j, "its snapshots do not go along: %s", d->plan.snapshots.loss);
+        if (r >= 0 && source_needs_lease(&d->source))
+                r = move_do(j, VOLUME_ACTIVATE, d->from, err);
         if (r >= 0)
-                r = source_check_unchanged(j, json_get(disk, "source"), err);
+                r = source_check_unchanged(j, &d->source, err);
         /* Some storages know the exact size only of an active volume. */
-        if (r >= 0 && !json_get(json_get(json_get(disk, "use"), "disk"), "size"))
-                r = move_check_memory(json_add_uint(disk, "size",
-                                                    json_get_uint(json_get(json_get(disk, "source"), "row"), "size",
-                                                                  json_get_uint(disk, "size", 0))),
-                                      err);
-        return r < 0 ? r : move_note_path(j, from, disk, "from_path", err);
+        if (r >= 0 && d->source.use.disk.size == 0 && d->source.stat.has_size)
+                d->plan.size = d->source.stat.size;
+        return r < 0 ? r : move_read_path(j, d->from, &d->from_path, err);
 }
 
 static int transfer(Job *j, Move *m, struct storaged_error *err)
 {
-        json_object *d, *first = json_get_row(m->disks, 0);
         LimitSpec limit = { .operation = "move",
-                            .storages = { json_get_string(json_get(json_get(first, "source"), "name"), "storage"),
-                                          m->spec->storage },
+                            .storages = { m->disks[0]->source.name.storage, m->spec->storage },
                             .user = m->spec->user,
                             .requested = m->spec->has_bwlimit ? (int64_t) m->spec->bwlimit : LIMIT_UNSET };
         int r = job_limit(j, &limit, &m->limit, err);
 
-        MOVE_EACH_DISK (d, m)
-                if (r >= 0)
-                        r = open_source(j, m, d, err);
+        move_reach(j, m, PHASE_PREPARE, 0);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = open_source(j, m, d, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.recorded"), err);
         if (r < 0)
                 return r;
-        return is_live(first) ? mirror_run(j, m, err) : move_run_stopped(j, m, err);
+        return m->method == METHOD_MIRROR ? mirror_run(j, m, err) : move_run_stopped(j, m, err);
 }
 
 /* What counts is where the disks are in the end, not whether each step was confirmed. */
 static int judge(Job *j, const Move *m, int result, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        json_object *d;
 
-        storage_touch(c, m->spec->storage);
+        storage_touch(c, m->storage);
         MOVE_EACH_DISK (d, m) {
-                const char *to = json_get_string(d, "to");
-
-                if (!str_eq(json_get_string(d, "side"), "to") || !to)
+                if (d->live != SIDE_TO || !d->to)
                         return result < 0 ? result
-                                          : error_set(err, -EIO, "the guest has stayed on volume '%s'",
-                                                      json_get_string(d, "from"));
+                                          : error_set(err, -EIO, "the guest has stayed on volume '%s'", d->from);
                 if (c->events->volume_changed)
-                        c->events->volume_changed(c, m->spec->storage, "move", strchr(to, ':') + 1);
+                        c->events->volume_changed(c, m->storage, "move", strchr(d->to, ':') + 1);
         }
         return 0;
 }
@@ -178,14 +175,14 @@ static int run_one(Job *j, void *data, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Move **m = data;
-        int settled = -EAGAIN, r = move_save(j, *m, NULL, err);
+        int settled = -EAGAIN, r = move_save(j, *m, err);
 
         if (r < 0)
                 return r;
         r = transfer(j, *m, err);
         job_undo(j);
         if (r >= 0)
-                move_reach(j, *m, "clean up");
+                move_reach(j, *m, PHASE_CLEAN_UP, 0);
         for (unsigned i = 0; settled < 0 && i < SETTLE_ATTEMPTS; i++)
                 settled = move_settle(j, *m, &why);
         if (settled >= 0)
@@ -201,50 +198,61 @@ static int run_nothing(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static bool is_companion(json_object *a, json_object *b)
+static bool is_companion(const MoveDisk *a, const MoveDisk *b)
 {
-        return a == b || (is_live(a) && is_live(b) &&
-                          json_object_equal(json_get(json_get(a, "use"), "pid"), json_get(json_get(b, "use"), "pid")) &&
-                          str_eq(json_get_string(json_get(a, "use"), "id"), json_get_string(json_get(b, "use"), "id")));
+        const Guest *g = &a->source.use.guest, *h = &b->source.use.guest;
+
+        return a == b || (a->plan.method == METHOD_MIRROR && b->plan.method == METHOD_MIRROR && g->pid == h->pid &&
+                          str_eq(g->id, h->id));
 }
 
-static int move_group(Job *j, const MoveSpec *spec, json_object *disks, json_object *first, struct storaged_error *err)
+static int move_group(Job *j, Batch *b, const MoveDisk *first, struct storaged_error *err)
 {
         AUTO(move_freep) Move *m = NULL;
-        int r = move_new(job_get_core(j), spec, json_get_string(first, "method"), &m, err);
+        int r = move_new(b->spec, first->plan.method, &m, err);
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(disks) && json_count_rows(m->disks) < MOVE_DISKS_MAX; i++) {
-                json_object *d = json_get_row(disks, i);
-                char id[40];
-
-                if (json_get(d, "side") || !is_companion(first, d))
-                        continue;
-                (void) snprintf(id, sizeof(id), "%s%02zx", json_get_string(m->journal, "id"),
-                                json_count_rows(m->disks));
-                if (json_add_string(d, "id", id) < 0 || json_push(m->disks, json_object_get(d)) < 0)
-                        r = move_check_memory(-ENOMEM, err);
-        }
+        if (r < 0)
+                return r;
+        m->meter = &b->meter;
+        for (size_t i = 0; r >= 0 && i < b->disks.n && m->n_disks < MOVE_DISKS_MAX; i++)
+                if (b->disks.items[i]->live == SIDE_UNKNOWN && is_companion(first, b->disks.items[i]))
+                        r = move_add_disk(m, b->disks.items[i], err);
         /* As a part, so that job_undo() does not outlast it. */
         return r < 0 ? r : job_both(j, run_one, run_nothing, &m, err);
 }
 
 /* --- all of them */
 
-static int move_all(Job *j, const MoveSpec *spec, json_object *disks, struct storaged_error *err)
+static int plan_again(Job *j, Batch *b, size_t i, struct storaged_error *err)
 {
-        size_t n = json_count_rows(disks);
+        MoveDisk *old = b->disks.items[i];
+        int r = plan_disk(j, b->spec, b->spec->volumes[i], &b->disks.items[i], err);
+
+        if (r < 0)
+                return r;
+        if (b->disks.items[i]->live == SIDE_UNKNOWN)
+                b->disks.items[i]->share = old->share;
+        else
+                b->meter.finished += old->share;
+        (void) move_disk_unref(old);
+        return 0;
+}
+
+static int move_all(Job *j, Batch *b, struct storaged_error *err)
+{
+        size_t n = b->disks.n;
         bool is_plan_old = false;
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < 2 * n; i++) {
-                json_object *d = json_get_row(disks, i % n);
+                MoveDisk **d = &b->disks.items[i % n];
 
-                if (json_get(d, "side") || (i < n && !source_is_template(json_get(d, "source"))))
+                if ((*d)->live != SIDE_UNKNOWN || (i < n && !(*d)->source.name.is_template))
                         continue;
-                if (is_plan_old && (r = plan_disk(j, spec, spec->volumes[i % n], &d, err)) >= 0)
-                        (void) json_object_array_put_idx(disks, i % n, d); /* replacing needs no memory */
-                if (r >= 0 && !json_get(d, "side"))
-                        r = move_group(j, spec, disks, d, err);
+                if (is_plan_old)
+                        r = plan_again(j, b, i % n, err);
+                if (r >= 0 && (*d)->live == SIDE_UNKNOWN)
+                        r = move_group(j, b, *d, err);
                 is_plan_old = true;
         }
         return r;
@@ -254,62 +262,61 @@ static int move_all(Job *j, const MoveSpec *spec, json_object *disks, struct sto
  * The name of an earlier move's copy may have been freed and reused since. Only the copy of a template can be
  * recognized; its clones may have kept the old one from being deleted the first time.
  */
-static int check_copy_is_known(Job *j, json_object *disk, struct storaged_error *err)
+static int check_copy_is_known(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
-        if (!str_eq(json_get_string(disk, "code"), "moved") ||
-            marks_knows_copy(j, json_get(json_get(disk, "source"), "mark")))
+        if (d->plan.obstacle != OBSTACLE_MOVED || marks_knows_copy(j, &d->source.mark))
                 return 0;
         return error_set(err, -ESTALE, "it was moved earlier; check that '%s' is still its copy, then use `pvesm free`",
-                         json_get_string(disk, "to"));
+                         d->to);
 }
 
 /* Templates go last, after their clones. */
-static void delete_sources(Job *j, json_object *disks)
+static void delete_sources(Job *j, const Batch *b)
 {
-        size_t n = json_count_rows(disks);
+        size_t n = b->disks.n;
 
         for (size_t i = 0; i < 2 * n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                json_object *d = json_get_row(disks, i % n);
+                MoveDisk *d = b->disks.items[i % n];
 
-                if (source_is_template(json_get(d, "source")) != (i >= n))
+                assert(d->live == SIDE_TO);
+                if (d->source.name.is_template != (i >= n))
                         continue;
-                if (check_copy_is_known(j, d, &why) < 0 || job_move_delete_old(j, json_get_string(d, "from"), &why) < 0)
-                        job_log(j, "the old volume '%s' was not deleted: %s", json_get_string(d, "from"), why.text);
-                else
-                        (void) json_add_bool01(d, "is_deleted", true);
+                d->is_deleted = check_copy_is_known(j, d, &why) >= 0 && job_move_delete_old(j, d->from, &why) >= 0;
+                if (!d->is_deleted)
+                        job_log(j, "the old volume '%s' was not deleted: %s", d->from, why.text);
         }
+}
+
+/* Logs it, and returns its row of the result. NULL: out of memory. */
+static json_object *report(Job *j, const MoveDisk *d)
+{
+        const char *fate = d->is_deleted ? "deleted" : "kept";
+        AUTO(freep) char *todo = NULL;
+
+        job_log(j, "moved '%s' to '%s'; the old volume is %s", d->from, d->to, fate);
+        if (d->plan.method == METHOD_MIRROR && !guest_use_has_config(&d->source.use) &&
+            str_printf(&todo, "the guest has no configuration: from now on, start it with %s as %s", d->to_path,
+                       d->plan.format) >= 0)
+                job_log(j, "%s", todo);
+        return TEXTS("from", d->from, "to", d->to, "method", move_methods[d->plan.method], "source", fate, "path",
+                     d->to_path, "todo", todo);
 }
 
 int job_move(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *disks = json_object_new_array(), *rows = json_object_new_array();
+        AUTO(batch_deinit) Batch b = { .spec = spec };
+        AUTO_JSON *rows = json_object_new_array();
         int r;
 
-        if (spec->has_steps)
-                job_plan(j, (const char *const[]) { "prepare", "copy", "verify", "switch", "clean up", NULL });
-        r = plan_all(j, spec, disks, err);
+        move_show_steps(j);
+        r = plan_all(j, &b, err);
         if (r >= 0)
-                r = move_all(j, spec, disks, err);
+                r = move_all(j, &b, err);
         if (r >= 0 && spec->delete_source)
-                delete_sources(j, disks);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
-                json_object *d = json_get_row(disks, i);
-                const char *from = json_get_string(d, "from"), *to = json_get_string(d, "to");
-                const char *path = json_get_string(d, "to_path"),
-                           *fate = json_get(d, "is_deleted") ? "deleted" : "kept";
-                AUTO(freep) char *todo = NULL;
-
-                job_log(j, "moved '%s' to '%s'; the old volume is %s", from, to, fate);
-                if (is_live(d) && !guest_has_config(json_get(d, "use")) &&
-                    str_printf(&todo, "the guest has no configuration: from now on, start it with %s as %s", path,
-                               json_get_string(d, "format")) >= 0)
-                        job_log(j, "%s", todo);
-                r = move_check_memory(
-                        json_push(rows, TEXTS("from", from, "to", to, "method", json_get_string(d, "method"), "source",
-                                              fate, "path", path, "todo", todo)),
-                        err);
-        }
+                delete_sources(j, &b);
+        for (size_t i = 0; r >= 0 && i < b.disks.n; i++)
+                r = move_check_memory(json_push(rows, report(j, b.disks.items[i])), err);
         if (r >= 0 && ret)
                 *ret = TAKE(rows);
         return r;

@@ -2,6 +2,7 @@
 #pragma once
 /* Moving volumes to another storage, whether their guest runs or not. All of it runs on this node. */
 #include "core/guest/inventory.h"
+#include "core/job/duty.h"
 
 /* One look at the guests and overlays for the plans of all volumes of a storage. Zeroed: not taken yet. */
 typedef struct MoveSurvey {
@@ -20,13 +21,9 @@ typedef struct MoveSpec {
         bool delete_source;  /* else the old volume is kept, and marked */
         bool drop_snapshots; /* move even if snapshots can't go along */
         bool skip_verify;    /* do not read the copy of a stopped volume back */
-        bool has_steps;      /* the job's task shows the steps of the move */
         /* For the plans of many volumes: from job_move_survey(). NULL: the guests are asked now. */
         const Inventory *guests;
         const char *round; /* of move_plan(): requests with the same text share a survey; or NULL */
-        /* NULL: the progress is that of the job's task. */
-        void (*progress)(void *userdata, uint64_t done, uint64_t total);
-        void *userdata;
 } MoveSpec;
 
 /* Takes it unless that was done or has failed before. Deinit its inventory also after an error. */
@@ -58,5 +55,5 @@ void move_plan(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
 void move_list(Core *c, reply_fn fn, void *userdata);
 /* Makes a marked volume usable again; refused while a node that is online still works on its move. */
 void move_unmark(Core *c, const char *volid, reply_fn fn, void *userdata);
-/* Settles the moves that a crash of this node has interrupted, in the background. */
-void moves_recover(Core *c);
+/* Settles the moves that a crash of this node has interrupted, and those that could not be settled at once. */
+extern const Duty move_settle_duty;

@@ -95,7 +95,7 @@ static int survey_plan(Job *j, const MoveSpec *spec, json_object **ret, struct s
 
         if (!storage || str_printf(&key, "%s/%s", storage, spec->round) < 0 ||
             !(k = find(key) ?: calloc(1, sizeof(*k))))
-                return move_check_memory(-ENOMEM, err);
+                return error_oom(err);
         k->n_refs++;
         r = job_move_survey(j, storage, &k->survey, err);
         if (!k->key && r != -ECANCELED) {
@@ -135,7 +135,6 @@ static int request_init(MoveRequest *q, const MoveSpec *spec)
         q->spec.format = json_get_string(q->texts, "format");
         q->spec.user = json_get_string(q->texts, "user");
         q->spec.round = json_get_string(q->texts, "round");
-        q->spec.has_steps = true;
         return q->texts ? 0 : -ENOMEM;
 }
 

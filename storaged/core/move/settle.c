@@ -7,114 +7,125 @@
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "core/guest/guest.h"
-#include "core/volume/managed.h"
+#include "core/move/outcome.h"
 #include "core/nodes/nodes.h"
-
-#define RETRY_FIRST_USEC (100 * USEC_PER_MSEC)
-#define RETRY_LAST_USEC (5 * USEC_PER_SEC)
+#include "core/volume/managed.h"
 
 /* --- the switch */
 
-/* The mark comes first: from then on no other node can take the lease over. */
-static int close_source(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+GuestSwitch move_disk_switch_to(const MoveDisk *d, enum move_side side)
 {
-        json_object *source = json_get(disk, "source");
-        int r = marks_set(j, m, disk, "from", "switching", err);
+        bool is_forward = side == SIDE_TO;
 
-        if (r < 0 || !source_needs_lease(source))
+        assert(side != SIDE_UNKNOWN);
+        return (GuestSwitch) { .from = is_forward ? d->from : d->to,
+                               .to = is_forward ? d->to : d->from,
+                               .to_path = is_forward ? d->to_path : d->from_path,
+                               .format = is_forward ? d->plan.format : d->source.stat.format,
+                               .with_snapshots = move_disk_keeps_snapshots(d) };
+}
+
+/* The mark comes first: from then on no other node can take the lease over. */
+static int close_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        int r = marks_set(j, m, d, SIDE_FROM, MARK_SWITCHING, err);
+
+        if (r < 0 || !source_needs_lease(&d->source))
                 return r;
-        r = source_read_holder(j, source, err);
-        if (r >= 0 && !str_eq(json_get_string(source, "holder"), job_get_core(j)->node))
+        r = source_read_holder(j, &d->source, err);
+        if (r >= 0 && !str_eq(d->source.holder, job_get_core(j)->node))
                 return error_set(err, -ESTALE, "volume '%s' was deactivated or taken over during the move: repeat it",
-                                 json_get_string(disk, "from"));
+                                 d->from);
         return r;
 }
 
 int move_announce_switch(Job *j, Move *m, struct storaged_error *err)
 {
-        json_object *d;
         int r = 0;
 
-        move_reach(j, m, "switch");
-        MOVE_EACH_DISK (d, m)
-                if (r >= 0)
-                        r = close_source(j, m, d, err);
-        if (r >= 0)
-                r = move_check_memory(json_add_bool01(m->journal, "was_announced", true), err);
-        if (r >= 0)
-                r = move_save(j, m, "switching", err);
+        assert(m->state == MOVE_COPYING);
+        move_reach(j, m, PHASE_SWITCH, 0);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = close_source(j, m, d, err);
+        if (r < 0)
+                return r;
+        m->was_announced = true;
+        m->state = MOVE_SWITCHING;
+        r = move_save(j, m, err);
         return r < 0 ? r : move_check_fault(fault_point("move.intended"), err);
 }
 
 /* A guest manager that does not ask storaged may have started the guest meanwhile. */
-static int check_untouched(Job *j, json_object *disk, struct storaged_error *err)
+static int check_untouched(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
-        const char *from = json_get_string(disk, "from");
-        AUTO_JSON *use = NULL, *row = NULL;
-        int r = move_call(j, VOLUME_STAT, from, json_object_new_object(), &row, err);
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
+        AUTO(guest_use_deinit) GuestUse use = { 0 };
+        int r = move_stat(j, d->from, &stat, err);
 
         if (r >= 0)
-                r = job_guest_find(j, from, &use, err);
+                r = move_find_use(j, d->from, &use, err);
         if (r < 0)
                 return r;
-        if (json_get_bool(use, "running", false) ||
-            !str_eq(json_get_string(use, "id"), json_get_string(json_get(disk, "use"), "id")) ||
-            json_get_int(row, "ctime", 0) != json_get_int(json_get(json_get(disk, "source"), "row"), "ctime", 0))
-                return error_set(err, -EBUSY, "volume '%s' was used while it was being copied: repeat the move", from);
+        if (use.guest.is_running || !str_eq(use.guest.id, d->source.use.guest.id) || stat.ctime != d->source.stat.ctime)
+                return error_set(err, -EBUSY, "volume '%s' was used while it was being copied: repeat the move",
+                                 d->from);
         return 0;
 }
 
 static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error *err)
 {
-        json_object *d = json_get_row(m->disks, 0), *followers = json_get(json_get(d, "use"), "followers");
-        GuestSwitch pair = { .from = json_get_string(d, "from"),
-                             .to = json_get_string(d, "to"),
-                             .to_path = json_get_string(d, "to_path"),
-                             .format = source_is_image(json_get(d, "source")) ? json_get_string(d, "format") : "raw",
-                             .with_snapshots = !str_eq(json_get_string(json_get(d, "snapshots"), "fate"), "lost") };
+        MoveDisk *d = m->disks[0];
+        const GuestUse *use = &d->source.use;
+        GuestSwitch pair = move_disk_switch_to(d, SIDE_TO);
         int r = move_announce_switch(j, m, err);
 
+        assert(d->is_marked);
+        if (!source_is_image(&d->source))
+                pair.format = "raw";
+        pair.with_snapshots = d->plan.snapshots.fate != SNAPSHOTS_LOST;
         if (r >= 0)
                 r = check_untouched(j, d, err);
         if (r < 0)
                 return r;
         job_undo(j);
         /* The first guest comes last, because its configuration says after a crash whether the move took place. */
-        for (size_t i = 0; r >= 0 && i < json_count_rows(followers); i++)
-                r = job_guest_switch(j, json_get_row(followers, i), &pair, 1, err);
+        for (size_t i = 0; r >= 0 && i < use->followers.n; i++)
+                r = job_guest_switch(j, use->followers.items[i].json, &pair, 1, err);
         if (r >= 0)
-                r = (is_locked ? job_guest_switch_locked : job_guest_switch)(j, json_get(d, "use"), &pair, 1, err);
+                r = (is_locked ? job_guest_switch_locked : job_guest_switch)(j, use->json, &pair, 1, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.committed"), err);
-        return r < 0 ? r : move_check_memory(json_add_string(d, "side", "to"), err);
+        if (r >= 0)
+                d->live = SIDE_TO;
+        return r;
 }
 
 /*
  * Proxmox VE ignores marks, and a block volume does not show that it was written. But it starts a guest only under the
  * lock of its configuration, so we hold that from before the copy until after the switch, as its own move does.
  */
-static int lock_guest(Job *j, json_object *disk, int *ret_fd, struct storaged_error *err)
+static int lock_guest(Job *j, MoveDisk *d, int *ret_fd, struct storaged_error *err)
 {
-        json_object *use = json_get(disk, "use");
+        const GuestUse *use = &d->source.use;
         int r;
 
-        if (!str_eq(json_get_string(use, "owner"), "pve") || !source_needs_lease(json_get(disk, "source")))
+        if (use->guest.owner != GUEST_PVE || !source_needs_lease(&d->source))
                 return 0;
-        for (bool is_first = true; (r = job_guest_lock(j, use, ret_fd, err)) == -EBUSY; is_first = false)
+        for (bool is_first = true; (r = job_guest_lock(j, use->json, ret_fd, err)) == -EBUSY; is_first = false)
                 if (is_first)
-                        job_log(j, "waiting for another task of guest %s", json_get_string(use, "id"));
+                        job_log(j, "waiting for another task of guest %s", use->guest.id);
         if (r >= 0) /* that task may have started the guest, or taken a snapshot */
-                r = check_untouched(j, disk, err);
-        return r < 0 ? r : source_check_unchanged(j, json_get(disk, "source"), err);
+                r = check_untouched(j, d, err);
+        return r < 0 ? r : source_check_unchanged(j, &d->source, err);
 }
 
 int move_run_stopped(Job *j, Move *m, struct storaged_error *err)
 {
-        json_object *d = json_get_row(m->disks, 0);
+        MoveDisk *d = m->disks[0];
         AUTO(closep) int lock = -EBADF;
         int r = lock_guest(j, d, &lock, err);
 
+        assert(m->n_disks == 1);
         if (r >= 0)
                 r = copy_volume(j, m, d, err);
         return r < 0 ? r : switch_stopped(j, m, lock >= 0, err);
@@ -122,36 +133,26 @@ int move_run_stopped(Job *j, Move *m, struct storaged_error *err)
 
 /* --- which copy is live */
 
-int move_read_config(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
-                     struct storaged_error *err)
+int move_read_config(Job *j, const GuestUse *use, const MoveDisk *d, enum guest_names *ret, struct storaged_error *err)
 {
-        int r = json_get(use, "vmid") ? node_check_quorum(job_get_core(j), NULL, err) : 0;
+        int r = use->guest.vmid > 0 ? node_check_quorum(job_get_core(j), NULL, err) : 0;
 
-        return r < 0 ? r : job_guest_which(j, use, from, to, ret, err);
+        return r < 0 ? r : job_guest_which(j, use->json, d->from, d->to, ret, err);
 }
 
 static int settle_stopped(Job *j, Move *m, struct storaged_error *err)
 {
-        json_object *d = json_get_row(m->disks, 0);
         enum guest_names names = GUEST_NAMES_FROM;
-        int r = 0;
+        MoveDisk *d = m->disks[0];
+        int r;
 
-        if (json_get(d, "side"))
+        if (d->live != SIDE_UNKNOWN)
                 return 0;
-        if (str_eq(json_get_string(m->journal, "state"), "switching"))
-                r = move_read_config(j, json_get(d, "use"), json_get_string(d, "from"), json_get_string(d, "to"),
-                                     &names, err);
-        /* The guest may have been switched, and have written to the target, while storaged was down. */
-        if (r >= 0 && names == GUEST_NAMES_NEITHER && !m->spec && guest_has_config(json_get(d, "use")))
-                return error_set(err, -ESTALE,
-                                 "the guest's configuration names neither '%s' nor '%s': add the one to keep",
-                                 json_get_string(d, "from"), json_get_string(d, "to"));
-        return r < 0 ? r : move_check_memory(json_add_string(d, "side", names == GUEST_NAMES_TO ? "to" : "from"), err);
-}
-
-static bool is_mirror(const Move *m)
-{
-        return str_eq(json_get_string(m->journal, "method"), "mirror");
+        r = m->state == MOVE_SWITCHING ? move_read_config(j, &d->source.use, d, &names, err) : 0;
+        if (r < 0)
+                return r;
+        d->live = outcome_of_copy(m, names, err);
+        return d->live == SIDE_UNKNOWN ? err->code : 0;
 }
 
 /* --- leases and marks. A volume without our mark is done, or has been taken over by the administrator. */
@@ -160,115 +161,103 @@ static bool is_mirror(const Move *m)
  * Leaves the live copy active if the source was. On a storage that is not managed, Proxmox VE would never end a lease,
  * so its guests get none there.
  */
-static int restore_activation(Job *j, const Move *m, json_object *disk, const char *volid, struct storaged_error *err)
+static int restore_activation(Job *j, const Move *m, const MoveDisk *d, const char *volid, struct storaged_error *err)
 {
         AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        enum lease_outcome lease = outcome_of_lease(m, d);
         int r;
 
-        if (json_get_bool(disk, "was_active", false))
-                return 0;
-        if (!is_mirror(m))
-                return move_do(j, VOLUME_DEACTIVATE, volid, err);
-        if (!str_eq(json_get_string(json_get(disk, "use"), "owner"), "pve"))
-                return 0;
-        r = storage ? job_managed_get(j, storage, err) : move_check_memory(-ENOMEM, err);
+        if (lease != LEASE_IF_MANAGED)
+                return lease == LEASE_ENDS ? move_do(j, VOLUME_DEACTIVATE, volid, err) : 0;
+        r = storage ? job_managed_get(j, storage, err) : error_oom(err);
         if (r != 0)
                 return r < 0 ? r : move_do(j, VOLUME_ACTIVATE, volid, err);
         return move_call(j, VOLUME_DEACTIVATE, volid, TEXTS("only_lease", "1"), NULL, err);
 }
 
-static int release_target(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int release_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        json_object *source = json_get(disk, "source");
-        const char *to = json_get_string(disk, "to");
+        const char *to = d->to;
         int r = to ? marks_is_ours(j, m, to, err) : 0;
 
         if (r <= 0)
                 return r;
-        if (json_get_bool(disk, "was_active", false))
+        if (d->was_active)
                 r = move_do(j, VOLUME_ACTIVATE, to, err);
-        else if (source_is_image(source))
-                r = restore_activation(j, m, disk, to, err);
-        else if (json_get_bool(json_get(source, "row"), "protected", false))
+        else if (source_is_image(&d->source))
+                r = restore_activation(j, m, d, to, err);
+        else if (d->source.stat.is_protected)
                 r = move_call(j, VOLUME_SET_ATTRIBUTES, to,
                               move_with(json_object_new_object(), "protected", json_object_new_boolean(true)), NULL,
                               err);
-        return r < 0 ? r : marks_set(j, m, disk, "to", NULL, err);
+        return r < 0 ? r : marks_set(j, m, d, SIDE_TO, MARK_NONE, err);
 }
 
-static int finish(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int finish(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        const char *from = json_get_string(disk, "from");
-        int r = release_target(j, m, disk, err);
+        const char *from = d->from;
+        int r = release_target(j, m, d, err);
 
         if (r >= 0)
                 r = marks_is_ours(j, m, from, err);
         if (r <= 0)
                 return r;
-        if (source_needs_lease(json_get(disk, "source")))
+        if (source_needs_lease(&d->source))
                 r = move_do(j, VOLUME_DEACTIVATE, from, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.released"), err);
-        return r < 0 ? r : marks_set(j, m, disk, "from", "moved", err);
+        return r < 0 ? r : marks_set(j, m, d, SIDE_FROM, MARK_MOVED, err);
 }
 
 /* The source comes first: it must be usable even while the target's storage is down. */
-static int release_source(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int release_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        const char *from = json_get_string(disk, "from");
+        const char *from = d->from;
         int r = marks_is_ours(j, m, from, err);
 
         if (r <= 0)
                 return r;
-        if (source_needs_lease(json_get(disk, "source")))
-                r = restore_activation(j, m, disk, from, err);
-        return r < 0 ? r : marks_set(j, m, disk, "from", NULL, err);
+        if (source_needs_lease(&d->source))
+                r = restore_activation(j, m, d, from, err);
+        return r < 0 ? r : marks_set(j, m, d, SIDE_FROM, MARK_NONE, err);
 }
 
 /* A write of the configuration that seemed to fail may have reached the cluster after all. */
-static int drop_target(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int drop_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        GuestSwitch back = { .from = json_get_string(disk, "to"),
-                             .to = json_get_string(disk, "from"),
-                             .to_path = json_get_string(disk, "from_path"),
-                             .format = json_get_string(json_get(json_get(disk, "source"), "row"), "format"),
-                             .with_snapshots = true };
-        json_object *use = json_get(disk, "use"), *followers = json_get(use, "followers");
-        int r = json_get(m->journal, "was_announced") && back.from ? marks_is_ours(j, m, back.from, err) : 0;
-        size_t n_guests = r > 0 ? 1 + json_count_rows(followers) : 0;
+        const GuestUse *use = &d->source.use;
+        GuestSwitch back = move_disk_switch_to(d, SIDE_FROM);
+        int r = m->was_announced && d->to ? marks_is_ours(j, m, d->to, err) : 0;
+        size_t n_guests = r > 0 ? 1 + use->followers.n : 0;
 
+        back.with_snapshots = true;
         for (size_t i = 0; r >= 0 && i < n_guests; i++) {
-                json_object *guest = i == 0 ? use : json_get_row(followers, i - 1);
+                const GuestUse *guest = i == 0 ? use : &use->followers.items[i - 1];
                 enum guest_names names = GUEST_NAMES_FROM;
 
-                r = move_read_config(j, guest, back.to, back.from, &names, err);
+                r = move_read_config(j, guest, d, &names, err);
                 if (r >= 0 && names == GUEST_NAMES_TO)
-                        r = job_guest_switch(j, guest, &back, 1, err);
+                        r = job_guest_switch(j, guest->json, &back, 1, err);
         }
-        return r < 0 ? r : target_remove(j, m, disk, err);
-}
-
-static bool has_moved(json_object *disk)
-{
-        return str_eq(json_get_string(disk, "side"), "to");
+        return r < 0 ? r : target_remove(j, m, d, err);
 }
 
 int move_settle(Job *j, Move *m, struct storaged_error *err)
 {
-        json_object *d;
-        int r = 0;
+        int r = m->state == MOVE_SETTLED ? 0 : (m->method == METHOD_MIRROR ? mirror_settle : settle_stopped)(j, m, err);
 
-        if (!str_eq(json_get_string(m->journal, "state"), "settled"))
-                r = (is_mirror(m) ? mirror_settle : settle_stopped)(j, m, err);
-        if (r >= 0)
-                r = move_save(j, m, "settled", err);
+        if (r < 0)
+                return r;
+        MOVE_EACH_DISK (d, m)
+                assert(d->live != SIDE_UNKNOWN);
+        m->state = MOVE_SETTLED;
+        r = move_save(j, m, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.settled"), err);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = (d->live == SIDE_TO ? finish : release_source)(j, m, d, err);
         MOVE_EACH_DISK (d, m)
-                if (r >= 0)
-                        r = (has_moved(d) ? finish : release_source)(j, m, d, err);
-        MOVE_EACH_DISK (d, m)
-                if (r >= 0 && !has_moved(d))
+                if (r >= 0 && d->live == SIDE_FROM)
                         r = drop_target(j, m, d, err);
         return r < 0 ? r : move_remove_journal(j, m, err);
 }
@@ -279,38 +268,23 @@ int move_settle(Job *j, Move *m, struct storaged_error *err)
 static bool is_abandoned(Job *j, const Move *m)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        json_object *d;
 
         MOVE_EACH_DISK (d, m)
-                if (!json_get(d, "is_marked") || marks_is_ours(j, m, json_get_string(d, "from"), &why) != 0 ||
-                    marks_is_ours(j, m, json_get_string(d, "to"), &why) != 0)
+                if (!d->is_marked || marks_is_ours(j, m, d->from, &why) != 0 || marks_is_ours(j, m, d->to, &why) != 0)
                         return false;
         return node_check_quorum(job_get_core(j), NULL, &why) >= 0;
 }
 
-static int recover_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int recover(Job *j, void *data, struct storaged_error *err)
 {
         Move *m = data;
-        const char *from = json_get_string(json_get_row(m->disks, 0), "from");
-        uint64_t pause = RETRY_FIRST_USEC;
-        int r, reported = 0;
-        json_object *d;
+        int r = move_settle(j, m, err);
 
-        (void) ret;
-        while ((r = move_settle(j, m, err)) < 0) {
-                if (is_abandoned(j, m))
-                        return move_remove_journal(j, m, err);
-                if (r != reported && r != -ECANCELED)
-                        log_warning("the move of '%s' is unfinished, and will be retried: %s", from, err->text);
-                reported = r;
-                r = job_sleep(j, pause, err);
-                if (r < 0)
-                        return r;
-                pause = pause * 2 < RETRY_LAST_USEC ? pause * 2 : RETRY_LAST_USEC;
-        }
+        if (r < 0)
+                return is_abandoned(j, m) ? move_remove_journal(j, m, err) : r;
         MOVE_EACH_DISK (d, m)
-                log_info("the interrupted move of '%s' is settled: '%s' is live", json_get_string(d, "from"),
-                         json_get_string(d, has_moved(d) ? "to" : "from"));
+                log_info("the interrupted move of '%s' is settled: '%s' is live", d->from,
+                         move_disk_get_volid(d, d->live));
         return 0;
 }
 
@@ -319,49 +293,28 @@ static void recover_free(void *data)
         (void) move_free(data);
 }
 
-static void on_recovered(void *userdata, const Reply *reply, const struct storaged_error *err)
+static void on_start(Core *c, const DutyEvent *e)
 {
-        (void) userdata, (void) reply;
-        if (err && err->code != -ECANCELED)
-                log_error("%s", err->text);
+        (void) e;
+        moves_load(c, move_settle_later);
 }
+
+const Duty move_settle_duty = {
+        .name = "settle",
+        .wake_on = DUTY_ON_START,
+        .on_event = on_start,
+        .run = recover,
+        .free_data = recover_free,
+        .retry_first_usec = 100 * USEC_PER_MSEC,
+        .retry_max_usec = 5 * USEC_PER_SEC,
+        .failure = "the move of '%s' is unfinished, and will be retried",
+};
 
 void move_settle_later(Core *c, Move *m)
 {
         m->spec = NULL;
+        m->meter = NULL;
         m->limit = limit_free(m->limit);
-        job_begin(c,
-                  &(JobSpec) { .name = "settle",
-                               .id = json_get_string(json_get_row(m->disks, 0), "from"),
-                               .run = recover_run,
-                               .data = m,
-                               .free_data = recover_free },
-                  on_recovered, NULL);
-}
-
-void moves_recover(Core *c)
-{
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, "%s/moves", c->paths.lib);
-
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        if (r < 0 && r != -ENOENT)
-                log_error("can't list the unfinished moves: %s", fs_strerror(r));
-        for (size_t i = 0; i < names.n; i++) {
-                AUTO(freep) char *path = NULL;
-                Move *m = NULL;
-
-                if (!str_ends_with(names.items[i], ".json"))
-                        continue;
-                r = str_printf(&path, "%s/%s", dir, names.items[i]);
-                if (r >= 0)
-                        r = move_load(path, &m);
-                if (r >= 0)
-                        move_settle_later(c, m);
-                else
-                        log_error("can't read %s/%s: %s; its volumes stay marked, see `pvesm moves`", dir,
-                                  names.items[i], fs_strerror(r));
-        }
+        if (duty_add(c, &move_settle_duty, m->disks[0]->from, m) == -ENOMEM)
+                log_error("out of memory: an unfinished move waits for the next start, see `pvesm moves`");
 }

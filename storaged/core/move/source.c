@@ -1,154 +1,256 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Collects the facts about a volume that its plan is made from. */
-#include "core/move/parts.h"
+#include "core/move/source.h"
 
 #include "core/guest/guest.h"
 #include "core/guest/overlays.h"
 #include "core/guest/places.h"
+#include "core/move/parts.h"
+#include "wire/volname.h"
 
-bool source_is_image(json_object *source)
+/* --- the answers of other rooms */
+
+void volume_name_read(json_object *o, VolumeName *ret)
 {
-        const char *content = json_get_string(json_get(source, "name"), "vtype");
+        AUTO_JSON *old = ret->json;
 
-        return str_eq(content, "images") || str_eq(content, "rootdir");
+        *ret = (VolumeName) { .json = json_object_get(o),
+                              .storage = json_get_string(o, "storage"),
+                              .basename = json_get_string(o, "basename"),
+                              .content = content_from_string(json_get_string(o, "vtype") ?: ""),
+                              .vmid = (uint32_t) json_get_uint(o, "vmid", 0),
+                              .is_template = json_get_bool(o, "isBase", false) };
 }
 
-bool source_is_template(json_object *source)
+void volume_stat_read(json_object *o, VolumeStat *ret)
 {
-        return json_get_bool(json_get(source, "name"), "isBase", false);
+        AUTO_JSON *old = ret->json;
+
+        *ret = (VolumeStat) { .json = json_object_get(o),
+                              .format = json_get_string(o, "format"),
+                              .path = json_get_string(o, "path"),
+                              .parent = json_get_string(o, "parent"),
+                              .notes = json_get_string(o, "notes"),
+                              .size = json_get_uint(o, "size", json_get_uint(o, "approximate-size", 0)),
+                              .used = json_get_uint(o, "used", 0),
+                              .file_size = json_get_uint(o, "file-size", 0),
+                              .chain_used = json_get_uint(o, "chain-used", 0),
+                              .ctime = json_get_int(o, "ctime", 0),
+                              .has_size = json_get(o, "size"),
+                              .has_used = json_get(o, "used"),
+                              .is_protected = json_get_bool(o, "protected", false),
+                              .is_encrypted = json_get(o, "image-encrypted"),
+                              .has_data_file = json_get(o, "data-file"),
+                              .has_inner_snapshots = json_get(o, "inner-snapshots") };
 }
 
-bool source_needs_lease(json_object *source)
+int guest_use_read(json_object *o, GuestUse *ret)
 {
-        return source_is_image(source) && !source_is_template(source);
+        json_object *formats = json_get(o, "formats"), *followers = json_get(o, "followers");
+        AUTO(guest_use_deinit) GuestUse old = *ret;
+        int r;
+
+        *ret = (GuestUse) { .json = json_object_get(o),
+                            .guest.owner = GUEST_NONE, /* also if a later release has more owners */
+                            .has_disk = json_get(o, "disk"),
+                            .needs_file = json_get(o, "needs_file"),
+                            .is_in_snapshot = json_get(o, "is_in_snapshot"),
+                            .has_formats = formats };
+        for (size_t i = 0; i < json_count_rows(formats); i++)
+                ret->formats |= format_from_string(json_object_get_string(json_get_row(formats, i)) ?: "");
+        r = guest_from_json(o, &ret->guest);
+        if (r >= 0 && ret->has_disk)
+                r = need_from_json(json_get(o, "disk"), &ret->disk);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(followers); i++)
+                r = VEC_PUSH(&ret->followers, (GuestUse) { 0 })
+                            ?: guest_use_read(json_get_row(followers, i), &ret->followers.items[i]);
+        return r;
 }
 
-static int read_snapshots(Job *j, const char *volid, json_object *source, struct storaged_error *err)
+void volume_stat_deinit(VolumeStat *s)
+{
+        volume_stat_read(NULL, s);
+}
+
+void guest_use_deinit(GuestUse *u)
+{
+        for (size_t i = 0; i < u->followers.n; i++)
+                guest_use_deinit(&u->followers.items[i]);
+        VEC_DEINIT(&u->followers);
+        need_deinit(&u->disk);
+        guest_deinit(&u->guest);
+        json_object_put(TAKE(u->json));
+}
+
+bool guest_use_has_config(const GuestUse *u)
+{
+        return u->guest.vmid > 0 || u->guest.is_persistent;
+}
+
+int move_stat(Job *j, const char *volid, VolumeStat *ret, struct storaged_error *err)
+{
+        AUTO_JSON *row = NULL;
+        int r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
+
+        volume_stat_read(row, ret);
+        return r;
+}
+
+int move_find_use(Job *j, const char *volid, GuestUse *ret, struct storaged_error *err)
+{
+        AUTO_JSON *use = NULL;
+        int r = job_guest_find(j, volid, &use, err);
+
+        return r < 0 ? r : move_check_memory(guest_use_read(use, ret), err);
+}
+
+/* --- the source */
+
+void source_deinit(Source *s)
+{
+        free(s->volid);
+        json_object_put(s->name.json);
+        volume_stat_deinit(&s->stat);
+        mark_deinit(&s->mark);
+        guest_use_deinit(&s->use);
+        free(s->problem);
+        free(s->holder);
+        free(s->overlay);
+        strlist_deinit(&s->snapshots);
+        free(s->base);
+        *s = (Source) { 0 };
+}
+
+bool source_is_image(const Source *s)
+{
+        return s->name.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR);
+}
+
+bool source_needs_lease(const Source *s)
+{
+        return source_is_image(s) && !s->name.is_template;
+}
+
+static int read_snapshots(Job *j, Source *s, StrList *names, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
-        int r = source_is_image(source)
-                        ? move_call(j, VOLUME_LIST_SNAPSHOTS, volid, json_object_new_object(), &rows, err)
-                        : 0;
+        int r = source_is_image(s) ? move_call(j, VOLUME_LIST_SNAPSHOTS, s->volid, json_object_new_object(), &rows, err)
+                                   : 0;
 
-        if (r < 0 && r != -EOPNOTSUPP)
-                return r;
-        r = json_add_new(source, "snapshots", json_object_new_array());
+        if (r < 0)
+                return r == -EOPNOTSUPP ? 0 : r;
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
-                json_object *row = json_get_row(rows, i);
-
-                r = json_push(json_get(source, "snapshots"), json_object_get(json_get(row, "name")));
-                if (r >= 0 && json_get(row, "vmstate"))
-                        r = json_add_bool01(source, "has_vmstate", true);
+                r = strlist_adds(names, json_get_string(json_get_row(rows, i), "name") ?: "");
+                s->has_vmstate |= json_get(json_get_row(rows, i), "vmstate") != NULL;
         }
         return move_check_memory(r, err);
 }
 
-int source_read_holder(Job *j, json_object *source, struct storaged_error *err)
+int source_read_holder(Job *j, Source *s, struct storaged_error *err)
 {
-        const char *volid = json_get_string(source, "volid");
         AUTO_JSON *rows = NULL;
-        int r = move_call(j, VOLUME_HOLDERS, volid, json_object_new_object(), &rows, err);
+        int r = move_call(j, VOLUME_HOLDERS, s->volid, json_object_new_object(), &rows, err);
 
-        json_object_object_del(source, "holder");
+        free(TAKE(s->holder));
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
                 json_object *row = json_get_row(rows, i);
                 const char *node = json_get_string(row, "node");
 
                 /* Of the two nodes of a migration, the other one counts. */
-                if (str_eq(json_get_string(row, "what"), "lease") &&
-                    (!json_get(source, "holder") || !str_eq(node, job_get_core(j)->node)))
-                        r = move_check_memory(json_add_string(source, "holder", node), err);
+                if (node && str_eq(json_get_string(row, "what"), "lease") &&
+                    (!s->holder || !str_eq(node, job_get_core(j)->node)))
+                        r = move_set_text(&s->holder, node, err);
         }
         return r;
 }
 
-int source_check_unchanged(Job *j, json_object *source, struct storaged_error *err)
+static bool are_equal(const StrList *a, const StrList *b)
 {
-        const char *volid = json_get_string(source, "volid");
-        AUTO_JSON *before = json_object_get(json_get(source, "snapshots")), *row = NULL;
-        int r = read_snapshots(j, volid, source, err);
-        uint64_t size;
+        for (size_t i = 0; a->n == b->n && i < a->n; i++)
+                if (!str_eq(a->items[i], b->items[i]))
+                        return false;
+        return a->n == b->n;
+}
+
+int source_check_unchanged(Job *j, Source *s, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList snapshots = STRLIST_INIT;
+        AUTO(volume_stat_deinit) VolumeStat now = { 0 };
+        int r = read_snapshots(j, s, &snapshots, err);
 
         if (r >= 0)
-                r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
+                r = move_stat(j, s->volid, &now, err);
         if (r < 0)
                 return r;
-        size = json_get_uint(row, "size", 0);
-        if (!json_object_equal(before, json_get(source, "snapshots")) ||
-            !json_get(row, "inner-snapshots") != !json_get(json_get(source, "row"), "inner-snapshots") ||
-            size != json_get_uint(json_get(source, "row"), "size", size))
+        if (!are_equal(&snapshots, &s->snapshots) || now.has_inner_snapshots != s->stat.has_inner_snapshots ||
+            (s->stat.has_size && s->stat.size != (now.has_size ? now.size : 0)))
                 return error_set(err, -EBUSY, "volume '%s' has changed since its move was planned: repeat the move",
-                                 volid);
-        return move_check_memory(json_add(source, "row", TAKE(row)), err);
+                                 s->volid);
+        volume_stat_read(now.json, &s->stat);
+        return 0;
 }
 
-static int read_use(const Inventory *guests, const char *volid, json_object *source, struct storaged_error *err)
+static int read_use(const Inventory *guests, Source *s, struct storaged_error *err)
 {
-        const Need *overlay = overlays_get(guests, volid);
+        const Need *overlay = overlays_get(guests, s->volid);
         AUTO_JSON *use = NULL;
-        int r;
+        int r = move_set_text(&s->overlay, overlay ? overlay->slot : NULL, err);
 
-        if (overlay && json_add_string(source, "overlay", overlay->slot) < 0)
-                return move_check_memory(-ENOMEM, err);
-        r = guest_find_use(guests, volid, &use, err);
+        if (r >= 0)
+                r = guest_find_use(guests, s->volid, &use, err);
         if (r == -EBUSY)
-                return move_check_memory(json_add_string(source, "problem", err->text), err);
-        if (json_get(use, "is_in_snapshot") && json_count_rows(json_get(source, "snapshots")) > 0)
-                r = move_check_memory(json_add_bool01(source, "is_in_guest_snapshot", true), err);
-        return r < 0 ? r : move_check_memory(json_add(source, "use", TAKE(use)), err);
+                return move_set_text(&s->problem, err->text, err);
+        if (r >= 0)
+                r = move_check_memory(guest_use_read(use, &s->use), err);
+        s->is_in_guest_snapshot = s->use.is_in_snapshot && s->snapshots.n > 0;
+        return r;
 }
 
-static int read_base(Job *j, const char *volid, json_object *source, struct storaged_error *err)
+static int read_base(Job *j, Source *s, struct storaged_error *err)
 {
-        const char *name = json_get_string(json_get(source, "name"), "basename");
-        const char *at = name ? strstr(strchr(volid, ':'), name) : NULL;
-        AUTO(freep) char *base = at ? strndup(volid, (size_t) (at - volid) + strlen(name)) : NULL;
-        AUTO_JSON *mark = NULL, *row = NULL;
+        const char *name = s->name.basename, *at = name ? strstr(strchr(s->volid, ':'), name) : NULL;
+        AUTO(freep) char *base = at ? strndup(s->volid, (size_t) (at - s->volid) + strlen(name)) : NULL;
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
+        AUTO(mark_deinit) Mark mark = { 0 };
         int r = base ? marks_read(j, base, &mark, err) : 0;
-        const char *to = json_get_string(mark, "to");
 
-        if (r >= 0 && base && move_call(j, VOLUME_STAT, base, json_object_new_object(), &row, err) >= 0)
-                r = move_check_memory(json_add_uint(source, "base_used", json_get_uint(row, "used", 0)), err);
-        if (r < 0 || !to || !str_eq(json_get_string(mark, "state"), "moved") || move_do(j, VOLUME_STAT, to, err) < 0)
+        s->has_base_used = r >= 0 && base && move_stat(j, base, &stat, err) >= 0;
+        s->base_used = stat.used;
+        if (r < 0 || !mark.to || mark.state != MARK_MOVED || move_do(j, VOLUME_STAT, mark.to, err) < 0)
                 return r;
-        return move_check_memory(json_add_string(source, "base", to), err);
+        return move_set_text(&s->base, mark.to, err);
 }
 
 /* A storage lists a link to an ISO image or the like as a file that takes no space. */
-static int read_link(Job *j, const char *volid, json_object *source, struct storaged_error *err)
+static int read_link(Job *j, Source *s, struct storaged_error *err)
 {
-        int r = source_is_image(source) || json_get_uint(json_get(source, "row"), "used", 0) > 0
-                        ? 0
-                        : job_is_link(j, volid, err);
+        int r = source_is_image(s) || s->stat.used > 0 ? 0 : job_is_link(j, s->volid, err);
 
-        return r <= 0 ? r : move_check_memory(json_add_bool01(source, "is_link", true), err);
+        s->is_link = r > 0;
+        return r < 0 ? r : 0;
 }
 
-int source_read(Job *j, const Inventory *guests, const char *volid, json_object **ret, struct storaged_error *err)
+int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret, struct storaged_error *err)
 {
-        AUTO_JSON *source = NULL, *name = NULL, *row = NULL, *mark = NULL;
         AUTO(inventory_deinit) Inventory own = { 0 };
+        AUTO_JSON *name = NULL;
         int r = volume_info(job_get_core(j), volid, &name, err);
 
+        *ret = (Source) { .use.guest.owner = GUEST_NONE };
+        volume_name_read(name, &ret->name);
         if (r >= 0)
-                r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
+                r = move_set_text(&ret->volid, volid, err);
         if (r >= 0)
-                r = marks_read(j, volid, &mark, err);
-        if (r < 0)
-                return r;
-        source = move_with(move_with(TEXTS("volid", volid), "name", TAKE(name)), "row", TAKE(row));
-        r = move_check_memory(json_add(source, "mark", TAKE(mark)), err);
+                r = move_stat(j, volid, &ret->stat, err);
         if (r >= 0)
-                r = read_snapshots(j, volid, source, err);
-        if (r >= 0 && source_needs_lease(source))
-                r = source_read_holder(j, source, err);
-        if (r >= 0 && !json_get(source, "mark") && !guests)
+                r = marks_read(j, volid, &ret->mark, err);
+        if (r >= 0)
+                r = read_snapshots(j, ret, &ret->snapshots, err);
+        if (r >= 0 && source_needs_lease(ret))
+                r = source_read_holder(j, ret, err);
+        if (r >= 0 && ret->mark.state == MARK_NONE && !guests)
                 r = job_guests_for_moves(j, NULL, volid, &own, err);
-        if (r >= 0 && !json_get(source, "mark"))
-                r = read_use(guests ?: &own, volid, source, err);
-        if (r >= 0)
-                r = read_base(j, volid, source, err) ?: read_link(j, volid, source, err);
-        if (r >= 0)
-                *ret = TAKE(source);
-        return r;
+        if (r >= 0 && ret->mark.state == MARK_NONE)
+                r = read_use(guests ?: &own, ret, err);
+        return r < 0 ? r : read_base(j, ret, err) ?: read_link(j, ret, err);
 }

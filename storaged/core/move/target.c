@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Creates and removes the target. Recovery must never delete a volume that somebody else has created under the name
- * that we wanted. So a disk is created under a unique name, "temporary", and then renamed to "to"; each name is in the
- * journal before it is used. While the first exists, the second is not ours. From "is_marked" on, the mark is the
+ * that we wanted. So a disk is created under a unique name, `temporary`, and then renamed to `to`; each name is in the
+ * journal before it is used. While the first exists, the second is not ours. From `is_marked` on, the mark is the
  * proof.
  */
 #include "core/move/parts.h"
@@ -14,112 +14,110 @@
 
 #define NAME_ATTEMPTS 8
 
-static uint32_t get_vmid(json_object *disk)
+static uint32_t get_vmid(const MoveDisk *d)
 {
-        return (uint32_t) json_get_uint(json_get(json_get(disk, "source"), "name"), "vmid",
-                                        json_get_uint(json_get(disk, "use"), "vmid", 0));
+        return d->source.name.vmid ?: (uint32_t) d->source.use.guest.vmid;
 }
 
-static json_object *with_vmid(json_object *args, json_object *disk)
+static json_object *with_vmid(json_object *args, const MoveDisk *d)
 {
-        return move_with(args, "vmid", json_object_new_int64(get_vmid(disk)));
+        return move_with(args, "vmid", json_object_new_int64(get_vmid(d)));
 }
 
-static int describe_name(const Job *j, json_object *disk, NameSpec *ret, struct storaged_error *err)
+static int describe_name(const Job *j, const MoveDisk *d, NameSpec *ret, struct storaged_error *err)
 {
-        const StorageConfig *s = move_find_storage(j, json_get_string(disk, "storage"), err);
+        const StorageConfig *s = move_find_storage(j, d->plan.storage, err);
 
         if (!s)
                 return err->code;
-        *ret = (NameSpec) { .from = json_get_string(disk, "from"),
-                            .format = json_get_string(disk, "format"),
+        *ret = (NameSpec) { .from = d->from,
+                            .format = d->plan.format,
                             .naming = s->type->naming,
-                            .vmid = get_vmid(disk),
-                            .is_template = source_is_template(json_get(disk, "source")) };
+                            .vmid = get_vmid(d),
+                            .is_template = d->source.name.is_template };
         return 0;
 }
 
-/* Journals the id of the volume `name` as disk[key]. It begins like `sibling`: with the directory, or the template. */
-static int note_name(Job *j, Move *m, json_object *disk, const char *key, const char *sibling, const char *name,
-                     struct storaged_error *err)
+/* Journals the id of the volume `name` in *volid. It begins like `sibling`: with the directory, or the template. */
+static int note_name(Job *j, Move *m, char **volid, const char *sibling, const char *name, struct storaged_error *err)
 {
-        AUTO(freep) char *volid = NULL;
+        AUTO(freep) char *text = NULL;
+        int r = move_check_memory(
+                str_printf(&text, "%.*s%s", (int) (volid_get_file_name(sibling) - sibling), sibling, name), err);
 
-        if (str_printf(&volid, "%.*s%s", (int) (volid_get_file_name(sibling) - sibling), sibling, name) < 0 ||
-            json_add_string(disk, key, volid) < 0)
-                return move_check_memory(-ENOMEM, err);
-        return move_save(j, m, NULL, err);
+        if (r >= 0)
+                r = move_set_text(volid, text, err);
+        return r < 0 ? r : move_save(j, m, err);
 }
 
 /* `clone` is the id of the linked clone that is to get the name, or NULL. */
-static int announce(Job *j, Move *m, json_object *disk, const char *clone, struct storaged_error *err)
+static int announce(Job *j, Move *m, MoveDisk *d, const char *clone, struct storaged_error *err)
 {
         char label[32], name[DISK_NAME_SIZE], folder[STORAGE_ID_MAX + 16];
-        const char *storage = json_get_string(disk, "storage");
+        const char *storage = d->plan.storage;
         NameSpec spec = { 0 };
-        int r = describe_name(j, disk, &spec, err);
+        int r = describe_name(j, d, &spec, err);
 
         if (r < 0)
                 return r;
-        (void) snprintf(label, sizeof(label), "move-%s", json_get_string(disk, "id"));
+        (void) snprintf(label, sizeof(label), "move-%s", d->id);
         name_make(&spec, label, name);
         if (spec.naming == STORAGED_NAMING_FILE)
                 (void) snprintf(folder, sizeof(folder), "%s:%u/", storage, spec.vmid);
         else
                 (void) snprintf(folder, sizeof(folder), "%s:", storage);
-        return note_name(j, m, disk, "temporary", clone ?: folder, name, err);
+        return note_name(j, m, &d->temporary, clone ?: folder, name, err);
 }
 
-int target_announce(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int target_announce(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        return announce(j, m, disk, NULL, err);
+        return announce(j, m, d, NULL, err);
 }
 
 /* Adds the other volumes that the disk's guest has on that storage. */
-static int list_siblings(Job *j, json_object *disk, const char *storage, StrList *volids, struct storaged_error *err)
+static int list_siblings(Job *j, const MoveDisk *d, const char *storage, StrList *volids, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
-        int r = move_call(j, VOLUME_LIST, storage, with_vmid(json_object_new_object(), disk), &rows, err);
+        int r = move_call(j, VOLUME_LIST, storage, with_vmid(json_object_new_object(), d), &rows, err);
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
                 const char *volid = json_get_string(json_get_row(rows, i), "volid");
 
-                if (!volid_is_same(volid, json_get_string(disk, "from")))
+                if (!volid_is_same(volid, d->from))
                         r = move_check_memory(strlist_adds(volids, volid), err);
         }
         return r;
 }
 
 /* The rest of the source storage may follow, as in a drain; the other volumes of this request will. */
-static int list_awaited(Job *j, const Move *m, json_object *disk, StrList *volids, struct storaged_error *err)
+static int list_awaited(Job *j, const Move *m, const MoveDisk *d, StrList *volids, struct storaged_error *err)
 {
-        int r = list_siblings(j, disk, json_get_string(json_get(json_get(disk, "source"), "name"), "storage"), volids,
-                              err);
+        int r = list_siblings(j, d, d->source.name.storage, volids, err);
 
         for (const char *const *volid = m->spec->volumes; r >= 0 && *volid; volid++)
-                if (!volid_is_same(*volid, json_get_string(disk, "from")))
+                if (!volid_is_same(*volid, d->from))
                         r = move_check_memory(strlist_adds(volids, *volid), err);
         return r;
 }
 
-static int rename_to(Job *j, json_object *disk, const char *volid, const char *key, struct storaged_error *err)
+static int rename_to(Job *j, const MoveDisk *d, const char *volid, const char *new_volid, struct storaged_error *err)
 {
-        return move_call(j, VOLUME_RENAME, volid,
-                         with_vmid(TEXTS("name", volid_get_file_name(json_get_string(disk, key))), disk), NULL, err);
+        return move_call(j, VOLUME_RENAME, volid, with_vmid(TEXTS("name", volid_get_file_name(new_volid)), d), NULL,
+                         err);
 }
 
-static int try_rename(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int try_rename(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList taken = STRLIST_INIT, awaited = STRLIST_INIT;
-        const char *storage = json_get_string(disk, "storage"), *temporary = json_get_string(disk, "temporary");
+        const char *storage = d->plan.storage, *temporary = d->temporary;
         char name[DISK_NAME_SIZE];
         NameSpec spec = { 0 };
-        int r = list_awaited(j, m, disk, &awaited, err);
+        int r = list_awaited(j, m, d, &awaited, err);
 
         if (r >= 0)
-                r = list_siblings(j, disk, storage, &taken, err);
+                r = list_siblings(j, d, storage, &taken, err);
         if (r >= 0)
-                r = describe_name(j, disk, &spec, err);
+                r = describe_name(j, d, &spec, err);
         if (r < 0)
                 return r;
         spec.taken = &taken;
@@ -127,29 +125,28 @@ static int try_rename(Job *j, Move *m, json_object *disk, struct storaged_error 
         if (name_choose(&spec, name) < 0)
                 return error_set(err, -EBUSY, "storage '%s' has a cloud-init drive of guest %u already: free it first",
                                  storage, spec.vmid);
-        r = note_name(j, m, disk, "to", temporary, name, err);
+        r = note_name(j, m, &d->to, temporary, name, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.naming"), err);
-        return r < 0 ? r : rename_to(j, disk, temporary, "to", err);
+        return r < 0 ? r : rename_to(j, d, temporary, d->to, err);
 }
 
-static int mark_target(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int mark_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         int r = move_check_fault(fault_point("move.named"), err);
 
         if (r >= 0)
-                r = marks_set(j, m, disk, "to", "incomplete", err);
+                r = marks_set(j, m, d, SIDE_TO, MARK_INCOMPLETE, err);
         if (r >= 0)
-                r = move_note_path(j, json_get_string(disk, "to"), disk, "to_path", err);
-        if (r >= 0)
-                r = move_check_memory(json_add_bool01(disk, "is_marked", true), err);
+                r = move_read_path(j, d->to, &d->to_path, err);
         if (r < 0)
                 return r;
-        json_object_object_del(disk, "temporary");
-        return move_save(j, m, NULL, err);
+        d->is_marked = true;
+        free(TAKE(d->temporary));
+        return move_save(j, m, err);
 }
 
-int target_name(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int target_name(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         int r = move_check_fault(fault_point("move.allocated"), err);
 
@@ -157,104 +154,101 @@ int target_name(Job *j, Move *m, json_object *disk, struct storaged_error *err)
                 return r;
         r = -EEXIST;
         for (unsigned i = 0; r == -EEXIST && i < NAME_ATTEMPTS; i++)
-                r = try_rename(j, m, disk, err);
-        return r < 0 ? r : mark_target(j, m, disk, err);
+                r = try_rename(j, m, d, err);
+        return r < 0 ? r : mark_target(j, m, d, err);
 }
 
-int target_adopt(Job *j, Move *m, json_object *disk, const char *volid, struct storaged_error *err)
+int target_adopt(Job *j, Move *m, MoveDisk *d, const char *volid, struct storaged_error *err)
 {
-        int r = move_check_memory(json_add_string(disk, "to", volid), err);
+        int r = move_set_text(&d->to, volid, err);
 
         if (r >= 0)
-                r = move_save(j, m, NULL, err);
-        return r < 0 ? r : mark_target(j, m, disk, err);
+                r = move_save(j, m, err);
+        return r < 0 ? r : mark_target(j, m, d, err);
 }
 
-static json_object *with_size(json_object *args, json_object *disk)
+static json_object *with_size(json_object *args, const MoveDisk *d)
 {
-        return move_with(args, "size", json_object_new_uint64((json_get_uint(disk, "size", 0) + 1023) / 1024 * 1024));
+        return move_with(args, "size", json_object_new_uint64((d->plan.size + 1023) / 1024 * 1024));
 }
 
-static int allocate(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int allocate(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = target_announce(j, m, disk, err);
+        int r = target_announce(j, m, d, err);
         json_object *args;
 
         if (r < 0)
                 return r;
-        args = TEXTS("filename", volid_get_file_name(json_get_string(disk, "temporary")), "format",
-                     json_get_string(disk, "format"));
-        r = move_call(j, VOLUME_ALLOC, json_get_string(disk, "storage"), with_size(with_vmid(args, disk), disk), NULL,
-                      err);
-        return r < 0 ? r : target_name(j, m, disk, err);
+        args = TEXTS("filename", volid_get_file_name(d->temporary), "format", d->plan.format);
+        r = move_call(j, VOLUME_ALLOC, d->plan.storage, with_size(with_vmid(args, d), d), NULL, err);
+        return r < 0 ? r : target_name(j, m, d, err);
 }
 
 /* A clone comes with the first free disk number, which may be that of another disk. */
-static int name_clone(Job *j, Move *m, json_object *disk, const char *volid, struct storaged_error *err)
+static int name_clone(Job *j, Move *m, MoveDisk *d, const char *volid, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = announce(j, m, disk, volid, err);
+        int r = announce(j, m, d, volid, err);
 
         if (r >= 0)
-                r = rename_to(j, disk, volid, "temporary", err);
+                r = rename_to(j, d, volid, d->temporary, err);
         if (r >= 0)
-                return target_name(j, m, disk, err);
+                return target_name(j, m, d, err);
         job_undo(j);
-        if (move_do(j, VOLUME_STAT, json_get_string(disk, "temporary") ?: "", &why) < 0) /* so that it is removed */
-                (void) target_adopt(j, m, disk, volid, &why);
+        if (move_do(j, VOLUME_STAT, d->temporary ?: "", &why) < 0) /* so that it is removed */
+                (void) target_adopt(j, m, d, volid, &why);
         return r;
 }
 
-static int clone_base(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int clone_base(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        AUTO_JSON *volid = NULL, *row = NULL;
-        int r = move_call(j, VOLUME_CLONE, json_get_string(json_get(disk, "source"), "base"),
-                          with_vmid(json_object_new_object(), disk), &volid, err);
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
+        AUTO_JSON *volid = NULL;
+        int r = move_call(j, VOLUME_CLONE, d->source.base, with_vmid(json_object_new_object(), d), &volid, err);
 
         if (r >= 0)
-                r = name_clone(j, m, disk, json_object_get_string(volid), err);
+                r = name_clone(j, m, d, json_object_get_string(volid), err);
         if (r >= 0)
-                r = move_call(j, VOLUME_STAT, json_get_string(disk, "to"), json_object_new_object(), &row, err);
-        if (r < 0 || json_get_uint(row, "size", 0) >= json_get_uint(disk, "size", 0))
+                r = move_stat(j, d->to, &stat, err);
+        if (r < 0 || stat.size >= d->plan.size)
                 return r;
-        return move_call(j, VOLUME_RESIZE, json_get_string(disk, "to"), with_size(json_object_new_object(), disk), NULL,
-                         err);
+        return move_call(j, VOLUME_RESIZE, d->to, with_size(json_object_new_object(), d), NULL, err);
 }
 
-int target_create(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int target_create(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        AUTO_JSON *row = NULL;
-        int r = (str_eq(json_get_string(disk, "linked"), "kept") ? clone_base : allocate)(j, m, disk, err);
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
+        int r = (d->plan.clone == CLONE_KEPT ? clone_base : allocate)(j, m, d, err);
 
         if (r >= 0)
-                r = move_do(j, VOLUME_ACTIVATE, json_get_string(disk, "to"), err);
+                r = move_do(j, VOLUME_ACTIVATE, d->to, err);
         if (r >= 0)
-                r = move_call(j, VOLUME_STAT, json_get_string(disk, "to"), json_object_new_object(), &row, err);
+                r = move_stat(j, d->to, &stat, err);
         if (r >= 0)
-                r = move_check_memory(json_add_uint(disk, "to_size", json_get_uint(row, "size", 0)), err);
+                d->to_size = stat.has_size ? stat.size : 0;
         return r < 0 ? r : move_check_fault(fault_point("move.activated"), err);
 }
 
-int target_make_template(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int target_make_template(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        const StorageConfig *s = move_find_storage(j, json_get_string(disk, "to"), err);
-        const char *own = volid_get_file_name(json_get_string(disk, "to"));
+        const StorageConfig *s = move_find_storage(j, d->to, err);
+        const char *own = volid_get_file_name(d->to);
         char name[DISK_NAME_SIZE];
         int r;
 
         if (!s || !type_has_op(s->type, SCHEMA_OP_TEMPLATE))
                 return s ? 0 : err->code;
         (void) snprintf(name, sizeof(name), "base%s", own + strcspn(own, "-"));
-        r = move_do(j, VOLUME_DEACTIVATE, json_get_string(disk, "to"), err);
+        r = move_do(j, VOLUME_DEACTIVATE, d->to, err);
         if (r >= 0)
-                r = move_check_memory(json_add_string(disk, "temporary", json_get_string(disk, "to")), err);
+                r = move_set_text(&d->temporary, d->to, err);
         if (r < 0)
                 return r;
-        json_object_object_del(disk, "is_marked");
-        r = note_name(j, m, disk, "to", json_get_string(disk, "temporary"), name, err);
+        d->is_marked = false;
+        r = note_name(j, m, &d->to, d->temporary, name, err);
         if (r >= 0)
-                r = move_do(j, VOLUME_TEMPLATE, json_get_string(disk, "temporary"), err);
-        return r < 0 ? r : mark_target(j, m, disk, err);
+                r = move_do(j, VOLUME_TEMPLATE, d->temporary, err);
+        return r < 0 ? r : mark_target(j, m, d, err);
 }
 
 static int remove_volume(Job *j, const char *volid, struct storaged_error *err)
@@ -269,31 +263,32 @@ static int remove_volume(Job *j, const char *volid, struct storaged_error *err)
 }
 
 /* Turns the proof by name into one by mark, which ends with the volume: then the removal can be repeated safely. */
-static int claim(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+static int claim(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        const char *temporary = json_get_string(disk, "temporary");
+        const char *temporary = d->temporary;
         int r = temporary ? move_do(j, VOLUME_STAT, temporary, err) : -ENOENT;
 
         if (r >= 0)
-                return target_adopt(j, m, disk, temporary, err);
+                return target_adopt(j, m, d, temporary, err);
         if (r != -ENOENT)
                 return r;
-        return json_get(disk, "to") ? mark_target(j, m, disk, err) : 0;
+        return d->to ? mark_target(j, m, d, err) : 0;
 }
 
-int target_remove(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int target_remove(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         int r;
 
-        if (!json_get(disk, "to") && !json_get(disk, "temporary"))
+        assert(m->state == MOVE_SETTLED && d->live != SIDE_TO);
+        if (!d->to && !d->temporary)
                 return 0;
-        if (!move_find_storage(j, json_get_string(disk, "storage"), err))
+        if (!move_find_storage(j, d->plan.storage, err))
                 return err->code == -ENOENT && !job_get_core(j)->is_config_unknown ? 0 : err->code;
-        r = json_get(disk, "is_marked") ? 0 : claim(j, m, disk, err);
-        if (r >= 0 && json_get(disk, "to"))
-                r = marks_is_ours(j, m, json_get_string(disk, "to"), err);
+        r = d->is_marked ? 0 : claim(j, m, d, err);
+        if (r >= 0 && d->to)
+                r = marks_is_ours(j, m, d->to, err);
         if (r <= 0)
                 return r;
-        r = remove_volume(j, json_get_string(disk, "to"), err);
-        return r < 0 ? r : marks_set(j, m, disk, "to", NULL, err);
+        r = remove_volume(j, d->to, err);
+        return r < 0 ? r : marks_set(j, m, d, SIDE_TO, MARK_NONE, err);
 }

@@ -3,6 +3,7 @@
 /* Shared by activation.c, handover.c, share.c and takeover.c: a volume's records and the job that changes them. */
 #include "cluster/lock.h"
 #include "core/job/aside.h"
+#include "core/volume/mark.h"
 #include "core/volume/activation.h"
 
 typedef void (*activation_fn)(Activation *a);
@@ -15,7 +16,7 @@ struct Activation {
         StrList siblings; /* other storages on its volume group, under whose ids it may have a lease, too */
         struct storaged_error sibling_refusal; /* with a code: another node has such a lease */
         char *mark_path;
-        json_object *mark;          /* mark.h; or NULL */
+        Mark mark;
         json_object *given;         /* the caller's arguments; those of the job are the plugin's */
         enum ticket_state decision; /* of commit and abort */
         bool is_shared_disk;        /* shared-disk.h */

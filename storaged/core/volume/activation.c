@@ -16,7 +16,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/lock.h"
-#include "core/volume/mark.h"
 #include "core/nodes/fenced.h"
 #include "core/storage/group.h"
 #include "core/volume/shared-disk.h"
@@ -32,7 +31,7 @@ Activation *activation_free(Activation *a)
         free(a->lease_path);
         free(a->ticket_path);
         free(a->mark_path);
-        json_object_put(a->mark);
+        mark_deinit(&a->mark);
         json_object_put(a->given);
         json_object_put(a->fenced);
         fence_deinit(&a->fence);
@@ -96,7 +95,7 @@ static int records_load(Activation *a, struct storaged_error *err)
 
 static int check_mark(const Activation *a, enum mark_purpose purpose, struct storaged_error *err)
 {
-        return a->job->is_move ? 0 : mark_check(a->mark, &a->lease, activation_here(a), purpose, err);
+        return a->job->is_move ? 0 : mark_check(&a->mark, &a->lease, activation_here(a), purpose, err);
 }
 
 static int activation_new(VolumeJob *j, Activation **ret, struct storaged_error *err)
@@ -721,7 +720,7 @@ static void unmark_run(Aside *work)
         Activation *a = work->userdata;
 
         load_run(work);
-        if (a->mark && fs_unlink(a->mark_path) < 0)
+        if (a->mark.state != MARK_NONE && fs_unlink(a->mark_path) < 0)
                 log_warning("can't remove %s", a->mark_path);
         if (a->is_shared_disk && shared_disk_set(&work->core->paths, a->volid, false, FENCE_NONE, &why) < 0)
                 log_warning("%s", why.text);

@@ -2,65 +2,86 @@
 /* Where marks are kept, and what they forbid. core/move writes them. */
 #include "core/volume/mark.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #include "base/fs.h"
-#include "core/job/record.h"
+#include "wire/json-struct.h"
 
-int mark_directory(const Paths *p, bool is_local, char **ret)
+static const char *const states[] = { NULL, "moving", "incomplete", "switching", "moved" };
+
+static const JsonField fields[] = {
+        JSON_STRING(Mark, volume, "volume", JSON_REQUIRED),
+        JSON_ENUM(Mark, state, "state", states, JSON_LENIENT),
+        JSON_STRING(Mark, from, "from", JSON_REQUIRED),
+        JSON_STRING(Mark, to, "to", JSON_LENIENT),
+        JSON_STRING(Mark, node, "node", JSON_REQUIRED),
+        JSON_STRING(Mark, id, "id", JSON_REQUIRED),
+        JSON_UINT(Mark, since, "since", JSON_LENIENT),
+        JSON_INT(Mark, identity, "identity", JSON_IF(Mark, has_identity)),
+        JSON_INT(Mark, copy_identity, "copy_identity", JSON_LENIENT),
+        { 0 },
+};
+
+void mark_deinit(Mark *m)
 {
-        return str_printf(ret, is_local ? "%s/marks" : "%s/storaged/marks", is_local ? p->lib : p->priv);
+        json_struct_deinit(fields, m);
+}
+
+int mark_from_json(json_object *o, Mark *ret)
+{
+        int r = json_struct_read(fields, o, ret, NULL);
+
+        if (r >= 0 && ret->state == MARK_NONE)
+                ret->state = MARK_UNKNOWN;
+        return r;
+}
+
+json_object *mark_to_json(const Mark *m)
+{
+        assert(m->state != MARK_NONE && m->state != MARK_UNKNOWN);
+        return json_struct_new(fields, m);
 }
 
 int mark_path(const Paths *p, const char *volid, bool is_local, char **ret)
 {
-        AUTO(freep) char *dir = NULL, *id = NULL, *name = NULL;
-        int r = mark_directory(p, is_local, &dir);
-
-        if (r >= 0)
-                r = volid_canonical(volid, &id);
-        if (r >= 0)
-                r = record_name(id, &name);
-        return r < 0 ? r : str_printf(ret, "%s/%s.json", dir, name);
+        return record_path(p, mark_get_kind(is_local), volid, ret);
 }
 
-int mark_load(const char *path, json_object **ret, struct storaged_error *err)
+int mark_load(const char *path, Mark *ret, struct storaged_error *err)
 {
-        static const char *const required[] = { "volume", "state", "from", "node", "id" };
-        AUTO_JSON *mark = NULL;
-        int r = record_read(path, &mark);
+        AUTO_JSON *o = NULL;
+        Mark mark = { 0 };
+        int r = record_load_file(RECORD_MARK, path, &o) ?: mark_from_json(o, &mark);
 
-        if (r == -ENOENT)
-                return 0;
-        for (size_t i = 0; r >= 0 && i < sizeof(required) / sizeof(required[0]); i++)
-                if (!json_get_string(mark, required[i]))
-                        r = -EBADMSG;
         if (r == -EBADMSG)
                 return error_set(err, r, "the mark %s is damaged: remove it if its volume is the live copy", path);
-        if (r < 0)
+        if (r < 0 && r != -ENOENT)
                 return error_set(err, r, "can't read %s: %s", path, fs_strerror(r));
-        *ret = TAKE(mark);
+        mark_deinit(ret);
+        *ret = mark;
         return 0;
 }
 
-int mark_check(json_object *mark, const Lease *l, const char *here, enum mark_purpose purpose,
-               struct storaged_error *err)
+bool mark_is_stale(const Mark *m, int64_t ctime)
 {
-        const char *state = json_get_string(mark, "state"), *node = json_get_string(mark, "node");
-        const char *volume = json_get_string(mark, "volume"), *to = json_get_string(mark, "to");
+        return m->has_identity && m->identity != ctime;
+}
 
-        if (!mark || (str_eq(state, "moved") && purpose == MARK_TO_CHANGE))
+int mark_check(const Mark *m, const Lease *l, const char *here, enum mark_purpose purpose, struct storaged_error *err)
+{
+        if (m->state == MARK_NONE || (m->state == MARK_MOVED && purpose == MARK_TO_CHANGE))
                 return 0;
-        if (str_eq(state, "moved"))
+        if (m->state == MARK_MOVED)
                 return error_set(err, -EBUSY,
                                  "volume '%s' was moved to '%s' and is outdated: use that one, or run `pvesm unmark` "
                                  "to use the old data",
-                                 volume, to ? to : "?");
+                                 m->volume, m->to ?: "?");
         /* The node that was moving it has failed, and the guest starts elsewhere. Without the lease it can't switch. */
-        if (str_eq(state, "moving") && lease_is_held(l) && !str_eq(here, node) &&
-            (purpose == MARK_TO_TAKE_OVER || !lease_holds(l, node)))
+        if (m->state == MARK_MOVING && lease_is_held(l) && !str_eq(here, m->node) &&
+            (purpose == MARK_TO_TAKE_OVER || !lease_holds(l, m->node)))
                 return 0;
         return error_set(err, -EBUSY,
                          "volume '%s' is part of an unfinished move on node '%s' (%s): wait for it, or stop its task",
-                         volume, node, state);
+                         m->volume, m->node, m->state == MARK_UNKNOWN ? "unknown state" : states[m->state]);
 }

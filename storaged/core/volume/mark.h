@@ -3,20 +3,48 @@
 /*
  * A mark says that a volume is part of a move, or was left behind by one. It is kept like the volume's lease, so all
  * nodes that can reach the volume see it, and it keeps them from using a copy that is not the live one.
- *
- * {"volume", "state", "from", "to"?, "node", "id", "since", "identity"?, "copy_identity"?}. States: "moving" (the
- * source, still live), "incomplete" (the target), "switching" (the source, which may be outdated), "moved" (the source,
- * outdated).
  */
+#include "core/job/record.h"
 #include "core/volume/lease.h"
-#include "wire/json.h"
+
+enum mark_state {
+        MARK_NONE,
+        MARK_MOVING,     /* the source, still live */
+        MARK_INCOMPLETE, /* the target */
+        MARK_SWITCHING,  /* the source, which may be outdated */
+        MARK_MOVED,      /* the source, outdated */
+        MARK_UNKNOWN,    /* of a later release; it counts as unfinished */
+};
+
+/* Zeroed: the volume has none. */
+typedef struct Mark {
+        enum mark_state state;
+        char *volume, *from, *to; /* `to` may be NULL */
+        char *node, *id;          /* of the move */
+        uint64_t since;
+        bool has_identity;
+        int64_t identity;      /* the ctime of a volume that has moved */
+        int64_t copy_identity; /* the ctime of a template's copy; 0: unknown */
+} Mark;
 
 enum mark_purpose { MARK_TO_USE, MARK_TO_TAKE_OVER, MARK_TO_CHANGE };
 
-int mark_directory(const Paths *p, bool is_local, char **ret);
+static inline enum record_kind mark_get_kind(bool is_local)
+{
+        return is_local ? RECORD_LOCAL_MARK : RECORD_MARK;
+}
+
+/* Frees its texts, and leaves it zeroed. */
+void mark_deinit(Mark *m);
+/* Into a zeroed mark. -EBADMSG or -ENOMEM. */
+int mark_from_json(json_object *o, Mark *ret);
+/* New reference; NULL: out of memory. */
+json_object *mark_to_json(const Mark *m);
+/* The caller frees *ret. */
 int mark_path(const Paths *p, const char *volid, bool is_local, char **ret);
-/* *ret is untouched if there is none. */
-int mark_load(const char *path, json_object **ret, struct storaged_error *err);
-/* -EBUSY if the mark, which may be NULL, forbids this on node `here`. */
-int mark_check(json_object *mark, const Lease *l, const char *here, enum mark_purpose purpose,
-               struct storaged_error *err);
+/* Replaces *ret, unless it fails. It blocks. */
+int mark_load(const char *path, Mark *ret, struct storaged_error *err);
+/* Whether an old volume with this ctime has changed. Other tools may have deleted it and reused its name. */
+bool mark_is_stale(const Mark *m, int64_t ctime);
+/* -EBUSY if the mark forbids this on node `here`. */
+int mark_check(const Mark *m, const Lease *l, const char *here, enum mark_purpose purpose, struct storaged_error *err);

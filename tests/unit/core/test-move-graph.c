@@ -13,7 +13,7 @@
 #define STACK "{'node-name':'a','parent':{'node-name':'b','parent':{'node-name':'c'}}}"
 #define OVERLAY "{'node-name':'a','parent':{'node-name':'c'},'backing':{'node-name':'b'}}"
 
-static const MirrorDisk disk = { .from = "s:v", .from_format = "qcow2" };
+static const MoveDisk disk = { .from = "s:v", .source.stat.format = "qcow2" };
 
 static void disks_that_a_mirror_would_change_are_refused(void **state)
 {
@@ -35,7 +35,7 @@ static void disks_that_a_mirror_would_change_are_refused(void **state)
                 struct storaged_error err = STORAGED_ERROR_INIT;
                 DiskGraph g;
 
-                if (graph_read(&disk, stats, nodes, &g, &err) >= 0 || !strstr(err.text, cases[i].reason))
+                if (graph_read(&disk, NULL, stats, nodes, &g, &err) >= 0 || !strstr(err.text, cases[i].reason))
                         fail_msg("%s: %s", cases[i].nodes, err.text);
         }
 }
@@ -59,11 +59,22 @@ static void filters_stay_and_chains_are_recognized(void **state)
                 struct storaged_error err = STORAGED_ERROR_INIT;
                 DiskGraph g = { 0 };
 
-                assert_int_equal(graph_read(&disk, stats, nodes, &g, &err), 0);
+                assert_int_equal(graph_read(&disk, NULL, stats, nodes, &g, &err), 0);
                 assert_string_equal(g.replaced, cases[i].replaced);
                 assert_string_equal(g.dropped ?: "", cases[i].dropped ?: "");
                 assert_int_equal(g.is_chain, cases[i].is_chain);
         }
+}
+
+static void only_the_protocol_of_its_storage_is_plain(void **state)
+{
+        AUTO_JSON *stats = json_tokener_parse(STACK), *nodes = json_tokener_parse(THREE("qcow2", "nbd", ""));
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        DiskGraph g = { 0 };
+
+        (void) state;
+        assert_int_equal(graph_read(&disk, "nbd", stats, nodes, &g, &err), 0);
+        assert_int_equal(graph_read(&disk, "iscsi", stats, nodes, &g, &err), -EOPNOTSUPP);
 }
 
 int main(void)
@@ -71,6 +82,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(disks_that_a_mirror_would_change_are_refused),
                 cmocka_unit_test(filters_stay_and_chains_are_recognized),
+                cmocka_unit_test(only_the_protocol_of_its_storage_is_plain),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,10 +14,11 @@
 #define MIB (1 << 20)
 #define RAW "'row':{'format':'raw','size':104857600,'used':10485760}"
 #define QCOW2 "'row':{'format':'qcow2','size':104857600,'used':10485760}"
+#define MARK(members) ",'mark':{'volume':'v','from':'v','node':'n2','id':'1'," members "}"
 #define RUNS(owner, disk) "'use':{'id':'100','type':'qemu','running':true,'owner':'" owner "','disk':{" disk "}}"
 
 static MoveSpec spec;
-static json_object *source;
+static Source source;
 static int avail_mib;
 
 void __wrap_status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userdata);
@@ -66,22 +67,47 @@ static int setup(void **state)
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
+        AUTO(plan_deinit) MovePlan p = { 0 };
+        int r = plan_make(j, &spec, &source, &p, err);
+
         (void) data;
-        return plan_make(j, &spec, source, ret, err);
+        *ret = json_struct_new(plan_fields, &p);
+        return r;
 }
 
 /* `members` describe the volume; see source_read(). */
+static void read_source(const char *members)
+{
+        static const JsonField fields[] = {
+                JSON_STRING(Source, volid, "volid"),
+                JSON_STRING(Source, problem, "problem"),
+                JSON_STRING(Source, holder, "holder"),
+                JSON_STRING(Source, overlay, "overlay"),
+                JSON_STRINGS(Source, snapshots, "snapshots"),
+                JSON_BOOL(Source, has_vmstate, "has_vmstate"),
+                JSON_STRING(Source, base, "base"),
+                JSON_UINT(Source, base_used, "base_used"),
+                { 0 },
+        };
+        AUTO_JSON *o = play_json("{'volid':'from:100/vm-100-disk-0','name':{'vtype':'images','vmid':100},%s}", members);
+
+        assert_int_equal(json_struct_read(fields, o, &source, NULL), 0);
+        volume_name_read(json_get(o, "name"), &source.name);
+        volume_stat_read(json_get(o, "row"), &source.stat);
+        assert_int_equal(guest_use_read(json_get(o, "use"), &source.use), 0);
+        if (json_get(o, "mark"))
+                assert_int_equal(mark_from_json(json_get(o, "mark"), &source.mark), 0);
+}
+
+/* `members` describe the volume. Returns the plan as the API shows it. */
 static json_object *plan(const char *storage, const char *members)
 {
-        AUTO_JSON *volume =
-                play_json("{'volid':'from:100/vm-100-disk-0','name':{'vtype':'images','vmid':100},%s}", members);
-
-        (void) json_ensure(volume, "snapshots", json_object_new_array);
-        source = volume;
+        read_source(members);
         spec.storage = storage;
         (void) play_job(run);
+        source_deinit(&source);
         assert_string_equal(play->text, "");
-        return json_get_row(play->result, 0);
+        return play->result;
 }
 
 static const char *text(json_object *row, const char *key)
@@ -99,9 +125,10 @@ static void each_obstacle_has_its_code_and_a_remedy(void **state)
                 { "off", RAW, "unusable" },
                 { "isos", RAW, "content" },
                 { "files", "'row':{'format':'invalid'}", "format" },
-                { "files", RAW ",'mark':{'state':'moved','to':'x:y'}", "moved" },
-                { "files", RAW ",'mark':{'state':'moved','to':'x:y','identity':7}", "changed" },
-                { "files", RAW ",'mark':{'state':'switching','node':'n2'}", "moving" },
+                { "files", RAW MARK("'state':'moved','to':'x:y'"), "moved" },
+                { "files", RAW MARK("'state':'moved','to':'x:y','identity':7"), "changed" },
+                { "files", RAW MARK("'state':'switching'"), "moving" },
+                { "files", RAW MARK("'state':'of a later release'"), "moving" },
                 { "files", RAW ",'overlay':'from:100/other.qcow2'", "backing" },
                 { "files", "'row':{'format':'qcow2','parent':'/srv/foreign.raw'}", "backing" },
                 { "files", RAW ",'holder':'n2'", "elsewhere" },
@@ -217,9 +244,40 @@ static void stopped_clone_stays_linked_where_its_template_is(void **state)
                 text(plan("files", QCOW2 ",'base':'files:9/base-9-disk-0.raw'," RUNS("qemu", "")), "linked"), "");
 }
 
+static void first_obstacle_of_the_target_is_reported(void **state)
+{
+        const struct {
+                PlanTarget to;
+                enum move_obstacle obstacle;
+                const char *reason;
+        } cases[] = {
+                { { .is_active = true, .avail = 10 * MIB }, OBSTACLE_NONE, NULL },
+                { { .avail = 0 }, OBSTACLE_NONE, NULL }, /* never tried, so its space is not known */
+                { { .is_active = true }, OBSTACLE_SPACE, "it needs 10 MiB, and storage 'files' has 0 MiB free" },
+                { { .is_active = true, .forbidden = "no" }, OBSTACLE_FORBIDDEN, "no" },
+                { { .forbidden = "no", .inactive = "down" }, OBSTACLE_UNUSABLE, "storage 'files' is not active: down" },
+                { { .unusable = "drained", .inactive = "down" }, OBSTACLE_UNUSABLE, "drained" },
+        };
+
+        (void) state;
+        read_source(RAW);
+        for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
+                PlanFacts facts = { &spec, "n1", &source, config_find(play->core.config, "from"), cases[i].to };
+                AUTO(plan_deinit) MovePlan p = { 0 };
+
+                facts.to.id = "files";
+                facts.to.config = config_find(play->core.config, "files");
+                assert_int_equal(plan_decide(&facts, &p), 0);
+                assert_int_equal(p.obstacle, cases[i].obstacle);
+                assert_string_equal(p.reason ?: "", cases[i].reason ?: "");
+        }
+        source_deinit(&source);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(first_obstacle_of_the_target_is_reported, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(each_obstacle_has_its_code_and_a_remedy, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(format_stays_where_the_target_has_it, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(snapshots_are_lost_only_on_request, setup, play_teardown),

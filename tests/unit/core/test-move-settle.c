@@ -7,6 +7,8 @@
 #include <cmocka.h>
 #include <errno.h>
 
+#include "base/fs.h"
+#include "core/guest/agent.h"
 #include "core/move/parts.h"
 #include "tests/unit/core/play.h"
 
@@ -21,11 +23,19 @@ typedef struct World {
 } World;
 
 static World world;
-static Move move;
+static Move *move;
+
+static bool is_source(const char *volid)
+{
+        MOVE_EACH_DISK (d, move)
+                if (str_eq(volid, d->from))
+                        return true;
+        return false;
+}
 
 static const char **mark_of(const char *volid)
 {
-        return str_eq(volid, FROM) ? &world.from_mark : &world.to_mark;
+        return is_source(volid) ? &world.from_mark : &world.to_mark;
 }
 
 int __wrap_marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err);
@@ -37,16 +47,17 @@ int __wrap_marks_is_ours(Job *j, const Move *m, const char *volid, struct storag
         return *mark_of(volid) && !str_eq(*mark_of(volid), "moved");
 }
 
-int __wrap_marks_set(Job *j, const Move *m, json_object *disk, const char *side, const char *state,
+int __wrap_marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,
                      struct storaged_error *err);
-int __wrap_marks_set(Job *j, const Move *m, json_object *disk, const char *side, const char *state,
+int __wrap_marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,
                      struct storaged_error *err)
 {
-        int r = play_step(err, "mark %s %s", side, state ?: "none");
+        const char *name = state == MARK_NONE ? NULL : state == MARK_MOVED ? "moved" : "other";
+        int r = play_step(err, "mark %s %s", side == SIDE_TO ? "to" : "from", name ?: "none");
 
         (void) j, (void) m;
         if (r >= 0)
-                *mark_of(json_get_string(disk, side)) = state;
+                *mark_of(move_disk_get_volid(d, side)) = name;
         return r;
 }
 
@@ -57,11 +68,11 @@ int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged
                           op == VOLUME_ACTIVATE     ? "activate"
                           : op == VOLUME_DEACTIVATE ? "deactivate"
                                                     : "other",
-                          str_eq(volid, FROM) ? "from" : "to");
+                          is_source(volid) ? "from" : "to");
 
         (void) j;
         if (r >= 0)
-                *(str_eq(volid, FROM) ? &world.is_from_active : &world.is_to_active) = op == VOLUME_ACTIVATE;
+                *(is_source(volid) ? &world.is_from_active : &world.is_to_active) = op == VOLUME_ACTIVATE;
         return r;
 }
 
@@ -82,12 +93,12 @@ int __wrap_job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, 
 
         (void) j, (void) use, (void) n;
         if (r >= 0)
-                world.config = str_eq(pairs->to, TO) ? GUEST_NAMES_TO : GUEST_NAMES_FROM;
+                world.config = is_source(pairs->to) ? GUEST_NAMES_FROM : GUEST_NAMES_TO;
         return r;
 }
 
-int __wrap_target_remove(Job *j, Move *m, json_object *disk, struct storaged_error *err);
-int __wrap_target_remove(Job *j, Move *m, json_object *disk, struct storaged_error *err)
+int __wrap_target_remove(Job *j, Move *m, MoveDisk *disk, struct storaged_error *err);
+int __wrap_target_remove(Job *j, Move *m, MoveDisk *disk, struct storaged_error *err)
 {
         int r = play_step(err, "remove target");
 
@@ -99,13 +110,11 @@ int __wrap_target_remove(Job *j, Move *m, json_object *disk, struct storaged_err
         return r;
 }
 
-int __wrap_move_save(Job *j, Move *m, const char *state, struct storaged_error *err);
-int __wrap_move_save(Job *j, Move *m, const char *state, struct storaged_error *err)
+int __wrap_move_save(Job *j, Move *m, struct storaged_error *err);
+int __wrap_move_save(Job *j, Move *m, struct storaged_error *err)
 {
-        int r = play_step(err, "save %s", state);
-
         (void) j;
-        return r < 0 ? r : json_add_string(m->journal, "state", state);
+        return play_step(err, "save %s", m->state == MOVE_SETTLED ? "settled" : "unsettled");
 }
 
 int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err);
@@ -118,27 +127,45 @@ int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err)
         return r;
 }
 
+/* The node has crashed, with its guests. */
+int __wrap_job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json_object *args, json_object **ret,
+                   struct storaged_error *err);
+int __wrap_job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json_object *args, json_object **ret,
+                   struct storaged_error *err)
+{
+        (void) j, (void) hold, (void) guest, (void) command, (void) args, (void) ret;
+        return error_set(err, -ESRCH, "played");
+}
+
+int __wrap_move_find_use(Job *j, const char *volid, GuestUse *ret, struct storaged_error *err);
+int __wrap_move_find_use(Job *j, const char *volid, GuestUse *ret, struct storaged_error *err)
+{
+        (void) j, (void) volid, (void) ret, (void) err;
+        return 0;
+}
+
 static int settle(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         (void) data, (void) ret;
-        return move_settle(j, &move, err);
+        return move_settle(j, move, err);
 }
 
-/* Returns the journal of a copy that was cut off in this state. `more` are members of its disk. */
-static json_object *crash(const char *state, enum guest_names config, const char *more)
+/* Returns a copy that was cut off in this state. `more` are members of its disk. */
+static Move *crash(const char *state, enum guest_names config, const char *more)
 {
-        json_object *journal = play_json("{'method':'copy','state':'%s',%s'disks':[{'from':'" FROM "','to':'" TO "',%s"
-                                         "'use':{'id':'100','vmid':100},'source':{'name':{'vtype':'images'}}}]}",
-                                         state, str_eq(state, "copying") ? "" : "'was_announced':1,", more);
+        AUTO_JSON *journal = play_json("{'id':'1','method':'copy','state':'%s',%s'disks':[{'id':'100','storage':'bb',"
+                                       "'from':'" FROM "','to':'" TO "',%s"
+                                       "'use':{'id':'100','vmid':100},'source':{'name':{'vtype':'images'}}}]}",
+                                       state, str_eq(state, "copying") ? "" : "'was_announced':1,", more);
 
         world = (World) { config, "source", "target", true, true, true, true };
-        move = (Move) { .journal = journal, .disks = json_get(journal, "disks") };
-        return journal;
+        assert_int_equal(move_from_json(journal, &move), 0);
+        return move;
 }
 
 static void before_the_switch_the_source_is_released_first(void **state)
 {
-        AUTO_JSON *journal = crash("copying", GUEST_NAMES_FROM, "");
+        AUTO(move_freep) Move *m = crash("copying", GUEST_NAMES_FROM, "");
 
         (void) state;
         assert_string_equal(play_job(settle),
@@ -147,7 +174,7 @@ static void before_the_switch_the_source_is_released_first(void **state)
 
 static void after_the_switch_the_source_is_kept_and_marked(void **state)
 {
-        AUTO_JSON *journal = crash("switching", GUEST_NAMES_TO, "");
+        AUTO(move_freep) Move *m = crash("switching", GUEST_NAMES_TO, "");
 
         (void) state;
         assert_string_equal(play_job(settle),
@@ -157,7 +184,7 @@ static void after_the_switch_the_source_is_kept_and_marked(void **state)
 
 static void nothing_changes_if_the_guest_names_neither_volume(void **state)
 {
-        AUTO_JSON *journal = crash("switching", GUEST_NAMES_NEITHER, "");
+        AUTO(move_freep) Move *m = crash("switching", GUEST_NAMES_NEITHER, "");
 
         (void) state;
         assert_string_equal(play_job(settle), "read config\n");
@@ -166,7 +193,7 @@ static void nothing_changes_if_the_guest_names_neither_volume(void **state)
 
 static void late_write_of_the_configuration_is_undone_before_the_target_goes(void **state)
 {
-        AUTO_JSON *journal = crash("settled", GUEST_NAMES_TO, "'side':'from',");
+        AUTO(move_freep) Move *m = crash("settled", GUEST_NAMES_TO, "'side':'from',");
 
         (void) state;
         assert_non_null(strstr(play_job(settle), "switch config\nremove target\n"));
@@ -175,7 +202,7 @@ static void late_write_of_the_configuration_is_undone_before_the_target_goes(voi
 
 static void volumes_that_were_unmarked_are_left_alone(void **state)
 {
-        AUTO_JSON *journal = crash("settled", GUEST_NAMES_TO, "'side':'to',");
+        AUTO(move_freep) Move *m = crash("settled", GUEST_NAMES_TO, "'side':'to',");
 
         (void) state;
         world.from_mark = world.to_mark = NULL;
@@ -185,8 +212,9 @@ static void volumes_that_were_unmarked_are_left_alone(void **state)
 /* False once there is no such call. */
 static bool fail_and_repeat(bool has_switched, bool was_active, unsigned at)
 {
-        AUTO_JSON *journal = crash("switching", has_switched ? GUEST_NAMES_TO : GUEST_NAMES_FROM,
-                                   was_active ? "'was_active':true," : "");
+        AUTO(move_freep)
+        Move *m = crash("switching", has_switched ? GUEST_NAMES_TO : GUEST_NAMES_FROM,
+                        was_active ? "'was_active':true," : "");
 
         play->fail_at = at;
         (void) play_job(settle);
@@ -219,9 +247,94 @@ static void repeating_it_after_any_failure_leaves_one_live_copy(void **state)
         }
 }
 
+/* --- what 0.2.0 has left when it was killed at each step: {"step", "moved": how it went on, "journal"} */
+
+static json_object *read_stored(void)
+{
+        AUTO(freep) char *text = NULL;
+        json_object *rows = NULL;
+        size_t len = 0;
+
+        assert_int_equal(fs_read_file("tests/data/moves-0.2.0.json", RECORD_SIZE_MAX, &text, &len), 0);
+        assert_int_equal(json_parse(text, len, &rows), 0);
+        assert_true(json_count_rows(rows) > 30);
+        return rows;
+}
+
+static void stored_journals_keep_their_members(void **state)
+{
+        AUTO_JSON *rows = read_stored();
+
+        (void) state;
+        JSON_EACH (row, rows) {
+                AUTO(move_freep) Move *m = NULL;
+                AUTO_JSON *written = NULL;
+
+                assert_int_equal(move_from_json(json_get(row, "journal"), &m), 0);
+                written = move_to_json(m);
+                assert_int_equal(json_add_int(written, "version", record_kinds[RECORD_MOVE].version), 0);
+                if (!json_object_equal(written, json_get(row, "journal")))
+                        fail_msg("%s: %s", json_get_string(row, "step"), json_text(written));
+        }
+}
+
+static void stored_journals_settle_as_they_did(void **state)
+{
+        AUTO_JSON *rows = read_stored();
+
+        (void) state;
+        JSON_EACH (row, rows) {
+                bool has_moved = json_get_bool(row, "moved", false);
+                AUTO(move_freep) Move *m = NULL;
+
+                assert_int_equal(move_from_json(json_get(row, "journal"), &m), 0);
+                if (m->disks[0]->source.use.guest.owner != GUEST_QEMU) /* test-move-outcome has their decisions */
+                        continue;
+                move = m;
+                world = (World) {
+                        has_moved ? GUEST_NAMES_TO : GUEST_NAMES_FROM, "source", "target", true, true, true, true
+                };
+                if (!guest_use_has_config(&m->disks[0]->source.use))
+                        world.config = GUEST_NAMES_NEITHER;
+                (void) play_job(settle);
+                assert_string_equal(play->text, "");
+                MOVE_EACH_DISK (d, m)
+                        if (d->live != (has_moved ? SIDE_TO : SIDE_FROM))
+                                fail_msg("%s: the wrong side of %s", json_get_string(row, "step"), d->from);
+                assert_string_equal(world.from_mark ?: "none", has_moved ? "moved" : "none");
+                assert_int_equal(world.has_target, has_moved);
+                assert_false(world.has_journal);
+        }
+}
+
+static void journal_that_does_not_say_enough_is_refused(void **state)
+{
+#define DISK "{'id':'100','storage':'bb','from':'" FROM "'}"
+        static const char *const journals[] = {
+                "'method':'copy','state':'settled','disks':[" DISK "]", /* which side? */
+                "'method':'copy','state':'merging','disks':[" DISK "]",
+                "'method':'teleport','state':'copying','disks':[" DISK "]",
+                "'method':'copy','state':'copying','disks':[" DISK "," DISK "]",
+                "'method':'mirror','state':'copying','disks':[]",
+                "'method':'mirror','state':'copying','disks':[" DISK ",{}]",
+        };
+
+        (void) state;
+        for (size_t i = 0; i < ELEMENTSOF(journals); i++) {
+                AUTO_JSON *journal = play_json("{'id':'1',%s}", journals[i]);
+                Move *m = NULL;
+
+                assert_int_equal(move_from_json(journal, &m), -EBADMSG);
+                assert_null(move_find(FROM));
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(stored_journals_keep_their_members, play_setup, play_teardown),
+                cmocka_unit_test_setup_teardown(stored_journals_settle_as_they_did, play_setup, play_teardown),
+                cmocka_unit_test_setup_teardown(journal_that_does_not_say_enough_is_refused, play_setup, play_teardown),
                 cmocka_unit_test_setup_teardown(before_the_switch_the_source_is_released_first, play_setup,
                                                 play_teardown),
                 cmocka_unit_test_setup_teardown(after_the_switch_the_source_is_kept_and_marked, play_setup,
