@@ -101,7 +101,7 @@ struct Core {
         struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */
         struct GuestAgents *agents;          /* core/guest/agent.h; NULL until the first call */
         struct GuestCache *guests;           /* core/guest/inventory.h; NULL until the first call */
-        struct Resumer *resumer;             /* core/guest/resume.h */
+        uint64_t resume_looked_usec;         /* core/guest/resume.h */
         struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
         Gather *gather;                      /* core/nodes/gather.h */
         json_object *first_seen;             /* wire/first-seen.h */

@@ -86,6 +86,7 @@ static const Duty *const duties[] = {
         &renewal_duty,          /* core/members/renewal.c */
         &lun_remove_duty,       /* core/san/lun-remove.c */
         &drain_resume_duty,     /* core/drain/drain.c */
+        &resume_duty,           /* core/guest/resume.c */
         NULL,
 };
 
@@ -391,21 +392,16 @@ static void on_members_changed(Core *c)
 static void on_status_known(Core *c, const char *storage)
 {
         duties_notify(c, &(DutyEvent) { DUTY_ON_STATUS, .storage = storage });
-        resume_watch_on_status(c, storage);
 }
 
 static void on_volume_changed(Core *c, const char *storage, const char *action, const char *volname)
 {
         duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = storage, .action = action, .volname = volname });
-        if (str_skip(action, "activate"))
-                resume_watch_expect(c);
 }
 
 static void on_luns_changed(Core *c, json_object *inventory)
 {
         duties_notify(c, &(DutyEvent) { DUTY_ON_LUNS, .inventory = inventory });
-        if (!inventory)
-                resume_watch_wake(c);
 }
 
 /* Proxmox VE's own code would never give a lease back. */
@@ -610,7 +606,6 @@ Core *daemon_free(Core *c)
         c->recovery = recovery_free(c->recovery); /* after all callbacks that may use it */
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
-        resume_watch_end(c);
         guest_agents_end(c);
         inventory_end(c);
         login_close(c);

@@ -105,16 +105,16 @@ static void on_policy(void *request, const Reply *reply, const struct storaged_e
 
 static void update_policy(Request *r)
 {
-        AUTO_JSON *changes = json_object_new_object();
+        const PolicyChange change = {
+                .order = request_get(r, "order"),
+                .skip = request_get(r, "skip"),
+                .has_auto = request_get(r, "auto"),
+                .is_auto = params_get_bool(&r->params, "auto", true),
+                .has_delay = request_get(r, "delay"),
+                .delay_s = (uint64_t) params_get_int(&r->params, "delay", 0),
+        };
 
-        if (json_add_string(changes, "order", request_get(r, "order")) < 0 ||
-            json_add_string(changes, "skip", request_get(r, "skip")) < 0 ||
-            (request_get(r, "auto") &&
-             json_add_bool01(changes, "auto", params_get_bool(&r->params, "auto", true)) < 0) ||
-            (request_get(r, "delay") && json_add_int(changes, "delay", params_get_int(&r->params, "delay", 0)) < 0))
-                request_fail_status(r, 500, NULL, "out of memory");
-        else
-                policy_update(r->core, changes, on_policy, r);
+        policy_update(r->core, &change, on_policy, r);
 }
 
 static const ParamSpec list_params[] = {

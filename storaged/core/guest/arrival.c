@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One job for each ticket. Of the jobs for a guest's disks, the first to find the guest looks after it. */
+/* One duty for each ticket looks for its guest. The first one to find it starts another duty, which watches it. */
 #include "core/guest/arrival.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #include "base/log.h"
+#include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/guest/agent.h"
 #include "core/guest/inventory.h"
-#include "core/nodes/everywhere.h"
+#include "core/job/duty.h"
+#include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/activation.h"
 #include "core/volume/migrate.h"
@@ -19,12 +22,21 @@
 
 typedef struct Arrival {
         Ticket ticket;
-        StrList *watched;   /* the volumes that have a job, and the UUIDs of their guests */
-        json_object *guest; /* its id and UUID; NULL until it is found */
+        Guest guest; /* only its id and UUID; zeroed until it is found */
         VolumeRecords records;
         ArrivalFacts facts;
         uint64_t source_since_usec;
+        uint64_t searched_usec;
+        bool is_told; /* the last look has failed, and that is in the log */
 } Arrival;
+
+enum arrival_source arrival_judge_copy(const Guest *copy)
+{
+        if (!copy->is_running)
+                return SOURCE_ENDED;
+        /* Without libvirtd, the source sees the process but not its state. */
+        return !copy->state ? SOURCE_SILENT : str_eq(copy->state, "running") ? SOURCE_RUNNING : SOURCE_PAUSED;
+}
 
 enum arrival_step arrival_next(const ArrivalFacts *f)
 {
@@ -45,24 +57,11 @@ enum arrival_step arrival_next(const ArrivalFacts *f)
         return ARRIVAL_WAIT;
 }
 
-static void unwatch(StrList *watched, const char *key)
-{
-        for (size_t i = 0; key && i < watched->n; i++)
-                if (str_eq(watched->items[i], key)) {
-                        free(watched->items[i]);
-                        watched->items[i] = watched->items[--watched->n];
-                        watched->items[watched->n] = NULL;
-                        return;
-                }
-}
-
 static void arrival_free(void *data)
 {
         Arrival *a = data;
 
-        unwatch(a->watched, a->ticket.volume);
-        unwatch(a->watched, json_get_string(a->guest, "uuid"));
-        json_object_put(a->guest);
+        guest_deinit(&a->guest);
         free(a);
 }
 
@@ -84,39 +83,28 @@ static bool is_open(Job *j, Arrival *a)
                 str_eq(t->target, a->ticket.target) && t->state != TICKET_COMMITTING);
 }
 
-static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
-{
-        InventoryQuery q = { .depth = INVENTORY_VISIBLE, .part = INVENTORY_BEFORE_LOCK, .volid = a->ticket.volume };
-        AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO_JSON *found = json_object_new_object();
-        int r = job_inventory_here(j, &q, &guests, err);
-        const Guest *g = inventory_find_user(&guests, a->ticket.volume, NULL);
-
-        if (r < 0 || !g || g->owner != GUEST_LIBVIRT || !g->uuid || strlist_has(a->watched, g->uuid))
-                return r;
-        if (json_add_string(found, "id", g->id) < 0 || json_add_string(found, "uuid", g->uuid) < 0 ||
-            strlist_adds(a->watched, g->uuid) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        a->guest = TAKE(found);
-        return 0;
-}
+/* --- watching a guest */
 
 static enum arrival_source ask_source(Job *j, const Arrival *a)
 {
-        const char *const nodes[] = { a->ticket.source, NULL };
+        const NodeCall call = { .node = a->ticket.source, .method = "GET", .path = { "guests" } };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(answers_deinit) Answers answers = { 0 };
-        json_object *copy;
-        const char *state;
+        AUTO(guest_deinit) Guest copy = { 0 };
+        AUTO_JSON *guests = NULL;
 
-        if (job_ask(j, &(EverywhereCall) { .nodes = nodes, .method = "GET", .path = "/guests" }, &answers, &why) < 0)
-                return node_check_gone(job_get_core(j), nodes[0], &why) == NODE_E_GONE ? SOURCE_DEAD : SOURCE_SILENT;
-        copy = json_find_row(answers.items[0].data, "uuid", json_get_string(a->guest, "uuid"));
-        if (!json_get_bool(copy, "running", false))
-                return SOURCE_ENDED;
-        state = json_get_string(copy, "state");
-        /* Without libvirtd, the source sees the process but not its state. */
-        return !state ? SOURCE_SILENT : str_eq(state, "running") ? SOURCE_RUNNING : SOURCE_PAUSED;
+        if (job_node_call(j, &call, &guests, &why) < 0)
+                return node_check_gone(job_get_core(j), call.node, &why) == NODE_E_GONE ? SOURCE_DEAD : SOURCE_SILENT;
+        if (guest_from_json(json_find_row(guests, "uuid", a->guest.uuid), &copy) < 0)
+                return SOURCE_SILENT;
+        return arrival_judge_copy(&copy);
+}
+
+static int tell_libvirt(Job *j, const Arrival *a, const char *op, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *guest = guest_to_json(&a->guest);
+
+        assert(a->guest.uuid);
+        return guest ? job_agent(j, AGENT_LIBVIRT, op, guest, NULL, ret, err) : error_oom(err);
 }
 
 static int commit(Job *j, const Arrival *a, struct storaged_error *err)
@@ -132,27 +120,27 @@ static int commit(Job *j, const Arrival *a, struct storaged_error *err)
 
 static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged_error *err)
 {
-        const char *id = json_get_string(a->guest, "id"), *source = a->ticket.source;
+        const char *id = a->guest.id, *source = a->ticket.source;
         int r = 0;
 
         switch (step) {
         case ARRIVAL_WAIT:
                 break;
         case ARRIVAL_PAUSE:
-                r = job_agent(j, AGENT_LIBVIRT, "suspend", a->guest, NULL, NULL, err);
+                r = tell_libvirt(j, a, "suspend", NULL, err);
                 a->facts.is_held |= r >= 0;
                 if (r >= 0)
                         log_warning("guest %s: paused until node '%s' says whether it has resumed its own copy", id,
                                     source);
                 break;
         case ARRIVAL_RESUME:
-                r = job_agent(j, AGENT_LIBVIRT, "resume", a->guest, NULL, NULL, err);
+                r = tell_libvirt(j, a, "resume", NULL, err);
                 a->facts.is_held = r < 0 && r != -EALREADY && r != -ESRCH;
                 if (r >= 0)
                         log_warning("guest %s: resumed, because it no longer runs on node '%s'", id, source);
                 break;
         case ARRIVAL_END:
-                r = job_agent(j, AGENT_LIBVIRT, "destroy", a->guest, NULL, NULL, err);
+                r = tell_libvirt(j, a, "destroy", NULL, err);
                 if (r >= 0)
                         log_error("guest %s: its migration has failed, and it runs on node '%s' again: ended the copy "
                                   "here%s",
@@ -173,7 +161,7 @@ static int look(Job *j, Arrival *a, struct storaged_error *err)
 {
         AUTO_JSON *here = NULL;
         enum arrival_source source;
-        int r = job_agent(j, AGENT_LIBVIRT, "state", a->guest, NULL, &here, err);
+        int r = tell_libvirt(j, a, "state", &here, err);
 
         if (r < 0 || !json_get_bool(here, "arrived", false)) {
                 a->source_since_usec = 0;
@@ -189,54 +177,95 @@ static int look(Job *j, Arrival *a, struct storaged_error *err)
         return is_open(j, a) ? take_step(j, a, arrival_next(&a->facts), err) : 0;
 }
 
-static int watch(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static void log_result(Arrival *a, int r, const struct storaged_error *why)
+{
+        if (r < 0 && r != -ECANCELED && !a->is_told)
+                log_warning("volume '%s': can't watch its migration: %s", a->ticket.volume, why->text);
+        a->is_told = r < 0;
+}
+
+static int watch_guest(Job *j, void *data, struct storaged_error *err)
 {
         Arrival *a = data;
-        bool is_told = false;
 
-        (void) ret;
-        while (is_open(j, a)) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
-                int r = a->guest || !lease_is_shared(&a->records.lease) ? 0 : find_guest(j, a, &why);
-                bool is_searching = !a->guest && lease_is_shared(&a->records.lease);
-
-                if (a->guest)
-                        r = look(j, a, &why);
-                if (r < 0 && r != -ECANCELED && !is_told)
-                        log_warning("volume '%s': can't watch its migration: %s", a->ticket.volume, why.text);
-                is_told = r < 0;
-                r = job_sleep(j, is_searching ? SEARCH_PAUSE_USEC : LOOK_PAUSE_USEC, err);
-                if (r < 0)
-                        return r;
+        if (is_open(j, a)) {
+                log_result(a, look(j, a, err), err);
+                return DUTY_E_AGAIN;
         }
-        if (a->facts.is_held && lease_holds(&a->records.lease, a->ticket.target))
-                return take_step(j, a, ARRIVAL_RESUME, err);
+        if (a->facts.is_held && lease_holds(&a->records.lease, a->ticket.target) &&
+            take_step(j, a, ARRIVAL_RESUME, err) < 0 && err->code != -ECANCELED)
+                log_warning("%s", err->text);
         return 0;
 }
 
-static void on_watched(void *userdata, const Reply *reply, const struct storaged_error *err)
+/* For each guest, by its UUID. */
+static const Duty guest_duty = {
+        .name = "watch",
+        .run = watch_guest,
+        .free_data = arrival_free,
+        .retry_first_usec = LOOK_PAUSE_USEC,
+        .retry_max_usec = LOOK_PAUSE_USEC,
+};
+
+/* --- finding it */
+
+static int add_duty(Core *c, const Duty *duty, const Ticket *t, const Guest *g)
 {
-        (void) userdata, (void) reply;
-        if (err && err->code != -ECANCELED)
-                log_warning("%s", err->text);
+        Arrival *a = calloc(1, sizeof(*a));
+
+        if (!a)
+                return -ENOMEM;
+        a->ticket = *t;
+        if (g && (str_set(&a->guest.id, g->id) < 0 || str_set(&a->guest.uuid, g->uuid) < 0)) {
+                arrival_free(a);
+                return -ENOMEM;
+        }
+        return duty_add(c, duty, g ? g->uuid : t->volume, a);
 }
 
-void arrival_watch(Core *c, const Ticket *t, StrList *watched)
+static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
 {
-        Arrival *a;
+        InventoryQuery q = { .depth = INVENTORY_VISIBLE, .part = INVENTORY_BEFORE_LOCK, .volid = a->ticket.volume };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        Core *c = job_get_core(j);
+        int r = job_inventory_here(j, &q, &guests, err);
+        const Guest *g = inventory_find_user(&guests, a->ticket.volume, NULL);
 
-        if (strlist_has(watched, t->volume) || !membership_find(c->members, t->source) ||
-            !(inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
-              inventory_has_file(c, "/run/libvirt/virtqemud-sock")))
-                return;
-        a = calloc(1, sizeof(*a));
-        if (!a || strlist_adds(watched, t->volume) < 0) {
-                free(a); /* the recovery comes again in a second */
-                return;
-        }
-        a->ticket = *t;
-        a->watched = watched;
-        job_begin(c,
-                  &(JobSpec) { .name = "watch", .id = t->volume, .run = watch, .data = a, .free_data = arrival_free },
-                  on_watched, NULL);
+        a->searched_usec = now_usec();
+        if (r < 0 || !g || g->owner != GUEST_LIBVIRT || !g->uuid)
+                return r;
+        r = str_set(&a->guest.uuid, g->uuid);
+        if (r >= 0 && !duty_has(c, &guest_duty, g->uuid))
+                r = add_duty(c, &guest_duty, &a->ticket, g);
+        return r == -ENOMEM ? error_oom(err) : r;
+}
+
+/* The guest's watch ends with the ticket that started it, so one of its other disks may have to start the next. */
+static int search(Job *j, void *data, struct storaged_error *err)
+{
+        Arrival *a = data;
+
+        if (!is_open(j, a))
+                return 0;
+        if (lease_is_shared(&a->records.lease) && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC &&
+            !(a->guest.uuid && duty_has(job_get_core(j), &guest_duty, a->guest.uuid)))
+                log_result(a, find_guest(j, a, err), err);
+        return DUTY_E_AGAIN;
+}
+
+/* For each ticket, by its volume. */
+static const Duty ticket_duty = {
+        .name = "watch",
+        .run = search,
+        .free_data = arrival_free,
+        .retry_first_usec = LOOK_PAUSE_USEC,
+        .retry_max_usec = LOOK_PAUSE_USEC,
+};
+
+void arrival_watch(Core *c, const Ticket *t)
+{
+        if (!duty_has(c, &ticket_duty, t->volume) && membership_find(c->members, t->source) &&
+            (inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
+             inventory_has_file(c, "/run/libvirt/virtqemud-sock")))
+                (void) add_duty(c, &ticket_duty, t, NULL); /* the recovery comes again in a second */
 }

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "core/core.h"
 #include "core/volume/ticket.h"
+#include "wire/guest.h"
 
 #define ARRIVAL_SILENCE_USEC (2 * USEC_PER_SEC) /* a restart of the source's storaged takes less */
 #define ARRIVAL_COMMIT_USEC (15 * USEC_PER_SEC) /* the source's hook has given up by then */
@@ -35,8 +36,10 @@ typedef struct ArrivalFacts {
         bool is_held; /* we have paused it */
 } ArrivalFacts;
 
+/* Pure. `copy` is the guest in the list of the source; zeroed if that does not have it. */
+enum arrival_source arrival_judge_copy(const Guest *copy);
 /* Pure. */
 enum arrival_step arrival_next(const ArrivalFacts *f);
 
 /* Watches the guest of a ticket to this node until the ticket is committed or gone. A recovery_watch_fn. */
-void arrival_watch(Core *c, const Ticket *t, StrList *watched);
+void arrival_watch(Core *c, const Ticket *t);

@@ -65,7 +65,7 @@ json_object *guest_to_summary(const Guest *g)
 static bool needs_storage(const Guest *g, const char *storage)
 {
         GUEST_EACH_NEED (n, g)
-                if (n->volid && (str_skip(n->volid, storage) ?: "")[0] == ':')
+                if (volid_is_on(n->volid, storage))
                         return true;
         return false;
 }

@@ -4,6 +4,7 @@
 #include "core/guest/inventory.h"
 
 #include "base/clock.h"
+#include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/configs.h"
@@ -383,5 +384,16 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         INVENTORY_EACH (g, &others)
                 if (r >= 0 && inventory_add(ret, g) < 0)
                         r = error_set(err, -ENOMEM, "out of memory");
+        return r;
+}
+
+int job_inventory_of_online_nodes(Job *j, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        int r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL }, &all, err);
+
+        INVENTORY_EACH (g, &all)
+                if (r >= 0 && !g->is_unasked && inventory_add(ret, g) < 0)
+                        r = error_oom(err);
         return r;
 }

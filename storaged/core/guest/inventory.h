@@ -66,6 +66,8 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
  * is offline, too old or no member, it has the <vmid>.conf files, as guests that are is_unasked.
  */
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
+/* All guests of the nodes that answer. */
+int job_inventory_of_online_nodes(Job *j, Inventory *ret, struct storaged_error *err);
 
 /* A guest on `node` (NULL: on any) whose configuration names the volume; a current disk first. Borrowed, or NULL. */
 const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node);

@@ -2,23 +2,45 @@
 /* Each disk passes the checks of the table below; the first one that fails gives the code and the reason. */
 #include "core/guest/migrate-check.h"
 
+#include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
-#include "core/guest/guest.h"
+#include "core/guest/inventory.h"
 #include "core/guest/records.h"
-#include "core/nodes/everywhere.h"
+#include "core/nodes/node-call.h"
 #include "core/storage/preflight.h"
 #include "core/storage/sharing.h"
 #include "core/volume/managed.h"
-#include "core/volume/volume.h"
 #include "wire/json-rows.h"
 
+/* What job_preflight() has found for a storage. */
+typedef struct Proof {
+        char storage[STORAGE_ID_MAX];
+        const char *odd_node; /* the source or target, if it reaches another storage under that name; or NULL */
+} Proof;
+
 typedef struct Check {
-        json_object *guest, *disk;
-        json_object *proofs; /* the rows of job_preflight() by storage */
-        const char *source, *target, *volid, *volname;
+        char *name, *target; /* as asked */
+        const Guest *guest;
+        const char *source;
+        VEC(Proof) proofs;
+        /* The disk that is being checked. */
+        const Need *disk;
+        const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
 } Check;
+
+static void check_free(void *data)
+{
+        Check *c = data;
+
+        if (c) {
+                free(c->name);
+                free(c->target);
+                VEC_DEINIT(&c->proofs);
+        }
+        free(c);
+}
 
 static int check_managed(Job *j, Check *c, struct storaged_error *err)
 {
@@ -41,8 +63,7 @@ static int check_shared(Job *j, Check *c, struct storaged_error *err)
         if (s && s->is_shared)
                 return 0;
         return error_set(err, -EXDEV, "storage '%s' is not shared: %s", c->storage,
-                         json_get_bool(c->disk, "cdrom", false) ? "eject the medium"
-                                                                : "move the disk to a shared storage");
+                         c->disk->is_cdrom ? "eject the medium" : "move the disk to a shared storage");
 }
 
 static int check_enabled(Job *j, Check *c, struct storaged_error *err)
@@ -61,7 +82,7 @@ static int check_locks(Job *j, Check *c, struct storaged_error *err)
 {
         const StorageConfig *s;
         Sharing sharing;
-        int r = str_eq(json_get_string(c->guest, "owner"), "pve") ? job_managed_get(j, c->storage, err) : 1;
+        int r = c->guest->owner == GUEST_PVE ? job_managed_get(j, c->storage, err) : 1;
 
         s = config_find(job_get_core(j)->config, c->storage);
         if (r != 0 || !s)
@@ -78,57 +99,73 @@ static int check_locks(Job *j, Check *c, struct storaged_error *err)
 static int check_io(Job *j, Check *c, struct storaged_error *err)
 {
         (void) j;
-        return json_get(c->disk, "io-status") ? error_set(err, -EIO, "it has an I/O error: resume the guest first") : 0;
-}
-
-static void stat_here(Core *core, void *data, reply_fn fn, void *userdata)
-{
-        const Check *c = data;
-
-        volume_call(core, &(VolumeCall) { .op = VOLUME_STAT, .storage = c->storage, .volname = c->volname }, fn,
-                    userdata);
+        return c->disk->io_status ? error_set(err, -EIO, "it has an I/O error: resume the guest first") : 0;
 }
 
 static int check_reachable(Job *j, Check *c, struct storaged_error *err)
 {
-        EverywhereCall ask = {
-                .nodes = (const char *const[]) { c->target, NULL }, .method = "GET", .here = stat_here, .here_data = c
-        };
+        const NodeCall call = { .node = c->target,
+                                .method = "GET",
+                                .path = { "storage", c->storage, "content", c->volid } };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(answers_deinit) Answers answers = { 0 };
-        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
-        int r;
+        int r = job_node_call(j, &call, NULL, &why);
 
-        strbuf_addf(&path, "/storage/%s/content/", c->storage);
-        everywhere_encode(&path, c->volid);
-        if (strbuf_error(&path) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        ask.path = path.data;
-        r = job_ask(j, &ask, &answers, &why);
         return r < 0 ? error_set(err, r, "node %s can't reach it: %s", c->target, why.text) : 0;
+}
+
+static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, c->storage);
+        AUTO_JSON *rows = NULL;
+
+        VEC_EACH (known, &c->proofs)
+                if (str_eq(known->storage, c->storage)) {
+                        *ret = *known;
+                        return 0;
+                }
+        if (!s || !preflight_is_needed(job_get_core(j), s))
+                return 0;
+        /* It also fails for nodes that don't matter here. */
+        if (job_preflight(j, s, false, &rows, err) < 0 && !rows)
+                return err->code;
+        memcpy(ret->storage, c->storage, sizeof(ret->storage));
+        JSON_EACH (row, rows) {
+                const char *node = json_get_string(row, "node");
+
+                if (!ret->odd_node && str_eq(json_get_string(row, "state"), "differs"))
+                        ret->odd_node = str_eq(node, c->source)   ? c->source
+                                        : str_eq(node, c->target) ? c->target
+                                                                  : NULL;
+        }
+        return VEC_PUSH(&c->proofs, *ret) < 0 ? error_oom(err) : 0;
 }
 
 /* A volume of the same name proves nothing: it may be an old copy. */
 static int check_identity(Job *j, Check *c, struct storaged_error *err)
 {
-        const StorageConfig *s = config_find(job_get_core(j)->config, c->storage);
-        json_object *rows = json_get(c->proofs, c->storage);
+        Proof proof = { 0 };
+        int r = prove(j, c, &proof, err);
 
-        if (!rows && s && preflight_is_needed(job_get_core(j), s)) {
-                (void) job_preflight(j, s, false, &rows, err); /* it also fails for nodes that don't matter here */
-                if (json_add_new(c->proofs, c->storage, rows) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
-        }
-        for (size_t i = 0; i < json_count_rows(rows); i++) {
-                const char *node = json_get_string(json_get_row(rows, i), "node");
+        if (r < 0 || !proof.odd_node)
+                return r;
+        return error_set(err, -EXDEV, "node %s reaches a different storage under the name '%s': see 'pvesm doctor'",
+                         proof.odd_node, c->storage);
+}
 
-                if ((str_eq(node, c->source) || str_eq(node, c->target)) &&
-                    str_eq(json_get_string(json_get_row(rows, i), "state"), "differs"))
-                        return error_set(err, -EXDEV,
-                                         "node %s reaches a different storage under the name '%s': see 'pvesm doctor'",
-                                         node, c->storage);
-        }
-        return 0;
+int migrate_check_lease(const Guest *g, const Need *disk, VolumeRecords *v, const char *target,
+                        struct storaged_error *err)
+{
+        if (v->is_moving || disk->mirror)
+                return error_set(err, -EBUSY, "it is being moved to another storage: wait until that has ended");
+        if (!need_is_unshared(disk) || v->is_shared_disk)
+                return 0;
+        if (lease_is_held(&v->lease))
+                return ticket_prepare(&v->ticket, &v->lease, g->node, target, 0, 0, err);
+        /* Proxmox VE activates volumes by itself, without a lease. */
+        if (!disk->is_attached || g->owner == GUEST_PVE)
+                return 0;
+        return error_set(err, -ENOLCK, "it has no lease to hand over: run 'pvesm activate %s' on node %s", v->volid,
+                         g->node);
 }
 
 static int check_lease(Job *j, Check *c, struct storaged_error *err)
@@ -136,19 +173,7 @@ static int check_lease(Job *j, Check *c, struct storaged_error *err)
         AUTO(freep) VolumeRecords *v = NULL;
         int r = job_read_records(j, c->volid, &v, err);
 
-        if (r < 0)
-                return r;
-        if (v->is_moving || json_get(c->disk, "mirror"))
-                return error_set(err, -EBUSY, "it is being moved to another storage: wait until that has ended");
-        if (!guest_disk_is_exclusive(c->disk) || v->is_shared_disk)
-                return 0;
-        if (lease_is_held(&v->lease))
-                return ticket_prepare(&v->ticket, &v->lease, c->source, c->target, 0, 0, err); /* it is not stored */
-        /* Proxmox VE activates volumes by itself, without a lease. */
-        if (!json_get(c->disk, "attached") || str_eq(json_get_string(c->guest, "owner"), "pve"))
-                return 0;
-        return error_set(err, -ENOLCK, "it has no lease to hand over: run 'pvesm activate %s' on node %s", c->volid,
-                         c->source);
+        return r < 0 ? r : migrate_check_lease(c->guest, c->disk, v, c->target, err);
 }
 
 static const struct {
@@ -160,22 +185,15 @@ static const struct {
         { "different", check_identity }, { "lease", check_lease },
 };
 
-/* 1 if it can migrate, 0 if not, or -ENOMEM. */
-static int check_disk(Job *j, Check *c, json_object *row)
+/* The code of the first check that fails, or NULL. A path that the configuration calls shared is taken at its word. */
+static const char *check_disk(Job *j, Check *c, const Need *disk, struct storaged_error *why)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        const char *code = NULL;
-
-        c->volid = json_get_string(c->disk, "volume");
-        for (size_t i = 0;
-             i < sizeof(checks) / sizeof(checks[0]) && !code && (c->volid || !json_get(c->disk, "shared")); i++)
-                if (checks[i].run(j, c, &why) < 0)
-                        code = checks[i].code;
-        if (json_add_bool01(row, "possible", !code) < 0 || json_add_string(row, "code", code) < 0 ||
-            json_add_string(row, "reason", code ? why.text : NULL) < 0 ||
-            json_copy_members(row, c->disk, (const char *const[]) { "key", "volume", "path", NULL }) < 0)
-                return -ENOMEM;
-        return !code;
+        c->disk = disk;
+        c->volid = disk->volid;
+        for (size_t i = 0; i < ELEMENTSOF(checks) && (disk->volid || !disk->is_everywhere); i++)
+                if (checks[i].run(j, c, why) < 0)
+                        return checks[i].code;
+        return NULL;
 }
 
 static int check_guest(const Core *core, const Check *c, struct storaged_error *err)
@@ -184,87 +202,89 @@ static int check_guest(const Core *core, const Check *c, struct storaged_error *
 
         if (!target || !target->is_online)
                 return error_set(err, -EHOSTDOWN, "node %s is offline", c->target);
-        if (!json_get_bool(c->guest, "running", false))
+        if (!c->guest->is_running)
                 return error_set(err, -ESRCH, "it is not running");
-        if (json_get(c->guest, "problem"))
-                return error_set(err, -EBUSY, "%s", json_get_string(c->guest, "problem"));
-        if (json_get(c->guest, "lock"))
-                return error_set(err, -EBUSY, "it is locked (%s)", json_get_string(c->guest, "lock"));
+        if (c->guest->problem)
+                return error_set(err, -EBUSY, "%s", c->guest->problem);
+        if (c->guest->lock)
+                return error_set(err, -EBUSY, "it is locked (%s)", c->guest->lock);
         return membership_check_quorum(core->members, err);
 }
 
 static int check_all(Job *j, Check *c, json_object *result)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        json_object *disks = json_get(c->guest, "disks"), *rows = json_ensure(result, "disks", json_object_new_array);
+        json_object *rows = json_ensure(result, "disks", json_object_new_array);
         bool is_possible = check_guest(job_get_core(j), c, &why) >= 0;
 
-        if (!rows || json_add_string(result, "guest", json_get_string(c->guest, "id")) < 0 ||
+        if (!rows || json_add_string(result, "guest", c->guest->id) < 0 ||
             json_add_string(result, "node", c->source) < 0 || json_add_string(result, "target", c->target) < 0 ||
             json_add_text(result, "reason", why.text) < 0)
                 return -ENOMEM;
-        for (size_t i = 0; i < json_count_rows(disks); i++) {
-                int r;
+        GUEST_EACH_NEED (disk, c->guest) {
+                const char *code;
+                json_object *row;
 
-                c->disk = json_get_row(disks, i);
-                r = check_disk(j, c, json_push_object(rows));
-                if (r < 0)
-                        return r;
-                is_possible &= r > 0;
+                if (!need_is_drive(disk))
+                        continue;
+                code = check_disk(j, c, disk, &why);
+                row = json_push_object(rows);
+                if (json_add_bool01(row, "possible", !code) < 0 || json_add_string(row, "code", code) < 0 ||
+                    json_add_string(row, "reason", code ? why.text : NULL) < 0 ||
+                    json_add_string(row, "key", disk->slot) < 0 || json_add_string(row, "volume", disk->volid) < 0 ||
+                    json_add_string(row, "path", disk->path) < 0)
+                        return -ENOMEM;
+                is_possible &= !code;
         }
         return json_add_bool01(result, "possible", is_possible);
 }
 
-static size_t count_running(json_object *guests, const char *name)
+static size_t count_running(const Inventory *v, const char *name)
 {
         size_t n = 0;
 
-        for (size_t i = 0; i < json_count_rows(guests); i++) {
-                json_object *guest = json_get_row(guests, i);
-
-                n += json_get_bool(guest, "running", false) && guest_is_named(guest, name);
-        }
+        INVENTORY_EACH (g, v)
+                n += g->is_running && guest_has_name(g, name);
         return n;
 }
 
-static int run(Job *j, void *args, json_object **ret, struct storaged_error *err)
+static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *guests = NULL, *proofs = json_object_new_object(), *result = json_object_new_object();
-        Check c = { .target = json_get_string(args, "target"), .proofs = proofs };
-        const char *name = json_get_string(args, "guest");
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *result = json_object_new_object();
+        Check *c = data;
         int r;
 
-        if (!name || !c.target)
-                return error_set(err, -ENOMEM, "out of memory");
-        if (!membership_find(job_get_core(j)->members, c.target))
-                return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", c.target);
-        r = job_guests_of_nodes(j, &guests, err);
+        if (!c || !c->name || !c->target)
+                return error_oom(err);
+        if (!membership_find(job_get_core(j)->members, c->target))
+                return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", c->target);
+        r = job_inventory_of_online_nodes(j, &guests, err);
         if (r < 0)
                 return r;
-        c.guest = guest_get_by_id(guests, name);
-        c.source = json_get_string(c.guest, "node");
-        if (!c.source)
-                return error_set(err, -ENOENT, "no online node has a guest '%s': see 'pvesm guest list'", name);
-        if (count_running(guests, name) > 1)
+        c->guest = inventory_find_named(&guests, c->name);
+        c->source = c->guest ? c->guest->node : NULL;
+        if (!c->source)
+                return error_set(err, -ENOENT, "no online node has a guest '%s': see 'pvesm guest list'", c->name);
+        if (count_running(&guests, c->name) > 1)
                 return error_set_param(err, -EINVAL, "guest",
-                                       "several running guests are named '%s': see 'pvesm guest list'", name);
-        if (str_eq(c.source, c.target))
-                return error_set_param(err, -EINVAL, "target", "guest %s is already on node %s", name, c.target);
-        if (check_all(j, &c, result) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                                       "several running guests are named '%s': see 'pvesm guest list'", c->name);
+        if (str_eq(c->source, c->target))
+                return error_set_param(err, -EINVAL, "target", "guest %s is already on node %s", c->name, c->target);
+        if (check_all(j, c, result) < 0)
+                return error_oom(err);
         *ret = TAKE(result);
         return job_check_stop(j, err);
 }
 
 void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata)
 {
-        JobSpec spec = { .name = "migrate-check",
-                         .id = guest,
-                         .run = run,
-                         .data = json_object_new_object(),
-                         .free_data = json_release };
+        Check *check = calloc(1, sizeof(*check));
+        JobSpec spec = {
+                .name = "migrate-check", .id = guest, .run = check_run, .data = check, .free_data = check_free
+        };
 
-        (void) json_add_string(spec.data, "guest", guest); /* run() reports a failure */
-        (void) json_add_string(spec.data, "target", target);
+        if (check) /* check_run() reports a failure */
+                *check = (Check) { .name = strdup(guest), .target = strdup(target) };
         job_begin(c, &spec, fn, userdata);
 }

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-#include "core/core.h"
+#include "core/guest/records.h"
+#include "wire/guest.h"
 
 /*
  * A dry run of the storage's part of a live migration, for a guest on any node. Replies {"guest", "node", "target",
  * "possible", "reason"?, "disks": [{"key", "volume"?, "path"?, "possible", "code"?, "reason"?}]}. Copies the texts.
  */
 void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata);
+/* Pure. Fails unless the disk's lease can be handed to `target`. It changes v->ticket, which is not to be stored. */
+int migrate_check_lease(const Guest *g, const Need *disk, VolumeRecords *v, const char *target,
+                        struct storaged_error *err);

@@ -1,82 +1,139 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* One record for the cluster. It is read without its lock, since it is replaced atomically. */
 #include "core/guest/policy.h"
 
 #include "base/clock.h"
-#include "core/volume/lease.h"
-#include "wire/json-rows.h"
+#include "core/job/record.h"
+#include "wire/json-struct.h"
 
-#define DEFAULTS "{\"auto\":1,\"order\":\"\",\"skip\":\"\",\"delay\":0}"
-#define PATH_FORMAT "%s/storaged/resume.json"
+#define NOT_LISTED UINT64_MAX
 
-static const char *const members[] = { "auto", "order", "skip", "delay", NULL };
+static const JsonField policy_fields[] = {
+        JSON_BOOL(ResumePolicy, is_auto, "auto", JSON_ALWAYS, JSON_LENIENT),
+        JSON_STRING(ResumePolicy, order, "order", JSON_LENIENT),
+        JSON_STRING(ResumePolicy, skip, "skip", JSON_LENIENT),
+        JSON_UINT(ResumePolicy, delay_s, "delay", JSON_ALWAYS, JSON_LENIENT),
+        JSON_REST(ResumePolicy, rest),
+        { 0 },
+};
+
+void policy_deinit(ResumePolicy *p)
+{
+        json_struct_deinit(policy_fields, p);
+}
+
+static uint64_t position_in(const char *list, const Guest *g)
+{
+        const char *at = list ?: "";
+
+        for (uint64_t i = 0; *(at += strspn(at, ", ")); i++, at += strcspn(at, ",")) {
+                char name[256];
+
+                (void) snprintf(name, sizeof(name), "%s", at);
+                name[strcspn(name, ",")] = '\0';
+                if (guest_has_name(g, name))
+                        return i;
+        }
+        return NOT_LISTED;
+}
+
+bool policy_skips(const ResumePolicy *p, const Guest *g)
+{
+        return position_in(p->skip, g) != NOT_LISTED;
+}
+
+int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
+{
+        uint64_t x = position_in(p->order, a), y = position_in(p->order, b);
+
+        if (x == y) {
+                x = a->has_order ? a->order : NOT_LISTED;
+                y = b->has_order ? b->order : NOT_LISTED;
+        }
+        return x != y ? (x < y ? -1 : 1) : strverscmp(a->id, b->id);
+}
+
+int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
+{
+        AUTO_JSON *stored = NULL;
+        int r = job_record_read(j, RECORD_POLICY, NULL, &stored, err);
+
+        if (r < 0)
+                return r;
+        if ((stored && json_struct_read(policy_fields, stored, ret, NULL) < 0) ||
+            str_set(&ret->order, ret->order ?: "") < 0 || str_set(&ret->skip, ret->skip ?: "") < 0)
+                return error_oom(err);
+        ret->is_auto = json_get_bool(stored, "auto", true);
+        return 0;
+}
 
 typedef struct Update {
-        json_object *policy;
-        Fence fence;
+        PolicyChange change;
+        char *order, *skip; /* the copies that `change` points to */
 } Update;
 
-static int load(Core *c, void *policy, struct storaged_error *err)
+static void update_free(void *data)
 {
-        AUTO(freep) char *path = NULL;
-        AUTO_JSON *stored = NULL;
-        int r = str_printf(&path, PATH_FORMAT, c->paths.priv);
+        Update *u = data;
 
-        if (r >= 0)
-                r = record_read(path, &stored);
-        if (r >= 0)
-                r = json_copy_members(policy, stored, members);
-        if (r >= 0 || r == -ENOENT)
-                return 0;
-        return error_set(err, r, "can't read " PATH_FORMAT ": %s", c->paths.priv,
-                         r == -EBADMSG ? "it is damaged: remove it, then set the policy again" : fs_strerror(r));
+        if (u) {
+                free(u->order);
+                free(u->skip);
+        }
+        free(u);
 }
 
-static int store(Core *c, void *data, struct storaged_error *err)
+static int store_change(Job *j, ResumePolicy *p, const PolicyChange *change, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO_JSON *record = NULL;
+
+        p->is_auto = change->has_auto ? change->is_auto : p->is_auto;
+        p->delay_s = change->has_delay ? change->delay_s : p->delay_s;
+        if (str_set(&p->order, change->order ?: p->order) < 0 || str_set(&p->skip, change->skip ?: p->skip) < 0 ||
+            !(record = json_struct_new(policy_fields, p)))
+                return error_oom(err);
+        return job_record_write(j, RECORD_POLICY, NULL, record, job_get_lock(j), err);
+}
+
+static int update_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(policy_deinit) ResumePolicy p = { 0 };
         const Update *u = data;
-        int r = str_printf(&path, PATH_FORMAT, c->paths.priv);
+        int r = u ? job_read_policy(j, &p, err) : error_oom(err);
 
-        if (r >= 0)
-                r = record_write(path, u->policy, &u->fence);
-        return r < 0 ? error_set(err, r, "can't write " PATH_FORMAT ": %s", c->paths.priv, fs_strerror(r)) : 0;
-}
-
-int job_read_policy(Job *j, json_object **ret, struct storaged_error *err)
-{
-        AUTO_JSON *policy = json_tokener_parse(DEFAULTS);
-        int r = policy ? job_aside(j, load, policy, err) : error_set(err, -ENOMEM, "out of memory");
-
-        if (r >= 0)
-                *ret = TAKE(policy);
-        return r;
-}
-
-static int run(Job *j, void *changes, json_object **ret, struct storaged_error *err)
-{
-        int r = job_read_policy(j, ret, err);
-        Update u = { .policy = *ret };
-
-        if (r < 0 || !job_get_lock(j))
+        if (r >= 0 && job_get_lock(j))
+                r = store_change(j, &p, &u->change, err);
+        if (r < 0)
                 return r;
-        if (json_copy_members(u.policy, changes, members) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = cluster_lock_prove(job_get_lock(j), &u.fence, err);
-        if (r >= 0)
-                r = job_aside(j, store, &u, err);
-        fence_deinit(&u.fence);
-        return r;
+        json_object_put(TAKE(p.rest));
+        *ret = json_struct_new(policy_fields, &p);
+        return *ret ? 0 : error_oom(err);
 }
 
-void policy_update(Core *c, json_object *changes, reply_fn fn, void *userdata)
+static Update *update_new(const PolicyChange *change)
 {
+        Update *u = calloc(1, sizeof(*u));
+
+        if (!u || str_set(&u->order, change->order) < 0 || str_set(&u->skip, change->skip) < 0) {
+                update_free(u);
+                return NULL;
+        }
+        u->change = *change;
+        u->change.order = u->order;
+        u->change.skip = u->skip;
+        return u;
+}
+
+void policy_update(Core *c, const PolicyChange *change, reply_fn fn, void *userdata)
+{
+        bool is_empty = !change->order && !change->skip && !change->has_auto && !change->has_delay;
         JobSpec spec = { .name = "policy",
                          .id = "guests",
-                         .lock = changes && json_object_object_length(changes) > 0 ? "storaged-resume" : NULL,
+                         .lock = is_empty ? NULL : "storaged-resume",
                          .lock_wait_usec = 10 * USEC_PER_SEC,
-                         .run = run,
-                         .data = json_object_get(changes),
-                         .free_data = json_release };
+                         .run = update_run,
+                         .data = update_new(change),
+                         .free_data = update_free };
 
         job_begin(c, &spec, fn, userdata);
 }

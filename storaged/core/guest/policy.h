@@ -1,11 +1,31 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/*
- * How the cluster resumes guests: {"auto": 0 or 1, "order", "skip": guests separated by commas, "delay": seconds
- * between two guests}.
- */
+/* How the cluster resumes guests after an I/O error. */
 #include "core/job/job.h"
+#include "wire/guest.h"
 
-int job_read_policy(Job *j, json_object **ret, struct storaged_error *err);
-/* Stores the members of `changes` (borrowed; may be empty or NULL), and replies with the policy. */
-void policy_update(Core *c, json_object *changes, reply_fn fn, void *userdata);
+typedef struct ResumePolicy {
+        bool is_auto;
+        char *order, *skip; /* guests, separated by commas */
+        uint64_t delay_s;   /* between two guests */
+        json_object *rest;  /* members of a newer release */
+} ResumePolicy;
+
+/* What is NULL or not `has_…` stays as it is. */
+typedef struct PolicyChange {
+        const char *order, *skip;
+        bool has_auto, is_auto;
+        bool has_delay;
+        uint64_t delay_s;
+} PolicyChange;
+
+void policy_deinit(ResumePolicy *p);
+/* Pure. */
+bool policy_skips(const ResumePolicy *p, const Guest *g);
+/* Pure. Less than 0 if `a` is resumed first: by the policy, then by the guests' own order, then by their ids. */
+int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b);
+
+/* Fills a zeroed policy; with the defaults if none is stored. */
+int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err);
+/* Copies the change, which may be empty. Replies {"auto", "order", "skip", "delay"}. */
+void policy_update(Core *c, const PolicyChange *change, reply_fn fn, void *userdata);

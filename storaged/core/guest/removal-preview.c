@@ -29,11 +29,6 @@ static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
         return ret->n > 0 ? 0 : strlist_adds(ret, best ? best->name : c->node); /* this one says why nobody has it */
 }
 
-static void list_here(Core *c, void *storage, reply_fn fn, void *userdata)
-{
-        volume_call(c, &(VolumeCall) { .op = VOLUME_LIST, .storage = storage }, fn, userdata);
-}
-
 static int add_answer(json_object *o, const NodeAnswer *a)
 {
         json_object *contents = json_ensure(o, "contents", json_object_new_object);
@@ -60,7 +55,7 @@ static int add_answer(json_object *o, const NodeAnswer *a)
 
 static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_error *err)
 {
-        EverywhereCall call = { .method = "GET", .here = list_here, .here_data = storage, .keeps_text = true };
+        EverywhereCall call = { .method = "GET", .keeps_text = true };
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO(freep) char *path = NULL;
@@ -92,7 +87,7 @@ static int add_guests(const Inventory *guests, const char *storage, json_object 
                 json_object *row = json_get_row(rows, i), *volumes = json_ensure(row, "volumes", json_object_new_array);
 
                 GUEST_EACH_NEED (n, guests_find_vmid(guests, json_get_uint(row, "vmid", 0)))
-                        if (r >= 0 && n->volid && (str_skip(n->volid, storage) ?: "")[0] == ':')
+                        if (r >= 0 && volid_is_on(n->volid, storage))
                                 r = volumes ? json_push_unique(volumes, n->volid) : -ENOMEM;
         }
         return r;

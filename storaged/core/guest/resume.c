@@ -6,49 +6,72 @@
  */
 #include "core/guest/resume.h"
 
-#include "base/clock.h"
+#include <sys/param.h>
+
 #include "base/log.h"
+#include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/guest/agent.h"
-#include "core/guest/guest.h"
+#include "core/guest/inventory.h"
 #include "core/guest/policy.h"
-#include "core/guest/records.h"
-#include "core/storage/storage.h"
+#include "host/guest-process.h"
 #include "wire/json-rows.h"
 
 #define ROOM_ENOUGH (UINT64_C(256) << 20) /* or a hundredth of the storage */
+#define SPACING_USEC USEC_PER_SEC
+#define INTERVAL_USEC (30 * USEC_PER_SEC)
 
-/* --- the order */
+enum outcome { OUTCOME_WAITING, OUTCOME_READY, OUTCOME_RESUMED };
 
-/* The guest's position in a list of the policy; UINT64_MAX if it is not there. */
-static uint64_t position_in(json_object *policy, const char *key, json_object *guest)
+static const char *const outcomes[] = { "waiting", "ready", "resumed" };
+
+typedef struct Paused {
+        const Guest *guest;
+        enum outcome outcome;
+        struct storaged_error why; /* it is waiting */
+} Paused;
+
+/* One look at all guests. */
+typedef struct Round {
+        enum resume_mode mode;
+        ResumePolicy policy;
+        Inventory guests;
+        VEC(Paused) paused;
+        VEC(ResumeStorage) storages;
+} Round;
+
+static void round_deinit(Round *round)
 {
-        const char *at = json_get_string(policy, key) ?: "";
-
-        for (uint64_t i = 0; *(at += strspn(at, ", ")); i++, at += strcspn(at, ",")) {
-                char name[256];
-
-                (void) snprintf(name, sizeof(name), "%s", at);
-                name[strcspn(name, ",")] = '\0';
-                if (guest_is_named(guest, name))
-                        return i;
-        }
-        return UINT64_MAX;
-}
-
-static int by_order(const void *left, const void *right, void *policy)
-{
-        json_object *a = *(json_object *const *) left, *b = *(json_object *const *) right;
-        uint64_t x = position_in(policy, "order", a), y = position_in(policy, "order", b);
-
-        if (x == y) {
-                x = json_get_uint(a, "order", UINT64_MAX);
-                y = json_get_uint(b, "order", UINT64_MAX);
-        }
-        return x != y ? (x < y ? -1 : 1) : strverscmp(json_get_string(a, "id"), json_get_string(b, "id"));
+        policy_deinit(&round->policy);
+        inventory_deinit(&round->guests);
+        VEC_DEINIT(&round->paused);
+        VEC_DEINIT(&round->storages);
 }
 
 /* --- may it run? */
+
+int resume_check_storage(const ResumeStorage *s, const Need *disk, struct storaged_error *err)
+{
+        if (s->state != STORAGE_ACTIVE)
+                return error_set(err, -EAGAIN, "storage '%s' is %s", s->id, storage_state_to_string(s->state));
+        if (str_eq(disk->io_status, "nospace") && s->avail_bytes < ROOM_ENOUGH &&
+            s->avail_bytes <= s->total_bytes / 100)
+                return error_set(err, -ENOSPC, "storage '%s' is full", s->id);
+        return 0;
+}
+
+int resume_check_lease(const VolumeRecords *v, const char *node, enum guest_owner owner, struct storaged_error *err)
+{
+        if (v->is_shared_disk || lease_holds(&v->lease, node))
+                return 0;
+        if (lease_is_held(&v->lease))
+                return error_set(err, -EBUSY, "node %s holds volume '%s' now: stop this guest", v->lease.node,
+                                 v->volid);
+        if (owner == GUEST_PVE) /* its configuration is still on this node */
+                return 0;
+        return error_set(err, -ENOLCK,
+                         "this node has no lease of volume '%s': activate it if no other node has used it", v->volid);
+}
 
 static void on_refreshed(void *call)
 {
@@ -56,13 +79,19 @@ static void on_refreshed(void *call)
 }
 
 /* Each storage is asked once a round: if it came back in the middle, later guests would overtake earlier ones. */
-static int ask_storage(Job *j, const char *id, json_object *ret, struct storaged_error *err)
+static int check_storage(Job *j, Round *round, const char *id, const Need *disk, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        const StorageConfig *s = core_find_usable(c, id, err);
-        JobCall *call = s ? job_call_new(j, err, "asking storage '%s'", id) : NULL;
         const StorageStatus *status;
+        const StorageConfig *s;
+        ResumeStorage found;
+        JobCall *call;
 
+        VEC_EACH (known, &round->storages)
+                if (str_eq(known->id, id))
+                        return resume_check_storage(known, disk, err);
+        s = core_find_usable(c, id, err);
+        call = s ? job_call_new(j, err, "asking storage '%s'", id) : NULL;
         if (!call)
                 return err->code;
         storage_refresh(c, s, on_refreshed, call);
@@ -70,29 +99,13 @@ static int ask_storage(Job *j, const char *id, json_object *ret, struct storaged
         if (!s)
                 return err->code;
         status = storage_get_status(c, s);
-        if (json_add_string(ret, "state", storage_state_to_string(status->state)) < 0 ||
-            json_add_bool01(ret, "full",
-                            status->avail_bytes < ROOM_ENOUGH && status->avail_bytes <= status->total_bytes / 100) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return 0;
-}
-
-static int check_storage(Job *j, json_object *storages, const char *id, json_object *disk, struct storaged_error *err)
-{
-        json_object *known = json_ensure(storages, id, json_object_new_object);
-        int r = json_get(known, "state") ? 0 : ask_storage(j, id, known, err);
-
-        if (r < 0)
-                return r;
-        if (!str_eq(json_get_string(known, "state"), "active"))
-                return error_set(err, -EAGAIN, "storage '%s' is %s", id, json_get_string(known, "state"));
-        if (str_eq(json_get_string(disk, "io-status"), "nospace") && json_get_bool(known, "full", true))
-                return error_set(err, -ENOSPC, "storage '%s' is full", id);
-        return 0;
+        found = (ResumeStorage) { "", status->state, status->avail_bytes, status->total_bytes };
+        (void) snprintf(found.id, sizeof(found.id), "%s", id);
+        return VEC_PUSH(&round->storages, found) < 0 ? error_oom(err) : resume_check_storage(&found, disk, err);
 }
 
 /* While the guest was paused, another node may have taken its disk over and written to it. */
-static int check_owner(Job *j, json_object *guest, const char *storage, const char *volid, struct storaged_error *err)
+static int check_owner(Job *j, const Guest *g, const char *storage, const char *volid, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         const StorageConfig *s = config_find(c->config, storage);
@@ -104,52 +117,47 @@ static int check_owner(Job *j, json_object *guest, const char *storage, const ch
         r = membership_check_quorum(c->members, err);
         if (r >= 0)
                 r = job_read_records(j, volid, &v, err);
-        if (r < 0 || v->is_shared_disk || lease_holds(&v->lease, c->node))
-                return r;
-        if (lease_is_held(&v->lease))
-                return error_set(err, -EBUSY, "node %s holds volume '%s' now: stop this guest", v->lease.node, volid);
-        if (str_eq(json_get_string(guest, "owner"), "pve")) /* its configuration is still on this node */
-                return 0;
-        return error_set(err, -ENOLCK,
-                         "this node has no lease of volume '%s': activate it if no other node has used it", volid);
+        return r < 0 ? r : resume_check_lease(v, c->node, g->owner, err);
 }
 
-static int check_disks(Job *j, json_object *storages, json_object *guest, struct storaged_error *err)
+static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_error *err)
 {
-        json_object *disks = json_get(guest, "disks");
         bool has_cause = false;
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
-                json_object *disk = json_get_row(disks, i);
-                const char *volid = json_get_string(disk, "volume"), *volname;
-                bool has_failed = json_get(disk, "io-status");
+        if (policy_skips(&round->policy, g))
+                return error_set(err, -EPERM, "the policy skips it");
+        GUEST_EACH_NEED (disk, g) {
                 char storage[STORAGE_ID_MAX];
+                const char *volname;
+                int r;
 
-                if (!volid && has_failed)
-                        return error_set(err, -ENOENT, "its failed disk %s is on none of the storages",
-                                         json_get_string(disk, "key"));
-                if (!volid || !json_get(disk, "attached"))
+                if (need_is_drive(disk) && !disk->volid && disk->io_status)
+                        return error_set(err, -ENOENT, "its failed disk %s is on none of the storages", disk->slot);
+                if (!need_is_drive(disk) || !disk->volid || !disk->is_attached)
                         continue;
-                has_cause |= has_failed;
-                r = volid_split(volid, storage, &volname, err);
-                if (r >= 0 && has_failed)
-                        r = check_storage(j, storages, storage, disk, err);
-                if (r >= 0 && guest_disk_is_exclusive(disk))
-                        r = check_owner(j, guest, storage, volid, err);
+                has_cause |= disk->io_status != NULL;
+                r = volid_split(disk->volid, storage, &volname, err);
+                if (r >= 0 && disk->io_status)
+                        r = check_storage(j, round, storage, disk, err);
+                if (r >= 0 && need_is_unshared(disk))
+                        r = check_owner(j, g, storage, disk->volid, err);
+                if (r < 0)
+                        return r;
         }
-        return r < 0 || has_cause ? r : error_set(err, -ENOENT, "none of its disks reports an error");
+        return has_cause ? 0 : error_set(err, -ENOENT, "none of its disks reports an error");
 }
 
 /* --- resuming */
 
-static int resume(Job *j, json_object *guest, struct storaged_error *err)
+static int resume(Job *j, const Guest *g, struct storaged_error *err)
 {
         AUTO(qmp_hold_deinit) QmpHold hold = { 0 };
-        AUTO_JSON *status = NULL;
+        AUTO_JSON *guest = guest_to_json(g), *status = NULL;
         int r;
 
-        if (str_eq(json_get_string(guest, "owner"), "libvirt"))
+        if (!guest)
+                return error_oom(err);
+        if (g->owner == GUEST_LIBVIRT)
                 return job_agent(j, AGENT_LIBVIRT, "retry-io", guest, NULL, NULL, err);
         r = job_qmp(j, &hold, guest, "query-status", NULL, &status, err);
         if (r >= 0 && !str_eq(json_get_string(status, "status"), "io-error"))
@@ -157,69 +165,124 @@ static int resume(Job *j, json_object *guest, struct storaged_error *err)
         return r < 0 ? r : job_qmp(j, &hold, guest, "cont", NULL, NULL, err);
 }
 
-/* 1 if it was resumed, 0 if not, or -ENOMEM. */
-static int handle(Job *j, enum resume_mode mode, json_object *policy, json_object *storages, json_object *guest,
-                  json_object *row)
+static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged_error *why)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = position_in(policy, "skip", guest) == UINT64_MAX ? check_disks(j, storages, guest, &why)
-                                                                 : error_set(&why, -EPERM, "the policy skips it");
-        bool is_resumed = r >= 0 && mode != RESUME_DRY_RUN && (r = resume(j, guest, &why)) >= 0;
-
-        if (is_resumed)
-                log_info("guest %s: resumed after an I/O error", json_get_string(guest, "id"));
-        if (json_add_string(row, "guest", json_get_string(guest, "id")) < 0 ||
-            json_add_string(row, "state",
-                            is_resumed ? "resumed"
-                            : r < 0    ? "waiting"
-                                       : "ready") < 0 ||
-            json_add_string(row, "reason", r < 0 ? why.text : NULL) < 0)
-                return -ENOMEM;
-        return is_resumed;
+        if (check_guest(j, round, g, why) < 0)
+                return OUTCOME_WAITING;
+        if (round->mode == RESUME_DRY_RUN)
+                return OUTCOME_READY;
+        if (resume(j, g, why) < 0)
+                return OUTCOME_WAITING;
+        log_info("guest %s: resumed after an I/O error", g->id);
+        return OUTCOME_RESUMED;
 }
 
-static int handle_all(Job *j, enum resume_mode mode, json_object *policy, json_object *guests, json_object *rows,
-                      struct storaged_error *err)
+static int by_order(const void *a, const void *b, void *policy)
 {
-        AUTO(freep) json_object **paused = calloc(json_count_rows(guests) + 1, sizeof(json_object *));
-        AUTO_JSON *storages = json_object_new_object();
-        size_t n = 0;
-        int r = 0;
+        return policy_compare(policy, ((const Paused *) a)->guest, ((const Paused *) b)->guest);
+}
 
-        if (!paused || !rows)
-                return -ENOMEM;
-        for (size_t i = 0; i < json_count_rows(guests); i++)
-                if (str_eq(json_get_string(json_get_row(guests, i), "state"), "io-error"))
-                        paused[n++] = json_get_row(guests, i);
-        qsort_r(paused, n, sizeof(json_object *), by_order, policy);
-        for (size_t i = 0; r >= 0 && i < n; i++) {
-                if (r > 0)
-                        r = job_sleep(j, json_get_uint(policy, "delay", 0) * USEC_PER_SEC, err);
+/* The policy has been read. */
+static int handle_all(Job *j, Round *round, struct storaged_error *err)
+{
+        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err);
+
+        INVENTORY_EACH (g, &round->guests)
+                if (r >= 0 && str_eq(g->state, "io-error") && VEC_PUSH(&round->paused, (Paused) { g }) < 0)
+                        r = error_oom(err);
+        if (round->paused.n > 0)
+                qsort_r(round->paused.items, round->paused.n, sizeof(Paused), by_order, &round->policy);
+        VEC_EACH (p, &round->paused) {
+                if (r >= 0 && p > round->paused.items && p[-1].outcome == OUTCOME_RESUMED)
+                        r = job_sleep(j, round->policy.delay_s * USEC_PER_SEC, err);
                 if (r >= 0)
-                        r = handle(j, mode, policy, storages, paused[i], json_push_object(rows));
+                        p->outcome = handle(j, round, p->guest, &p->why);
         }
-        return r < 0 ? r : 0;
+        return r;
 }
 
-static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int request_run(Job *j, void *mode, json_object **ret, struct storaged_error *err)
 {
-        enum resume_mode mode = *(const enum resume_mode *) data;
-        AUTO_JSON *policy = NULL, *guests = NULL;
-        int r = job_read_policy(j, &policy, err);
+        AUTO(round_deinit) Round round = { .mode = *(const enum resume_mode *) mode };
+        AUTO_JSON *rows = json_object_new_array();
+        int r = job_read_policy(j, &round.policy, err) ?: handle_all(j, &round, err);
 
-        if (r < 0 || (mode == RESUME_AUTO && !json_get_bool(policy, "auto", true)))
-                return r;
-        r = job_guests_visible(j, &guests, err);
         if (r < 0)
                 return r;
-        *ret = json_object_new_array();
-        r = handle_all(j, mode, policy, guests, *ret, err);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        VEC_EACH (p, &round.paused) {
+                json_object *row = json_push_object(rows);
+
+                if (json_add_string(row, "guest", p->guest->id) < 0 ||
+                    json_add_string(row, "state", outcomes[p->outcome]) < 0 ||
+                    json_add_string(row, "reason", p->outcome == OUTCOME_WAITING ? p->why.text : NULL) < 0)
+                        return error_oom(err);
+        }
+        *ret = TAKE(rows);
+        return *ret ? 0 : error_oom(err);
 }
 
 void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata)
 {
-        static enum resume_mode modes[] = { RESUME_AUTO, RESUME_NOW, RESUME_DRY_RUN }; /* to outlive this call */
+        static enum resume_mode modes[] = { RESUME_NOW, RESUME_DRY_RUN }; /* to outlive this call */
 
-        job_begin(c, &(JobSpec) { .name = "resume", .id = "guests", .run = run, .data = &modes[mode] }, fn, userdata);
+        job_begin(c, &(JobSpec) { .name = "resume", .id = "guests", .run = request_run, .data = &modes[mode] }, fn,
+                  userdata);
 }
+
+/*
+ * --- when to look
+ *
+ * We can't listen for QEMU's events, because that would occupy its monitor. So we look when a storage or LUN changes
+ * its state, and at intervals while guests run, since a short outage or a full storage may go unnoticed. A node without
+ * guests stays idle.
+ */
+
+static int look(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round round = { .mode = RESUME_NOW };
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        c->resume_looked_usec = now_usec();
+        if (!guest_process_any_qemu(c->paths.root))
+                return 0;
+        r = job_read_policy(j, &round.policy, err);
+        if (r >= 0 && round.policy.is_auto)
+                r = handle_all(j, &round, err);
+        if (r < 0 || round.paused.n > 0)
+                return r < 0 ? r : DUTY_E_AGAIN;
+        duty_want(c, &resume_duty, INTERVAL_USEC);
+        return 0;
+}
+
+static bool has_changed(Core *c, const char *storage)
+{
+        const StorageConfig *s = c->config ? config_find(c->config, storage) : NULL;
+
+        return s && storage_get_status(c, s)->since + 1 >= (uint64_t) time(NULL);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        uint64_t ago = c->resume_looked_usec > 0 ? now_usec() - c->resume_looked_usec : UINT64_MAX;
+
+        if (e->trigger == DUTY_ON_VOLUME) {
+                if (str_skip(e->action, "activate")) /* a guest may be about to start */
+                        duty_want(c, &resume_duty, INTERVAL_USEC);
+        } else if (e->trigger == DUTY_ON_LUNS ? !e->inventory : has_changed(c, e->storage) || ago > 2 * INTERVAL_USEC) {
+                duty_reset_pause(c, &resume_duty);
+                duty_want(c, &resume_duty, SPACING_USEC - MIN(ago, SPACING_USEC));
+        }
+}
+
+const Duty resume_duty = {
+        .name = "resume",
+        .id = "guests",
+        .wake_on = DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_LUNS,
+        .on_event = on_event,
+        .run = look,
+        .retry_first_usec = 2 * SPACING_USEC,
+        .retry_max_usec = INTERVAL_USEC,
+        .failure = "can't look for paused guests",
+};

@@ -1,18 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Resumes the guests of this node that an I/O error has paused, once their storages are back. */
-#include "core/core.h"
+#include "core/guest/records.h"
+#include "core/job/duty.h"
+#include "core/storage/storage.h"
+#include "wire/guest.h"
 
-enum resume_mode { RESUME_AUTO, RESUME_NOW, RESUME_DRY_RUN };
+enum resume_mode { RESUME_NOW, RESUME_DRY_RUN };
 
 /* Replies with those guests in their order: [{"guest", "state": "resumed", "ready" or "waiting", "reason"?}]. */
 void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata);
+/* Does the same whenever a guest may be able to continue, unless the policy forbids it. */
+extern const Duty resume_duty;
 
-/* --- resume-watch.c */
+/* A storage, as one round has found it. */
+typedef struct ResumeStorage {
+        char id[STORAGE_ID_MAX];
+        enum storage_state state;
+        uint64_t avail_bytes, total_bytes;
+} ResumeStorage;
 
-/* Something has changed that may let a guest continue. */
-void resume_watch_wake(Core *c);
-/* A guest may be about to start. */
-void resume_watch_expect(Core *c);
-void resume_watch_on_status(Core *c, const char *storage);
-void resume_watch_end(Core *c);
+/* Pure. Fails if the storage would fail that disk again. */
+int resume_check_storage(const ResumeStorage *s, const Need *disk, struct storaged_error *err);
+/* Pure. Fails if a node other than `node` may have written to the volume while the guest was paused. */
+int resume_check_lease(const VolumeRecords *v, const char *node, enum guest_owner owner, struct storaged_error *err);

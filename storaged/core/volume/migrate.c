@@ -251,7 +251,6 @@ struct Recovery {
         Core *core;
         recovery_locate_fn locate;
         recovery_watch_fn watch_arrival;
-        StrList watched;
         sd_event_source *watch; /* of the tickets' directory */
         bool is_blind;          /* changes by other nodes are not reported here (pmxcfs): check every second */
 };
@@ -324,7 +323,7 @@ static int recover(Job *j, void *data, struct storaged_error *err)
 
                 if (ticket_is_for(t, &tickets.items[i].lease) && t->state != TICKET_COMMITTING &&
                     str_eq(t->target, r->core->node))
-                        r->watch_arrival(r->core, t, &r->watched);
+                        r->watch_arrival(r->core, t);
         }
         for (size_t i = 0; i < tickets.n; i++) {
                 if (recover_one(j, r, &tickets.items[i], &why) >= 0)
@@ -394,7 +393,6 @@ Recovery *recovery_free(Recovery *r)
         if (!r)
                 return NULL;
         (void) sd_event_source_disable_unref(r->watch);
-        strlist_deinit(&r->watched);
         free(r);
         return NULL;
 }

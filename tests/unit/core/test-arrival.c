@@ -43,9 +43,19 @@ static void a_commit_that_does_not_come_is_made(void **state)
         assert_int_equal(NEXT(SOURCE_PAUSED, UINT64_MAX, .is_running = true), ARRIVAL_WAIT);
 }
 
+static void the_list_of_the_source_says_what_became_of_its_copy(void **state)
+{
+        (void) state;
+        assert_int_equal(arrival_judge_copy(&(Guest) { 0 }), SOURCE_ENDED);
+        assert_int_equal(arrival_judge_copy(&(Guest) { .is_running = true }), SOURCE_SILENT);
+        assert_int_equal(arrival_judge_copy(&(Guest) { .is_running = true, .state = "paused" }), SOURCE_PAUSED);
+        assert_int_equal(arrival_judge_copy(&(Guest) { .is_running = true, .state = "running" }), SOURCE_RUNNING);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(the_list_of_the_source_says_what_became_of_its_copy),
                 cmocka_unit_test(a_source_that_runs_ends_the_copy),
                 cmocka_unit_test(a_silent_source_pauses_it),
                 cmocka_unit_test(only_a_source_that_is_gone_resumes_it),
