@@ -10,6 +10,8 @@
 #include "host/guest-process.h"
 #include "wire/guest.h"
 #include "wire/json-rows.h"
+#include "wire/qemu-args.h"
+#include "wire/traits.h"
 #include "wire/volname.h"
 
 typedef struct Probe {
@@ -148,20 +150,24 @@ static int add_disk(const Probe *p, json_object *places, json_object *block, jso
         return place_describe(places, name, disk) ?: pin_second_paths(disks, disk) ?: add_layers(p, places, json_get(medium, "image"), disk, disks);
 }
 
-/* librbd has no descriptor for an image: without a monitor, only the command line tells. */
+/* QEMU has no descriptor for what it opens by a protocol: without a monitor, only the command line tells. */
 static int add_arguments(const Probe *p, json_object *places, json_object *needs)
 {
         json_object *files = json_get(p->process, "files");
 
         for (size_t i = 0; i < json_count_rows(files); i++) {
                 const char *name = json_object_get_string(json_get_row(files, i));
-                AUTO_JSON *need = json_object_new_object();
+                AUTO_JSON *need = json_object_new_object(), *file = NULL;
+                const char *path;
 
-                if (!strstr(name, "rbd"))
+                if (qemu_file_parse(name, &file) < 0)
+                        return -ENOMEM;
+                path = json_get_string(file, "path");
+                if (!path || path[strcspn(path, ":/")] != ':')
                         continue;
                 if (place_describe(places, name, need) < 0 || json_add_string(need, "role", "argument") < 0 ||
                     json_add_string(need, "key", "command line") < 0 || json_add_bool01(need, "written", true) < 0 ||
-                    (str_skip(json_get_string(need, "path") ?: "", "rbd:") && json_push(needs, TAKE(need)) < 0))
+                    ((json_get(need, "volume") || str_skip(path, "rbd:")) && json_push(needs, TAKE(need)) < 0))
                         return -ENOMEM;
         }
         return 0;
@@ -226,10 +232,9 @@ static int add_guest(const Probe *p, json_object *places, json_object *guests)
         return r < 0 ? r : json_push(guests, TAKE(guest));
 }
 
-/* librbd has no descriptor for an image. */
 static bool has_descriptors(json_object *places, const char *storage)
 {
-        return (json_get_string(json_find_row(places, "storage", storage), "dir") ?: "")[0] == '/';
+        return path_is_local(json_get_string(json_find_row(places, "storage", storage), "dir"));
 }
 
 int scan_guests(const char *root, json_object *args, json_object *guests, json_object *others)

@@ -4,6 +4,8 @@
  * tests run for each plugin; what a plugin does not declare is skipped, and then must answer "not supported".
  */
 #include "harness.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -423,6 +425,62 @@ static void list_of_an_empty_storage(void **state)
 {
         (void) state;
         assert_int_equal(list_count("{}"), 0);
+}
+
+static const char *get_property(const void *config, const char *key)
+{
+        return json_get_string((json_object *) config, key);
+}
+
+/* Or a guest that has the volume by its path would be overlooked. */
+static void volumes_are_where_the_traits_say(void **state)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO(freep) char *location = NULL, *expected = NULL;
+        AUTO_JSON *config = NULL;
+        struct storaged_traits traits;
+        char volume[1100], path[4096];
+        const char *key = NULL;
+
+        (void) state;
+        assert_int_equal(traits_from_json(json_get(h.description, "traits"), &traits, &key), 0);
+        if (!traits.location || !harness_has(&h, "alloc"))
+                skip();
+        harness_add_config(&h, &text);
+        assert_int_equal(json_parse(text.data, text.len, &config), 0);
+        assert_int_equal(json_add_string(config, "storage", "Test-1"), 0);
+        assert_int_equal(traits_expand(traits.location, get_property, config, &location), 0);
+        alloc(volume, default_format(), 100, MIB);
+        volume_path(volume, path);
+        assert_true(path_is_local(path) || traits.qemu_protocol);
+        assert_int_equal(str_printf(&expected, "%s%s%s%s", location, str_ends_with(location, "/") ? "" : "/",
+                                    traits.flags & STORAGED_TRAIT_CONTENT_DIRS ? "images/" : "", volume),
+                         0);
+        if (!path_is_local(path)) /* QEMU's options follow */
+                path[strnlen(path, strlen(expected))] = '\0';
+        assert_string_equal(path, expected);
+}
+
+static bool has_action(const char *name)
+{
+        return json_find_row(json_get(h.description, "actions"), "name", name);
+}
+
+static void traits_need_their_actions_and_properties(void **state)
+{
+        AUTO(strlist_deinit) StrList source = STRLIST_INIT;
+        json_object *properties = json_get(h.description, "properties");
+        struct storaged_traits traits;
+        const char *key = NULL;
+
+        (void) state;
+        assert_int_equal(traits_from_json(json_get(h.description, "traits"), &traits, &key), 0);
+        assert_true(!(traits.flags & STORAGED_TRAIT_TRIAL_WRITE) || has_action("fence-try"));
+        assert_true(!(traits.flags & STORAGED_TRAIT_GROUP_LOCKS) || has_action("cut-off"));
+        assert_true(traits.cluster_id_length == 0 || (has_action("fence") && harness_has(&h, "identify")));
+        assert_true(!(traits.flags & STORAGED_TRAIT_MOUNTED) || json_find_row(properties, "name", "path"));
+        assert_int_equal(strlist_split(&source, traits.source ?: "", " "), 0);
+        assert_true(source.n == 0 || json_find_row(properties, "name", source.items[0]));
 }
 
 static void life_of_a_volume(void **state)
@@ -1182,6 +1240,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(description_is_sound),
                 cmocka_unit_test(features_need_their_operations),
+                cmocka_unit_test(traits_need_their_actions_and_properties),
                 RAW(first_call_must_be_start),
                 RAW(start_without_storage_serves_no_storage),
                 RAW(check_config_accepts_what_start_gets),
@@ -1195,6 +1254,7 @@ int main(void)
                 T(health_gives_sound_findings),
                 T(list_of_an_empty_storage),
                 T(life_of_a_volume),
+                T(volumes_are_where_the_traits_say),
                 T(alloc_of_each_format),
                 T(alloc_takes_the_lowest_free_number),
                 T(alloc_of_a_taken_name),

@@ -633,6 +633,8 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
         AUTO_JSON *args = NULL;
         int r = places_collect(job_get_core(j), q->volid, &l.places);
 
+        if (r >= 0 && q->depth == INVENTORY_ALL && (q->volid ?: q->storage))
+                r = job_places_ask_plugin(j, q->volid ?: q->storage, &l.places, err);
         if (r >= 0 && !is_first_part)
                 r = (args = make_args(&l)) ? job_agent(j, AGENT_QEMU, "scan", NULL, args, &l.scan, err) : -ENOMEM;
         if (r >= 0)

@@ -131,6 +131,34 @@ int places_collect(const Core *c, const char *volid, Places *ret)
         return r;
 }
 
+int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct storaged_error *err)
+{
+        const char *colon = strchr(subject, ':');
+        char id[STORAGE_ID_MAX];
+        VolumeCall call = { .op = VOLUME_PATH, .storage = id, .volname = colon ? colon + 1 : "vm-100-disk-0" };
+        AUTO_JSON *answer = NULL;
+        AUTO(freep) char *dir = NULL;
+        const StorageConfig *s;
+        char *name;
+        int r;
+
+        (void) snprintf(id, sizeof(id), "%.*s", (int) strcspn(subject, ":"), subject);
+        s = core_find_usable(job_get_core(j), id, NULL);
+        if (!s || s->type->traits || storage_get_traits(s)->location)
+                return 0;
+        r = job_volume(j, &call, &answer, err);
+        if (r < 0)
+                return r == -EINVAL ? 0 : r; /* its volumes have other names */
+        if (str_set(&dir, json_get_string(answer, "path") ?: "") < 0)
+                return error_oom(err);
+        name = strrchr(dir, '/');
+        s = config_find(job_get_core(j)->config, id);
+        if (!s || !name || !str_eq(name + 1, volid_get_file_name(call.volname)))
+                return 0;
+        *name = '\0';
+        return add_place(places, s, dir, NULL, true) < 0 ? error_oom(err) : 0;
+}
+
 /* --- questions to storaged-guest */
 
 void locations_deinit(Locations *l)

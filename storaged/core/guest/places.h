@@ -21,6 +21,11 @@ typedef struct Places {
 void places_deinit(Places *p);
 /* Those of this node. With `volid`, the directories of other storages are not touched. 0 or -ENOMEM. */
 int places_collect(const Core *c, const char *volid, Places *ret);
+/*
+ * Adds the place of a storage whose plugin declares no traits, if its properties don't show one. That plugin is asked
+ * for the path of a volume. `subject` is the storage or one of its volumes.
+ */
+int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct storaged_error *err);
 /* The arguments that tell them to an agent: {"places", "volume"?}. New reference; NULL: out of memory. */
 json_object *places_to_args(const Places *p);
 
