@@ -6,7 +6,6 @@
 #include "core/doctor/doctor.h"
 
 #include "base/fs.h"
-#include "core/job/task.h"
 #include "core/volume/ticket.h"
 #include "wire/json.h"
 

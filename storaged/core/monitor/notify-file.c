@@ -37,13 +37,6 @@ int job_notify_file_read(Job *j, struct storaged_error *err)
         return r < 0 ? r : take_text(job_get_core(j)->monitor, text, len, err);
 }
 
-static void check_here(Core *c, void *here_data, reply_fn fn, void *userdata)
-{
-        (void) here_data;
-        rounds_request(c->monitor);
-        fn(userdata, &(Reply) { 0 }, NULL);
-}
-
 /* A node that does not answer reads the file when it starts or rejoins. */
 static void on_told(void *userdata, const NodeAnswer *answers, size_t n)
 {
@@ -69,7 +62,7 @@ static int apply_change(Job *j, const char *text, size_t len, void *data, StrBuf
 
 int job_notify_file_edit(Job *j, const NotifyEdit *edit, struct storaged_error *err)
 {
-        const EverywhereCall tell = { .method = "POST", .path = "/monitor/check", .here = check_here, .fn = on_told };
+        const EverywhereCall tell = { .method = "POST", .path = "/monitor/check", .fn = on_told };
         AUTO(strbuf_deinit) StrBuf new = STRBUF_INIT;
         Core *c = job_get_core(j);
         int r = job_edit_file(j, &notify_file, apply_change, &(Change) { edit, &new }, err);

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/macro.h"
 #include "core/job/task.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
@@ -26,13 +27,13 @@ static int make_path(const NodeCall *call, StrBuf *path)
 {
         AUTO(strbuf_deinit) StrBuf query = STRBUF_INIT;
 
-        for (size_t i = 0; i < sizeof(call->path) / sizeof(call->path[0]); i++)
+        for (size_t i = 0; i < ELEMENTSOF(call->path); i++)
                 if (call->path[i]) {
                         assert(i == 0 || call->path[i - 1]); /* a gap would name another object */
                         strbuf_addc(path, '/');
                         everywhere_encode(path, call->path[i]);
                 }
-        add_pairs(&query, call->query, sizeof(call->query) / sizeof(call->query[0]));
+        add_pairs(&query, call->query, ELEMENTSOF(call->query));
         if (query.len > 0)
                 strbuf_addf(path, "?%s", query.data);
         return strbuf_error(&query) < 0 ? -ENOMEM : strbuf_error(path);
@@ -49,9 +50,9 @@ int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storag
         assert(call->path[0]);
         if (!call->node)
                 return error_set(err, -EINVAL, "%s: no node to ask", job_get_name(j));
-        add_pairs(&form, call->form, sizeof(call->form) / sizeof(call->form[0]));
+        add_pairs(&form, call->form, ELEMENTSOF(call->form));
         if (make_path(call, &path) < 0 || strbuf_error(&form) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return error_oom(err);
         ask.path = path.data;
         ask.form = form.data;
         r = job_ask(j, &ask, &answers, err);
@@ -75,7 +76,7 @@ int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storage
         if (!json_object_is_type(upid, json_type_string))
                 return error_set(err, -EPROTO, "node '%s' did not start a task", call->node);
         *ret_upid = strdup(json_object_get_string(upid));
-        return *ret_upid ? 0 : error_set(err, -ENOMEM, "out of memory");
+        return *ret_upid ? 0 : error_oom(err);
 }
 
 void task_status_deinit(TaskStatus *s)
@@ -135,7 +136,7 @@ static int read_status(Job *j, const NodeTask *task, NodeCall *call, TaskStatus 
 
         if (r < 0)
                 return r;
-        return task_status_from_json(answer, status) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        return task_status_from_json(answer, status) < 0 ? error_oom(err) : 0;
 }
 
 int job_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err)
@@ -184,8 +185,8 @@ static void copy_log(Job *j, const NodeTask *task)
         AUTO_JSON *lines = NULL;
 
         (void) call_task(j, task, "log", &call, &lines, &why);
-        for (size_t i = 0; i < json_count_rows(lines); i++) {
-                const char *line = json_get_string(json_get_row(lines, i), "t") ?: "";
+        JSON_EACH (row, lines) {
+                const char *line = json_get_string(row, "t") ?: "";
 
                 if (!str_skip(line, "TASK "))
                         job_log(j, "    %s", line);

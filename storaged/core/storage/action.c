@@ -231,6 +231,7 @@ int job_act_here(Job *j, const ActionCall *action, json_object **ret, struct sto
 
 #define N_ARGS (sizeof(((JobAction *) NULL)->args) / sizeof(struct storaged_pair))
 
+/* Not by its route, which would make a long action a task of its own and answer with the UPID. */
 static void act_here(Core *c, void *here_data, reply_fn fn, void *userdata)
 {
         const JobAction *a = here_data;

@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "core/config/config.h"
 #include "core/nodes/gather.h"
-#include "core/storage/status.h"
 #include "wire/message-codes.h"
 #include "wire/json.h"
 
