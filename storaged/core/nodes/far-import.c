@@ -78,7 +78,7 @@ int far_import_wait(Job *j, const FarImport *f, char **ret_volid, struct storage
         const NodeTask task = { f->node, f->upid, f->user };
         AUTO(task_status_deinit) TaskStatus status = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = job_task_follow(j, &task, &(TaskFollow) { .outlasts_stop = true }, &status, &why);
+        int r = job_task_follow(j, &task, &(TaskFollow) { .wait_s = 25, .outlasts_stop = true }, &status, &why);
 
         if (r < 0 && r != -ECANCELED && status.state == TASK_RUNNING)
                 return error_set(err, -EIO,

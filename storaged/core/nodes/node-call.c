@@ -12,7 +12,7 @@
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
 
-#define NEWS_WAIT_S "10" /* how long a node holds back its answer while the task has no news */
+#define WAIT_S 10u
 #define LOG_LINES_MAX "200"
 #define NUMBER_SIZE 24
 
@@ -144,12 +144,13 @@ int job_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct sto
         return read_status(j, task, &(NodeCall) { .method = "GET" }, status, err);
 }
 
-/* Waits for a status that is newer than *status, or for NEWS_WAIT_S. */
-static int next_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err)
+/* Waits for a status that is newer than *status, or for that many seconds. */
+static int next_status(Job *j, const NodeTask *task, unsigned wait_s, TaskStatus *status, struct storaged_error *err)
 {
-        char seen[NUMBER_SIZE];
-        NodeCall call = { .method = "GET", .query = { { "wait", NEWS_WAIT_S }, { "seen", seen } } };
+        char wait[NUMBER_SIZE], seen[NUMBER_SIZE];
+        NodeCall call = { .method = "GET", .query = { { "wait", wait }, { "seen", seen } } };
 
+        (void) snprintf(wait, sizeof(wait), "%u", wait_s);
         (void) snprintf(seen, sizeof(seen), "%" PRIu64, status->seq);
         return read_status(j, task, &call, status, err);
 }
@@ -173,7 +174,7 @@ int job_task_wait(Job *j, const NodeTask *task, struct storaged_error *err)
         int r = 0;
 
         while (r >= 0 && status.state == TASK_RUNNING)
-                r = next_status(j, task, &status, err);
+                r = next_status(j, task, WAIT_S, &status, err);
         return r;
 }
 
@@ -193,12 +194,13 @@ static void copy_log(Job *j, const NodeTask *task)
         }
 }
 
-static int watch(Job *j, const NodeTask *task, const TaskShare *share, TaskStatus *status, struct storaged_error *err)
+static int watch(Job *j, const NodeTask *task, const TaskFollow *how, TaskStatus *status, struct storaged_error *err)
 {
+        const TaskShare *share = how->share;
         uint64_t most = 0; /* a share never shrinks */
 
         while (status->state == TASK_RUNNING) {
-                int r = next_status(j, task, status, err);
+                int r = next_status(j, task, how->wait_s ?: WAIT_S, status, err);
 
                 if (r < 0)
                         return r;
@@ -217,14 +219,14 @@ static int watch(Job *j, const NodeTask *task, const TaskShare *share, TaskStatu
 int job_task_follow(Job *j, const NodeTask *task, const TaskFollow *how, TaskStatus *status, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = watch(j, task, how->share, status, &why);
+        int r = watch(j, task, how, status, &why);
         bool is_stopped = r == -ECANCELED;
 
         if (is_stopped) {
                 job_undo(j);
                 (void) job_task_stop(j, task, &(struct storaged_error) STORAGED_ERROR_INIT); /* it may have ended */
                 if (how->outlasts_stop)
-                        r = watch(j, task, how->share, status, &why);
+                        r = watch(j, task, how, status, &why);
         }
         if (r < 0) {
                 *err = why;

@@ -59,6 +59,7 @@ typedef struct TaskShare {
 
 typedef struct TaskFollow {
         const TaskShare *share; /* the job also shows the task's phase; NULL: the task's progress is the job's */
+        unsigned wait_s;        /* how long the node holds back an answer without news, up to 30; 0: 10 */
         bool copies_log;        /* once the task has ended, into the job's log */
         bool outlasts_stop;     /* a stopped job waits for the task's end, and succeeds if the task still does */
 } TaskFollow;
