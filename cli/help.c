@@ -29,7 +29,7 @@ static const struct {
         { "Nodes", "separate, fence, fence-status, unfence" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Alarms", "alarm, notify, monitor" },
-        { "General", "doctor, config, cert, schema, apiinfo, version, help" },
+        { "General", "doctor, work, config, cert, schema, apiinfo, version, help" },
 };
 
 /* The other groups. */

@@ -12,4 +12,4 @@ const Param volume_params[] = { P_VOLUME, P_NODE_END };
 const Verb *const verb_tables[] = { pve_verbs,    volume_verbs, move_verbs,    drain_verbs,   upload_verbs,
                                     manage_verbs, san_verbs,    ceph_verbs,    cluster_verbs, separate_verbs,
                                     member_verbs, fence_verbs,  monitor_verbs, cert_verbs,    access_verbs,
-                                    login_verbs,  guest_verbs,  NULL };
+                                    login_verbs,  guest_verbs,  work_verbs,    NULL };

@@ -30,7 +30,7 @@ extern const Verb login_verbs[];
 extern const Verb volume_verbs[];
 extern const Verb guest_verbs[];
 extern const Verb move_verbs[];
-extern const Verb drain_verbs[], upload_verbs[];
+extern const Verb drain_verbs[], upload_verbs[], work_verbs[];
 extern const Verb manage_verbs[];
 extern const Verb san_verbs[];
 extern const Verb separate_verbs[];

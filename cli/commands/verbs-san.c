@@ -83,6 +83,14 @@ static const Param guard_vg_params[] = {
 
 static const Param lun_params[] = { P_WWID, P_FRESH, P_END };
 
+static const Param resume_setup_params[] = { P_STORAGE, P_END };
+
+static const Param undo_setup_params[] = {
+        P_STORAGE,
+        { .name = "keep", .type = PARAM_BOOLEAN, .text = "Only forget the setup, and keep what it has created." },
+        P_END,
+};
+
 const Verb san_verbs[] = {
         { .name = "scan fc",
           .text = "List LUNs by WWID with their paths on each node.",
@@ -177,6 +185,20 @@ const Verb san_verbs[] = {
           .params = vg_only_params,
           .method = "DELETE",
           .path = "/cluster/vgs/{vgname}",
+          .run = run_task },
+        { .name = "lun resume-setup",
+          .text = "Continue a failed setup of a storage on a LUN.",
+          .params = resume_setup_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = "/cluster/lun-setups/{storage}",
+          .run = run_task },
+        { .name = "lun undo-setup",
+          .text = "Undo a failed setup. Removes its volume group if that is unused.",
+          .params = undo_setup_params,
+          .flags = VERB_EXACT,
+          .method = "DELETE",
+          .path = "/cluster/lun-setups/{storage}",
           .run = run_task },
         { .name = "vg show",
           .text = "Show a volume group and its active volumes.",

@@ -564,6 +564,8 @@ void request_begin(Request *r)
 
 size_t request_get_body_max(const Request *r)
 {
+        if (r->route && (r->route->flags & ROUTE_LARGE) && str_eq(r->user, "root@pam"))
+                return REQUEST_LARGE_BODY_MAX;
         return r->user ? REQUEST_BODY_MAX : REQUEST_ANONYMOUS_BODY_MAX;
 }
 

@@ -18,6 +18,7 @@
 #include "core/nodes/stream.h"
 
 #define REQUEST_BODY_MAX (1u << 20)
+#define REQUEST_LARGE_BODY_MAX (32u << 20)
 #define REQUEST_ANONYMOUS_BODY_MAX (16u << 10)
 #define REQUEST_ADDRESS_SIZE 48
 #define REQUEST_JSON_TYPE "application/json;charset=UTF-8"

@@ -20,7 +20,7 @@ static const Route *const tables[] = {
         metrics_routes,  alarms_routes,  login_routes,    realm_routes,    tfa_routes,      keys_routes,
         user_routes,     token_routes,   group_routes,    role_routes,     acl_routes,      pool_routes,
         resource_routes, machine_routes, transfer_routes, download_routes, separate_routes, fence_routes,
-        guest_routes,    member_routes,  manage_routes,   chain_routes,    claim_routes
+        guest_routes,    member_routes,  manage_routes,   chain_routes,    claim_routes,    work_routes
 };
 
 /* The parameters in paths; each means the same in all routes. */

@@ -22,6 +22,7 @@ enum {
         ROUTE_POLL = 1 << 4,   /* only waits for news, so it can be cut short and repeated */
         ROUTE_NO_TOKEN = 1 << 8, /* API tokens are refused */
         ROUTE_BYTES = 1 << 10,   /* the body is data for the handler, in Request.input */
+        ROUTE_LARGE = 1 << 13,   /* root's body may have REQUEST_LARGE_BODY_MAX */
         ROUTE_RELAY = 1 << 11,   /* is never forwarded: the handler deals with Request.to_node */
 };
 
@@ -45,7 +46,7 @@ extern const Route storage_routes[], node_routes[], content_routes[], volume_rou
 extern const Route guest_routes[];
 extern const Route move_routes[];
 extern const Route chain_routes[], claim_routes[];
-extern const Route drain_routes[];
+extern const Route drain_routes[], work_routes[];
 extern const Route manage_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[], keys_routes[];
 extern const Route separate_routes[];

@@ -13,9 +13,10 @@
 #define DEPTH_MAX 64
 
 /* Lists of words, with a space before and after each. */
-static const char members[] = " action advice content_reason detail doubt error errors exitstatus failed findings fix "
-                              "identity_reason message node_reason problem problems reason remedy status summary t "
-                              "text warning warnings ";
+static const char members[] =
+        " action advice content_reason detail doubt error errors exitstatus failed findings fix "
+        "identity_reason message node_reason problem problems reason remedy resume status summary t "
+        "text undo warning warnings ";
 static const char commands[] =
         " acl activate add alarm alloc apiinfo ceph cert cifsscan clone cluster config copy deactivate delsnapshot "
         "discard-upload doctor drain export extractconfig fence fence-status free group guest health help holders "
@@ -25,7 +26,7 @@ static const char commands[] =
         "protect prune-backups rbd realm remove rename repair resize role rollback scan schema separate set share "
         "shared-disks snapshot "
         "snapshots status task template token undrain unfence unmanage unmark unshare upload uploads user version vg "
-        "zfsscan ";
+        "work zfsscan ";
 static const char advising[] = " run see until with ", possessive[] = " VE's its own ";
 
 typedef struct Span {

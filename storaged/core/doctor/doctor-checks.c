@@ -238,6 +238,7 @@ const DoctorCheck doctor_checks[] = {
         { "locks", check_locks },
         { "leases", check_leases },
         { "migrations", check_tickets },
+        { "records", check_records },
         { "conflicts", check_conflicts },
         { "configuration", check_config },
         { "workers", check_workers },

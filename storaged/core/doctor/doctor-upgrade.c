@@ -92,6 +92,7 @@ static void check_upgrade(Doctor *d)
         check_nodes(d);
         check_tasks(d);
         check_migrations(d);
+        check_work_before_upgrade(d);
 }
 
 void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata)

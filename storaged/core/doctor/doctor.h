@@ -61,6 +61,10 @@ void check_leases(Doctor *d);
 void check_tickets(Doctor *d);
 void check_luns(Doctor *d);
 
+/* work-list.c */
+void check_records(Doctor *d);
+void check_work_before_upgrade(Doctor *d);
+
 /* doctor-config.c */
 void check_config(Doctor *d);
 
@@ -99,6 +103,8 @@ void doctor_run(Core *c, reply_fn fn, void *userdata);
 void doctor_run_all(Core *c, reply_fn fn, void *userdata);
 /* doctor-upgrade.c: such rows; with a warning or an error among them, no node should restart its daemons now. */
 void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata);
+/* work-list.c: the unfinished work (job/work.h) of the cluster, or that whose journals are on this node. */
+void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata);
 /* locks-view.c: [{name, local?, node?, reason?, held_for?, age?, waiting}]; no node: another program holds the lock. */
 void locks_query(Core *c, reply_fn fn, void *userdata);
 /*

@@ -344,6 +344,14 @@ int record_list_names(const Paths *p, enum record_kind kind, StrList *ret, struc
         return report(r, "list", dir ?: "", NULL, err);
 }
 
+bool record_is_temporary(const RecordEntry *entry)
+{
+        const char *volume = json_get_string(entry->data, "volume");
+
+        return entry->name && strstr(entry->name, ".tmp.") && !str_ends_with(entry->path, ".json") &&
+               !(volume && strstr(volume, ".tmp."));
+}
+
 static void record_deinit(RecordEntry *record)
 {
         free(record->name);

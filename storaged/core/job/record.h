@@ -36,6 +36,7 @@ enum record_kind {
         RECORD_FORMER_VG,
         RECORD_MULTIPATH_APPLIED,
         RECORD_MULTIPATH_WWIDS,
+        RECORD_LVM_DEVICES,
         RECORD_NEW_POOL,
         RECORD_SEPARATION,
         RECORD_SEPARATION_COPY,
@@ -80,9 +81,11 @@ enum record_place {
 
 /* What a restore does with a file of the cluster directory. */
 enum record_restore {
-        RESTORE_NEVER,   /* transient: it would start or block something, or let somebody in again */
-        RESTORE_MISSING, /* an older version is wrong, so it comes back only if there is none */
-        RESTORE_ALWAYS,  /* configuration */
+        RESTORE_NEVER,        /* transient: it would start or block something, or let somebody in again */
+        RESTORE_MISSING,      /* an older version is wrong, so it comes back only if there is none */
+        RESTORE_WITH_STORAGE, /* the same, and only if the storage that it is named after comes back, too */
+        RESTORE_NAMED,        /* only if the user names it */
+        RESTORE_ALWAYS,       /* configuration */
 };
 
 enum {
@@ -96,12 +99,20 @@ enum {
         RECORD_CLUSTER_ONLY = 1 << 7, /* a node that is separated drops them, with their directory */
 };
 
+struct Work;
+struct WorkList;
+/* Adds the work that a record stands for; see work.h. */
+typedef int record_describe_fn(json_object *record, struct Work work, struct WorkList *list);
+
 /* In the texts, {name} and {path} stand for the record's. */
 typedef struct RecordKind {
         enum record_place place;
         const char *path; /* below the place; '*' stands for the name */
         unsigned flags;
         enum record_restore restore;
+        const char *lock; /* the cluster lock that a restore takes for it; or NULL */
+        const char *work; /* its kind in the list of unfinished work; NULL: it is none */
+        record_describe_fn *describe;
         unsigned version;            /* of the member "version"; 0: it has none */
         const char *name_key;        /* a member that repeats the name */
         const char *const *required; /* members that must be strings; NULL ends */
@@ -122,6 +133,9 @@ typedef VEC(RecordEntry) RecordList;
 
 /* Frees a list. */
 void record_list_deinit(RecordList *list);
+
+/* Whether it is only what an interrupted write has left; see RECORD_ANY_NAME. */
+bool record_is_temporary(const RecordEntry *entry);
 
 /* --- from a job */
 

@@ -62,16 +62,6 @@ class Codes(unittest.TestCase):
                          "each has a meaning, a first command and a risk")
 
 
-class Restore(unittest.TestCase):
-    def test_records_of_unfinished_work_are_left_out(self):
-        """Those are the files that architecture.md calls unfinished, or says are written before each step."""
-        excluded = re.findall(r"--exclude=priv/storaged/([\w-]+)", read(PAGE))
-        rows = re.findall(r"^\|.*(?:unfinished|before each step).*$", read("docs/architecture.md"), re.M)
-        names = [name for row in rows for name in re.findall(r"<cluster>/priv/storaged/\{?([\w-]+)", row)]
-        self.assertGreater(len(names), 4)
-        self.assertEqual([name for name in names if name not in excluded], [])
-
-
 class Example(unittest.TestCase):
     def test_example_of_a_test_passes(self):
         text = re.search(r"^```python\n(.*?)^```", read("docs/develop.md"), re.M | re.S).group(1)
@@ -83,12 +73,10 @@ class Example(unittest.TestCase):
 class Backup(ClusterfsTest):
     n_nodes = 2
 
-    def as_printed(self, beginning, node):
-        """Runs the command of the page that begins so, on this node."""
-        line = re.search(rf"^{re.escape(beginning)}(.*\\\n)*.*$", read(PAGE), re.M).group(0)
-        for printed, here in (("/etc/pve", node.pve), ("/root/", self.tmp + "/"), ("$(date +%F)", "2026-12-20")):
-            line = line.replace(printed, here)
-        run("bash", "-c", line)
+    def as_printed(self, pattern, node):
+        """Runs the command of the page that matches, on this node."""
+        line = re.search(rf"^pvesm (config {pattern}.*)$", read(PAGE), re.M).group(1).partition("#")[0]
+        node.d.pvesm(*line.replace("/root/", self.tmp + "/").replace("$(date +%F)", "2026-12-20").split())
 
     def test_restore_after_all_databases_are_lost(self):
         n1, n2 = self.start_all()
@@ -100,7 +88,7 @@ class Backup(ClusterfsTest):
             f.write(b"x" * (4 << 20))
         n1.d.post(n1.d.at("pool", "/drain"), to="other", bwlimit=1)
         wait_until(lambda: glob.glob(n2.pve + "/priv/storaged/drains/*"), "the drain has begun", 60)
-        self.as_printed("umask 077; cd /etc/pve", n2)
+        self.as_printed("backup", n2)
         for n in self.nodes:
             n.d.stop()
             n.stop_fs()
@@ -109,23 +97,38 @@ class Backup(ClusterfsTest):
             n.start_fs()
         wait_until(n1.is_writable, "clusterfs is quorate", 60)
         self.assertFalse(os.path.exists(os.path.join(n2.pve, "storage.cfg")))
-        self.as_printed("tar -C /etc/pve", n1)
-        self.assertEqual(glob.glob(n1.pve + "/priv/storaged/drains/*"), [])
         for n in self.nodes:
             n.start()
+        self.as_printed(r"restore \S+ --dry-run", n1)
+        self.assertFalse(os.path.exists(os.path.join(n1.pve, "storage.cfg")))
+        self.as_printed(r"restore \S+$", n1)
+        self.assertEqual(glob.glob(n1.pve + "/priv/storaged/drains/*"), [])
+        for n in self.nodes:
             n.d.settled("pool", "active")
         self.assertEqual(n2.d.get(n2.d.at("pool", "/holders"), volume="pool:100/vm-100-disk-0.raw"), [])
         n2.d.pvesm("activate", "pool:100/vm-100-disk-0.raw")
+        wait_until(lambda: n1.d.get("/cluster/work") == [], "the nodes answer each other, and have no work")
 
     def test_restore_one_file(self):
         n1, n2 = self.start_all()
         n1.d.add_dir("pool", os.path.join(self.tmp, "pool"), shared=1)
-        self.as_printed("umask 077; cd /etc/pve", n1)
+        self.as_printed("backup", n1)
         n1.d.delete("/storage/pool")
-        self.as_printed("tar -xOzf", n2)
-        self.as_printed("mv /etc/pve/storage.cfg.new", n2)
+        self.as_printed(r"restore \S+ --only", n2)
         for n in self.nodes:
             n.d.settled("pool", "active")
+
+    def test_without_quorum_only_a_backup_works(self):
+        n1, n2 = self.start_all()
+        n1.d.add_dir("pool", os.path.join(self.tmp, "pool"), shared=1)
+        n2.d.stop()
+        self.assertEqual([(w["kind"], w["object"], w["state"]) for w in n1.d.get("/cluster/work")], [("node", n2.name, "unknown")])
+        n2.lose_power()
+        wait_until(lambda: not n1.is_writable(), "the quorum is lost", 60)
+        self.as_printed("backup", n1)
+        r = n1.d.pvesm("config", "restore", self.tmp + "/pve-2026-12-20.tar.gz", check=False)
+        self.assertNotEqual(r.rc, 0)
+        self.assertIn("quorum", r.err)
 
 
 if __name__ == "__main__":

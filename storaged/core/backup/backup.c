@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A backup takes no lock, so it works without quorum. Each file in it is whole, because files are replaced atomically.
+ */
+#include "core/backup/backup.h"
+
+#include <time.h>
+
+#include "core/backup/rules.h"
+#include "core/job/thread.h"
+#include "wire/tar.h"
+
+#define LIST_TIMEOUT_S 60
+
+typedef struct Reading {
+        const char *file;
+        char **ret;
+        size_t *ret_len;
+} Reading;
+
+static int read_file(Core *c, void *data, struct storaged_error *err)
+{
+        const Reading *x = data;
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, "%s/%s", c->paths.cluster, x->file)
+                        ?: fs_read_file(path, BACKUP_FILE_MAX, x->ret, x->ret_len);
+
+        return r < 0 && r != -ENOENT
+                       ? error_set(err, r, "can't read %s/%s: %s", c->paths.cluster, x->file, fs_strerror(r))
+                       : 0;
+}
+
+int job_backup_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err)
+{
+        *ret = NULL;
+        return job_check_stop(j, err) ?: job_aside(j, read_file, &(Reading) { file, ret, ret_len }, err);
+}
+
+/* find would take the empty mount point for the directory. */
+static int check_mounted(Core *c, void *unused, struct storaged_error *err)
+{
+        int r = fs_exists(c->paths.config);
+
+        (void) unused;
+        return r < 0 ? error_set(err, r, "can't read %s: %s", c->paths.cluster, fs_strerror(r)) : 0;
+}
+
+int job_backup_list(Job *j, StrList *ret, struct storaged_error *err)
+{
+        const char *dir = job_get_core(j)->paths.cluster;
+        const char *argv[] = { "find",  "-H",          dir,       "-ignore_readdir_race",
+                               "-path", "*/priv/lock", "-prune",  "-o",
+                               "-type", "f",           "-printf", "%P\\0",
+                               NULL };
+        AUTO(proc_result_deinit) ProcResult found = PROC_RESULT_INIT;
+        int r = job_aside(j, check_mounted, NULL, err) ?: job_run(j, argv, LIST_TIMEOUT_S, &found, err);
+
+        if (r < 0)
+                return r;
+        if (found.status != 0)
+                return error_set(err, -EIO, "can't list %s: %s", dir, found.last_error);
+        for (size_t at = 0; at < found.out_len; at += strlen(found.out + at) + 1)
+                if (strlist_adds(ret, found.out + at) < 0)
+                        return error_oom(err);
+        strlist_sort(ret);
+        return job_aside(j, check_mounted, NULL, err);
+}
+
+typedef struct Packing {
+        StrBuf plain, *packed;
+} Packing;
+
+static void packing_deinit(Packing *p)
+{
+        strbuf_deinit(&p->plain);
+}
+
+static int compress_all(void *data, atomic_bool *is_ending, struct storaged_error *err)
+{
+        Packing *p = data;
+
+        (void) is_ending;
+        return tar_finish(&p->plain, p->packed) < 0 ? error_oom(err) : 0;
+}
+
+/* What a restore would refuse is no backup. */
+static int refuse_size(Job *j, struct storaged_error *err)
+{
+        return error_set(err, -EFBIG, "%s has more than %u MiB, or %u MiB when compressed: move large files elsewhere",
+                         job_get_core(j)->paths.cluster, BACKUP_PLAIN_MAX >> 20, BACKUP_PACKED_MAX >> 20);
+}
+
+int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(packing_deinit) Packing p = { .packed = ret };
+        int r = job_backup_list(j, &files, err);
+
+        for (size_t i = 0; r >= 0 && i < files.n && p.plain.len < BACKUP_PLAIN_MAX; i++) {
+                AUTO(freep) char *text = NULL;
+                size_t len = 0;
+
+                if (backup_get_rule(files.items[i]).is_saved)
+                        r = job_backup_read(j, files.items[i], &text, &len, err);
+                if (text)
+                        tar_add(&p.plain, files.items[i], text, len, backup_get_mode(files.items[i]),
+                                (uint64_t) time(NULL));
+        }
+        if (r >= 0)
+                r = job_thread(j, "compressing the backup", compress_all, &p, err);
+        return r >= 0 && (p.plain.len > BACKUP_PLAIN_MAX || ret->len > BACKUP_PACKED_MAX) ? refuse_size(j, err) : r;
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return job_backup_pack(j, job_get_text(j), err);
+}
+
+void backup_create(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "backup", .id = "configuration", .run = run }, fn, userdata);
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A restore must start nothing, block nothing, and bring back no key that was replaced. */
+#include "core/backup/rules.h"
+
+#include <fnmatch.h>
+
+#define TRANSIENT "it describes what was going on during the backup, or is made anew"
+#define LEFT_OUT(why) { .restore = RESTORE_NEVER, .reason = (why) }
+#define SECRET { .restore = RESTORE_MISSING, .is_saved = true, .is_of_storage = true }
+#define GUEST { .restore = RESTORE_MISSING, .is_saved = true, .is_guest = true }
+#define KEY { .restore = RESTORE_MISSING, .is_saved = true }
+
+/* Patterns are separated by spaces. The first row that matches counts. */
+static const struct {
+        const char *patterns;
+        BackupRule rule;
+} foreign[] = {
+        { "priv/storaged priv/storaged/* priv/storaged-* priv/lock",
+          LEFT_OUT("this release does not know what it would start or block") },
+        { "priv/storage/* priv/ceph/*", SECRET },
+        { "nodes/*/qemu-server/*.conf nodes/*/lxc/*.conf nodes/*/openvz/*.conf", GUEST },
+        { ".* *.tmp.* *.new ha/manager_status ha/crm_commands nodes/*/lrm_status", LEFT_OUT(TRANSIENT) },
+        { "local local/* qemu-server qemu-server/* lxc lxc/* openvz openvz/*",
+          LEFT_OUT("it is a link of the file system") },
+        { "corosync.conf",
+          { .restore = RESTORE_NEVER,
+            .is_saved = true,
+            .reason = "the members of the cluster change only with pvecm" } },
+        { "ha/*",
+          { .restore = RESTORE_NAMED, .is_saved = true, .reason = "it would start guests: name it with --only" } },
+        { "authkey.pub* pve-root-ca.pem pve-www.key priv/authkey.key priv/pve-root-ca.* priv/authorized_keys "
+          "priv/known_hosts priv/*.keyring ceph.conf nodes/*/*.pem nodes/*/*.key nodes/*/ssh_known_hosts",
+          KEY },
+};
+
+static bool matches(const char *patterns, const char *file)
+{
+        for (const char *p = patterns; *p; p += strspn(p, " ")) {
+                char pattern[64];
+                size_t n = strcspn(p, " ");
+
+                (void) snprintf(pattern, sizeof(pattern), "%.*s", (int) n, p);
+                if (fnmatch(pattern, file, 0) == 0)
+                        return true;
+                p += n;
+        }
+        return false;
+}
+
+BackupRule backup_get_rule(const char *file)
+{
+        enum record_kind kind = record_find_kind(RECORD_IN_CLUSTER, file);
+        BackupRule rule = { .restore = RESTORE_ALWAYS, .is_saved = true };
+
+        if (kind < RECORD_KIND_MAX) {
+                rule.restore = record_kinds[kind].restore;
+                rule.is_saved = rule.restore != RESTORE_NEVER;
+                rule.is_of_storage = rule.restore == RESTORE_WITH_STORAGE;
+                rule.reason = TRANSIENT;
+        }
+        for (size_t i = 0; kind == RECORD_KIND_MAX && i < ELEMENTSOF(foreign); i++)
+                if (matches(foreign[i].patterns, file)) {
+                        rule = foreign[i].rule;
+                        break;
+                }
+        rule.kind = kind;
+        return rule;
+}
+
+unsigned backup_get_mode(const char *file)
+{
+        return matches("priv/* nodes/*/priv/*", file) ? 0600 : 0640;
+}
+
+bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX])
+{
+        enum record_kind kind = record_find_kind(RECORD_IN_CLUSTER, file);
+
+        if (kind < RECORD_KIND_MAX)
+                return snprintf(ret, BACKUP_LOCK_MAX, "%s", record_kinds[kind].lock ?: "") > 0;
+        if (!str_ends_with(file, ".cfg") || file[strspn(file, "abcdefghijklmnopqrstuvwxyz-_./")] ||
+            snprintf(ret, BACKUP_LOCK_MAX, "file-%s", file) >= BACKUP_LOCK_MAX)
+                return false;
+        for (char *p = ret; (p = strpbrk(p, "./"));) /* as Proxmox VE names them */
+                *p = '_';
+        return true;
+}
+
+/* --- the archive */
+
+static int compare_members(const void *a, const void *b)
+{
+        const char *x = ((const TarMember *) a)->name, *y = ((const TarMember *) b)->name;
+
+        return str_eq(x, BACKUP_STORAGES) - str_eq(y, BACKUP_STORAGES) ?: strcmp(x, y);
+}
+
+static bool is_inside(const char *name)
+{
+        return *name && !str_has_control(name) && json_is_utf8(name, strlen(name)) &&
+               !matches("/* *//* . ./* */. */./* .. ../* */.. */../*", name);
+}
+
+/* Whether it is there twice, or one of its directories is a file. */
+static bool collides(const Tar *t, size_t i)
+{
+        char *name = t->members.items[i].name;
+        char dir[1024];
+
+        if (i > 0 && str_eq(name, t->members.items[i - 1].name))
+                return true;
+        if (snprintf(dir, sizeof(dir), "%s", name) >= (int) sizeof(dir))
+                return true;
+        for (char *slash; (slash = strrchr(dir, '/'));) {
+                *slash = '\0';
+                if (bsearch(&(TarMember) { .name = dir }, t->members.items, t->members.n, sizeof(TarMember),
+                            compare_members))
+                        return true;
+        }
+        return false;
+}
+
+int backup_check_archive(Tar *t, struct storaged_error *err)
+{
+        bool is_ours = false;
+        char shown[128];
+
+        for (size_t i = 0; i < t->members.n; i++) {
+                char *name = t->members.items[i].name;
+                const char *inner = str_skip(name, "./") ?: name;
+
+                inner = str_skip(inner, "etc/pve/") ?: inner;
+                if (!is_inside(inner))
+                        return error_set(err, -EBADMSG, "the archive has the invalid path '%s': nothing was restored",
+                                         str_show(name, strlen(name), shown, sizeof(shown)));
+                (void) memmove(name, inner, strlen(inner) + 1);
+                is_ours |= matches(BACKUP_STORAGES
+                                   " user.cfg datacenter.cfg corosync.conf priv/storaged/* nodes/*/*/*.conf",
+                                   name);
+        }
+        if (!is_ours)
+                return error_set(
+                        err, -EBADMSG,
+                        "the archive is not a backup of /etc/pve: it has no storage.cfg, user.cfg or the like");
+        qsort(t->members.items, t->members.n, sizeof(TarMember), compare_members);
+        for (size_t i = 0; i < t->members.n; i++) {
+                const char *name = t->members.items[i].name;
+
+                if (collides(t, i))
+                        return error_set(err, -EBADMSG,
+                                         "the path '%s' in the archive is too long or collides with another: nothing "
+                                         "was restored",
+                                         str_show(name, strlen(name), shown, sizeof(shown)));
+        }
+        return 0;
+}
+
+/* --- decisions */
+
+static const char *find_obstacle(const BackupRule *rule, const RestoreFacts *f)
+{
+        if (rule->restore == RESTORE_NEVER || (rule->restore == RESTORE_NAMED && !f->is_named && !f->is_same))
+                return rule->reason;
+        if (f->is_same)
+                return NULL;
+        if (f->is_node_removed)
+                return "its node was removed from the cluster";
+        if (f->is_damaged)
+                return "it is damaged in the backup";
+        if (!f->is_present && rule->is_guest && f->has_guest)
+                return "the guest is on another node now";
+        if (!f->is_present && rule->restore == RESTORE_WITH_STORAGE && f->has_storage)
+                return "its storage has done without it since";
+        return NULL;
+}
+
+enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *facts, const char **ret_reason)
+{
+        *ret_reason = find_obstacle(rule, facts);
+        if (*ret_reason)
+                return RESTORE_SKIP;
+        if (facts->is_same || !facts->is_present)
+                return facts->is_same ? RESTORE_SAME : RESTORE_ADD;
+        if (rule->restore == RESTORE_ALWAYS || rule->restore == RESTORE_NAMED)
+                return RESTORE_REPLACE;
+        *ret_reason =
+                rule->is_guest ? "the guest's disks may have changed since" : "an older version would be wrong now";
+        return RESTORE_KEEP;
+}
+
+void restore_unlock_guest(const char *text, size_t len, StrBuf *ret)
+{
+        for (const char *end = text + len, *next; text < end; text = next) {
+                const char *newline = memchr(text, '\n', (size_t) (end - text));
+                char line[32];
+
+                next = newline ? newline + 1 : end;
+                (void) snprintf(line, sizeof(line), "%.*s", (int) ((newline ?: end) - text), text);
+                if (!str_eq(line, "lock: migrate") && !str_eq(line, "lock: backup"))
+                        strbuf_add(ret, text, (size_t) (next - text));
+        }
+}

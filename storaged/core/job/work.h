@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Unfinished work, as its records describe it. A kind that stands for work has `work` and `describe` in its row
+ * (record-kinds.c). core/doctor/work-list.c puts the rows of all nodes together.
+ */
+#include "core/job/record.h"
+
+enum work_state {
+        WORK_PENDING, /* storaged is at it, or tries again by itself */
+        WORK_RUNNING, /* its task runs, as far as the record knows */
+        WORK_WAITING, /* for the next command, as planned */
+        WORK_STOPPED, /* it has failed or was interrupted */
+        WORK_DAMAGED,
+        WORK_UNKNOWN, /* its node can't be asked */
+};
+
+typedef struct Work {
+        char *kind, *object, *node, *step;
+        enum work_state state;
+        int64_t since;
+        char *upid, *error;
+        char *resume, *undo; /* commands */
+} Work;
+
+typedef struct WorkList {
+        Work *items;
+        size_t n, size;
+} WorkList;
+
+/* Frees a list. */
+void work_list_deinit(WorkList *list);
+/*
+ * Appends a copy, unless the list has work of that kind on that object and node. In the commands, {name} stands for the
+ * object. 0 or -ENOMEM.
+ */
+int work_list_add(WorkList *list, const Work *work);
+/* Appends the rows that another node has sent; those that make no sense are left out. 0 or -ENOMEM. */
+int work_list_parse(WorkList *list, json_object *rows);
+/* New reference; NULL: out of memory. */
+json_object *work_list_to_json(const WorkList *list);
+/* Appends what the records in that place describe. Work on the node belongs to `here`. Blocks. */
+int work_list_load(WorkList *list, const Paths *p, enum record_place place, const char *here,
+                   struct storaged_error *err);
+
+/* --- `describe` of the kinds. `work` has defaults: the kind, the record's name, and the time of its file. Pure. */
+record_describe_fn work_of_ticket, work_of_move, work_of_mark, work_of_drain, work_of_setup, work_of_lun_removal,
+        work_of_new_pool, work_of_separation, work_of_fences, work_of_join, work_of_leaving, work_of_renewal;

@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Records on a real directory, the rules of their table, and the manual's copy of it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/proc.h"
+#include "core/job/work.h"
+
+#define DRAIN \
+        "{\"storage\":\"a\",\"user\":\"u\",\"node\":\"n1\",\"upid\":\"x\",\"state\":\"stopped\",\"to\":[\"b\",\"c\"]"
+
+static Paths paths;
+static struct storaged_error err = STORAGED_ERROR_INIT;
+
+static int set_up(void **state)
+{
+        char root[] = "/tmp/test-record-XXXXXX";
+
+        (void) state;
+        return mkdtemp(root) ? paths_init(&paths, root) : -1;
+}
+
+static int tear_down(void **state)
+{
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        ProcSpec spec = PROC_SPEC_INIT;
+
+        (void) state;
+        spec.argv = (const char *[]) { "rm", "-rf", paths.root, NULL };
+        assert_int_equal(proc_run(&spec, &result, &err), 0);
+        paths_deinit(&paths);
+        return 0;
+}
+
+static void put(enum record_kind kind, const char *name, const char *text)
+{
+        assert_int_equal(record_store_text(&paths, kind, name, text, FENCE_NONE, &err), 0);
+}
+
+static void a_record_is_stored_with_its_version_and_removed(void **state)
+{
+        AUTO_JSON *o = json_tokener_parse(DRAIN "}"), *again = NULL, *gone = NULL;
+        AUTO(freep) char *text = NULL;
+
+        (void) state;
+        assert_int_equal(record_store(&paths, RECORD_DRAIN, "a", o, FENCE_NONE, &err), 0);
+        assert_int_equal(record_load_text(&paths, RECORD_DRAIN, "a", &text, &err), 0);
+        assert_string_equal(text, DRAIN ",\"version\":1}\n");
+        assert_int_equal(record_load(&paths, RECORD_DRAIN, "a", &again, &err), 0);
+        assert_true(json_object_equal(o, again));
+        for (int i = 0; i < 2; i++)
+                assert_int_equal(record_remove(&paths, RECORD_DRAIN, "a", FENCE_NONE, &err), 0);
+        assert_int_equal(record_load(&paths, RECORD_DRAIN, "a", &gone, &err), 0);
+        assert_null(gone);
+}
+
+static void damage_names_the_file_and_the_remedy(void **state)
+{
+        static const char *const texts[] = {
+                "", "[]", DRAIN, DRAIN "}", DRAIN ",\"version\":2}", DRAIN ",\"version\":1,\"storage\":\"b\"}"
+        };
+        json_object *o = NULL;
+
+        (void) state;
+        for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
+                put(RECORD_DRAIN, "a", texts[i]);
+                assert_int_equal(record_load(&paths, RECORD_DRAIN, "a", &o, &err), -EBADMSG);
+                assert_non_null(strstr(err.text, "/etc/pve/priv/storaged/drains/a.json"));
+                assert_non_null(strstr(err.text, "pvesm undrain a"));
+        }
+        put(RECORD_CHANGE, "a", "{");
+        assert_int_equal(record_load(&paths, RECORD_CHANGE, "a", &o, &err), 0);
+        assert_null(o);
+}
+
+static void a_cut_character_leaves_it_readable(void **state)
+{
+        AUTO_JSON *old = NULL, *written = json_object_new_object(), *again = NULL;
+
+        (void) state;
+        put(RECORD_DRAIN, "a", DRAIN ",\"version\":1,\"error\":\"x\xe4\xb8\"}");
+        assert_int_equal(record_load(&paths, RECORD_DRAIN, "a", &old, &err), 0);
+        assert_int_equal(json_add(written, "order", json_object_new_string("x\xe4")), 0);
+        assert_int_equal(record_store(&paths, RECORD_POLICY, NULL, written, FENCE_NONE, &err), 0);
+        assert_int_equal(record_load(&paths, RECORD_POLICY, NULL, &again, &err), 0);
+        assert_string_equal(json_get_string(again, "order"), "x\xef\xbf\xbd");
+}
+
+static void the_limit_holds_on_both_sides(void **state)
+{
+        AUTO(freep) char *large = calloc(1, RECORD_SIZE_MAX + 2), *path = NULL;
+        AUTO_JSON *o = NULL, *none = NULL;
+
+        (void) state;
+        (void) memset(large, ' ', RECORD_SIZE_MAX);
+        (void) memcpy(large, "{}", 2);
+        put(RECORD_POLICY, NULL, large);
+        large[RECORD_SIZE_MAX] = ' ';
+        assert_int_equal(record_store_text(&paths, RECORD_POLICY, NULL, large, FENCE_NONE, &err), -EFBIG);
+        assert_int_equal(record_load(&paths, RECORD_POLICY, NULL, &o, &err), 0);
+        assert_int_equal(record_path(&paths, RECORD_POLICY, NULL, &path), 0);
+        assert_int_equal(fs_write_atomic(path, large, RECORD_SIZE_MAX + 1, 0600), 0);
+        assert_int_equal(record_load(&paths, RECORD_POLICY, NULL, &none, &err), -EBADMSG);
+}
+
+static void a_name_stays_in_its_directory(void **state)
+{
+        static const char *const names[] = { "", "..", "../x", "/x", "a/../../x", "a/..", "a/b/c", "a/" };
+
+        (void) state;
+        for (size_t i = 0; i < ELEMENTSOF(names); i++) {
+                assert_int_equal(record_store_text(&paths, RECORD_LEASE, names[i], "", FENCE_NONE, &err), -EINVAL);
+                assert_int_equal(record_remove(&paths, RECORD_DRAIN, names[i], FENCE_NONE, &err), -EINVAL);
+        }
+}
+
+static void a_list_has_damaged_records_but_no_temporary_files(void **state)
+{
+        AUTO(record_list_deinit) RecordList list = { 0 };
+
+        (void) state;
+        put(RECORD_LUN_REMOVAL, "b", "{");
+        put(RECORD_LUN_REMOVAL, "a", "{\"wwid\":\"a\",\"step\":\"unmap\"}");
+        put(RECORD_LUN_REMOVAL, "a.tmp.n1", "{");
+        assert_int_equal(record_list(&paths, RECORD_LUN_REMOVAL, &list, &err), 0);
+        assert_int_equal(list.n, 2);
+        assert_true(str_eq(list.items[0].name, "a") && list.items[0].data && !list.items[1].data);
+}
+
+static void each_kind_is_told_from_all_others(void **state)
+{
+        (void) state;
+        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++) {
+                const RecordKind *k = &record_kinds[kind];
+                AUTO(freep) char *dir = NULL;
+
+                assert_non_null(k->path);
+                assert_int_equal(record_find_kind(k->place, k->path), kind);
+                assert_true(!k->work == !k->describe);
+                assert_true(k->restore == RESTORE_NEVER || (!k->work && k->place == RECORD_IN_CLUSTER));
+                if (!(k->flags & RECORD_CLUSTER_ONLY) || !strchr(k->path, '*'))
+                        continue;
+                /* A separation removes the whole directory. */
+                assert_int_equal(record_directory(&paths, kind, &dir), 0);
+                for (enum record_kind other = 0; other < RECORD_KIND_MAX; other++) {
+                        AUTO(freep) char *other_dir = NULL;
+
+                        assert_int_equal(record_directory(&paths, other, &other_dir), 0);
+                        assert_true(!str_skip(other_dir, dir) || (record_kinds[other].flags & RECORD_CLUSTER_ONLY));
+                }
+        }
+}
+
+/* "<cluster>/a/<b>/<c>.json" stands for the place, and for the path with one star. */
+static enum record_kind find_printed(const char *printed)
+{
+        static const char *const places[] = { [RECORD_IN_CLUSTER] = "<cluster>/",
+                                              [RECORD_ON_NODE] = "/var/lib/storaged/",
+                                              [RECORD_IN_RUN] = "/run/storaged/" };
+
+        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++) {
+                const char *rest = str_skip(printed, places[record_kinds[kind].place]);
+                char path[256];
+
+                if (!rest)
+                        continue;
+                (void) snprintf(path, sizeof(path), "%.*s%s%s", (int) strcspn(rest, "<"), rest,
+                                strchr(rest, '<') ? "*" : "", strchr(rest, '<') ? strrchr(rest, '>') + 1 : "");
+                if (str_eq(path, record_kinds[kind].path))
+                        return kind;
+        }
+        fail_msg("the table of kinds has no %s", printed);
+        return 0;
+}
+
+static void the_manual_has_the_same_table(void **state)
+{
+        static const char *const restored[] = { [RESTORE_NEVER] = " no ",
+                                                [RESTORE_MISSING] = " if missing ",
+                                                [RESTORE_WITH_STORAGE] = " with its storage ",
+                                                [RESTORE_NAMED] = " if named ",
+                                                [RESTORE_ALWAYS] = " yes " };
+        bool is_listed[RECORD_KIND_MAX] = { 0 };
+        AUTO(freep) char *page = NULL;
+        char *rest;
+
+        (void) state;
+        assert_int_equal(fs_read_file("docs/architecture.md", 1 << 20, &page, NULL), 0);
+        rest = strstr(page, "| restored |\n|---");
+        assert_non_null(rest);
+        rest = strstr(rest, "|\n| ") + 2;
+        while (*rest == '|') {
+                AUTO(strlist_deinit) StrList cells = STRLIST_INIT, quoted = STRLIST_INIT;
+
+                assert_int_equal(strlist_split(&cells, strsep(&rest, "\n"), "|"), 0);
+                assert_int_equal(cells.n, 4);
+                assert_int_equal(strlist_split(&quoted, cells.items[1], "`"), 0);
+                for (size_t i = 1; i < quoted.n; i += 2) {
+                        enum record_kind kind = find_printed(quoted.items[i]);
+
+                        is_listed[kind] = true;
+                        assert_string_equal(cells.items[3], restored[record_kinds[kind].restore]);
+                }
+        }
+        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
+                if (!is_listed[kind])
+                        fail_msg("docs/architecture.md has no row for %s", record_kinds[kind].path);
+}
+
+static void each_kind_of_work_is_described(void **state)
+{
+        static const char *const expected[] = {
+                "move s:1/v n1 copying pending (null) (null)",
+                "join n1 n1 start pending systemctl restart storaged (null)",
+                "migration s:2/v n1 prepared waiting pvesm migrate commit s:2/v pvesm migrate abort s:2/v",
+                "move s:3/v n2 moving unknown (null) pvesm unmark s:3/v",
+                "drain a n1 moving stopped pvesm drain a --to b,c --partial pvesm undrain a",
+                "drain z (null) (null) damaged (null) (null)",
+                "setup s n2 vg stopped pvesm lun resume-setup s pvesm lun undo-setup s",
+                "lun-removal w n2 unmap waiting pvesm lun remove w (null)",
+                "pool-creation p (null) creating pending pvesm ceph pool create p (null)",
+                "separation n3 n1 isolate stopped pvesm separate isolate n3 (null)",
+                "fence n4 n1 incomplete pending pvesm fence n4 pvesm unfence n4",
+                "node-removal n6 (null) leaving pending (null) (null)",
+                "renewal keys (null) authority pending (null) (null)",
+        };
+        static const char *const keys[] = { "kind", "object", "node", "step", "state", "resume", "undo" };
+        AUTO(work_list_deinit) WorkList list = { 0 };
+        AUTO_JSON *rows = NULL;
+
+        (void) state;
+        put(RECORD_MOVE, "m",
+            "{\"version\":1,\"id\":\"m\",\"state\":\"copying\",\"disks\":[{\"id\":\"d\",\"from\":\"s:1/v\"}]}");
+        put(RECORD_MARK, "s:1/v",
+            "{\"volume\":\"s:1/v\",\"state\":\"moving\",\"from\":\"s:1/v\",\"node\":\"n1\",\"id\":\"m\"}");
+        put(RECORD_MARK, "s:3/v",
+            "{\"volume\":\"s:3/v\",\"state\":\"moving\",\"from\":\"s:3/v\",\"node\":\"n2\",\"id\":\"o\"}");
+        put(RECORD_MARK, "s:4/v",
+            "{\"volume\":\"s:4/v\",\"state\":\"moved\",\"from\":\"s:4/v\",\"node\":\"n2\",\"id\":\"p\"}");
+        put(RECORD_JOIN, NULL, "{\"corosync_conf\":\"\",\"step\":\"start\"}");
+        put(RECORD_TICKET, "s:2/v", "{\"volume\":\"s:2/v\",\"source\":\"n1\",\"state\":\"prepared\"}");
+        put(RECORD_TICKET, "s%3A2%2Fv.tmp.n1", "{");
+        put(RECORD_DRAIN, "a", DRAIN ",\"version\":1,\"partial\":1}");
+        put(RECORD_DRAIN, "z", "{");
+        put(RECORD_SETUP, "s",
+            "{\"storage\":\"s\",\"wwid\":\"w\",\"vgname\":\"g\",\"step\":\"vg\",\"properties\":{},\"node\":\"n2\","
+            "\"error\":\"e\"}");
+        put(RECORD_LUN_REMOVAL, "w", "{\"wwid\":\"w\",\"step\":\"unmap\",\"node\":\"n2\"}");
+        put(RECORD_NEW_POOL, "p", "x");
+        put(RECORD_SEPARATION, "n3",
+            "{\"version\":1,\"node\":\"n3\",\"storage\":\"s\",\"runner\":\"n1\",\"phase\":\"isolate\",\"state\":"
+            "\"failed\",\"steps\":{\"leave\":{}}}");
+        put(RECORD_SEPARATION, "n7", "{\"version\":1,\"node\":\"n7\",\"storage\":\"s\",\"state\":\"done\"}");
+        put(RECORD_FENCED, NULL,
+            "{\"version\":1,\"nodes\":{\"n4\":{\"state\":\"incomplete\",\"by\":\"n1\",\"storages\":{}},\"n5\":{"
+            "\"state\":\"separated\",\"storages\":{}}}}");
+        put(RECORD_LEAVING, "n6", "6 1 n6\n");
+        put(RECORD_RENEWAL, NULL, "authority");
+        assert_int_equal(work_list_load(&list, &paths, RECORD_ON_NODE, "n1", &err), 0);
+        assert_int_equal(work_list_load(&list, &paths, RECORD_IN_CLUSTER, "n1", &err), 0);
+        rows = work_list_to_json(&list);
+        assert_int_equal(json_count_rows(rows), ELEMENTSOF(expected));
+        JSON_EACH (row, rows) {
+                AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+                for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                        strbuf_addf(&b, "%s%s", i ? " " : "", json_get_string(row, keys[i]) ?: "(null)");
+                assert_string_equal(b.data, expected[row_i]);
+                assert_true(json_get_int(row, "since", 0) > 0);
+        }
+}
+
+#define TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                TEST(a_record_is_stored_with_its_version_and_removed),
+                TEST(damage_names_the_file_and_the_remedy),
+                TEST(a_cut_character_leaves_it_readable),
+                TEST(the_limit_holds_on_both_sides),
+                TEST(a_name_stays_in_its_directory),
+                TEST(a_list_has_damaged_records_but_no_temporary_files),
+                TEST(each_kind_is_told_from_all_others),
+                TEST(the_manual_has_the_same_table),
+                TEST(each_kind_of_work_is_described),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
