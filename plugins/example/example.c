@@ -124,6 +124,15 @@ static int example_identify(void *self, const struct storaged_identify_spec *spe
         return 0;
 }
 
+/* The same for a storage that is not activated on this node: a separation uses it to prove who reaches the directory.
+ */
+static int example_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                               struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        (void) ret;
+        return example_identify(self, spec, ret_identity, err);
+}
+
 /* --- listing */
 
 struct listing {
@@ -267,6 +276,7 @@ static struct storaged_plugin example_plugin = {
         .activate_storage = example_activate_storage,
         .status = example_status,
         .identify = example_identify,
+        .try_storage = example_try_storage,
         .list = example_list,
         .stat = example_stat,
         .alloc = example_alloc,

@@ -82,6 +82,7 @@ static const Duty *const duties[] = {
         &move_settle_duty,      /* core/move/settle.c */
         &recovery_duty,         /* core/volume/migrate.c */
         &login_key_duty,        /* access/login/state.c */
+        &separate_duty,         /* core/separate/leave.c */
         &bootstrap_duty,        /* core/members/bootstrap.c */
         &renewal_duty,          /* core/members/renewal.c */
         &lun_remove_duty,       /* core/san/lun-remove.c */
@@ -509,9 +510,6 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = links_new(&c->links, c, o->listen, o->port, err);
         if (r < 0)
                 return r;
-        r = separate_resume(c);
-        if (r < 0)
-                return error_set(err, r, "can't resume the separation of this node: %s", strerror(-r));
         r = recovery_new(&c->recovery, c);
         if (r < 0)
                 return error_set(err, r, "can't resume migrations: %s", strerror(-r));

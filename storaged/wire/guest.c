@@ -377,8 +377,7 @@ json_object *need_to_json(const Guest *g, const Need *n)
         return r < 0 ? NULL : TAKE(o);
 }
 
-/* "volumes" are the guest's own: not its templates, nor files that it shares with others. */
-static bool is_own(const Need *n)
+bool need_is_own(const Need *n)
 {
         return n->is_drive || n->is_written || n->role == NEED_UNUSED || n->role == NEED_MEMORY;
 }
@@ -389,7 +388,7 @@ static int add_views(const Need *n, json_object *row, json_object *o)
         bool is_listed = false;
         int r = need_is_drive(n) ? json_push(json_get(o, "disks"), json_object_get(row)) : 0;
 
-        if (r < 0 || !n->volid || !is_own(n))
+        if (r < 0 || !n->volid || !need_is_own(n))
                 return r;
         for (size_t i = 0; !is_listed && i < json_count_rows(volumes); i++)
                 is_listed = volid_is_same(json_object_get_string(json_get_row(volumes, i)), n->volid);

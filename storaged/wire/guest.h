@@ -124,6 +124,8 @@ bool need_is_current(const Need *n);
 bool need_is_in_use(const Guest *g, const Need *n);
 /* Whether it is a drive of the current configuration: one of "disks" in JSON. */
 bool need_is_drive(const Need *n);
+/* Whether it is one of "volumes" in JSON: not a template of the guest, nor a file that it shares with others. */
+bool need_is_own(const Need *n);
 /* Whether the drive is writable, and not meant for several guests. */
 bool need_is_unshared(const Need *n);
 /* Whether it is a disk that only this guest may use, so that it needs a lease. */

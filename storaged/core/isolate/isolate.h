@@ -10,9 +10,13 @@
 
 /* Quorum, all nodes online with one version of corosync.conf, no renewal of keys pending. Changes nothing. */
 int job_isolate_check(Job *j, const char *node, struct storaged_error *err);
+/* Removes the quorum device, if there is one. */
 int job_isolate_remove_device(Job *j, const char *node, struct storaged_error *err);
+/* Undoes that. */
 int job_isolate_restore_device(Job *j, const char *node, struct storaged_error *err);
+/* Sets the node's votes to 0. All nodes must be online, and it must have left its lockspaces. */
 int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err);
+/* Undoes that. */
 int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err);
 
 /* --- on the node that leaves, without a cluster lock. From here on the two sides can't talk. */
@@ -28,6 +32,7 @@ int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
 
 /* Waits until the node has left Corosync's ring. */
 int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err);
+/* Replaces the keys that the node knows. */
 int job_isolate_renew_keys(Job *j, const char *node, struct storaged_error *err);
 /* Drops the node's directory and the leases of its storages. */
 int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err);

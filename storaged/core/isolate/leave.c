@@ -12,6 +12,7 @@
 #include "base/fault.h"
 #include "cluster/membership.h"
 #include "core/isolate/tree.h"
+#include "core/job/steps.h"
 #include "core/members/files.h"
 #include "core/members/ring-key.h"
 #include "core/members/runtime.h"
@@ -22,40 +23,10 @@
 #define FILE_KEPT_KEY DIR_UNDO_NODE "/authkey"
 #define REJOIN_S 60
 
-typedef struct Action {
-        const char *fault; /* the point after it; NULL ends a table */
-        enum { CONTROL, CREATE, REMOVE, REMOVE_KEY, RESTORE } kind;
-        const char *object, *verb;
-} Action;
-
-static const Action way_out[] = {
-        { "isolate.disabled", CONTROL, SERVICE_COROSYNC, "disable" }, /* first: a masked unit can't be disabled */
-        { "isolate.masked", CONTROL, SERVICE_COROSYNC, "mask" },
-        { "isolate.corosync-stopped", CONTROL, SERVICE_COROSYNC, "stop" },
-        { "isolate.marked", CREATE, .object = FILE_LOCAL },
-        { "isolate.clusterfs-stopped", CONTROL, SERVICE_CLUSTERFS, "stop" },
-        { "isolate.local", CONTROL, SERVICE_CLUSTERFS, "start" },
-        { "isolate.shared-conf-removed", REMOVE, .object = FILE_SHARED_CONF },
-        { "isolate.own-conf-removed", REMOVE, .object = FILE_OWN_CONF },
-        { "isolate.key-removed", .kind = REMOVE_KEY },
-        /* With --sync log or normal, the removal from the tree is only safe on disk after a stop. */
-        { "isolate.flushed", CONTROL, SERVICE_CLUSTERFS, "stop" },
-        { "isolate.unmarked", REMOVE, .object = FILE_LOCAL },
-        { "isolate.restarted", CONTROL, SERVICE_CLUSTERFS, "start" },
-        { "isolate.unmasked", CONTROL, SERVICE_COROSYNC, "unmask" },
-        { 0 },
-};
-
-static const Action way_back[] = {
-        { "isolate.undo.stopped", CONTROL, SERVICE_CLUSTERFS, "stop" },
-        { "isolate.undo.unmarked", REMOVE, .object = FILE_LOCAL },
-        { "isolate.undo.restored", .kind = RESTORE },
-        { "isolate.undo.unmasked", CONTROL, SERVICE_COROSYNC, "unmask" },
-        { "isolate.undo.enabled", CONTROL, SERVICE_COROSYNC, "enable" },
-        { "isolate.undo.corosync-started", CONTROL, SERVICE_COROSYNC, "start" },
-        { "isolate.undo.clusterfs-started", CONTROL, SERVICE_CLUSTERFS, "start" },
-        { 0 },
-};
+typedef struct Way {
+        StepRun run;
+        json_object *conf; /* the kept corosync.conf */
+} Way;
 
 static int copy(Job *j, const char *from, const char *to, mode_t mode, struct storaged_error *err)
 {
@@ -66,37 +37,86 @@ static int copy(Job *j, const char *from, const char *to, mode_t mode, struct st
         return r < 0 ? r : job_member_write(j, to, data, len, mode, NULL, err);
 }
 
-static int act(Job *j, const Action *a, const char *key_file, struct storaged_error *err)
+static int control(Job *j, void *way, struct storaged_error *err)
 {
-        int r;
+        const char *const *words = ((Way *) way)->run.step->detail;
 
-        switch (a->kind) {
-        case CONTROL:
-                return job_service(j, a->verb, a->object, err);
-        case CREATE:
-                return job_member_write(j, a->object, "", 0, 0600, NULL, err);
-        case REMOVE:
-                return job_member_write(j, a->object, NULL, 0, 0, NULL, err);
-        case REMOVE_KEY:
-                return job_member_write(j, key_file ?: FILE_AUTHKEY, NULL, 0, 0, NULL, err);
-        default:
-                r = key_file ? copy(j, FILE_KEPT_KEY, key_file, 0400, err) : 0;
-                return r < 0 ? r : copy(j, FILE_KEPT_CONF, FILE_OWN_CONF, 0644, err);
-        }
+        return job_service(j, words[0], words[1], err);
 }
 
-static int follow(Job *j, const Action *way, struct storaged_error *err)
+static int create_file(Job *j, void *way, struct storaged_error *err)
+{
+        return job_member_write(j, ((Way *) way)->run.step->detail, "", 0, 0600, NULL, err);
+}
+
+static int remove_file(Job *j, void *way, struct storaged_error *err)
+{
+        return job_member_write(j, ((Way *) way)->run.step->detail, NULL, 0, 0, NULL, err);
+}
+
+static int remove_key(Job *j, void *way, struct storaged_error *err)
+{
+        const char *key_file = ring_key_get_file(job_get_core(j), ((Way *) way)->conf);
+
+        return job_member_write(j, key_file ?: FILE_AUTHKEY, NULL, 0, 0, NULL, err);
+}
+
+static int restore_files(Job *j, void *way, struct storaged_error *err)
+{
+        const char *key_file = ring_key_get_file(job_get_core(j), ((Way *) way)->conf);
+        int r = key_file ? copy(j, FILE_KEPT_KEY, key_file, 0400, err) : 0;
+
+        return r < 0 ? r : copy(j, FILE_KEPT_CONF, FILE_OWN_CONF, 0644, err);
+}
+
+#define CONTROL(verb, service)                          \
+        .run = control, .detail = (const char *const[]) \
+        {                                               \
+                verb, service                           \
+        }
+#define REMOVE(file) .run = remove_file, .detail = (file)
+
+/* They need no journal: after a crash all of them are repeated. A step has the name of the fault point after it. */
+static const Step steps_out[] = {
+        { "isolate.disabled", CONTROL("disable", SERVICE_COROSYNC) }, /* first: a masked unit can't be disabled */
+        { "isolate.masked", CONTROL("mask", SERVICE_COROSYNC) },
+        { "isolate.corosync-stopped", CONTROL("stop", SERVICE_COROSYNC) },
+        { "isolate.marked", .run = create_file, .detail = FILE_LOCAL },
+        { "isolate.clusterfs-stopped", CONTROL("stop", SERVICE_CLUSTERFS) },
+        { "isolate.local", CONTROL("start", SERVICE_CLUSTERFS) },
+        { "isolate.shared-conf-removed", REMOVE(FILE_SHARED_CONF) },
+        { "isolate.own-conf-removed", REMOVE(FILE_OWN_CONF) },
+        { "isolate.key-removed", .run = remove_key },
+        /* With --sync log or normal, the removal from the tree is only safe on disk after a stop. */
+        { "isolate.flushed", CONTROL("stop", SERVICE_CLUSTERFS) },
+        { "isolate.unmarked", REMOVE(FILE_LOCAL) },
+        { "isolate.restarted", CONTROL("start", SERVICE_CLUSTERFS) },
+        { "isolate.unmasked", CONTROL("unmask", SERVICE_COROSYNC) },
+        { 0 },
+};
+
+static const Step steps_back[] = {
+        { "isolate.undo.stopped", CONTROL("stop", SERVICE_CLUSTERFS) },
+        { "isolate.undo.unmarked", REMOVE(FILE_LOCAL) },
+        { "isolate.undo.restored", .run = restore_files },
+        { "isolate.undo.unmasked", CONTROL("unmask", SERVICE_COROSYNC) },
+        { "isolate.undo.enabled", CONTROL("enable", SERVICE_COROSYNC) },
+        { "isolate.undo.corosync-started", CONTROL("start", SERVICE_COROSYNC) },
+        { "isolate.undo.clusterfs-started", CONTROL("start", SERVICE_CLUSTERFS) },
+        { 0 },
+};
+
+static const Procedure way_out = { steps_out, .fault_after = "*" };
+static const Procedure way_back = { steps_back, .fault_after = "*" };
+
+static int follow(Job *j, const Procedure *procedure, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
         int r = job_member_read_conf(j, FILE_KEPT_CONF, &conf, err);
+        Way way = { { procedure, &way }, conf };
 
         job_undo(j);
-        for (const Action *a = way; r >= 0 && a->fault; a++) {
-                r = act(j, a, ring_key_get_file(job_get_core(j), conf), err);
-                if (r >= 0 && (r = fault_point(a->fault)) < 0)
-                        (void) error_set(err, r, "%s: %s", a->fault, strerror(-r));
-        }
-        return r;
+        return r < 0 ? r : job_steps_run(j, &way.run, err);
 }
 
 /* The kept corosync.conf comes last: it says that this is done. */
@@ -133,7 +153,7 @@ int job_isolate_leave(Job *j, const char *node, struct storaged_error *err)
                 r = prepare(j, node, err);
         }
         if (r >= 0)
-                r = follow(j, way_out, err);
+                r = follow(j, &way_out, err);
         if (r >= 0)
                 job_log(j, "node '%s' runs alone: Corosync is disabled, clusterfs is in local mode", node);
         return r;
@@ -151,12 +171,12 @@ int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err)
                                                                      "node '%s' has dropped the cluster's keys: it can "
                                                                      "only join anew, with pvecm add",
                                                                      node);
-        r = follow(j, way_back, err);
+        r = follow(j, &way_back, err);
         if (r < 0)
                 return r;
         if (job_retry(j, REJOIN_S, runtime_check_writable, NULL, &why) >= 0)
                 return job_member_remove_dir(j, DIR_UNDO_NODE, err);
-        r = follow(j, way_out, err);
+        r = follow(j, &way_out, err);
         return r < 0 ? r
                      : error_set(err, -EHOSTDOWN, "the cluster did not take node '%s' back, so it runs alone again: %s",
                                  node, why.text);

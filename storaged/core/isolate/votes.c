@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "cluster/membership.h"
 #include "core/isolate/tree.h"
+#include "core/job/record.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"
 #include "core/members/lockspaces.h"
@@ -77,10 +78,10 @@ int job_isolate_check(Job *j, const char *node, struct storaged_error *err)
 /* *ret stays NULL if the step has not begun. */
 static int recall(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *file = NULL, *text = NULL;
-        int r = str_printf(&file, DIR_UNDO_CLUSTER "/%s/%s", node, step) < 0
-                        ? out_of_memory(err)
-                        : job_member_read_optional(j, file, &text, err);
+        AUTO(freep) char *name = NULL, *text = NULL;
+        int r = str_printf(&name, "%s/%s", node, step) < 0
+                        ? error_oom(err)
+                        : job_record_read_text(j, RECORD_ISOLATION, name, &text, err);
 
         return text ? coroconf_parse(text, ret, err) : r;
 }
@@ -88,11 +89,12 @@ static int recall(Job *j, const char *node, const char *step, json_object **ret,
 /* text NULL removes it. */
 static int store(Job *j, const char *node, const char *step, const char *text, struct storaged_error *err)
 {
-        AUTO(freep) char *file = NULL;
+        AUTO(freep) char *name = NULL;
 
-        if (str_printf(&file, DIR_UNDO_CLUSTER "/%s/%s", node, step) < 0)
-                return out_of_memory(err);
-        return job_member_write(j, file, text, text ? strlen(text) : 0, 0600, job_get_lock(j), err);
+        if (str_printf(&name, "%s/%s", node, step) < 0)
+                return error_oom(err);
+        return text ? job_record_write_text(j, RECORD_ISOLATION, name, text, job_get_lock(j), err)
+                    : job_record_remove(j, RECORD_ISOLATION, name, job_get_lock(j), err);
 }
 
 static int remember(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)
@@ -170,7 +172,7 @@ static int restore_overrides(Job *j, json_object *conf, void *before, struct sto
                 if (value && !str_eq(value, json_get_string(quorum, keys[i])))
                         r = json_add_string(quorum, keys[i], value);
         }
-        return r < 0 ? out_of_memory(err) : r;
+        return r < 0 ? error_oom(err) : r;
 }
 
 int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err)

@@ -1,78 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "core/separate/journal.h"
-
+/* Where the journal is kept: see RECORD_SEPARATION and RECORD_SEPARATION_COPY. */
 #include <time.h>
 
-#include "base/clock.h"
-#include "core/separate/ask.h"
-#include "core/separate/rows.h"
+#include "core/job/record.h"
+#include "core/separate/parts.h"
 
-#define DIRECTORY "%s/storaged/separate"
-#define SUFFIX ".json"
-#define COPY "%s/separate.json"
-#define JOURNAL_MAX (1u << 20)
 #define LOG_MAX 200u
-#define QUORUM_WAIT_USEC (60 * USEC_PER_SEC)
-
-typedef struct File {
-        const char *path;
-        json_object *journal;
-        const Fence *fence;
-} File;
-
-int separation_init(Separation *s, json_object *journal, struct storaged_error *err)
-{
-        static const char *const objects[] = { "steps", "notes", "properties" };
-        static const char *const arrays[] = { "volumes", "storages", "proof", "log" };
-        bool is_valid = json_get_int(journal, "version", 0) == 1 && json_get_string(journal, "node") &&
-                        json_get_string(journal, "storage");
-
-        for (size_t i = 0; is_valid && i < sizeof(objects) / sizeof(objects[0]); i++)
-                is_valid =
-                        json_object_is_type(json_ensure(journal, objects[i], json_object_new_object), json_type_object);
-        for (size_t i = 0; is_valid && i < sizeof(arrays) / sizeof(arrays[0]); i++)
-                is_valid = json_object_is_type(json_ensure(journal, arrays[i], json_object_new_array), json_type_array);
-        if (!is_valid)
-                return error_set(err, -EBADMSG, "invalid journal of a separation");
-        s->journal = json_object_get(journal);
-        s->node = json_get_string(journal, "node");
-        s->storage = json_get_string(journal, "storage");
-        s->notes = json_get(journal, "notes");
-        return 0;
-}
-
-void separation_deinit(Separation *s)
-{
-        json_object_put(TAKE(s->journal));
-}
-
-const char *separation_get_state(const Separation *s, const char *step)
-{
-        return json_get_string(json_get(json_get(s->journal, "steps"), step), "state");
-}
-
-void separation_repeat(const Separation *s, const char *step)
-{
-        json_object *entry = json_get(json_get(s->journal, "steps"), step);
-
-        /* Without memory, the step that has noticed it fails again. */
-        if (json_add_string(entry, "state", "failed") >= 0)
-                (void) json_add_string(entry, "found", "it has to be repeated");
-}
-
-bool separation_is_committed(const Separation *s)
-{
-        return separation_get_state(s, SEPARATE_COMMIT_STEP) != NULL;
-}
-
-bool separation_is_done(const Separation *s)
-{
-        return row_is(s->journal, "state", "done");
-}
 
 void separation_log(const Job *j, Separation *s, const char *fmt, ...)
 {
-        json_object *log = json_get(s->journal, "log"), *row = json_push_object(log);
+        SeparateLogLine line = { .time = time(NULL) };
         char text[STORAGED_ERROR_TEXT];
         va_list ap;
 
@@ -80,10 +17,10 @@ void separation_log(const Job *j, Separation *s, const char *fmt, ...)
         (void) vsnprintf(text, sizeof(text), fmt, ap);
         va_end(ap);
         job_log(j, "%s", text);
-        (void) json_add_int(row, "time", time(NULL));
-        (void) row_printf(row, "text", "%s", text);
-        if (json_count_rows(log) > LOG_MAX)
-                (void) json_object_array_del_idx(log, 0, 1);
+        if (str_set(&line.text, text) < 0 || VEC_PUSH(&s->log, line) < 0)
+                free(line.text);
+        if (s->log.n > LOG_MAX)
+                separation_shorten_log(s);
 }
 
 int separation_found(Separation *s, const char *fmt, ...)
@@ -98,132 +35,96 @@ int separation_found(Separation *s, const char *fmt, ...)
 
 /* --- reading */
 
-static int read_file(const char *path, Separation *ret, struct storaged_error *err)
+static int parse(const Core *c, enum record_kind kind, const char *name, json_object *journal, Separation *ret,
+                 struct storaged_error *err)
 {
-        AUTO(freep) char *text = NULL;
-        AUTO_JSON *journal = NULL;
-        size_t len = 0;
-        int r = fs_read_file(path, JOURNAL_MAX, &text, &len);
+        int r = separation_from_json(journal, ret);
 
-        if (r < 0)
-                return error_set(err, r, "can't read %s: %s", path, fs_strerror(r));
-        if (json_parse(text, len, &journal) < 0 || separation_init(ret, journal, NULL) < 0)
-                return error_set(
-                        err, -EBADMSG,
-                        "the journal %s is damaged, or of a newer release: restore it from the other side's copy",
-                        path);
-        return 0;
-}
-
-static int read_shared(Core *c, void *data, struct storaged_error *err)
-{
-        AUTO(freep) char *path = NULL;
-        Separation *s = data;
-
-        return str_printf(&path, DIRECTORY "/%s" SUFFIX, c->paths.priv, s->node) < 0 ? no_memory(err)
-                                                                                     : read_file(path, s, err);
+        return r == -EBADMSG ? record_damaged(&c->paths, kind, name, err) : r < 0 ? error_oom(err) : 0;
 }
 
 int journal_load(Job *j, const char *node, Separation *ret, struct storaged_error *err)
 {
-        int r;
+        AUTO_JSON *journal = NULL;
+        int r = job_record_read(j, RECORD_SEPARATION, node, &journal, err);
 
-        ret->node = node;
-        r = strchr(node, '/') ? -ENOENT : job_aside(j, read_shared, ret, err);
-        if (r == -ENOENT)
-                return error_set(err, r, "node '%s' is not being separated: begin with pvesm separate plan and prepare",
-                                 node);
-        return r;
+        if (r >= 0 && !journal)
+                return error_set(err, -ENOENT,
+                                 "node '%s' is not being separated: begin with pvesm separate plan and prepare", node);
+        return r < 0 ? r : parse(job_get_core(j), RECORD_SEPARATION, node, journal, ret, err);
 }
 
 int journal_load_copy(const Core *c, Separation *ret, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
+        AUTO_JSON *journal = NULL;
+        int r = record_load(&c->paths, RECORD_SEPARATION_COPY, NULL, &journal, err);
 
-        return str_printf(&path, COPY, c->paths.lib) < 0 ? no_memory(err) : read_file(path, ret, err);
+        if (r < 0 || journal)
+                return r < 0 ? r : parse(c, RECORD_SEPARATION_COPY, NULL, journal, ret, err);
+        if (record_path(&c->paths, RECORD_SEPARATION_COPY, NULL, &path) < 0)
+                return error_oom(err);
+        return error_set(err, -ENOENT, "can't read %s: %s", path, fs_strerror(-ENOENT));
 }
 
-static int list_shared(Core *c, void *nodes, struct storaged_error *err)
+void separations_deinit(Separations *list)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, DIRECTORY, c->paths.priv);
-
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        strlist_sort(&names);
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
-                if (str_ends_with(names.items[i], SUFFIX))
-                        r = strlist_add(nodes, names.items[i], strlen(names.items[i]) - strlen(SUFFIX));
-        return r < 0 && r != -ENOENT ? error_set(err, r, "can't list the separations: %s", fs_strerror(r)) : 0;
+        VEC_EACH (s, list)
+                separation_deinit(s);
+        VEC_DEINIT(list);
 }
 
-int journal_list(Job *j, StrList *ret, struct storaged_error *err)
+int journal_list(Job *j, Separations *ret, struct storaged_error *err)
 {
-        return job_aside(j, list_shared, ret, err);
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        int r = job_record_list(j, RECORD_SEPARATION, &records, err);
+
+        for (size_t i = 0; r >= 0 && i < records.n; i++)
+                r = VEC_PUSH(ret, (Separation) { 0 }) < 0
+                            ? error_oom(err)
+                            : parse(job_get_core(j), RECORD_SEPARATION, records.items[i].name, records.items[i].data,
+                                    &ret->items[ret->n - 1], err);
+        return r;
 }
 
 /* --- writing */
 
-static int write_file(Core *c, void *data, struct storaged_error *err)
-{
-        const File *f = data;
-        AUTO(freep) char *dir = strndup(f->path, (size_t) (strrchr(f->path, '/') - f->path));
-        const char *text = f->journal ? json_text(f->journal) : "";
-        int r = !dir || !text ? -ENOMEM : strlen(text) > JOURNAL_MAX ? -EFBIG : fs_mkdir_p(dir, 0700);
-
-        (void) c;
-        if (r >= 0)
-                r = f->journal ? fs_write_fenced(f->path, text, strlen(text), 0600, f->fence)
-                               : fs_unlink_fenced(f->path, f->fence);
-        return r < 0 ? error_set(err, r, "can't write the journal %s: %s", f->path, fs_strerror(r)) : 0;
-}
-
-/* The cluster directory is read-only for a moment whenever votes or members change. */
-static int write_shared(Job *j, const char *node, json_object *journal, struct storaged_error *err)
-{
-        uint64_t end = now_usec() + QUORUM_WAIT_USEC;
-        AUTO(freep) char *path = NULL;
-
-        if (str_printf(&path, DIRECTORY "/%s" SUFFIX, job_get_core(j)->paths.priv, node) < 0)
-                return no_memory(err);
-        for (;;) {
-                AUTO(fence_deinit) Fence fence = { 0 };
-                int r = cluster_lock_prove(job_get_lock(j), &fence, err);
-
-                if (r >= 0)
-                        r = job_aside(j, write_file, &(File) { path, journal, &fence }, err);
-                if ((r != -EACCES && r != -EROFS && r != -EAGAIN && r != -ETIMEDOUT) || now_usec() > end)
-                        return r;
-                r = job_sleep(j, 200 * USEC_PER_MSEC, err);
-                if (r < 0)
-                        return r;
-        }
-}
-
 int journal_remove(Job *j, const char *node, struct storaged_error *err)
 {
-        return write_shared(j, node, NULL, err);
+        return job_record_remove(j, RECORD_SEPARATION, node, job_get_lock(j), err);
 }
 
-int journal_store_copy(Job *j, json_object *journal, struct storaged_error *err)
+int journal_store_copy(Job *j, const Separation *s, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO_JSON *journal = separation_to_json(s);
 
-        if (str_printf(&path, COPY, job_get_core(j)->paths.lib) < 0)
-                return no_memory(err);
-        return job_aside(j, write_file, &(File) { path, journal, &(Fence) { 0 } }, err);
+        return job_record_write(j, RECORD_SEPARATION_COPY, NULL, journal, NULL, err);
+}
+
+int journal_send(Job *j, const Separation *s, enum separate_work work, struct storaged_error *err)
+{
+        AUTO_JSON *journal = separation_to_json(s);
+
+        return journal ? ask_work(j, s->node, work, journal, NULL, err) : error_oom(err);
+}
+
+int keep_work(Job *j, void *journal, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return json_get(journal, "node") ? job_record_write(j, RECORD_SEPARATION_COPY, NULL, journal, NULL, err)
+                                         : job_record_remove(j, RECORD_SEPARATION_COPY, NULL, NULL, err);
 }
 
 int separation_save(Job *j, Separation *s, struct storaged_error *err)
 {
+        AUTO_JSON *journal = NULL;
         int r;
 
-        if (json_add_int(s->journal, "time", time(NULL)) < 0)
-                return no_memory(err);
+        s->time = time(NULL);
         if (s->is_alone)
-                return journal_store_copy(j, s->journal, err);
-        r = write_shared(j, s->node, s->journal, err);
+                return journal_store_copy(j, s, err);
+        journal = separation_to_json(s);
+        r = job_record_write(j, RECORD_SEPARATION, s->node, journal, job_get_lock(j), err);
         /* From the commit on, each side keeps its own journal. */
-        return r < 0 || separation_is_committed(s) ? r : ask_work(j, s->node, "keep", s->journal, NULL, err);
+        return r < 0 || separation_is_committed(s) ? r : ask_work(j, s->node, WORK_KEEP, journal, NULL, err);
 }

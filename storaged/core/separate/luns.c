@@ -4,56 +4,75 @@
 #include "core/san/lun-cluster.h"
 #include "core/san/lun.h"
 #include "core/separate/parts.h"
+#include "core/storage/action.h"
 
 #define MAP_WAIT_USEC (90 * USEC_PER_SEC)
 #define FLUSH_TRIES 10u
 
+static int ask_action(Job *j, const JobAction *action, json_object **ret, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = job_act(j, action, &answers, err);
+
+        if (r >= 0 && ret && answers.n > 0)
+                *ret = TAKE(answers.items[0].data);
+        return r;
+}
+
+/* `view` is a LUN as one node sees it. */
+static bool is_in_group(json_object *view, const char *vg)
+{
+        return vg && str_eq(json_get_string(view, "vg"), vg);
+}
+
 static bool has_group(json_object *lun, const char *vg, const char *node, bool is_own)
 {
         json_object_object_foreach (json_get(lun, "nodes"), name, view)
-                if (str_eq(name, node) == is_own && row_is(view, "vg", vg))
+                if (str_eq(name, node) == is_own && is_in_group(view, vg))
                         return true;
         return false;
 }
 
 /* Only the side that owns the group counts: the other one may have a group of the same name. */
-int luns_note(Job *j, const char *node, bool is_own, json_object *row, struct storaged_error *err)
+int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struct storaged_error *err)
 {
-        AUTO_JSON *matrix = NULL, *wwids = NULL;
-        json_object *lun;
+        AUTO(strlist_deinit) StrList wwids = STRLIST_INIT;
+        AUTO_JSON *matrix = NULL;
         int r;
 
-        if (!json_get(row, "vg"))
+        if (!row->vg)
                 return 0;
         r = job_luns(j, NULL, LUNS_FRESH, &matrix, err);
         if (r < 0)
                 return r;
-        EACH_ROW (lun, json_get(matrix, "nodes"))
-                if (json_get(lun, "error"))
-                        return error_set(err, -EAGAIN, "can't list the LUNs of node '%s': %s", row_text(lun, "node"),
-                                         row_text(lun, "error"));
-        wwids = json_object_new_array();
-        EACH_ROW (lun, json_get(matrix, "luns"))
-                if (has_group(lun, row_text(row, "vg"), node, is_own) &&
-                    json_push(wwids, json_object_get(json_get(lun, "wwid"))) < 0)
-                        return no_memory(err);
-        return json_add_new(row, "wwids", TAKE(wwids)) < 0 ? no_memory(err) : 0;
+        JSON_EACH (asked, json_get(matrix, "nodes"))
+                if (json_get(asked, "error"))
+                        return error_set(err, -EAGAIN, "can't list the LUNs of node '%s': %s",
+                                         json_get_string(asked, "node") ?: "", json_get_string(asked, "error") ?: "");
+        JSON_EACH (lun, json_get(matrix, "luns"))
+                if (has_group(lun, row->vg, node, is_own) &&
+                    strlist_adds(&wwids, json_get_string(lun, "wwid") ?: "") < 0)
+                        return error_oom(err);
+        strlist_deinit(&row->wwids);
+        row->wwids = wwids;
+        row->has_wwids = true;
+        wwids = STRLIST_INIT;
+        return 0;
 }
 
-static int act_on_each(Job *j, const char *node, json_object *row, const char *action, struct storaged_error *err)
+static int act_on_each(Job *j, const char *node, const SeparateStorage *row, const char *action,
+                       struct storaged_error *err)
 {
-        json_object *wwid;
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && (wwid = json_get_row(json_get(row, "wwids"), i)); i++)
+        for (size_t i = 0; r >= 0 && i < row->wwids.n; i++)
                 r = ask_action(j,
-                               &(JobAction) { "multipath", action, node,
-                                              .args = { { "wwid", json_object_get_string(wwid) } } },
+                               &(JobAction) { LUN_PLUGIN, action, node, .args = { { "wwid", row->wwids.items[i] } } },
                                NULL, err);
         return r;
 }
 
-int luns_release(Job *j, const char *node, json_object *row, struct storaged_error *err)
+int luns_release(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err)
 {
         int r = act_on_each(j, node, row, "lun-block", err);
 
@@ -64,27 +83,26 @@ int luns_release(Job *j, const char *node, json_object *row, struct storaged_err
 }
 
 /* How many of the LUNs the node sees; with is_usable, only those that have a device with the group on it. */
-static int count(Job *j, const char *node, json_object *row, bool is_usable, struct storaged_error *err)
+static int count(Job *j, const char *node, const SeparateStorage *row, bool is_usable, struct storaged_error *err)
 {
         AUTO_JSON *inventory = NULL;
-        json_object *wwid;
         int n = ask_action(
                 j,
-                &(JobAction) { "multipath", "inventory", node, .is_question = true, .args = { { "changed", "all" } } },
+                &(JobAction) { LUN_PLUGIN, "inventory", node, .is_question = true, .args = { { "changed", "all" } } },
                 &inventory, err);
 
-        for (size_t i = 0; n >= 0 && (wwid = json_get_row(json_get(row, "wwids"), i)); i++) {
-                json_object *lun = luns_find_in(inventory, json_object_get_string(wwid));
+        for (size_t i = 0; n >= 0 && i < row->wwids.n; i++) {
+                json_object *lun = luns_find_in(inventory, row->wwids.items[i]);
 
-                n += lun && (!is_usable || (json_get(lun, "device") && row_is(lun, "vg", row_text(row, "vg"))));
+                n += lun && (!is_usable || (json_get(lun, "device") && is_in_group(lun, row->vg)));
         }
         return n;
 }
 
-int luns_rescan(Job *j, const char *node, json_object *row, struct storaged_error *err)
+int luns_rescan(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err)
 {
         AUTO_JSON *scan = NULL;
-        int r = ask_action(j, &(JobAction) { "multipath", "lun-scan", node }, &scan, err);
+        int r = ask_action(j, &(JobAction) { LUN_PLUGIN, "lun-scan", node }, &scan, err);
         json_object *failed = json_get_row(json_get(scan, "failed"), 0);
 
         if (failed)
@@ -93,26 +111,26 @@ int luns_rescan(Job *j, const char *node, json_object *row, struct storaged_erro
         return r < 0 ? r : count(j, node, row, false, err);
 }
 
-int luns_restore(Job *j, const char *node, json_object *row, struct storaged_error *err)
+int luns_restore(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err)
 {
         uint64_t end = now_usec() + MAP_WAIT_USEC;
         int r = act_on_each(j, node, row, "lun-unblock", err);
 
-        while (r >= 0 && (r = count(j, node, row, true, err)) >= 0 &&
-               (size_t) r < json_count_rows(json_get(row, "wwids"))) {
+        while (r >= 0 && (r = count(j, node, row, true, err)) >= 0 && (size_t) r < row->wwids.n) {
                 if (now_usec() > end)
                         return error_set(err, -ENODEV,
                                          "node '%s' sees only a part of volume group \"%s\": map all of its LUNs to "
                                          "the node, or none",
-                                         node, row_text(row, "vg"));
+                                         node, row->vg);
                 r = job_sleep(j, 500 * USEC_PER_MSEC, err);
         }
         return r;
 }
 
-int luns_switch_locks(Job *j, const char *node, json_object *row, const char *action, struct storaged_error *err)
+int luns_switch_locks(Job *j, const char *node, const SeparateStorage *row, bool is_on, struct storaged_error *err)
 {
-        JobAction a = { "lvm", "vg-info", node, .is_question = true, .args = { { "vgname", row_text(row, "vg") } } };
+        JobAction a = { VOLUME_GROUP_PLUGIN, "vg-info", node, .is_question = true,
+                        .args = { { VOLUME_GROUP_PROPERTY, row->vg } } };
         AUTO_JSON *group = NULL;
         json_object *active;
         int r = ask_action(j, &a, &group, err);
@@ -120,11 +138,31 @@ int luns_switch_locks(Job *j, const char *node, json_object *row, const char *ac
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         active = json_get_row(json_get(group, "active"), 0);
-        if (active && str_eq(action, "lock-stop"))
-                return error_set(err, -EBUSY, "volume %s/%s is active on node '%s': deactivate it there",
-                                 row_text(row, "vg"), row_text(active, "lv"), node);
-        a.action = action;
+        if (active && !is_on)
+                return error_set(err, -EBUSY, "volume %s/%s is active on node '%s': deactivate it there", row->vg,
+                                 json_get_string(active, "lv") ?: "", node);
+        a.action = is_on ? "lock-start" : "lock-stop";
         a.is_question = false;
-        r = row_is(group, "locking", "none") ? 0 : ask_action(j, &a, NULL, err);
+        r = str_eq(json_get_string(group, "locking"), "none") ? 0 : ask_action(j, &a, NULL, err);
         return r < 0 ? r : 1;
+}
+
+int luns_set_group(Job *j, const char *node, const char *wwid, const char *vg, bool is_wanted,
+                   struct storaged_error *err)
+{
+        JobAction a = { VOLUME_GROUP_PLUGIN, is_wanted ? "vg-create" : "vg-destroy", node,
+                        .args = { { VOLUME_GROUP_PROPERTY, vg } } };
+        AUTO_JSON *matrix = NULL;
+        json_object *view;
+        int r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
+
+        if (r < 0)
+                return r;
+        view = json_get(json_get(luns_find_in(matrix, wwid), "nodes"), node);
+        if (is_in_group(view, vg) == is_wanted)
+                return 0;
+        if (!json_get_string(view, "device"))
+                return error_set(err, -ENODEV, "node '%s' does not see LUN %s: check its paths", node, wwid);
+        a.args[1] = (struct storaged_pair) { "device", is_wanted ? json_get_string(view, "device") : NULL };
+        return ask_action(j, &a, NULL, err);
 }

@@ -1,90 +1,154 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The steps, and the parts of them that run on other nodes ("work"), by file. */
-#include "core/config/config.h"
-#include "core/guest/inventory.h"
-#include "core/separate/ask.h"
-#include "core/separate/journal.h"
-#include "core/separate/rows.h"
+/*
+ * The parts of a separation, by file. A step (step_fn) gets the Separation. After a crash it is called again, so it
+ * must be idempotent, and its undo must cope with a step that ran only in part; steps.c says what each one is for. A
+ * work (work_fn) is the part of a step that another node asks for; it gets the JSON of that request.
+ */
+#include "core/config/traits.h"
+#include "core/nodes/node-call.h"
+#include "core/separate/state.h"
+#include "wire/guest.h"
 
-typedef int step_fn(Job *j, Separation *s, struct storaged_error *err);
+typedef int step_fn(Job *j, void *separation, struct storaged_error *err);
 typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error *err);
 
-/* plan.c */
-json_object *plan_new(void);
-int plan_separation(Job *j, json_object *request, json_object **ret, struct storaged_error *err);
-/* A new plan with all that does not concern the target. */
-int plan_survey(Job *j, const char *node, json_object **ret, struct storaged_error *err);
+/* --- separate.c */
+
+enum separate_work {
+        WORK_READY,      /* fails unless the node can control its services */
+        WORK_SURVEY,     /* answers with its part of the plan */
+        WORK_KEEP,       /* the journal, or nothing: stores or removes the node's copy */
+        WORK_PROBE,      /* {"storage", "mark", "name"}: answers with a SeparateProbe */
+        WORK_MEDIA,      /* {"from", "to"}: makes the guests use the copy of a file */
+        WORK_ATTRIBUTES, /* {"from", "to"}: gives the copy the mode of the original */
+        WORK_DELETE,     /* {"from"}: deletes a volume that has moved */
+        WORK_DEACTIVATE, /* a SeparateStorage */
+        WORK_LEAVE,      /* the journal, with the commit */
+        WORK_REJOINED,   /* fails unless the node has rejoined */
+};
+
+/* Makes any node do that work. `args` and `ret` may be NULL. */
+int ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
+             struct storaged_error *err);
+/* Begins a job whose data is the SeparateRequest; `spec` has the rest. */
+void separation_begin_job(Core *c, JobSpec spec, enum separate_phase phase, json_object *request, reply_fn fn,
+                          void *userdata);
+
+/* --- journal.c: it is in the cluster directory. The node has a copy, because it loses that directory on the way. */
+
+typedef VEC(Separation) Separations;
+
+/* Frees a list. */
+void separations_deinit(Separations *list);
+/* -ENOENT: there is none. */
+int journal_load(Job *j, const char *node, Separation *ret, struct storaged_error *err);
+/* Appends all journals. One that is damaged is an error. */
+int journal_list(Job *j, Separations *ret, struct storaged_error *err);
+/* This node's copy; it does not wait. -ENOENT: there is none. */
+int journal_load_copy(const Core *c, Separation *ret, struct storaged_error *err);
+/* Writes only this node's copy. */
+int journal_store_copy(Job *j, const Separation *s, struct storaged_error *err);
+/* Sends the journal to the node: WORK_KEEP or WORK_LEAVE. */
+int journal_send(Job *j, const Separation *s, enum separate_work work, struct storaged_error *err);
+/* Removes the journal in the cluster directory. */
+int journal_remove(Job *j, const char *node, struct storaged_error *err);
+/* Saves the journal now. Call it after noting what an undo needs, before changing it. */
+int separation_save(Job *j, Separation *s, struct storaged_error *err);
+/* A line for the task and the journal. */
+void separation_log(const Job *j, Separation *s, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+/* Says in one sentence what the running step has found. Returns 0. */
+int separation_found(Separation *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+work_fn keep_work;
+
+/* --- steps.c */
+
+/* Runs the steps of that command on this side, and notes how it has ended. */
+int separation_run(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err);
+
+/* --- plan.c. The caller frees *ret, also after a failure. */
+
+/* The whole plan. */
+int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err);
+/* All of it that does not concern the target. */
+int plan_survey(Job *j, const char *node, SeparatePlan *ret, struct storaged_error *err);
 work_fn ready_work;
 
-/* plan-managers.c: HA and replication */
-int plan_add_managers(Core *c, void *plan, struct storaged_error *err);
+/* --- survey.c: the node's guests, and what they need from shared storages */
 
-/* survey.c: the node's guests and their volumes on shared storages */
+/* Whether the volume goes along with the guest: one of its own, or a snippet. */
+bool survey_guest_has(const Guest *g, const char *volid);
 work_fn survey_work;
 
-/* survey-needs.c: all that they need from there */
-/* Whether the volume goes along with the guest: one of its own, or a snippet. */
-bool survey_guest_has(json_object *guest, const char *volid);
-/* Adds blockers. The plan has its "volumes". */
-void survey_check_needs(const Core *c, const Inventory *guests, json_object *plan);
+/* --- target.c: the dedicated storage */
 
-/* target.c: the dedicated storage */
-int target_plan(Job *j, json_object *request, json_object *plan, struct storaged_error *err);
+/* Adds its type, its free space and what is wrong with it. */
+int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err);
 step_fn target_define, target_undefine;
 
-/* volumes.c */
+/* --- volumes.c */
+
 step_fn volumes_move, volumes_return, volumes_check_moved, volumes_delete_old;
 work_fn attributes_work, media_work, delete_work;
 
-/* sides.c: which storage belongs to which side */
+/* --- sides.c: which storage belongs to which side */
+
+/* Whether it is restricted to the node, and leaves with it. */
 bool side_is_node(const StorageConfig *s, const char *node);
+/* Whether it is shared, and stays with the cluster. */
 bool side_is_cluster(const StorageConfig *s, const char *node);
+/* Whether it is meant for the node. */
 bool side_lists(const StorageConfig *s, const char *node);
+/* Whether access to it can be tried. False for NULL. */
 bool side_is_provable(const StorageConfig *s);
 /* The members other than `node` that the storage (NULL: any) is for. */
 int side_get_others(const Core *c, const StorageConfig *s, const char *node, StrList *ret, struct storaged_error *err);
-/* Rereads storage.cfg, and appends {"storage", "type", "vg"?, "nodes"} for each storage that `rows` lacks. */
+/* Rereads storage.cfg, and appends each wanted storage (is_wanted NULL: all) that `rows` lacks. */
 int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *node), const char *node,
-                 json_object *rows, struct storaged_error *err);
+                 SeparateStorages *rows, struct storaged_error *err);
+/* Removes the definition. */
 int side_remove_storage(Job *j, const char *id, struct storaged_error *err);
 step_fn sides_split, sides_join, sides_clean;
 
-/* luns.c: the LUNs of a volume group, on one node. `row` has "vg" and gets "wwids". */
-int luns_note(Job *j, const char *node, bool is_own, json_object *row, struct storaged_error *err);
-int luns_release(Job *j, const char *node, json_object *row, struct storaged_error *err);
-/* Scans the SAN; returns how many of them the node sees. */
-int luns_rescan(Job *j, const char *node, json_object *row, struct storaged_error *err);
-/* After a scan: assembles their maps, and waits for them. */
-int luns_restore(Job *j, const char *node, json_object *row, struct storaged_error *err);
-/* "lock-start" or "lock-stop", if the group has locks. Returns whether the node sees the group. */
-int luns_switch_locks(Job *j, const char *node, json_object *row, const char *action, struct storaged_error *err);
+/* --- luns.c: the LUNs of a storage's volume group, on one node */
 
-/* detach.c */
+/* Sets row->wwids, if it has a group. is_own: the group is that of `node`; else that of the other nodes. */
+int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struct storaged_error *err);
+/* Removes their maps and devices. */
+int luns_release(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
+/* Scans the SAN; returns how many of them the node sees. */
+int luns_rescan(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
+/* After a scan: assembles their maps, and waits for them. */
+int luns_restore(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
+/* Starts or stops the group's locks, if it has any. Returns whether the node sees the group. */
+int luns_switch_locks(Job *j, const char *node, const SeparateStorage *row, bool is_on, struct storaged_error *err);
+/* Creates a group on that LUN, or destroys it, unless that is done. */
+int luns_set_group(Job *j, const char *node, const char *wwid, const char *vg, bool is_wanted,
+                   struct storaged_error *err);
+
+/* --- detach.c */
+
 step_fn detach_release, detach_attach, detach_cut_off, detach_let_in;
 work_fn deactivate_work;
 
-/* probe.c: *ret is the reply of the worker's "try", or {"errno", "reason"}. mark: "none", "write", "look", "remove" */
-int probe_storage(Job *j, const char *node, const char *storage, const char *mark, const char *name, json_object **ret,
+/* --- verify.c */
+
+/* mark: "none", "write", "look" or "remove"; `name` is the mark's, or NULL. A failure of the storage is an answer. */
+int probe_storage(Job *j, const char *node, const char *storage, const char *mark, const char *name, SeparateProbe *ret,
                   struct storaged_error *err);
-/* Whether `seen` has found the data that `written` has marked. */
-bool probe_is_same(json_object *written, json_object *seen);
+step_fn verify_own, verify_all;
 work_fn probe_work;
 
-/* verify.c */
-#define PROOF_UNMAPPED "the LUN is not mapped"
-step_fn verify_own, verify_all;
+/* --- reservations.c */
 
-/* reservations.c */
 /* Releases the reservations of the LUNs that the last proof has found unmapped. A failure is only logged. */
 void reservations_release_unmapped(Job *j, Separation *s);
 /* Appends the storages whose LUNs are still reserved against the node. */
 int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_error *err);
 
-/* leave.c */
-step_fn leave_order;
-work_fn leave_work;
-/* On the node: fails unless it has rejoined. */
-int rejoin_work(Job *j, void *args, json_object **ret, struct storaged_error *err);
+/* --- leave.c */
+
 /* In the cluster: withdraws the order to leave if the node has rejoined. */
 void rejoin_notice(Job *j, Separation *s);
+step_fn leave_order;
+work_fn leave_work, rejoin_work;

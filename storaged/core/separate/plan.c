@@ -5,197 +5,27 @@
 #include "core/members/services.h"
 #include "core/nodes/nodes.h"
 #include "core/separate/parts.h"
-#include "core/separate/steps.h"
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
-
-json_object *plan_new(void)
-{
-        static const char *const lists[] = { "guests",      "volumes",  "storages", "ha",
-                                             "replication", "blockers", "warnings" };
-        AUTO_JSON *plan = json_object_new_object();
-
-        for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
-                if (!row_list(plan, lists[i]))
-                        return NULL;
-        return json_add_uint(plan, "bytes", 0) < 0 ? NULL : TAKE(plan);
-}
-
-int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
-{
-        (void) args, (void) ret;
-        return services_check(job_get_core(j), err);
-}
-
-static int check_members(Job *j, json_object *plan, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        const Core *c = job_get_core(j);
-        int r = side_get_others(c, NULL, "", &nodes, err);
-
-        if (!membership_is_quorate(c->members))
-                finding_add(plan, "NO_QUORUM", "the cluster has no quorum");
-        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
-                const Member *m = membership_find(c->members, nodes.items[i]);
-
-                if (!m || !m->is_online)
-                        finding_add(plan, "NODE_OFFLINE", "node '%s' is offline", nodes.items[i]);
-                else if (ask_work(j, nodes.items[i], "ready", NULL, NULL, err) < 0)
-                        finding_add(plan, "NODE_NOT_READY", "node '%s': %s", nodes.items[i], err->text);
-                r = job_check_stop(j, err);
-        }
-        return r;
-}
-
-static int check_others(Job *j, const char *node, json_object *plan, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        int r = journal_list(j, &nodes, err);
-
-        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
-                AUTO(separation_deinit) Separation s = { 0 };
-
-                r = journal_load(j, nodes.items[i], &s, err);
-                if (r >= 0 && !str_eq(s.node, node) && !separation_is_done(&s))
-                        finding_add(plan, "OTHER_SEPARATION", "node '%s' is being separated", s.node);
-        }
-        if (fencing_is_automatic(job_get_core(j)))
-                finding_add(plan, "AUTOMATIC_FENCING", "automatic fencing would reset node '%s' when it leaves", node);
-        return r;
-}
-
-static int add_votes(const Core *c, const char *node, json_object *plan)
-{
-        AUTO_JSON *status = nodes_to_status_json(c);
-        json_object *votes = json_ensure(plan, "votes", json_object_new_object), *cluster = json_get_row(status, 0),
-                    *row;
-        bool has_device = json_get_bool(cluster, "qdevice", false);
-        int64_t after = 0, quorum;
-
-        EACH_ROW (row, status)
-                if (row_is(row, "type", "node") && !row_is(row, "name", node))
-                        after += json_get_int(row, "votes", 1);
-        quorum = after / 2 + 1;
-        if (has_device)
-                finding_add(plan, "QDEVICE", "the quorum device will be removed");
-        if (after == 2)
-                finding_add(plan, "NO_SPARE_VOTE", "2 votes remain, and both are needed");
-        if (json_add_int(votes, "before", json_get_int(cluster, "expected_votes", after + 1)) < 0 ||
-            json_add_int(votes, "after", after) < 0 || json_add_int(votes, "quorum", quorum) < 0 ||
-            json_add_int(votes, "spare", after - quorum) < 0)
-                return -ENOMEM;
-        return json_add_bool01(votes, "qdevice", has_device);
-}
-
-static int add_storages(Job *j, const char *node, json_object *plan, struct storaged_error *err)
-{
-        json_object *rows = json_get(plan, "storages"), *row;
-        const Core *c = job_get_core(j);
-        int r = side_collect(j, side_is_cluster, node, rows, err);
-
-        for (size_t i = 0; r >= 0 && (row = json_get_row(rows, i)); i++) {
-                const StorageConfig *s = config_find(c->config, row_text(row, "storage"));
-                AUTO(strlist_deinit) StrList others = STRLIST_INIT;
-                json_object *with = row_list(row, "shared_with");
-
-                r = side_get_others(c, s, node, &others, err);
-                for (size_t k = 0; k < others.n; k++)
-                        if (json_push(with, json_object_new_string(others.items[k])) < 0)
-                                return no_memory(err);
-                if (!side_is_provable(s))
-                        finding_add(plan, storage_config_is_enabled_on(s, node) ? "STORAGE_UNPROVABLE" : "NOT_VERIFIED",
-                                    "access to storage '%s' can't be tried, because %s", s->id,
-                                    s->is_disabled ? "it is disabled"
-                                    : s->broken    ? "its definition is invalid"
-                                                   : "its type has no plugin for that");
-        }
-        return r;
-}
-
-/* Without "votes", the cluster was in no state to be asked any further. */
-int plan_survey(Job *j, const char *node, json_object **ret, struct storaged_error *err)
-{
-        const Core *c = job_get_core(j);
-        AUTO_JSON *plan = plan_new();
-        int r;
-
-        if (!membership_find(c->members, node))
-                return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
-        r = json_add_string(plan, "node", node) < 0 ? no_memory(err) : check_members(j, plan, err);
-        if (r >= 0 && findings_check(plan, NULL) >= 0) {
-                json_object_put(TAKE(plan));
-                r = ask_work(j, node, "survey", NULL, &plan, err);
-                if (r >= 0)
-                        r = add_votes(c, node, plan) < 0 ? no_memory(err) : check_others(j, node, plan, err);
-                if (r >= 0)
-                        r = add_storages(j, node, plan, err);
-                if (r >= 0)
-                        r = job_aside(j, plan_add_managers, plan, err);
-        }
-        if (r >= 0)
-                *ret = TAKE(plan);
-        return r;
-}
-
-int plan_separation(Job *j, json_object *request, json_object **ret, struct storaged_error *err)
-{
-        uint64_t limit = json_get_uint(request, "bwlimit", 0) << 10, rate = limit > 0 ? limit : ASSUMED_RATE;
-        AUTO_JSON *plan = NULL;
-        int r;
-
-        if (!json_get(request, "storage"))
-                return error_set_param(err, -EINVAL, "storage", "name the node's own storage with --storage");
-        r = plan_survey(j, row_text(request, "node"), &plan, err);
-        if (r >= 0 && json_copy_members(plan, request, (const char *const[]) { "storage", "type", NULL }) < 0)
-                r = no_memory(err);
-        if (r >= 0 && json_get(plan, "votes"))
-                r = target_plan(j, request, plan, err);
-        if (r < 0)
-                return r;
-        if (json_add_uint(plan, "rate", rate) < 0 ||
-            json_add_uint(plan, "seconds", (json_get_uint(plan, "bytes", 0) + rate - 1) / rate) < 0 ||
-            json_add_new(plan, "steps", steps_to_json(NULL)) < 0 || !json_get(plan, "blockers"))
-                return no_memory(err);
-        *ret = TAKE(plan);
-        return 0;
-}
-
-static int plan_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
-{
-        return plan_separation(j, request, ret, err);
-}
-
-void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata)
-{
-        job_begin(c,
-                  &(JobSpec) { .name = "separate",
-                               .id = "plan",
-                               .run = plan_run,
-                               .data = json_object_get(request),
-                               .free_data = json_release },
-                  fn, userdata);
-}
+#define FILE_MAX (1u << 20)
 
 /* --- entries of Proxmox VE's HA and replication that name the node or one of its guests */
 
-#define FILE_MAX (1u << 20)
-
 static const struct ManagerFile {
-        const char *name, *list, *code;
+        const char *name;
+        enum finding_code code;
         bool is_by_guest; /* the id of a section begins with a VMID */
 } files[] = {
-        { "ha/resources.cfg", "ha", "HA", true },
-        { "ha/groups.cfg", "ha", "HA" },
-        { "ha/rules.cfg", "ha", "HA" },
-        { "replication.cfg", "replication", "REPLICATION", true },
+        { "ha/resources.cfg", FINDING_HA, true },
+        { "ha/groups.cfg", FINDING_HA },
+        { "ha/rules.cfg", FINDING_HA },
+        { "replication.cfg", FINDING_REPLICATION, true },
 };
 
-static bool names_guest(const Section *s, json_object *plan)
+static bool names_guest(const Section *s, const SeparatePlan *plan)
 {
-        json_object *guest;
-
-        EACH_ROW (guest, json_get(plan, "guests"))
-                if (json_get_uint(guest, "vmid", UINT64_MAX) == strtoul(s->id, NULL, 10))
+        VEC_EACH (g, &plan->guests)
+                if (g->vmid > 0 && g->vmid == strtoul(s->id, NULL, 10))
                         return true;
         return false;
 }
@@ -213,7 +43,7 @@ static bool names_node(const Section *s, const char *node)
         return false;
 }
 
-static int add_file(const Core *c, const struct ManagerFile *f, json_object *plan)
+static int add_file(const Core *c, const struct ManagerFile *f, SeparatePlan *plan)
 {
         AUTO(section_file_deinit) SectionFile parsed = SECTION_FILE_INIT;
         AUTO(textfile_deinit) TextFile text = TEXTFILE_INIT;
@@ -231,19 +61,19 @@ static int add_file(const Core *c, const struct ManagerFile *f, json_object *pla
                 const Section *s = &parsed.sections[i];
                 AUTO(freep) char *entry = NULL;
 
-                if (!(f->is_by_guest && names_guest(s, plan)) && !names_node(s, row_text(plan, "node")))
+                if (!(f->is_by_guest && names_guest(s, plan)) && !names_node(s, plan->node))
                         continue;
                 finding_add(plan, f->code, "%s has the entry '%s: %s'", f->name, s->type, s->id);
                 r = str_printf(&entry, "%s: %s", s->type, s->id);
                 if (r >= 0)
-                        r = json_push(json_get(plan, f->list), json_object_new_string(entry));
+                        r = strlist_adds(f->code == FINDING_HA ? &plan->ha : &plan->replication, entry);
         }
         return r == -ENOENT ? 0 : r;
 }
 
-int plan_add_managers(Core *c, void *plan, struct storaged_error *err)
+static int add_managers(Core *c, void *plan, struct storaged_error *err)
 {
-        for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        for (size_t i = 0; i < ELEMENTSOF(files); i++) {
                 int r = add_file(c, &files[i], plan);
 
                 if (r < 0)
@@ -251,4 +81,162 @@ int plan_add_managers(Core *c, void *plan, struct storaged_error *err)
                                          fs_strerror(r));
         }
         return 0;
+}
+
+/* --- the cluster */
+
+int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        (void) args, (void) ret;
+        return services_check(job_get_core(j), err);
+}
+
+static int check_members(Job *j, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = side_get_others(c, NULL, "", &nodes, err);
+
+        if (!membership_is_quorate(c->members))
+                finding_add(plan, FINDING_NO_QUORUM, "the cluster has no quorum");
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
+                const Member *m = membership_find(c->members, nodes.items[i]);
+
+                if (!m || !m->is_online)
+                        finding_add(plan, FINDING_NODE_OFFLINE, "node '%s' is offline", nodes.items[i]);
+                else if (ask_work(j, nodes.items[i], WORK_READY, NULL, NULL, err) < 0)
+                        finding_add(plan, FINDING_NODE_NOT_READY, "node '%s': %s", nodes.items[i], err->text);
+                r = job_check_stop(j, err);
+        }
+        return r;
+}
+
+static int check_others(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(separations_deinit) Separations all = { 0 };
+        int r = journal_list(j, &all, err);
+
+        if (r < 0)
+                return r;
+        VEC_EACH (s, &all)
+                if (!str_eq(s->node, node) && s->state != SEPARATION_DONE)
+                        finding_add(plan, FINDING_OTHER_SEPARATION, "node '%s' is being separated", s->node);
+        if (fencing_is_automatic(job_get_core(j)))
+                finding_add(plan, FINDING_AUTOMATIC_FENCING, "automatic fencing would reset node '%s' when it leaves",
+                            node);
+        return 0;
+}
+
+static int add_votes(const Core *c, const char *node, SeparatePlan *plan)
+{
+        AUTO_JSON *status = nodes_to_status_json(c);
+        json_object *cluster = json_get_row(status, 0);
+        SeparateVotes v = { .has_device = json_get_bool(cluster, "qdevice", false) };
+
+        JSON_EACH (row, status)
+                if (str_eq(json_get_string(row, "type"), "node") && !str_eq(json_get_string(row, "name"), node))
+                        v.after += json_get_int(row, "votes", 1);
+        v.before = json_get_int(cluster, "expected_votes", v.after + 1);
+        v.quorum = v.after / 2 + 1;
+        v.spare = v.after - v.quorum;
+        if (v.has_device)
+                finding_add(plan, FINDING_QDEVICE, "the quorum device will be removed");
+        if (v.after == 2)
+                finding_add(plan, FINDING_NO_SPARE_VOTE, "2 votes remain, and both are needed");
+        plan->votes = v;
+        plan->has_votes = true;
+        return status ? 0 : -ENOMEM;
+}
+
+static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = side_collect(j, side_is_cluster, node, &plan->storages, err);
+
+        for (size_t i = 0; r >= 0 && i < plan->storages.n; i++) {
+                SeparateStorage *row = &plan->storages.items[i];
+                const StorageConfig *s = config_find(c->config, row->id);
+
+                row->has_shared_with = true;
+                r = side_get_others(c, s, node, &row->shared_with, err);
+                if (!side_is_provable(s))
+                        finding_add(plan,
+                                    storage_config_is_enabled_on(s, node) ? FINDING_STORAGE_UNPROVABLE
+                                                                          : FINDING_NOT_VERIFIED,
+                                    "access to storage '%s' can't be tried, because %s", s->id,
+                                    s->is_disabled ? "it is disabled"
+                                    : s->broken    ? "its definition is invalid"
+                                                   : "its type has no plugin for that");
+        }
+        return r;
+}
+
+/* --- the whole plan */
+
+/* Replaces the plan with the node's part of it. */
+static int ask_survey(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *answer = NULL;
+        int r = ask_work(j, node, WORK_SURVEY, NULL, &answer, err);
+
+        if (r < 0)
+                return r;
+        separate_plan_deinit(plan);
+        r = json_struct_read(separate_plan_fields, answer, plan, &why);
+        return r < 0 ? error_set(err, r, "can't read the survey of node '%s': %s", node, why.text) : 0;
+}
+
+int plan_survey(Job *j, const char *node, SeparatePlan *ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (!membership_find(c->members, node))
+                return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
+        r = str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
+        if (r < 0 || findings_check(ret, NULL) < 0)
+                return r;
+        r = ask_survey(j, node, ret, err);
+        if (r >= 0)
+                r = add_votes(c, node, ret) < 0 ? error_oom(err) : check_others(j, node, ret, err);
+        if (r >= 0)
+                r = add_storages(j, node, ret, err);
+        return r < 0 ? r : job_aside(j, add_managers, ret, err);
+}
+
+int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err)
+{
+        int r;
+
+        if (!request->target.storage)
+                return error_set_param(err, -EINVAL, "storage", "name the node's own storage with --storage");
+        r = plan_survey(j, request->node, ret, err);
+        if (r >= 0 &&
+            (str_set(&ret->storage, request->target.storage) < 0 || str_set(&ret->type, request->target.type) < 0))
+                r = error_oom(err);
+        if (r >= 0 && ret->has_votes)
+                r = target_plan(j, request, ret, err);
+        if (r < 0)
+                return r;
+        ret->has_estimate = true;
+        ret->rate = request->bwlimit > 0 ? request->bwlimit << 10 : ASSUMED_RATE;
+        ret->seconds = (ret->bytes + ret->rate - 1) / ret->rate;
+        return ret->is_incomplete ? error_oom(err) : 0;
+}
+
+static int plan_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
+        int r = plan_separation(j, request, &plan, err);
+
+        if (r < 0)
+                return r;
+        *ret = json_struct_new(separate_plan_fields, &plan);
+        return json_add_new(*ret, "steps", separation_steps_to_json(NULL)) < 0 ? error_oom(err) : 0;
+}
+
+void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata)
+{
+        separation_begin_job(c, (JobSpec) { .id = "plan", .run = plan_run }, SEPARATE_PREPARE, request, fn, userdata);
 }

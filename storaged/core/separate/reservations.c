@@ -7,7 +7,6 @@
 #include "core/fencing/cutoff.h"
 #include "core/nodes/fenced.h"
 #include "core/separate/parts.h"
-#include "core/separate/separate.h"
 
 static int load(Core *c, void *ret, struct storaged_error *err)
 {
@@ -20,19 +19,8 @@ int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_er
         int r = job_aside(j, load, &fenced, err);
 
         if (r >= 0 && cutoff_list_reserved(job_get_core(j), fenced, node, ret) < 0)
-                return no_memory(err);
+                return error_oom(err);
         return r;
-}
-
-static bool is_unmapped(const Separation *s, const char *storage)
-{
-        json_object *row;
-
-        EACH_ROW (row, json_get(s->journal, "proof"))
-                if (row_is(row, "storage", storage) && row_is(row, "node", s->node) &&
-                    row_is(row, "result", PROOF_UNMAPPED))
-                        return true;
-        return false;
 }
 
 void reservations_release_unmapped(Job *j, Separation *s)
@@ -44,7 +32,7 @@ void reservations_release_unmapped(Job *j, Separation *s)
         for (size_t i = 0; i < storages.n; i++) {
                 const char *id = storages.items[i];
 
-                if (!is_unmapped(s, id))
+                if (!separation_is_unmapped(s, id))
                         separation_log(
                                 j, s,
                                 "  %s stays reserved: unmap its LUNs from node %s, then run pvesm separate release %s",
@@ -57,37 +45,31 @@ void reservations_release_unmapped(Job *j, Separation *s)
         }
 }
 
-static int release_run(Job *j, void *node, json_object **ret, struct storaged_error *err)
+static int release_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = node ? membership_check_quorum(c->members, err) : no_memory(err);
+        const char *node = ((const SeparateRequest *) request)->node;
+        int r = membership_check_quorum(c->members, err);
 
         (void) ret;
         if (r >= 0 && (!membership_is_settled(c->members) || membership_find(c->members, node)))
                 return error_set(err, -EBUSY, "node '%s' has not left the cluster: finish its separation, or abort it",
-                                 (char *) node);
+                                 node);
         if (r >= 0)
                 r = reservations_list(j, node, &storages, err);
         if (r >= 0 && storages.n == 0)
-                job_log(j, "no LUN is reserved because of a separation of node %s", (char *) node);
+                job_log(j, "no LUN is reserved because of a separation of node %s", node);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 r = job_cutoff_undo(j, node, storages.items[i], err);
                 if (r >= 0)
-                        job_log(j, "%s: no longer reserved against node %s", storages.items[i], (char *) node);
+                        job_log(j, "%s: no longer reserved against node %s", storages.items[i], node);
         }
         return r;
 }
 
 void separate_release(Core *c, json_object *request, reply_fn fn, void *userdata)
 {
-        job_begin(c,
-                  &(JobSpec) { .name = "separate",
-                               .id = row_text(request, "node"),
-                               .has_task = true,
-                               .user = json_get_string(request, "user"),
-                               .run = release_run,
-                               .data = strdup(row_text(request, "node")),
-                               .free_data = free },
-                  fn, userdata);
+        separation_begin_job(c, (JobSpec) { .has_task = true, .run = release_run }, SEPARATE_ISOLATE, request, fn,
+                             userdata);
 }

@@ -1,128 +1,122 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The commands: which one may follow which, and the parts that other nodes ask for. */
+/* The commands, and the parts of them that other nodes ask for. */
 #include "core/separate/separate.h"
 
 #include <time.h>
 
-#include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/nodes/nodes.h"
 #include "core/separate/parts.h"
-#include "core/separate/steps.h"
 
 #define LOCK_NAME "storaged-separate"
 #define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* the lock of a node that has lost power expires after 120 s */
 
-static const char *const target_keys[] = { "node", "storage", "type", "wwid", "properties", NULL };
-
-static int create(Job *j, Separation *s, struct storaged_error *err)
+static void request_free(void *request)
 {
-        AUTO_JSON *plan = NULL, *journal = json_object_new_object();
-        int r = plan_separation(j, s->request, &plan, err);
-
-        if (r >= 0)
-                r = findings_check(plan, err);
-        if (r < 0)
-                return r;
-        if (json_add_int(journal, "version", 1) < 0 || json_copy_members(journal, s->request, target_keys) < 0 ||
-            json_copy_members(journal, s->request, (const char *const[]) { "bwlimit", NULL }) < 0 ||
-            json_copy_members(journal, plan, (const char *const[]) { "volumes", "bytes", NULL }) < 0 ||
-            json_add_bool01(journal, "has_secrets", json_object_object_length(json_get(s->request, "secrets")) > 0) <
-                    0 ||
-            json_add_uint(journal, "guests", json_count_rows(json_get(plan, "guests"))) < 0 ||
-            json_add_int(journal, "started", time(NULL)) < 0)
-                return no_memory(err);
-        separation_deinit(s);
-        return separation_init(s, journal, err);
+        json_struct_deinit(separate_request_fields, request);
+        free(request);
 }
 
-static int check_order(const Separation *s, enum separate_phase phase, struct storaged_error *err)
+void separation_begin_job(Core *c, JobSpec spec, enum separate_phase phase, json_object *request, reply_fn fn,
+                          void *userdata)
 {
-        StepPlace next;
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        SeparateRequest *typed = calloc(1, sizeof(*typed));
 
-        if (separation_is_committed(s) && phase != SEPARATE_ISOLATE)
-                return error_set(err, -EBUSY, "node '%s' was told to leave, which can't be undone: %s", s->node,
-                                 separation_is_done(s) ? "it has to join as a new node"
-                                                       : "finish with pvesm separate isolate");
-        if (phase == SEPARATE_ABORT)
-                return 0;
-        if (row_is(s->journal, "phase", "abort"))
-                return error_set(err, -EBUSY,
-                                 "the separation of node '%s' is partly undone: run pvesm separate abort %s", s->node,
-                                 s->node);
-        if (steps_find_next(s, &next) && next.phase < phase)
-                return error_set(err, -EBUSY, "node '%s': step '%s' has not succeeded: run pvesm separate %s %s first",
-                                 s->node, next.step->name, separate_phases[next.phase], s->node);
-        for (const char *const *key = target_keys; *key && json_get(s->request, "storage"); key++)
-                if (!json_object_equal(json_get(s->request, *key), json_get(s->journal, *key)))
-                        return error_set(err, -EEXIST,
-                                         "node '%s' is being separated onto storage '%s', with other options: repeat "
-                                         "those, or abort first",
-                                         s->node, s->storage);
+        if ((typed ? json_struct_read(separate_request_fields, request, typed, &err) : error_oom(&err)) < 0) {
+                free(typed);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        typed->phase = phase;
+        spec.name = "separate";
+        spec.id = spec.id ?: typed->node;
+        spec.user = spec.has_task ? typed->user : NULL;
+        spec.data = typed;
+        spec.free_data = request_free;
+        job_begin(c, &spec, fn, userdata);
+}
+
+/* Replaces *s with a new journal, if the plan has no blockers. */
+static int create(Job *j, Separation *s, struct storaged_error *err)
+{
+        AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
+        const SeparateRequest *request = s->request;
+        int r = plan_separation(j, request, &plan, err);
+
+        if (r >= 0)
+                r = findings_check(&plan, err);
+        if (r < 0)
+                return r;
+        separation_deinit(s);
+        s->version = SEPARATION_VERSION;
+        s->target.properties = json_object_get(request->target.properties);
+        s->has_secrets = json_object_object_length(request->secrets) > 0;
+        s->has_bwlimit = request->has_bwlimit;
+        s->bwlimit = request->bwlimit;
+        s->n_guests = plan.guests.n;
+        s->bytes = plan.bytes;
+        s->started = time(NULL);
+        s->volumes = plan.volumes;
+        plan.volumes = (SeparateVolumes) { 0 };
+        if (str_set(&s->node, request->node) < 0 || str_set(&s->target.storage, request->target.storage) < 0 ||
+            str_set(&s->target.type, request->target.type) < 0 || str_set(&s->target.wwid, request->target.wwid) < 0)
+                return error_oom(err);
         return 0;
 }
 
-static void log_next(const Job *j, const Separation *s, enum separate_phase phase)
+static void log_next(const Job *j, const Separation *s)
 {
-        StepPlace next;
+        enum separate_step next = separation_find_next(s);
 
-        if (phase == SEPARATE_ABORT)
+        if (s->phase == SEPARATE_ABORT)
                 job_log(j, "The separation of node %s is undone.", s->node);
-        else if (steps_find_next(s, &next))
-                job_log(j, "Next: pvesm separate %s %s", separate_phases[next.phase], s->node);
+        else if (next < STEP_MAX)
+                job_log(j, "Next: pvesm separate %s %s", separate_phases[separate_step_get_phase(next)], s->node);
         else
                 job_log(j, "Node %s has left the cluster. Check its own steps there: pvesm separate status %s", s->node,
                         s->node);
 }
 
-static int command_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+static int command_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        enum separate_phase phase = (enum separate_phase) json_get_int(request, "phase", 0);
+        const SeparateRequest *request = data;
         AUTO(separation_deinit) Separation s = { .request = request };
-        int r = journal_load(j, row_text(request, "node"), &s, err);
+        int r = journal_load(j, request->node, &s, err);
 
         (void) ret;
-        if (phase == SEPARATE_PREPARE && (r == -ENOENT || separation_is_done(&s)))
+        if (request->phase == SEPARATE_PREPARE && (r == -ENOENT || s.state == SEPARATION_DONE))
                 r = create(j, &s, err);
-        if (r >= 0 && phase == SEPARATE_ABORT)
+        if (r >= 0 && request->phase == SEPARATE_ABORT)
                 rejoin_notice(j, &s);
         if (r >= 0)
-                r = check_order(&s, phase, err);
+                r = separation_check_request(&s, request, err);
         if (r < 0)
                 return r;
-        if (phase == SEPARATE_ABORT && !membership_find(job_get_core(j)->members, s.node)) {
+        if (request->phase == SEPARATE_ABORT && !membership_find(job_get_core(j)->members, s.node)) {
                 r = node_check_no_member(job_get_core(j), s.node, err);
                 if (r < 0)
                         return r;
                 job_log(j, "Node %s is no longer a member: the journal is removed, and nothing is undone.", s.node);
                 return journal_remove(j, s.node, err);
         }
-        r = steps_run(j, &s, phase, err);
+        r = separation_run(j, &s, request->phase, err);
         if (r >= 0)
-                log_next(j, &s, phase);
+                log_next(j, &s);
         return r;
 }
 
 void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata)
 {
+        const JobSpec spec = {
+                .has_task = true, .lock = LOCK_NAME, .lock_wait_usec = LOCK_WAIT_USEC, .run = command_run
+        };
         struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = json_add_int(request, "phase", phase) < 0 ? no_memory(&err) : membership_check_quorum(c->members, &err);
 
-        if (r < 0) {
+        if (membership_check_quorum(c->members, &err) < 0)
                 fn(userdata, NULL, &err);
-                return;
-        }
-        job_begin(c,
-                  &(JobSpec) { .name = "separate",
-                               .id = row_text(request, "node"),
-                               .has_task = true,
-                               .user = json_get_string(request, "user"),
-                               .lock = LOCK_NAME,
-                               .lock_wait_usec = LOCK_WAIT_USEC,
-                               .run = command_run,
-                               .data = json_object_get(request),
-                               .free_data = json_release },
-                  fn, userdata);
+        else
+                separation_begin_job(c, spec, phase, request, fn, userdata);
 }
 
 const char *separate_find_runner(const Core *c)
@@ -136,28 +130,35 @@ const char *separate_find_runner(const Core *c)
         return NULL;
 }
 
-/* --- for the tasks of other nodes */
+/* --- work for the tasks of other nodes */
 
-static int keep_work(Job *j, void *journal, json_object **ret, struct storaged_error *err)
+static const struct {
+        const char *name;
+        work_fn *run;
+} works[] = {
+        [WORK_READY] = { "ready", ready_work },    [WORK_SURVEY] = { "survey", survey_work },
+        [WORK_KEEP] = { "keep", keep_work },       [WORK_PROBE] = { "probe", probe_work },
+        [WORK_MEDIA] = { "media", media_work },    [WORK_ATTRIBUTES] = { "attributes", attributes_work },
+        [WORK_DELETE] = { "delete", delete_work }, [WORK_DEACTIVATE] = { "deactivate", deactivate_work },
+        [WORK_LEAVE] = { "leave", leave_work },    [WORK_REJOINED] = { "rejoined", rejoin_work },
+};
+
+int ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
+             struct storaged_error *err)
 {
-        (void) ret;
-        return journal_store_copy(j, json_get(journal, "node") ? journal : NULL, err);
+        const char *text = args ? json_text(args) : "{}";
+        const NodeCall call = {
+                node, "POST", { "separate" }, .form = { { "work", works[work].name }, { "args", text } }
+        };
+
+        return text ? job_node_call(j, &call, ret, err) : error_oom(err);
 }
 
 void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, void *userdata)
 {
-        static const struct {
-                const char *name;
-                work_fn *run;
-        } works[] = {
-                { "ready", ready_work },   { "survey", survey_work },         { "keep", keep_work },
-                { "probe", probe_work },   { "media", media_work },           { "attributes", attributes_work },
-                { "delete", delete_work }, { "deactivate", deactivate_work }, { "step", step_work },
-                { "leave", leave_work },   { "rejoined", rejoin_work },
-        };
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        for (size_t i = 0; i < sizeof(works) / sizeof(works[0]); i++)
+        for (size_t i = 0; i < ELEMENTSOF(works); i++)
                 if (str_eq(works[i].name, work)) {
                         job_begin(c,
                                   &(JobSpec) { .name = "separate",

@@ -4,7 +4,8 @@
  * Separates a node from the cluster, with its guests and on a storage of its own. A node that stays runs each command
  * as a task, and asks the leaving node for its parts. Only the last steps run on that node without the others.
  */
-#include "core/core.h"
+#include "core/job/duty.h"
+#include "core/job/steps.h"
 
 enum separate_phase {
         SEPARATE_PREPARE,
@@ -15,9 +16,14 @@ enum separate_phase {
         SEPARATE_ABORT,
 };
 
+/* All steps of all commands. */
+extern const Procedure separate_procedure;
+/* Resumes this node's own last steps when storaged starts, if they were interrupted. */
+extern const Duty separate_duty;
+
 /* `request` is borrowed: {"node", "user", "storage"?, "type"?, "wwid"?, "bwlimit"?, "properties", "secrets"}. */
 void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata);
-/* Replies with a UPID. */
+/* Runs a command; replies with a UPID. */
 void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata);
 /* After the node has left, and its LUNs were unmapped: releases their reservations. Replies with a UPID. */
 void separate_release(Core *c, json_object *request, reply_fn fn, void *userdata);
@@ -30,11 +36,8 @@ const char *separate_find_runner(const Core *c);
 void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, void *userdata);
 /* Resumes this node's own last steps; replies with a UPID. */
 void separate_leave(Core *c, reply_fn fn, void *userdata);
-/* The same when storaged starts, if they were interrupted. */
-int separate_resume(Core *c);
 
-/* The way back for a node that was told to leave, but failed to: `abort` on the node, then in the cluster. */
 /* True if this node has begun to leave, and still has the cluster's keys. */
 bool rejoin_is_possible(const Core *c);
-/* On the node; replies with a UPID. */
+/* The way back for such a node: `abort` on the node, then in the cluster. Replies with a UPID. */
 void rejoin_begin(Core *c, reply_fn fn, void *userdata);

@@ -36,30 +36,33 @@ int side_get_others(const Core *c, const StorageConfig *s, const char *node, Str
         for (size_t i = 0; i < n; i++)
                 if (!str_eq(members[i].name, node) && (!s || side_lists(s, members[i].name)) &&
                     strlist_adds(ret, members[i].name) < 0)
-                        return no_memory(err);
+                        return error_oom(err);
         return 0;
 }
 
+static int add_row(const StorageConfig *s, const char *node, SeparateStorages *rows)
+{
+        SeparateStorage row = { .nodes = strlist_join(&s->nodes, ","), .is_listed = side_lists(s, node) };
+
+        if (row.nodes && str_set(&row.id, s->id) >= 0 && str_set(&row.type, s->type_name) >= 0 &&
+            str_set(&row.vg, storage_get_volume_group(s)) >= 0 && VEC_PUSH(rows, row) >= 0)
+                return 0;
+        json_struct_deinit(separate_storage_fields, &row);
+        return -ENOMEM;
+}
+
 int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *node), const char *node,
-                 json_object *rows, struct storaged_error *err)
+                 SeparateStorages *rows, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         int r = job_read_config(j, err);
 
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
-                AUTO(freep) char *nodes = NULL;
-                json_object *row;
 
-                if ((is_wanted && !is_wanted(s, node)) || json_find_row(rows, "storage", s->id))
-                        continue;
-                row = json_push_object(rows);
-                nodes = strlist_join(&s->nodes, ",");
-                if (!nodes || json_add_string(row, "storage", s->id) < 0 ||
-                    json_add_string(row, "type", s->type_name) < 0 ||
-                    json_add_string(row, "vg", storage_config_get(s, "vgname")) < 0 ||
-                    json_add_string(row, "nodes", nodes) < 0 || json_add_bool01(row, "listed", side_lists(s, node)) < 0)
-                        r = no_memory(err);
+                if ((!is_wanted || is_wanted(s, node)) && !separate_storages_find(rows, s->id) &&
+                    add_row(s, node, rows) < 0)
+                        r = error_oom(err);
         }
         return r;
 }
@@ -90,7 +93,7 @@ static int set_nodes(Job *j, const char *id, const StrList *nodes, struct storag
         JobCall *call;
 
         if (!text || strlist_adds(&remove, "nodes") < 0)
-                return no_memory(err);
+                return error_oom(err);
         call = job_call_new(j, err, "changing the nodes of storage '%s'", id);
         if (!call)
                 return err->code;
@@ -107,19 +110,20 @@ static int list_nodes(const Core *c, const StorageConfig *s, const char *node, b
         for (size_t i = 0; r >= 0 && i < s->nodes.n; i++)
                 if (!str_eq(s->nodes.items[i], node))
                         r = strlist_adds(ret, s->nodes.items[i]);
-        return r < 0 || (is_with && strlist_adds(ret, node) < 0) ? no_memory(err) : 0;
+        return r < 0 || (is_with && strlist_adds(ret, node) < 0) ? error_oom(err) : 0;
 }
 
 /* It had no list before the separation, and nobody has left a member out since. */
 static bool is_for_all(const Core *c, const Separation *s, const StorageConfig *storage)
 {
+        const SeparateStorage *before = separate_storages_find(&s->storages, storage->id);
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
 
         for (size_t i = 0; i < n; i++)
                 if (!str_eq(members[i].name, s->node) && !side_lists(storage, members[i].name))
                         return false;
-        return row_is(json_find_row(json_get(s->journal, "storages"), "storage", storage->id), "nodes", "");
+        return before && str_eq(before->nodes, "");
 }
 
 static int set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err)
@@ -136,28 +140,28 @@ static int set_listed(Job *j, const Separation *s, const char *id, bool is_liste
         return r < 0 ? r : set_nodes(j, id, &nodes, err);
 }
 
-int sides_split(Job *j, Separation *s, struct storaged_error *err)
+int sides_split(Job *j, void *separation, struct storaged_error *err)
 {
-        json_object *rows = json_get(s->journal, "storages"), *row;
-        int r = side_collect(j, side_is_cluster, s->node, rows, err);
+        Separation *s = separation;
+        int r = side_collect(j, side_is_cluster, s->node, &s->storages, err);
 
-        for (size_t i = 0; r >= 0 && (row = json_get_row(rows, i)); i++)
-                r = luns_note(j, s->node, false, row, err);
+        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                r = luns_note(j, s->node, false, &s->storages.items[i], err);
         if (r >= 0)
                 r = separation_save(j, s, err);
-        for (size_t i = 0; r >= 0 && (row = json_get_row(rows, i)); i++)
-                r = set_listed(j, s, row_text(row, "storage"), false, err);
+        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                r = set_listed(j, s, s->storages.items[i].id, false, err);
         return r < 0 ? r : separation_found(s, "no shared storage lists node %s any more", s->node);
 }
 
-int sides_join(Job *j, Separation *s, struct storaged_error *err)
+int sides_join(Job *j, void *separation, struct storaged_error *err)
 {
-        json_object *row;
+        Separation *s = separation;
         int r = job_read_config(j, err);
 
-        for (size_t i = 0; r >= 0 && (row = json_get_row(json_get(s->journal, "storages"), i)); i++)
-                if (json_get_bool(row, "listed", false))
-                        r = set_listed(j, s, row_text(row, "storage"), true, err);
+        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                if (s->storages.items[i].is_listed)
+                        r = set_listed(j, s, s->storages.items[i].id, true, err);
         return r;
 }
 
@@ -176,22 +180,22 @@ static int clean_one(Job *j, const Separation *s, const char *id, struct storage
         if (storage->nodes.n == 0 || side_is_node(storage, s->node) || !storage->type || storage->broken)
                 return 0;
         if (s->is_alone && strlist_adds(&nodes, s->node) < 0)
-                return no_memory(err);
+                return error_oom(err);
         return s->is_alone || is_for_all(c, s, storage) ? set_nodes(j, id, &nodes, err)
                                                         : set_listed(j, s, id, false, err);
 }
 
-int sides_clean(Job *j, Separation *s, struct storaged_error *err)
+int sides_clean(Job *j, void *separation, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf removed = STRBUF_INIT;
-        AUTO_JSON *rows = json_object_new_array();
-        json_object *row;
-        int r = side_collect(j, NULL, s->node, rows, err);
+        AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
+        Separation *s = separation;
+        int r = side_collect(j, NULL, s->node, &rows, err);
 
-        for (size_t i = 0; r >= 0 && (row = json_get_row(rows, i)); i++) {
-                r = clean_one(j, s, row_text(row, "storage"), err);
+        for (size_t i = 0; r >= 0 && i < rows.n; i++) {
+                r = clean_one(j, s, rows.items[i].id, err);
                 if (r > 0)
-                        strbuf_addf(&removed, " %s", row_text(row, "storage"));
+                        strbuf_addf(&removed, " %s", rows.items[i].id);
         }
         return r < 0 ? r : separation_found(s, "removed from storage.cfg:%s", removed.data ? removed.data : " none");
 }

@@ -1,25 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "core/separate/steps.h"
-
+/* The order of all steps, and what the journal notes about each. */
+#include <assert.h>
 #include <time.h>
 
-#include "base/fault.h"
-#include "core/separate/parts.h"
 #include "core/isolate/isolate.h"
-
-const char *const separate_phases[] = { "prepare", "move", "detach", "verify", "isolate", "abort" };
+#include "core/separate/parts.h"
 
 /* The plan has passed before the journal is created. */
-static int note_plan(Job *j, Separation *s, struct storaged_error *err)
+static int note_plan(Job *j, void *separation, struct storaged_error *err)
 {
+        Separation *s = separation;
+
         (void) j, (void) err;
-        return separation_found(s, "no blockers; guests: %u, to move: %llu MiB",
-                                (unsigned) json_get_uint(s->journal, "guests", 0),
-                                (unsigned long long) json_get_uint(s->journal, "bytes", 0) >> 20);
+        return separation_found(s, "no blockers; guests: %u, to move: %llu MiB", (unsigned) s->n_guests,
+                                (unsigned long long) s->bytes >> 20);
 }
 
-/* No step of its own: journals that are done must stay done. */
-static int forget_storages(Job *j, Separation *s, struct storaged_error *err)
+/* The release is no step of its own: journals that are done must stay done. */
+static int forget_storages(Job *j, void *s, struct storaged_error *err)
 {
         int r = sides_clean(j, s, err);
 
@@ -28,273 +26,177 @@ static int forget_storages(Job *j, Separation *s, struct storaged_error *err)
         return r;
 }
 
-/* --- the steps of core/isolate */
-
 /* clang-format off */
-#define STEP(name) \
-        static int name(Job *j, Separation *s, struct storaged_error *err) { return job_isolate_##name(j, s->node, err); }
-STEP(check)
-STEP(remove_device)
-STEP(restore_device)
-STEP(take_vote)
-STEP(return_vote)
-STEP(leave)
-STEP(clean_node)
-STEP(remove_node)
-STEP(renew_keys)
-STEP(clean_cluster)
+#define ISOLATION(name) \
+        static int name(Job *j, void *s, struct storaged_error *err) \
+        { return job_isolate_##name(j, ((Separation *) s)->node, err); }
+ISOLATION(check)
+ISOLATION(remove_device)
+ISOLATION(restore_device)
+ISOLATION(take_vote)
+ISOLATION(return_vote)
+ISOLATION(leave)
+ISOLATION(clean_node)
+ISOLATION(remove_node)
+ISOLATION(renew_keys)
+ISOLATION(clean_cluster)
 /* clang-format on */
 
-static const SeparateStep isolate_before_steps[] = {
-        { "members", "Check quorum and members", .run = check },
-        { "qdevice", "Remove the quorum device, if there is one", .run = remove_device, .undo = restore_device },
-        { "vote", "Take the node's vote", .run = take_vote, .undo = return_vote },
-        { 0 },
+#define ONCE(phase) .flags = SEPARATE_##phase
+#define REPEATED(phase) .flags = SEPARATE_##phase | STEP_REPEATED
+#define FINAL .is_final = true, .flags = SEPARATE_ISOLATE
+#define FINAL_ON_NODE FINAL | STEP_ON_NODE
+
+static const Step steps[STEP_MAX + 1] = {
+        [STEP_CHECK] = { "check", "Check the plan", note_plan, ONCE(PREPARE) },
+        [STEP_STORAGE] = { "storage", "Create the node's own storage", target_define, target_undefine, ONCE(PREPARE) },
+        [STEP_EXCLUSIVE] = { "exclusive", "Prove that nothing else reaches it", verify_own, ONCE(PREPARE) },
+
+        [STEP_MOVE] = { "move", "Move the guests' volumes", volumes_move, volumes_return, REPEATED(MOVE) },
+
+        [STEP_UNUSED] = { "unused", "Check that the node uses no shared volume", volumes_check_moved,
+                          REPEATED(DETACH) },
+        [STEP_NODES] = { "nodes", "Take the node out of the shared storages", sides_split, sides_join,
+                         REPEATED(DETACH) },
+        [STEP_RELEASE] = { "release", "Unmount, stop locks, remove LUNs", detach_release, detach_attach,
+                           REPEATED(DETACH) },
+        [STEP_CUT_OFF] = { "cut-off", "Make the storages refuse the node", detach_cut_off, detach_let_in,
+                           REPEATED(DETACH) },
+
+        [STEP_VERIFY] = { "verify", "Try every storage from both sides", verify_all, REPEATED(VERIFY) },
+
+        [STEP_REVERIFY] = { "reverify", "Try every storage once more", verify_all, REPEATED(ISOLATE) },
+        [STEP_MEMBERS] = { "members", "Check quorum and members", check, ONCE(ISOLATE) },
+        [STEP_QDEVICE] = { "qdevice", "Remove the quorum device, if there is one", remove_device, restore_device,
+                           ONCE(ISOLATE) },
+        [STEP_VOTE] = { "vote", "Take the node's vote", take_vote, return_vote, ONCE(ISOLATE) },
+        [STEP_LEAVE] = { "leave", "Tell the node to leave", leave_order, FINAL },
+
+        [STEP_LOCAL] = { "local", "Stop Corosync, and run clusterfs alone", leave, FINAL_ON_NODE },
+        [STEP_NODE_TREE] = { "node-tree", "Drop the cluster's files, identity and keys", clean_node, FINAL_ON_NODE },
+        [STEP_NODE_STORAGES] = { "node-storages", "Forget the cluster's storages", sides_clean, FINAL_ON_NODE },
+
+        [STEP_DELNODE] = { "delnode", "Remove the node from corosync.conf", remove_node, FINAL },
+        [STEP_KEYS] = { "keys", "Replace the cluster's keys", renew_keys, FINAL },
+        [STEP_TREE] = { "tree", "Drop the node's files", clean_cluster, FINAL },
+        [STEP_STORAGES] = { "storages", "Forget the node's storages", forget_storages, FINAL },
+        [STEP_OLD_VOLUMES] = { "old-volumes", "Delete the old volumes", volumes_delete_old, FINAL },
 };
-
-static const SeparateStep isolate_node_steps[] = {
-        { "local", "Stop Corosync, and run clusterfs alone", .run = leave },
-        { "node-tree", "Drop the cluster's files, identity and keys", .run = clean_node },
-        { 0 },
-};
-
-static const SeparateStep isolate_cluster_steps[] = {
-        { "delnode", "Remove the node from corosync.conf", .run = remove_node },
-        { "keys", "Replace the cluster's keys", .run = renew_keys },
-        { "tree", "Drop the node's files", .run = clean_cluster },
-        { 0 },
-};
-
-#define STEPS(...)                 \
-        (const SeparateStep[])     \
-        {                          \
-                __VA_ARGS__, { 0 } \
-        }
-
-static const StepPlace groups[] = {
-        { STEPS({ "check", "Check the plan", note_plan }), SEPARATE_PREPARE },
-        { STEPS({ "storage", "Create the node's own storage", target_define, target_undefine }), SEPARATE_PREPARE },
-        { STEPS({ "exclusive", "Prove that nothing else reaches it", verify_own }), SEPARATE_PREPARE },
-        { STEPS({ "move", "Move the guests' volumes", volumes_move, volumes_return }), SEPARATE_MOVE,
-          .is_repeated = true },
-        { STEPS({ "unused", "Check that the node uses no shared volume", volumes_check_moved },
-                { "nodes", "Take the node out of the shared storages", sides_split, sides_join },
-                { "release", "Unmount, stop locks, remove LUNs", detach_release, detach_attach },
-                { "cut-off", "Make the storages refuse the node", detach_cut_off, detach_let_in }),
-          SEPARATE_DETACH, .is_repeated = true },
-        { STEPS({ "verify", "Try every storage from both sides", verify_all }), SEPARATE_VERIFY, .is_repeated = true },
-        { STEPS({ "reverify", "Try every storage once more", verify_all }), SEPARATE_ISOLATE, .is_repeated = true },
-        { isolate_before_steps, SEPARATE_ISOLATE },
-        { STEPS({ SEPARATE_COMMIT_STEP, "Tell the node to leave", leave_order }), SEPARATE_ISOLATE, .is_final = true },
-        { isolate_node_steps, SEPARATE_ISOLATE, .is_final = true, .is_alone = true },
-        { STEPS({ "node-storages", "Forget the cluster's storages", sides_clean }), SEPARATE_ISOLATE, .is_final = true,
-          .is_alone = true },
-        { isolate_cluster_steps, SEPARATE_ISOLATE, .is_final = true },
-        { STEPS({ "storages", "Forget the node's storages", forget_storages },
-                { "old-volumes", "Delete the old volumes", volumes_delete_old }),
-          SEPARATE_ISOLATE, .is_final = true },
-};
-
-bool step_at(size_t index, StepPlace *ret)
-{
-        for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++)
-                for (*ret = groups[i]; ret->step->name; ret->step++)
-                        if (index-- == 0)
-                                return true;
-        return false;
-}
-
-static bool is_done(const Separation *s, const StepPlace *p)
-{
-        return str_eq(separation_get_state(s, p->step->name), "done");
-}
-
-bool steps_find_next(const Separation *s, StepPlace *ret)
-{
-        for (size_t i = 0; step_at(i, ret); i++)
-                if (ret->is_alone == s->is_alone && !is_done(s, ret))
-                        return true;
-        return false;
-}
-
-json_object *steps_to_json(const Separation *s)
-{
-        static const char *const keys[] = { "state", "found", "time", NULL };
-        AUTO_JSON *rows = json_object_new_array();
-        StepPlace p;
-
-        for (size_t i = 0; step_at(i, &p); i++) {
-                json_object *entry = s ? json_get(json_get(s->journal, "steps"), p.step->name) : NULL, *row;
-
-                if (s && !entry && separation_is_committed(s) && p.is_alone != s->is_alone)
-                        continue; /* only the other side knows */
-                row = json_push_object(rows);
-                if (json_add_string(row, "name", p.step->name) < 0 ||
-                    json_add_string(row, "phase", separate_phases[p.phase]) < 0 ||
-                    json_add_string(row, "title", p.step->title) < 0 ||
-                    json_add_string(row, "side", p.is_alone || p.step->is_on_node ? "node" : "cluster") < 0 ||
-                    json_add_bool01(row, "undoable", !p.is_final) < 0 ||
-                    json_add_string(row, "state", s ? "pending" : NULL) < 0 || json_copy_members(row, entry, keys) < 0)
-                        return NULL;
-        }
-        return TAKE(rows);
-}
 
 /* --- one step */
 
-static int pass(const SeparateStep *step, const char *when, struct storaged_error *err)
+static enum separate_step get_step(const StepRun *run)
 {
-        char name[96];
-        int r;
-
-        (void) snprintf(name, sizeof(name), "separate.%s.%s", step->name, when);
-        r = fault_point(name);
-        return r < 0 ? error_set(err, r, "%s: %s", step->name, strerror(-r)) : 0;
+        return (enum separate_step)(run->step - steps);
 }
 
-int step_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+static bool is_skipped(const StepRun *run)
 {
-        AUTO(separation_deinit) Separation s = { 0 };
-        separate_step_fn fn = NULL;
-        StepPlace p;
-        int r;
+        const Separation *s = run->data;
 
-        for (size_t i = 0; !fn && step_at(i, &p); i++)
-                if (row_is(args, "step", p.step->name) && p.step->is_on_node && !p.is_final)
-                        fn = json_get_bool(args, "undo", false) ? p.step->undo : p.step->run;
-        if (!fn)
-                return error_set(err, -EINVAL, "unknown step '%s'", row_text(args, "step"));
-        r = journal_load_copy(job_get_core(j), &s, err);
-        if (r >= 0)
-                r = fn(j, &s, err);
-        if (r < 0)
-                return r;
-        *ret = json_object_new_object();
-        return row_printf(*ret, "found", "%s", s.found) < 0 || json_add(*ret, "notes", json_object_get(s.notes)) < 0
-                       ? no_memory(err)
-                       : 0;
+        return run->is_undoing ? s->steps[get_step(run)].state == STEP_PENDING
+                               : !separation_wants_step(s, get_step(run));
 }
 
-static int call(Job *j, Separation *s, const SeparateStep *step, bool is_undo, struct storaged_error *err)
+static int set_state(const StepRun *run, enum step_state state, const char *found)
 {
-        AUTO_JSON *args = NULL, *answer = NULL;
-        int r;
+        Separation *s = run->data;
+        StepOutcome *outcome = &s->steps[get_step(run)];
 
-        if (s->is_alone || !step->is_on_node)
-                return (is_undo ? step->undo : step->run)(j, s, err);
-        args = json_object_new_object();
-        if (json_add_string(args, "step", step->name) < 0 || json_add_bool01(args, "undo", is_undo) < 0)
-                return no_memory(err);
-        r = ask_work(j, s->node, "step", args, &answer, err);
-        if (r < 0)
-                return r;
-        r = json_copy_members(s->journal, answer, (const char *const[]) { "notes", NULL });
-        s->notes = json_get(s->journal, "notes");
-        return r < 0 ? no_memory(err) : separation_found(s, "%s", row_text(answer, "found"));
-}
-
-static int set_state(Separation *s, const SeparateStep *step, const char *state, const char *found)
-{
-        AUTO_JSON *entry = json_object_new_object();
-
-        if (json_add_string(entry, "state", state) < 0 || json_add_int(entry, "time", time(NULL)) < 0 ||
-            (*found && row_printf(entry, "found", "%s", found) < 0))
-                return -ENOMEM;
-        return json_add(json_get(s->journal, "steps"), step->name, TAKE(entry));
+        step_outcome_deinit(outcome);
+        outcome->state = state;
+        outcome->time = time(NULL);
+        return str_set(&outcome->found, *found ? found : NULL);
 }
 
 /* That it is done is saved when the next step begins, or the command ends. */
-static int step_run(Job *j, Separation *s, const SeparateStep *step, struct storaged_error *err)
+static int note_end(Job *j, StepRun *run, int r, struct storaged_error *err)
 {
+        Separation *s = run->data;
+
+        if (run->is_undoing) {
+                if (r >= 0)
+                        separation_forget_step(s, get_step(run));
+                return r;
+        }
+        if (r >= 0 && s->found[0])
+                separation_log(j, s, "  %s", s->found);
+        return set_state(run, r < 0 ? STEP_FAILED : STEP_DONE, r < 0 ? err->text : s->found) < 0 ? error_oom(err) : r;
+}
+
+static int note_begin(Job *j, StepRun *run, struct storaged_error *err)
+{
+        Separation *s = run->data;
         int r = job_check_stop(j, err);
 
         if (r < 0)
                 return r;
+        assert(get_step(run) <= STEP_LEAVE || separation_is_committed(s));
         s->found[0] = '\0';
-        separation_log(j, s, "%s", step->title);
-        r = set_state(s, step, "running", "") < 0 ? no_memory(err) : separation_save(j, s, err);
+        separation_log(j, s, "%s", run->step->title);
+        r = set_state(run, STEP_RUNNING, "") < 0 ? error_oom(err) : separation_save(j, s, err);
         if (separation_is_committed(s))
                 job_undo(j);
-        if (r >= 0)
-                r = pass(step, "before", err);
-        if (r >= 0)
-                r = call(j, s, step, false, err);
-        if (r >= 0)
-                r = pass(step, "after", err);
-        if (r >= 0 && s->found[0])
-                separation_log(j, s, "  %s", s->found);
-        return set_state(s, step, r < 0 ? "failed" : "done", r < 0 ? err->text : s->found) < 0 ? no_memory(err) : r;
+        return r < 0 ? note_end(j, run, r, err) : 0;
 }
 
-static int step_undo(Job *j, Separation *s, const SeparateStep *step, struct storaged_error *err)
+static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)
 {
+        Separation *s = run->data;
         int r = 0;
 
-        if (step->undo) {
-                separation_log(j, s, "Undo: %s", step->title);
+        if (run->is_undoing) {
+                separation_log(j, s, "Undo: %s", run->step->title);
                 r = separation_save(j, s, err);
-                if (r >= 0)
-                        r = call(j, s, step, true, err);
-                if (r >= 0)
-                        r = pass(step, "undo", err);
         }
-        if (r >= 0)
-                json_object_object_del(json_get(s->journal, "steps"), step->name);
-        return r;
+        return r < 0 ? r : fn(j, s, err);
 }
+
+const Procedure separate_procedure = {
+        .steps = steps,
+        .fault_before = "separate.*.before",
+        .fault_after = "separate.*.after",
+        .fault_undo = "separate.*.undo",
+        .is_skipped = is_skipped,
+        .save = note_begin,
+        .call = call_step,
+        .ended = note_end,
+};
 
 /* --- a command */
 
-static int run_phase(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err)
+static int undo_all(Job *j, StepRun *run, struct storaged_error *err)
 {
-        StepPlace p;
-        int r = 0;
+        const Separation *s = run->data;
+        int r = job_steps_undo(j, run, err);
 
-        for (size_t i = 0; r >= 0 && step_at(i, &p); i++)
-                if (p.phase == phase && p.is_alone == s->is_alone &&
-                    (!is_done(s, &p) || (p.is_repeated && !separation_is_committed(s))))
-                        r = step_run(j, s, p.step, err);
-        return r;
-}
-
-static int undo_all(Job *j, Separation *s, struct storaged_error *err)
-{
-        size_t n = 0;
-        StepPlace p;
-        int r = 0;
-
-        while (step_at(n, &p))
-                n++;
-        while (r >= 0 && n > 0 && step_at(--n, &p))
-                if (separation_get_state(s, p.step->name))
-                        r = step_undo(j, s, p.step, err);
         if (r >= 0)
-                r = ask_work(j, s->node, "keep", NULL, NULL, err);
+                r = ask_work(j, s->node, WORK_KEEP, NULL, NULL, err);
         return r < 0 ? r : journal_remove(j, s->node, err);
 }
 
-int steps_run(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err)
+int separation_run(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        json_object *journal = s->journal;
-        StepPlace next;
+        StepRun run = { &separate_procedure, s };
         int r;
 
-        json_object_object_del(journal, "error");
-        if (json_add_string(journal, "phase", separate_phases[phase]) < 0 ||
-            json_add_string(journal, "state", "running") < 0 ||
-            json_add_string(journal, "runner", job_get_core(j)->node) < 0 ||
-            json_add_string(journal, "upid", job_get_upid(j)) < 0)
-                return no_memory(err);
-        r = phase == SEPARATE_ABORT ? undo_all(j, s, err) : run_phase(j, s, phase, err);
+        assert(phase == SEPARATE_ISOLATE || (!separation_is_committed(s) && !s->is_alone));
+        s->phase = phase;
+        s->state = SEPARATION_RUNNING;
+        free(TAKE(s->error));
+        if (str_set(&s->runner, job_get_core(j)->node) < 0 || str_set(&s->upid, job_get_upid(j)) < 0)
+                return error_oom(err);
+        r = phase == SEPARATE_ABORT ? undo_all(j, &run, err) : job_steps_run(j, &run, err);
         if (r >= 0 && phase == SEPARATE_ABORT)
                 return 0;
         job_undo(j);
-        if (json_add_string(journal, "state", r < 0 ? "failed" : steps_find_next(s, &next) ? "waiting" : "done") < 0)
-                return no_memory(err);
-        if (r >= 0)
+        if (r >= 0) {
+                s->state = separation_find_next(s) < STEP_MAX ? SEPARATION_WAITING : SEPARATION_DONE;
                 return separation_save(j, s, err);
-        (void) row_printf(journal, "error", "%s", err->text);
+        }
+        s->state = SEPARATION_FAILED;
+        (void) str_set(&s->error, err->text);
         (void) separation_save(j, s, &why); /* else it shows as interrupted */
         return r;
 }

@@ -3,7 +3,8 @@
  * The leaving node's part of the plan: its guests, and what they have on shared storages. A volume belongs to a guest
  * if the guest refers to it. One that only has the guest's number in its name, such as a backup, is listed and stays.
  */
-#include "core/guest/guest.h"
+#include "core/guest/inventory.h"
+#include "core/job/record.h"
 #include "core/separate/parts.h"
 #include "core/volume/ticket.h"
 #include "core/volume/volume.h"
@@ -11,346 +12,262 @@
 
 typedef struct Survey {
         Core *core;
-        json_object *plan, *guests;
+        SeparatePlan plan;
         Inventory here, everyone;
-        const char *storage;  /* the one that is being looked at */
-        json_object *content; /* its volumes */
+        const char *storage;     /* the one that is being looked at */
+        SeparateVolumes content; /* its volumes, as it lists them */
 } Survey;
 
 static void survey_deinit(Survey *v)
 {
-        json_object_put(v->plan);
-        json_object_put(v->guests);
-        json_object_put(v->content);
+        separate_plan_deinit(&v->plan);
+        separate_volumes_deinit(&v->content);
         inventory_deinit(&v->here);
         inventory_deinit(&v->everyone);
 }
-
-static json_object *find_volume(json_object *rows, const char *volid)
-{
-        json_object *row;
-
-        EACH_ROW (row, rows)
-                if (volid_is_same(row_text(row, "volid"), volid))
-                        return row;
-        return NULL;
-}
-
-/* The id of a linked clone is that of its base, a slash, and its own name. */
-static bool is_clone_of(json_object *clone, json_object *base)
-{
-        const char *rest = str_skip(row_text(clone, "volid"), row_text(base, "volid"));
-
-        return rest && *rest == '/';
-}
-
-static json_object *find_user(const Survey *v, json_object *volume)
-{
-        json_object *guest;
-
-        EACH_ROW (guest, v->guests)
-                if (survey_guest_has(guest, row_text(volume, "volid")))
-                        return guest;
-        return NULL;
-}
-
-static bool is_disk(json_object *volume)
-{
-        return row_is(volume, "content", "images") || row_is(volume, "content", "rootdir");
-}
-
-static bool is_related(const Survey *v, json_object *volume)
-{
-        json_object *row;
-
-        EACH_ROW (row, v->guests)
-                if (json_get_uint(row, "vmid", UINT64_MAX) == json_get_uint(volume, "vmid", 0))
-                        return true;
-        if (strstr(row_text(volume, "volid"), "base"))
-                EACH_ROW (row, v->content)
-                        if (is_clone_of(row, volume) && find_user(v, row))
-                                return true;
-        return false;
-}
-
-/* Its base, and the guests of other nodes that use it or a clone of it. */
-static int add_relatives(const Survey *v, json_object *row)
-{
-        json_object *with = row_list(row, "shared_with"), *other;
-        const char *volid = row_text(row, "volid");
-        int r = with ? 0 : -ENOMEM;
-
-        for (size_t i = 0; r >= 0 && (other = json_get_row(v->content, i)); i++) {
-                if (is_clone_of(other, row) && !find_user(v, other))
-                        r = json_push(with, json_object_get(json_get(other, "vmid")));
-                if (!is_clone_of(row, other))
-                        continue;
-                r = json_add_string(row, "base", row_text(other, "volid"));
-                if (row_is(row, "action", "move") && (json_get_bool(row, "live", false) || !find_user(v, other)))
-                        finding_add(v->plan, "FULL_CLONE", "linked clone '%s' takes a copy of its base's data along",
-                                    volid);
-        }
-        if (r < 0)
-                return r;
-        INVENTORY_EACH (g, &v->everyone) {
-                const Need *n = str_eq(g->node, v->core->node) ? NULL : guest_find_need(g, volid);
-
-                if (!n || n->role == NEED_BACKING) /* its clone is listed above */
-                        continue;
-                if (json_push(with, json_object_new_uint64(g->vmid)) < 0)
-                        return -ENOMEM;
-                if (row_is(row, "action", "move"))
-                        finding_add(v->plan, "VOLUME_SHARED", "volume '%s' is also used by guest %s on node '%s'",
-                                    volid, g->id, g->node);
-        }
-        return 0;
-}
-
-/* What a live move would refuse. It can't be asked yet, because the target may not exist. */
-static void check_live_disk(const Survey *v, json_object *guest, json_object *volume)
-{
-        const StorageConfig *s = config_find(v->core->config, v->storage);
-        const char *volid = row_text(volume, "volid"), *id = row_text(guest, "id");
-        json_object *disk = guest_get_disk(guest, volid);
-        bool are_internal = row_is(volume, "format", "qcow2") && s &&
-                            !str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1");
-
-        if (row_is(guest, "type", "lxc") || str_skip(row_text(disk, "key"), "tpmstate") ||
-            json_get_bool(disk, "readonly", false) || json_get_bool(disk, "shareable", false))
-                finding_add(v->plan, "GUEST_NOT_MOVABLE", "volume '%s' can't move while guest %s runs", volid, id);
-        if (json_get_uint(volume, "snapshots", 0) > 0 && (are_internal || !row_is(guest, "owner", "qemu")))
-                finding_add(v->plan, "SNAPSHOTS", "the snapshots of '%s' can't move while guest %s runs", volid, id);
-}
-
-/* Returns whether a running guest has it open. */
-static bool check_users(const Survey *v, json_object *volume)
-{
-        const char *volid = row_text(volume, "volid");
-        bool is_live = false;
-        json_object *guest;
-
-        EACH_ROW (guest, v->guests) {
-                const char *id = row_text(guest, "id");
-
-                if (!json_get_bool(guest, "running", false) || !guest_get_disk(guest, volid))
-                        continue;
-                is_live = true;
-                if (!is_disk(volume))
-                        finding_add(v->plan, "MEDIA", "running guest %s has '%s' in its drive", id, volid);
-                else
-                        check_live_disk(v, guest, volume);
-        }
-        return is_live;
-}
-
-static int add_volume(Job *j, const Survey *v, json_object *volume, json_object *guest, struct storaged_error *err)
-{
-        static const char *const keys[] = { "volid", "vmid", "content", "format", "size", NULL };
-        VolumeCall list = { .op = VOLUME_LIST_SNAPSHOTS,
-                            .storage = v->storage,
-                            .volname = row_text(volume, "volid") + strlen(v->storage) + 1 };
-        json_object *row = json_push_object(json_get(v->plan, "volumes"));
-        AUTO_JSON *snapshots = NULL;
-        int r = guest && is_disk(volume) ? job_volume(j, &list, &snapshots, err) : 0;
-
-        if (r < 0 && r != -EOPNOTSUPP)
-                return r;
-        if (json_add_uint(row, "size", 0) < 0 || json_copy_members(row, volume, keys) < 0 ||
-            json_copy_members(row, guest, (const char *const[]) { "vmid", NULL }) < 0 ||
-            json_add_string(row, "action",
-                            !guest            ? "stay"
-                            : is_disk(volume) ? "move"
-                                              : "copy") < 0 ||
-            json_add_uint(row, "snapshots",
-                          json_count_rows(snapshots) - (json_find_row(snapshots, "name", "current") ? 1 : 0)) < 0 ||
-            json_add_bool01(row, "live", check_users(v, row)) < 0 || add_relatives(v, row) < 0 ||
-            json_increase(v->plan, "bytes", guest ? json_get_uint(row, "size", 0) : 0) < 0)
-                return no_memory(err);
-        return 0;
-}
-
-static void check_references(const Survey *v)
-{
-        json_object *guest, *volume;
-
-        EACH_ROW (guest, v->guests)
-                EACH_ROW (volume, json_get(guest, "volumes")) {
-                        const char *volid = json_object_get_string(volume), *rest = str_skip(volid, v->storage);
-
-                        if (rest && *rest == ':' && !find_volume(v->content, volid))
-                                finding_add(v->plan, "VOLUME_MISSING",
-                                            "guest %s refers to '%s', which node '%s' can't find",
-                                            row_text(guest, "id"), volid, v->core->node);
-                }
-}
-
-/* The records are read directly, because this must also work after the node has left the storage. */
-static int check_leases(Core *c, void *data, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        const Survey *v = data;
-        int r = lease_path(&c->paths, v->storage, "", false, &dir);
-
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        for (size_t i = 0; (r >= 0 || r == -ENOENT) && i < names.n; i++) {
-                AUTO(freep) char *path = NULL;
-                AUTO_JSON *lease = NULL;
-                const char *volid;
-
-                r = str_printf(&path, "%s%s", dir, names.items[i]);
-                if (r >= 0 && !strstr(names.items[i], ".tmp."))
-                        r = record_read(path, &lease);
-                volid = row_text(lease, "volume");
-                if (row_is(lease, "node", c->node) &&
-                    !row_is(find_volume(json_get(v->plan, "volumes"), volid), "action", "move"))
-                        finding_add(v->plan, "VOLUME_HELD",
-                                    "volume '%s' is active on node '%s', but is not a disk of its guests", volid,
-                                    c->node);
-        }
-        return r < 0 && r != -ENOENT
-                       ? error_set(err, r, "can't read the leases of storage '%s': %s", v->storage, fs_strerror(r))
-                       : 0;
-}
-
-static int check_tickets(Core *c, void *plan, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
-        int r = ticket_list(&c->paths, &volumes);
-
-        if (r < 0)
-                return error_set(err, r, "can't list the migrations: %s", fs_strerror(r));
-        for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
-                AUTO(freep) char *path = NULL;
-                Ticket t = TICKET_INIT;
-
-                r = ticket_path(&c->paths, volumes.items[i], &path) < 0 ? no_memory(err)
-                                                                        : ticket_load(path, volumes.items[i], &t, err);
-                if (str_eq(t.source, c->node) || str_eq(t.target, c->node))
-                        finding_add(plan, "MIGRATION", "volume '%s' is migrating from node '%s' to '%s'", t.volume,
-                                    t.source, t.target);
-        }
-        return r;
-}
-
-static int add_storage(Job *j, Survey *v, struct storaged_error *err)
-{
-        const StorageConfig *s = config_find(v->core->config, v->storage);
-        json_object *volume;
-        size_t n_left = 0;
-        int r = 0;
-
-        json_object_put(TAKE(v->content));
-        if (s && storage_config_is_usable_on(s, v->core->node) &&
-            job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = v->storage }, &v->content, err) < 0) {
-                finding_add(v->plan, "STORAGE_UNAVAILABLE", "%s", err->text);
-                return job_check_stop(j, err);
-        }
-        check_references(v);
-        for (size_t i = 0; r >= 0 && (volume = json_get_row(v->content, i)); i++) {
-                json_object *guest = find_user(v, volume);
-
-                if (!guest && !is_related(v, volume))
-                        continue;
-                n_left += !guest;
-                r = add_volume(j, v, volume, guest, err);
-        }
-        if (n_left > 0)
-                finding_add(v->plan, "LEFT_BEHIND", "backups, bases and unused disks that stay on storage '%s': %zu",
-                            v->storage, n_left);
-        return r < 0 ? r : job_aside(j, check_leases, v, err);
-}
-
-static int add_guests(const Survey *v)
-{
-        static const char *const keys[] = { "id", "vmid", "name", "type", "running", NULL };
-        json_object *guest, *disk;
-
-        EACH_ROW (guest, v->guests) {
-                const char *id = row_text(guest, "id");
-
-                if (json_copy_members(json_push_object(json_get(v->plan, "guests")), guest, keys) < 0)
-                        return -ENOMEM;
-                if (json_get(guest, "lock"))
-                        finding_add(v->plan, "GUEST_LOCKED", "guest %s is locked (%s)", id, row_text(guest, "lock"));
-                if (json_get(guest, "problem"))
-                        finding_add(v->plan, "GUEST_NOT_MOVABLE", "guest %s: %s", id, row_text(guest, "problem"));
-                EACH_ROW (disk, json_get(guest, "disks"))
-                        if (!json_get(disk, "volume") && json_get(disk, "path") &&
-                            !json_get_bool(disk, "readonly", false))
-                                finding_add(v->plan, "FOREIGN_DISK",
-                                            "guest %s uses %s, which is not on a storage and is not moved", id,
-                                            row_text(disk, "path"));
-        }
-        return 0;
-}
-
-/* They would stay part of the old cluster's Ceph, and blocklisting the node would hit them. */
-static int check_ceph_daemons(const Survey *v)
-{
-        static const char *const kinds[] = { "mon", "mgr", "mds", "osd" };
-
-        for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-                AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-                AUTO(freep) char *path = NULL;
-
-                if (str_printf(&path, "%s/var/lib/ceph/%s", v->core->paths.root, kinds[i]) < 0)
-                        return -ENOMEM;
-                if (fs_list_dir(path, &names) >= 0 && names.n > 0)
-                        finding_add(v->plan, "CEPH_DAEMON", "node '%s' has the Ceph daemon %s/%s", v->core->node, path,
-                                    names.items[0]);
-        }
-        return 0;
-}
-
-int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
-{
-        AUTO(survey_deinit) Survey v = { .core = job_get_core(j), .plan = plan_new() };
-        AUTO_JSON *storages = json_object_new_array();
-        int r = side_collect(j, side_is_cluster, v.core->node, storages, err);
-
-        (void) args;
-        if (r >= 0)
-                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
-        if (r >= 0 && !(v.guests = inventory_to_json(&v.here)))
-                r = no_memory(err);
-        if (r >= 0)
-                r = job_inventory_of_configs(j, &v.everyone, err);
-        if (r >= 0 &&
-            (json_add_string(v.plan, "node", v.core->node) < 0 || add_guests(&v) < 0 || check_ceph_daemons(&v) < 0))
-                r = no_memory(err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(storages); i++) {
-                v.storage = row_text(json_get_row(storages, i), "storage");
-                r = add_storage(j, &v, err);
-        }
-        if (r >= 0)
-                survey_check_needs(v.core, &v.here, v.plan);
-        if (r >= 0)
-                r = job_aside(j, check_tickets, v.plan, err);
-        if (r >= 0)
-                *ret = TAKE(v.plan);
-        return r;
-}
-
-/* --- whatever a guest needs from a shared storage must be in the plan, under a name that can be changed */
 
 static bool is_snippet(enum need_role role)
 {
         return role == NEED_HOOK || role == NEED_SNIPPET;
 }
 
-bool survey_guest_has(json_object *guest, const char *volid)
+/* The guest's first need that makes the volume its own, or NULL. */
+static const Need *find_own(const Guest *g, const char *volid)
 {
-        json_object *need;
-
-        EACH_ROW (need, json_get(guest, "needs"))
-                if ((row_is(need, "role", need_role_to_string(NEED_HOOK)) ||
-                     row_is(need, "role", need_role_to_string(NEED_SNIPPET))) &&
-                    row_is(need, "volume", volid))
-                        return true;
-        return guest_has_volume(json_get(guest, "volumes"), volid);
+        GUEST_EACH_NEED (n, g)
+                if (n->volid && need_is_own(n) && volid_is_same(n->volid, volid))
+                        return n;
+        return NULL;
 }
+
+bool survey_guest_has(const Guest *g, const char *volid)
+{
+        GUEST_EACH_NEED (n, g)
+                if (is_snippet(n->role) && str_eq(n->volid, volid))
+                        return true;
+        return find_own(g, volid);
+}
+
+static const Guest *find_user(const Survey *v, const SeparateVolume *volume)
+{
+        INVENTORY_EACH (g, &v->here)
+                if (survey_guest_has(g, volume->volid))
+                        return g;
+        return NULL;
+}
+
+static const SeparateVolume *find_volume(const SeparateVolumes *rows, const char *volid)
+{
+        VEC_EACH (row, rows)
+                if (volid_is_same(row->volid, volid))
+                        return row;
+        return NULL;
+}
+
+/* --- the volumes of one storage */
+
+/* The id of a linked clone is that of its base, a slash, and its own name. */
+static bool is_clone_of(const SeparateVolume *clone, const SeparateVolume *base)
+{
+        const char *rest = str_skip(clone->volid, base->volid);
+
+        return rest && *rest == '/';
+}
+
+static bool is_disk(const SeparateVolume *volume)
+{
+        return str_eq(volume->content, "images") || str_eq(volume->content, "rootdir");
+}
+
+static bool is_related(const Survey *v, const SeparateVolume *volume)
+{
+        INVENTORY_EACH (g, &v->here)
+                if (g->vmid > 0 && g->vmid == volume->vmid)
+                        return true;
+        if (strstr(volume->volid, "base"))
+                VEC_EACH (other, &v->content)
+                        if (is_clone_of(other, volume) && find_user(v, other))
+                                return true;
+        return false;
+}
+
+/* Its base, and the guests of other nodes that use it or a clone of it. */
+static int add_relatives(Survey *v, SeparateVolume *row)
+{
+        row->shared_with = json_object_new_array();
+        if (!row->shared_with)
+                return -ENOMEM;
+        VEC_EACH (other, &v->content) {
+                if (is_clone_of(other, row) && !find_user(v, other) &&
+                    json_push(row->shared_with, json_object_new_uint64(other->vmid)) < 0)
+                        return -ENOMEM;
+                if (!is_clone_of(row, other))
+                        continue;
+                if (str_set(&row->base, other->volid) < 0)
+                        return -ENOMEM;
+                if (row->action == ACTION_MOVE && (row->is_live || !find_user(v, other)))
+                        finding_add(&v->plan, FINDING_FULL_CLONE,
+                                    "linked clone '%s' takes a copy of its base's data along", row->volid);
+        }
+        INVENTORY_EACH (g, &v->everyone) {
+                const Need *n = str_eq(g->node, v->core->node) ? NULL : guest_find_need(g, row->volid);
+
+                if (!n || n->role == NEED_BACKING) /* its clone is listed above */
+                        continue;
+                if (json_push(row->shared_with, json_object_new_uint64(g->vmid)) < 0)
+                        return -ENOMEM;
+                if (row->action == ACTION_MOVE)
+                        finding_add(&v->plan, FINDING_VOLUME_SHARED,
+                                    "volume '%s' is also used by guest %s on node '%s'", row->volid, g->id, g->node);
+        }
+        return 0;
+}
+
+/* What a live move would refuse. It can't be asked yet, because the target may not exist. */
+static void check_live_disk(Survey *v, const Guest *g, const Need *drive, const SeparateVolume *volume)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        bool are_internal = str_eq(volume->format, "qcow2") && s && !storage_has_chains(s);
+
+        if (g->is_container || str_skip(drive->slot, "tpmstate") || drive->is_readonly || drive->is_shareable)
+                finding_add(&v->plan, FINDING_GUEST_NOT_MOVABLE, "volume '%s' can't move while guest %s runs",
+                            volume->volid, g->id);
+        if (volume->snapshots > 0 && (are_internal || g->owner != GUEST_QEMU))
+                finding_add(&v->plan, FINDING_SNAPSHOTS, "the snapshots of '%s' can't move while guest %s runs",
+                            volume->volid, g->id);
+}
+
+/* Returns whether a running guest has it open. */
+static bool check_users(Survey *v, const SeparateVolume *volume)
+{
+        bool is_live = false;
+
+        INVENTORY_EACH (g, &v->here) {
+                const Need *drive = g->is_running ? guest_find_drive(g, volume->volid) : NULL;
+
+                if (!drive)
+                        continue;
+                is_live = true;
+                if (!is_disk(volume))
+                        finding_add(&v->plan, FINDING_MEDIA, "running guest %s has '%s' in its drive", g->id,
+                                    volume->volid);
+                else
+                        check_live_disk(v, g, drive, volume);
+        }
+        return is_live;
+}
+
+static int count_snapshots(Job *j, const Survey *v, SeparateVolume *row, struct storaged_error *err)
+{
+        VolumeCall list = { .op = VOLUME_LIST_SNAPSHOTS,
+                            .storage = v->storage,
+                            .volname = row->volid + strlen(v->storage) + 1 };
+        AUTO_JSON *snapshots = NULL;
+        int r = job_volume(j, &list, &snapshots, err);
+
+        row->snapshots = json_count_rows(snapshots) - (json_find_row(snapshots, "name", "current") ? 1 : 0);
+        return r == -EOPNOTSUPP ? 0 : r;
+}
+
+/* g NULL: no guest of the node has it. */
+static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Guest *g, struct storaged_error *err)
+{
+        AUTO(separate_volume_deinit) SeparateVolume row = { .size = listed->size };
+        int r;
+
+        if (str_set(&row.volid, listed->volid) < 0 || str_set(&row.content, listed->content) < 0 ||
+            str_set(&row.format, listed->format) < 0)
+                return error_oom(err);
+        row.vmid = g && g->vmid > 0 ? g->vmid : listed->vmid;
+        row.has_vmid = listed->has_vmid || row.vmid > 0;
+        row.action = !g ? ACTION_STAY : is_disk(listed) ? ACTION_MOVE : ACTION_COPY;
+        r = row.action == ACTION_MOVE ? count_snapshots(j, v, &row, err) : 0;
+        if (r < 0)
+                return r;
+        row.is_live = check_users(v, &row);
+        if (add_relatives(v, &row) < 0 || VEC_PUSH(&v->plan.volumes, row) < 0)
+                return error_oom(err);
+        v->plan.bytes += g ? row.size : 0;
+        row = (SeparateVolume) { 0 };
+        return 0;
+}
+
+static void check_references(Survey *v)
+{
+        INVENTORY_EACH (g, &v->here)
+                GUEST_EACH_NEED (n, g)
+                        if (volid_is_on(n->volid, v->storage) && find_own(g, n->volid) == n &&
+                            !find_volume(&v->content, n->volid))
+                                finding_add(&v->plan, FINDING_VOLUME_MISSING,
+                                            "guest %s refers to '%s', which node '%s' can't find", g->id, n->volid,
+                                            v->core->node);
+}
+
+static int check_lease(Survey *v, json_object *lease)
+{
+        const char *volid = json_get_string(lease, "volume") ?: "";
+        const SeparateVolume *row = find_volume(&v->plan.volumes, volid);
+
+        if (str_eq(json_get_string(lease, "node"), v->core->node) && !(row && row->action == ACTION_MOVE))
+                finding_add(&v->plan, FINDING_VOLUME_HELD,
+                            "volume '%s' is active on node '%s', but is not a disk of its guests", volid,
+                            v->core->node);
+        return 0;
+}
+
+/* The records are read directly, because this must also work after the node has left the storage. */
+static int check_leases(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList leases = { 0 };
+        Survey *v = data;
+        int r = lease_list(&c->paths, v->storage, false, &leases, NULL);
+
+        for (size_t i = 0; r >= 0 && i < leases.n; i++)
+                if (!strstr(leases.items[i].name, ".tmp."))
+                        r = leases.items[i].data ? check_lease(v, leases.items[i].data) : -EBADMSG;
+        return r < 0 ? error_set(err, r, "can't read the leases of storage '%s': %s", v->storage, fs_strerror(r)) : 0;
+}
+
+static int list_content(Job *j, Survey *v, struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+        int r = job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = v->storage }, &rows, err);
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
+                r = VEC_PUSH(&v->content, (SeparateVolume) { 0 }) < 0
+                            ? error_oom(err)
+                            : json_struct_read(listed_volume_fields, json_get_row(rows, i), &v->content.items[i], err);
+        return r;
+}
+
+static int add_storage(Job *j, Survey *v, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        size_t n_left = 0;
+        int r = 0;
+
+        separate_volumes_deinit(&v->content);
+        if (s && storage_config_is_usable_on(s, v->core->node) && list_content(j, v, err) < 0) {
+                finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
+                return job_check_stop(j, err);
+        }
+        check_references(v);
+        for (size_t i = 0; r >= 0 && i < v->content.n; i++) {
+                const SeparateVolume *volume = &v->content.items[i];
+                const Guest *g = find_user(v, volume);
+
+                if (!g && !is_related(v, volume))
+                        continue;
+                n_left += !g;
+                r = add_volume(j, v, volume, g, err);
+        }
+        if (n_left > 0)
+                finding_add(&v->plan, FINDING_LEFT_BEHIND,
+                            "backups, bases and unused disks that stay on storage '%s': %zu", v->storage, n_left);
+        return r < 0 ? r : job_aside(j, check_leases, v, err);
+}
+
+/* --- whatever a guest needs from a shared storage must be in the plan, under a name that can be changed */
 
 static bool is_below(const char *path, const char *dir)
 {
@@ -366,7 +283,7 @@ static bool is_on_storage(const Core *c, const Need *n, const StorageConfig *s)
         const char *path = storage_config_get(s, "path"), *word = n->path ? strstr(n->path, s->id) : NULL;
 
         if (n->volid)
-                return (str_skip(n->volid, s->id) ?: "")[0] == ':';
+                return volid_is_on(n->volid, s->id);
         if (n->role == NEED_UNKNOWN && word && word[strlen(s->id)] == ':' &&
             (word == n->path || strchr(GUEST_WORD_ENDS, word[-1])))
                 return true;
@@ -382,18 +299,16 @@ static const StorageConfig *find_storage(const Core *c, const Need *n)
         return NULL;
 }
 
-static bool is_taken_along(json_object *plan, const Need *n)
+static bool is_taken_along(const SeparatePlan *plan, const Need *n)
 {
-        json_object *row;
-
-        EACH_ROW (row, n->volid ? json_get(plan, "volumes") : NULL)
-                if (!row_is(row, "action", "stay") && volid_is_same(row_text(row, "volid"), n->volid))
+        VEC_EACH (row, &plan->volumes)
+                if (n->volid && row->action != ACTION_STAY && volid_is_same(row->volid, n->volid))
                         return true;
         return false;
 }
 
 /* A layer goes where its disk goes, and an open file may only repeat what is known in more detail. */
-static bool follows_another(json_object *plan, const Guest *g, const Need *n)
+static bool follows_another(const SeparatePlan *plan, const Guest *g, const Need *n)
 {
         if (n->role == NEED_BACKING && n->is_configured && !n->path)
                 return true; /* the template in the id of a linked clone */
@@ -417,7 +332,7 @@ static bool can_be_switched(const Guest *g, const Need *n)
         return !n->pinned && (n->role == NEED_MEDIUM || is_snippet(n->role) || need_get_formats(g, n) != 0);
 }
 
-void survey_check_needs(const Core *c, const Inventory *guests, json_object *plan)
+static void check_needs(const Core *c, const Inventory *guests, SeparatePlan *plan)
 {
         INVENTORY_EACH (g, guests)
                 GUEST_EACH_NEED (n, g) {
@@ -427,12 +342,107 @@ void survey_check_needs(const Core *c, const Inventory *guests, json_object *pla
                         if (!s || follows_another(plan, g, n))
                                 continue;
                         if (is_listed && g->pinned)
-                                finding_add(plan, "GUEST_NOT_MOVABLE", "guest %s: %s", g->id, g->pinned);
+                                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->pinned);
                         if (!is_listed || !can_be_switched(g, n))
                                 finding_add(
-                                        plan, "GUEST_FILE",
+                                        plan, FINDING_GUEST_FILE,
                                         "guest %s needs '%s' (%s) from storage '%s', and it can't be taken along%s%s",
                                         g->id, n->volid ?: n->path, *n->slot ? n->slot : need_role_to_string(n->role),
                                         s->id, n->pinned ? ": " : "", n->pinned ?: "");
                 }
+}
+
+/* --- the node */
+
+static int check_tickets(Core *c, void *plan, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        int r = ticket_list(&c->paths, &volumes);
+
+        if (r < 0)
+                return error_set(err, r, "can't list the migrations: %s", fs_strerror(r));
+        for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
+                AUTO(freep) char *path = NULL;
+                Ticket t = TICKET_INIT;
+
+                r = ticket_path(&c->paths, volumes.items[i], &path) < 0 ? error_oom(err)
+                                                                        : ticket_load(path, volumes.items[i], &t, err);
+                if (str_eq(t.source, c->node) || str_eq(t.target, c->node))
+                        finding_add(plan, FINDING_MIGRATION, "volume '%s' is migrating from node '%s' to '%s'",
+                                    t.volume, t.source, t.target);
+        }
+        return r;
+}
+
+static int add_guest(SeparatePlan *plan, const Guest *g)
+{
+        SeparateGuest *row;
+
+        if (VEC_PUSH(&plan->guests, ((SeparateGuest) { .vmid = g->vmid, .is_running = g->is_running })) < 0)
+                return -ENOMEM;
+        row = &plan->guests.items[plan->guests.n - 1];
+        if (str_set(&row->id, g->id) < 0 || str_set(&row->name, g->name) < 0 ||
+            str_set(&row->type, g->is_container ? "lxc" : "qemu") < 0)
+                return -ENOMEM;
+        if (g->lock)
+                finding_add(plan, FINDING_GUEST_LOCKED, "guest %s is locked (%s)", g->id, g->lock);
+        if (g->problem)
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->problem);
+        GUEST_EACH_NEED (n, g)
+                if (need_is_drive(n) && !n->volid && n->path && !n->is_readonly)
+                        finding_add(plan, FINDING_FOREIGN_DISK,
+                                    "guest %s uses %s, which is not on a storage and is not moved", g->id, n->path);
+        return 0;
+}
+
+/* They would stay part of the old cluster's Ceph, and blocklisting the node would hit them. */
+static int check_ceph_daemons(Survey *v)
+{
+        static const char *const kinds[] = { "mon", "mgr", "mds", "osd" };
+
+        for (size_t i = 0; i < ELEMENTSOF(kinds); i++) {
+                AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+                AUTO(freep) char *path = NULL;
+
+                if (str_printf(&path, "%s/var/lib/ceph/%s", v->core->paths.root, kinds[i]) < 0)
+                        return -ENOMEM;
+                if (fs_list_dir(path, &names) >= 0 && names.n > 0)
+                        finding_add(&v->plan, FINDING_CEPH_DAEMON, "node '%s' has the Ceph daemon %s/%s", v->core->node,
+                                    path, names.items[0]);
+        }
+        return 0;
+}
+
+static int add_node(Survey *v)
+{
+        INVENTORY_EACH (g, &v->here)
+                if (add_guest(&v->plan, g) < 0)
+                        return -ENOMEM;
+        return str_set(&v->plan.node, v->core->node) ?: check_ceph_daemons(v);
+}
+
+int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(survey_deinit) Survey v = { .core = job_get_core(j) };
+        AUTO(separate_storages_deinit) SeparateStorages storages = { 0 };
+        int r = side_collect(j, side_is_cluster, v.core->node, &storages, err);
+
+        (void) args;
+        if (r >= 0)
+                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
+        if (r >= 0)
+                r = job_inventory_of_configs(j, &v.everyone, err);
+        if (r >= 0 && add_node(&v) < 0)
+                r = error_oom(err);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                v.storage = storages.items[i].id;
+                r = add_storage(j, &v, err);
+        }
+        if (r < 0)
+                return r;
+        check_needs(v.core, &v.here, &v.plan);
+        r = job_aside(j, check_tickets, &v.plan, err);
+        if (r >= 0 && (v.plan.is_incomplete || !(*ret = json_struct_new(separate_plan_fields, &v.plan))))
+                return error_oom(err);
+        return r;
 }

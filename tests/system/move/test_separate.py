@@ -13,7 +13,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from clusterfs import clusterfs_is_possible
 from fencecase import SERVER
-from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, run, tmpfs, wait_until
+from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, qemu_reads, qemu_write, run, tmpfs, wait_until
 from qemuguest import QemuGuest
 from separating import PATIENCE, TARGET, SeparateTest, options
 
@@ -68,7 +68,7 @@ class Plan(SeparateTest):
                 wait_until(lambda: not self.plan()["blockers"], "the plan has no blockers", 60, 0.2)
                 case()
         table = pathlib.Path(REPO, "storaged/core/separate/findings.c").read_text()
-        self.assertEqual(self.seen, set(re.findall(r'{ "([A-Z_]+)",\s+"[^"]*" }', table)))
+        self.assertEqual(self.seen, set(re.findall(r'{ "([A-Z_]+)",(?:\s+"[^"]*")+ }', table)))
 
     def blocks(self, code, text, **params):
         def found():
@@ -313,6 +313,40 @@ class Snippets(SeparateTest):
         self.assertIn(text.replace("sh:", "solo:"), self.conf(101).read_text())
         self.assertEqual(run(self.node.d.path("solo:snippets/hook.sh")).out, "hook.sh\n")
         self.assertEqual(os.stat(self.node.d.path("solo:snippets/user.yaml")).st_mode & 0o777, 0o600)
+
+
+@needs_program("qemu-system-x86_64")
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
+class UnknownType(SeparateTest):
+    """The core knows nothing about plugins/example. Each machine has its own /run, where a link stands for a mount."""
+    n_nodes = 2
+
+    def test_volume_of_the_example_plugin_goes_along_with_its_guest(self):
+        self.begin()
+        self.revoke()
+        self.first.d.pvesm("remove", "sh")
+        for n in self.nodes:
+            n.path("run/ex").symlink_to(self.server)
+        self.node.path("run/solo").mkdir()
+        self.first.d.post("/storage", storage="ex", type="example", path="/run/ex", shared=1)
+        wait_until(lambda: "ex" in self.storages(self.node), "n2 knows the storage")
+        volid = self.node.d.alloc("ex", 101)
+        self.define(101, f"virtio0: {volid}\n")
+        qemu_write(f"{self.server}/vm-101-disk-0", 7, 65536, 65536, "raw")
+        target = {"storage": "solo", "type": "example", "path": "/run/solo"}
+        self.assertEqual([(v["volid"], v["action"]) for v in self.plan(**target)["volumes"]], [(volid, "move")])
+        self.assertIn("storage 'solo' overlaps with storage 'ex'", [b["text"] for b in self.plan(**dict(target, path="/run/ex"))["blockers"]])
+        self.separate("prepare", **target)
+        for phase in "move", "detach":
+            self.separate(phase)
+        self.refuses("verify", "unmount the storage's directory on that node")  # the plugin's words
+        self.node.path("run/ex").unlink()
+        for phase in "verify", "isolate":
+            self.separate(phase)
+        wait_until(lambda: self.status(self.node)["state"] == "done", "the node has run its steps", PATIENCE, 0.1)
+        self.assertEqual((self.storages(self.first), self.storages(self.node)), ({"ex": None}, {"solo": "n2"}))
+        self.assertEqual((self.disk(101), self.first.d.volids("ex")), ("solo:vm-101-disk-0", []))
+        self.assertTrue(qemu_reads(str(self.node.path("run/solo/vm-101-disk-0")), 7, 65536, 65536, "raw"))
 
 
 @needs_program("ganesha.nfsd")

@@ -16,6 +16,7 @@
 #include "core/members/renewal.h"
 #include "core/san/lun-job.h"
 #include "core/san/setup.h"
+#include "core/separate/separate.h"
 #include "tests/unit/core/play.h"
 
 #define STEPS_MAX 32
@@ -30,6 +31,9 @@ static const struct {
         { &link_procedure, "drop bring-up" },
         { &lun_remove_procedure, "block flush !delete unmap prove" },
         { &renewal_procedure, "!ticket-key authority corosync-key node-keys" },
+        { &separate_procedure,
+          "check storage exclusive move unused nodes release cut-off verify reverify members "
+          "qdevice vote !leave local node-tree node-storages delnode keys tree storages old-volumes" },
         { &setup_procedure, "vg locks storage" },
 };
 
