@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/macro.h"
 #include "core/job/helper.h"
+#include "wire/json-rows.h"
 #include "wire/json.h"
 
 #define TIMEOUT_USEC (90 * USEC_PER_SEC) /* longer than the agents' own timeouts */
@@ -41,19 +42,32 @@ void guest_agents_end(Core *c)
         free(TAKE(c->agents));
 }
 
+/* Its needs are left out: they may be many, and the agents know them best. */
+static int add_guest(json_object *call, const Guest *guest, const char *slot)
+{
+        Guest bare = *guest;
+        int r;
+
+        bare.needs.n = 0;
+        r = json_add_new(call, "guest", guest_to_json(&bare));
+        if (r < 0 || !slot)
+                return r;
+        return json_add_string(json_ensure(json_get(call, "guest"), "disk", json_object_new_object), "key", slot);
+}
+
 /* `call` has the operation, its own arguments and its timeout. */
-static int call_agent(Job *j, enum guest_agent agent, json_object *guest, HelperCall call, json_object **ret,
-                      struct storaged_error *err)
+static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, const char *slot, HelperCall call,
+                      json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *all = json_object_new_object();
         AUTO(freep) char *subject = NULL, *step = NULL;
-        const char *id = json_get_string(guest, "id");
+        const char *id = guest ? guest->id : NULL;
         Core *c = job_get_core(j);
         int r = open_agent(c, agent, err);
 
         if (r < 0)
                 return r;
-        if (json_add_string(all, "root", c->paths.root) < 0 || json_add(all, "guest", json_object_get(guest)) < 0 ||
+        if (json_add_string(all, "root", c->paths.root) < 0 || (guest && add_guest(all, guest, slot) < 0) ||
             json_add(all, "args", json_object_get(call.args)) < 0 ||
             (id && (str_printf(&subject, "guest %s", id) < 0 || str_printf(&step, "asking %s", subject) < 0)))
                 return error_oom(err);
@@ -64,21 +78,29 @@ static int call_agent(Job *j, enum guest_agent agent, json_object *guest, Helper
         return job_helper_call(j, &c->agents->of[agent], &call, ret, err);
 }
 
-int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest, json_object *args, json_object **ret,
+int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest, json_object *args, json_object **ret,
               struct storaged_error *err)
 {
-        return call_agent(j, agent, guest, (HelperCall) { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC }, ret,
-                          err);
+        return call_agent(j, agent, guest, NULL, (HelperCall) { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC },
+                          ret, err);
+}
+
+int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,
+                      json_object **ret, struct storaged_error *err)
+{
+        const HelperCall call = { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC };
+
+        return call_agent(j, AGENT_LIBVIRT, guest, slot, call, ret, err);
 }
 
 int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                      struct storaged_error *err)
 {
-        return call_agent(j, AGENT_QEMU, NULL, (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec },
-                          ret, err);
+        return call_agent(j, AGENT_QEMU, NULL, NULL,
+                          (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec }, ret, err);
 }
 
-int job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json_object *args, json_object **ret,
+int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
             struct storaged_error *err)
 {
         AUTO_JSON *request = json_object_new_object();
@@ -89,7 +111,7 @@ int job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json
         if (json_add_string(request, "command", command) < 0 || json_add_bool01(request, "hold", hold) < 0 ||
             json_add(request, "arguments", json_object_get(args)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        return call_agent(j, AGENT_QEMU, guest, call, ret, err);
+        return call_agent(j, AGENT_QEMU, guest, NULL, call, ret, err);
 }
 
 void qmp_hold_deinit(QmpHold *h)

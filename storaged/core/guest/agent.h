@@ -3,6 +3,7 @@
 /* Calls to storaged-guest and storaged-libvirt, the processes that talk to guests. */
 #include "core/job/job.h"
 #include "host/worker.h"
+#include "wire/guest.h"
 
 enum guest_agent { AGENT_QEMU, AGENT_LIBVIRT, AGENT_MAX };
 
@@ -17,16 +18,19 @@ typedef struct QmpHold {
 void qmp_hold_deinit(QmpHold *h);
 
 /*
- * Runs a QMP command in a guest or use (guest.h). `hold`, `args` (borrowed) and `ret` may be NULL. A stopped task still
+ * Runs a QMP command in a guest. `hold`, `args` (borrowed) and `ret` may be NULL. A stopped task still
  * waits for the answer. -ESRCH: that QEMU process has ended; -EREMOTEIO: QEMU refused the command, and `err` ends with
  * its reason. After any other error the command may or may not have run.
  */
-int job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json_object *args, json_object **ret,
+int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
             struct storaged_error *err);
 
 /* Any operation of an agent. `guest`, `args` and `ret` may be NULL. */
-int job_agent(Job *j, enum guest_agent agent, const char *op, json_object *guest, json_object *args, json_object **ret,
+int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest, json_object *args, json_object **ret,
               struct storaged_error *err);
+/* An operation of storaged-libvirt on the guest's disk in that slot, which may be NULL. */
+int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,
+                      json_object **ret, struct storaged_error *err);
 /* An operation of storaged-guest that touches a storage, and may hang with it. -ETIMEDOUT: it did. */
 int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                      struct storaged_error *err);

@@ -101,10 +101,8 @@ static enum arrival_source ask_source(Job *j, const Arrival *a)
 
 static int tell_libvirt(Job *j, const Arrival *a, const char *op, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *guest = guest_to_json(&a->guest);
-
         assert(a->guest.uuid);
-        return guest ? job_agent(j, AGENT_LIBVIRT, op, guest, NULL, ret, err) : error_oom(err);
+        return job_agent(j, AGENT_LIBVIRT, op, &a->guest, NULL, ret, err);
 }
 
 static int commit(Job *j, const Arrival *a, struct storaged_error *err)

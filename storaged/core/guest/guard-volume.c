@@ -25,7 +25,7 @@ typedef struct Guarded {
         char *volid;
         InventoryQuery query;
         Inventory guests;
-        json_object *followers; /* the guests whose configurations follow the volume, as `use` of switch.h */
+        VEC(size_t) followers; /* those of `guests` whose configurations follow the volume */
         VEC(int) locks;
         json_object *renamed; /* the volume's new id */
 } Guarded;
@@ -38,7 +38,7 @@ static void guarded_free(void *data)
         for (size_t i = 0; i < g->locks.n; i++)
                 closep(&g->locks.items[i]);
         VEC_DEINIT(&g->locks);
-        json_object_put(g->followers);
+        VEC_DEINIT(&g->followers);
         json_object_put(g->renamed);
         free(g->volid);
         free(g);
@@ -65,10 +65,9 @@ static void report(const VolumeJob *request, const char *line)
 
 static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *n, struct storaged_error *err)
 {
-        json_object *use = guest_to_json(guest);
         int fd = -EBADF, r;
 
-        if (!use || json_push(g->followers, use) < 0)
+        if (VEC_PUSH(&g->followers, (size_t) (guest - g->guests.guests.items)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         if (access_require_guest(job_get_core(j), g->request->user, guest->id, err) < 0)
                 return -EACCES;
@@ -84,7 +83,7 @@ static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *
                         "volume '%s' is needed by guest %s (%s) on node %s: the guest is locked (%s); try again "
                         "when that has ended",
                         g->volid, guest->id, n->slot, guest->node, guest->lock);
-        r = guest->vmid > 0 ? job_guest_lock(j, use, &fd, err) : 0;
+        r = guest->vmid > 0 ? job_guest_lock(j, guest, &fd, err) : 0;
         if (fd >= 0 && VEC_PUSH(&g->locks, fd) < 0) {
                 closep(&fd);
                 return error_set(err, -ENOMEM, "out of memory");
@@ -269,23 +268,23 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
         job_undo(j);
         r = job_volume(j, &call, &path, &why);
         pair.to_path = json_get_string(path, "path");
-        for (size_t i = 0; i < json_count_rows(g->followers); i++) {
-                json_object *use = json_get_row(g->followers, i);
+        for (size_t i = 0; i < g->followers.n; i++) {
+                const Guest *guest = &g->guests.guests.items[g->followers.items[i]];
                 AUTO(freep) char *line = NULL;
 
                 if (r >= 0)
-                        r = job_guest_switch_locked(j, use, &pair, 1, &why);
+                        r = job_guest_switch_locked(j, guest, &pair, 1, &why);
                 if (r < 0)
                         return error_set(err, r,
                                          "volume '%s' is now '%s', but guest %s still has the old name: change its "
                                          "configuration by hand (%s)",
-                                         pair.from, pair.to, json_get_string(use, "id"), why.text);
+                                         pair.from, pair.to, guest->id, why.text);
                 if (str_printf(
                             &line,
                             is_op(g->request, VOLUME_TEMPLATE)
                                     ? "WARN: guest %s now has '%s', which can't be written: start clones of it instead"
                                     : "guest %s now has '%s'",
-                            json_get_string(use, "id"), pair.to) >= 0)
+                            guest->id, pair.to) >= 0)
                         report(g->request, line);
         }
         return 0;
@@ -322,7 +321,7 @@ static void on_checked(void *userdata, const Reply *reply, const struct storaged
                 volume_job_end(g->request, NULL, err);
                 return;
         }
-        if (json_count_rows(g->followers) > 0)
+        if (g->followers.n > 0)
                 g->request->before_end = on_renamed;
         volume_job_proceed(g->request);
 }
@@ -382,7 +381,6 @@ static Guarded *guarded_new(VolumeJob *request)
         g->query = guard_get_query(g->volid, intent_of(request));
         g->query.with_layers |= is_op(request, VOLUME_DELETE_SNAPSHOT) && changes_chain(request);
         g->query.part = INVENTORY_BEFORE_LOCK;
-        g->followers = json_object_new_array();
         return g;
 }
 

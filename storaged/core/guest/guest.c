@@ -3,54 +3,9 @@
 
 #include "core/guest/guard.h"
 #include "core/guest/overlays.h"
-#include "wire/guestconf.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
-
-bool guest_has_volume(json_object *volids, const char *volid)
-{
-        for (size_t i = 0; i < json_count_rows(volids); i++)
-                if (volid_is_same(json_object_get_string(json_get_row(volids, i)), volid))
-                        return true;
-        return false;
-}
-
-json_object *guest_get_disk(json_object *guest, const char *volid)
-{
-        json_object *disks = json_get(guest, "disks");
-
-        for (size_t i = 0; volid && i < json_count_rows(disks); i++) {
-                json_object *disk = json_get_row(disks, i);
-
-                if (guestconf_disk_is(disk, volid) || str_eq(json_get_string(disk, "path"), volid))
-                        return disk;
-        }
-        return NULL;
-}
-
-json_object *guest_get_by_id(json_object *guests, const char *id)
-{
-        static const char *const keys[] = { "id", "name" };
-        json_object *found = NULL;
-
-        for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]) && !found; k++)
-                for (size_t i = 0; i < json_count_rows(guests) && !json_get_bool(found, "running", false); i++)
-                        if (str_eq(json_get_string(json_get_row(guests, i), keys[k]), id))
-                                found = json_get_row(guests, i);
-        return found;
-}
-
-bool guest_is_named(json_object *guest, const char *id_or_name)
-{
-        return str_eq(json_get_string(guest, "id"), id_or_name) || str_eq(json_get_string(guest, "name"), id_or_name);
-}
-
-bool guest_disk_is_exclusive(json_object *disk)
-{
-        return !json_get_bool(disk, "readonly", false) && !json_get_bool(disk, "cdrom", false) &&
-               !json_get_bool(disk, "shareable", false);
-}
 
 json_object *guest_to_summary(const Guest *g)
 {
@@ -106,24 +61,6 @@ const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid)
 
 /* --- lists */
 
-static int list_here(Job *j, const InventoryQuery *q, json_object **ret, struct storaged_error *err)
-{
-        AUTO(inventory_deinit) Inventory v = { 0 };
-        int r = job_inventory_here(j, q, &v, err);
-
-        return r < 0 || (*ret = inventory_to_json(&v)) ? r : error_set(err, -ENOMEM, "out of memory");
-}
-
-int job_guests_here(Job *j, json_object **ret, struct storaged_error *err)
-{
-        return list_here(j, &(InventoryQuery) { INVENTORY_ALL }, ret, err);
-}
-
-int job_guests_visible(Job *j, json_object **ret, struct storaged_error *err)
-{
-        return list_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, ret, err);
-}
-
 static int list_run(Job *j, void *query, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
@@ -157,19 +94,6 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
                   fn, userdata);
 }
 
-int job_guests_of_nodes(Job *j, json_object **ret, struct storaged_error *err)
-{
-        AUTO(inventory_deinit) Inventory all = { 0 }, asked = { 0 };
-        int r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL }, &all, err);
-
-        if (r < 0)
-                return r;
-        INVENTORY_EACH (g, &all)
-                if (r >= 0 && !g->is_unasked)
-                        r = inventory_add(&asked, g);
-        return r >= 0 && (*ret = inventory_to_json(&asked)) ? 0 : error_set(err, -ENOMEM, "out of memory");
-}
-
 /* --- the guest of a volume */
 
 /* Those that each of its references accepts: a disk may be the TPM state of a snapshot. */
@@ -197,7 +121,7 @@ static json_object *make_use(const Guest *g, const char *volid)
         static const char *const lists[] = { "needs", "disks", "volumes", "open" };
         const Need *n = guest_find_need(g, volid);
         AUTO_JSON *use = guest_to_json(g), *row = need_to_json(g, n);
-        bool is_disk = n->is_drive && !n->section, is_in_snapshot = false;
+        bool is_disk = need_is_drive(n), is_in_snapshot = false;
 
         GUEST_EACH_NEED (other, g)
                 is_in_snapshot |= g->vmid > 0 && other->is_in_snapshot && need_is_on(other, volid);
@@ -214,8 +138,10 @@ static json_object *make_no_use(void)
 {
         AUTO_JSON *use = json_object_new_object();
 
-        return json_add_string(use, "owner", "none") < 0 || json_add_bool01(use, "running", false) < 0 ? NULL
-                                                                                                       : TAKE(use);
+        return json_add_string(use, "owner", guest_owners[GUEST_NONE].name) < 0 ||
+                               json_add_bool01(use, "running", false) < 0
+                       ? NULL
+                       : TAKE(use);
 }
 
 /* Guests share such files, and none of them writes to it. */

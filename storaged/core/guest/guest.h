@@ -6,14 +6,8 @@
  */
 #include "core/guest/inventory.h"
 
-/* The guests of this node, running or not; a new array. */
-int job_guests_here(Job *j, json_object **ret, struct storaged_error *err);
-/* The same, but it skips what can't be read while the cluster file system or libvirt is down. */
-int job_guests_visible(Job *j, json_object **ret, struct storaged_error *err);
-/* Copies the query. */
+/* Replies with the guests of this node. Copies the query. */
 void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata);
-/* The guests of all nodes that answer. */
-int job_guests_of_nodes(Job *j, json_object **ret, struct storaged_error *err);
 
 /*
  * Who uses the volume, on any node. *ret is a "use": the guest, with "disk" instead of its lists, and with the
@@ -37,12 +31,3 @@ json_object *guest_to_summary(const Guest *g);
 int guests_add_users(const Inventory *v, const char *storage, const char *node, json_object *rows);
 /* Borrowed, or NULL. `v` comes from job_inventory_of_configs(), which sorts it. */
 const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid);
-
-bool guest_has_volume(json_object *volids, const char *volid);
-/* The disk with this volume id or path. Borrowed, or NULL. */
-json_object *guest_get_disk(json_object *guest, const char *volid);
-/* The guest with this id, else with this name; one that runs is preferred. Borrowed, or NULL. */
-json_object *guest_get_by_id(json_object *guests, const char *id);
-bool guest_is_named(json_object *guest, const char *id_or_name);
-/* Whether only this guest may use the disk, so that it needs a lease. */
-bool guest_disk_is_exclusive(json_object *disk);

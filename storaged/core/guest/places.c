@@ -195,7 +195,7 @@ int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct st
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
-static int locate_one(Job *j, const char *name, Need *ret, struct storaged_error *err)
+int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error *err)
 {
         AUTO(places_deinit) Places places = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -208,16 +208,6 @@ static int locate_one(Job *j, const char *name, Need *ret, struct storaged_error
         if (r >= 0)
                 *ret = found.items[--found.n];
         return r;
-}
-
-int job_guest_locate(Job *j, const char *name, json_object *disk, struct storaged_error *err)
-{
-        AUTO(need_deinit) Need n = { 0 };
-        int r = locate_one(j, name, &n, err) ?: json_add_string(disk, "volume", n.volid);
-
-        for (size_t i = 0; r >= 0 && i < n.aliases.n; i++)
-                r = json_push_unique(json_ensure(disk, "aliases", json_object_new_array), n.aliases.items[i]);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
@@ -284,7 +274,7 @@ static int locate_run(Job *j, void *name, json_object **ret, struct storaged_err
         AUTO_JSON *info = NULL;
         AUTO(need_deinit) Need n = { 0 };
         Core *c = job_get_core(j);
-        int r = name ? locate_one(j, name, &n, err) : -ENOMEM;
+        int r = name ? job_guest_locate(j, name, &n, err) : -ENOMEM;
 
         if (r >= 0)
                 r = job_guest_choose_volume(j, &n, err);

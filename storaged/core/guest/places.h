@@ -42,8 +42,8 @@ typedef struct LocateQuery {
 
 /* Appends one location for each name. */
 int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct storaged_error *err);
-/* Sets "volume" and "aliases" of `disk` if QEMU's file name is that of a volume. */
-int job_guest_locate(Job *j, const char *name, json_object *disk, struct storaged_error *err);
+/* The location of one file name of QEMU. *ret is zeroed before. */
+int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error *err);
 /* Of its aliases, picks the one that exists: storages of two types may share a volume group. */
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err);
 /* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */

@@ -152,17 +152,15 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
 static int resume(Job *j, const Guest *g, struct storaged_error *err)
 {
         AUTO(qmp_hold_deinit) QmpHold hold = { 0 };
-        AUTO_JSON *guest = guest_to_json(g), *status = NULL;
+        AUTO_JSON *status = NULL;
         int r;
 
-        if (!guest)
-                return error_oom(err);
         if (g->owner == GUEST_LIBVIRT)
-                return job_agent(j, AGENT_LIBVIRT, "retry-io", guest, NULL, NULL, err);
-        r = job_qmp(j, &hold, guest, "query-status", NULL, &status, err);
+                return job_agent(j, AGENT_LIBVIRT, "retry-io", g, NULL, NULL, err);
+        r = job_qmp(j, &hold, g, "query-status", NULL, &status, err);
         if (r >= 0 && !str_eq(json_get_string(status, "status"), "io-error"))
                 return error_set(err, -EALREADY, "its state has changed meanwhile");
-        return r < 0 ? r : job_qmp(j, &hold, guest, "cont", NULL, NULL, err);
+        return r < 0 ? r : job_qmp(j, &hold, g, "cont", NULL, NULL, err);
 }
 
 static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged_error *why)

@@ -2,12 +2,13 @@
 /* A <vmid>.conf is changed only by its own node, under the file lock that Proxmox VE's tools take there. */
 #include "core/guest/switch.h"
 
+#include <assert.h>
 #include <fcntl.h>
 #include <sys/file.h>
 
 #include "base/clock.h"
+#include "base/macro.h"
 #include "core/guest/agent.h"
-#include "core/guest/guest.h"
 #include "core/guest/places.h"
 #include "core/config/guest-files.h"
 #include "wire/guestconf.h"
@@ -31,9 +32,9 @@ static void edit_deinit(Edit *e)
         free(e->text);
 }
 
-bool guest_has_config(json_object *use)
+bool guest_has_config(const Guest *g)
 {
-        return json_get(use, "vmid") || json_get_bool(use, "persistent", false);
+        return g->vmid > 0 || g->is_persistent;
 }
 
 static int read_conf(Core *c, void *data, struct storaged_error *err)
@@ -106,16 +107,15 @@ static int rewrite(Core *c, void *data, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't write %s: %s", e->path, fs_strerror(r)) : 0;
 }
 
-int job_guest_lock(Job *j, json_object *use, int *ret_fd, struct storaged_error *err)
+int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *err)
 {
         const char *root = job_get_core(j)->paths.root;
-        unsigned vmid = (unsigned) json_get_uint(use, "vmid", 0);
+        unsigned vmid = (unsigned) g->vmid;
         uint64_t deadline = now_usec() + LOCK_WAIT_USEC;
         AUTO(freep) char *path = NULL;
         AUTO(closep) int fd = -EBADF;
-        int r = str_eq(json_get_string(use, "type"), "lxc")
-                        ? str_printf(&path, "%s/run/lock/lxc/pve-config-%u.lock", root, vmid)
-                        : str_printf(&path, "%s/run/lock/qemu-server/lock-%u.conf", root, vmid);
+        int r = g->is_container ? str_printf(&path, "%s/run/lock/lxc/pve-config-%u.lock", root, vmid)
+                                : str_printf(&path, "%s/run/lock/qemu-server/lock-%u.conf", root, vmid);
 
         if (r < 0)
                 return error_set(err, r, "out of memory");
@@ -141,21 +141,22 @@ static json_object *make_args(Job *j)
         return places_collect(job_get_core(j), NULL, &places) < 0 ? NULL : places_to_args(&places);
 }
 
-int job_guest_domain(Job *j, json_object *use, json_object **ret, struct storaged_error *err)
+int job_guest_domain(Job *j, const Guest *g, const char *slot, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = make_args(j);
-        int r = args ? job_agent(j, AGENT_LIBVIRT, "describe", use, args, ret, err)
+        int r = args ? job_agent_on_disk(j, "describe", g, slot, args, ret, err)
                      : error_set(err, -ENOMEM, "out of memory");
 
         return r == -ESRCH ? 0 : r;
 }
 
-static int switch_domain(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
+static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
         AUTO_JSON *args = make_args(j);
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         int r;
 
+        assert(g->is_persistent);
         for (size_t i = 0; i < n; i++) {
                 json_object *row = json_push_object(json_ensure(args, "pairs", json_object_new_array));
 
@@ -166,61 +167,63 @@ static int switch_domain(Job *j, json_object *use, const GuestSwitch *pairs, siz
         }
         /* libvirt only replaces whole definitions: two moves would undo each other's change. */
         r = job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_USEC, &lock, err);
-        return r < 0 ? r : job_agent(j, AGENT_LIBVIRT, "switch", use, args, NULL, err);
+        return r < 0 ? r : job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err);
 }
 
-static bool is_defined_with(json_object *domain, const char *volid)
+static bool is_defined_with(const Guest *domain, const char *volid)
 {
-        json_object *need;
+        const Need *drive = guest_find_drive(domain, volid);
 
-        for (size_t i = 0; (need = json_get_row(json_get(domain, "needs"), i)); i++)
-                if (str_eq(json_get_string(need, "role"), "nvram") && json_get(need, "configured") &&
-                    !json_get(need, "snapshot") && guestconf_disk_is(need, volid))
+        GUEST_EACH_NEED (n, domain)
+                if (n->role == NEED_NVRAM && n->is_configured && !n->is_in_snapshot && need_has_id(n, volid))
                         return true;
-        return json_get(guest_get_disk(domain, volid), "configured");
+        return drive && drive->is_configured;
 }
 
-static int which_in_domain(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
-                           struct storaged_error *err)
+static int which_in_domain(Job *j, const Guest *g, const char *slot, const char *from, const char *to,
+                           enum guest_names *ret, struct storaged_error *err)
 {
-        AUTO_JSON *domain = NULL;
-        int r = job_guest_domain(j, use, &domain, err);
+        AUTO(guest_deinit) Guest domain = { 0 };
+        AUTO_JSON *answer = NULL;
+        int r = job_guest_domain(j, g, slot, &answer, err);
 
+        if (r >= 0 && guest_from_json(answer, &domain) < 0)
+                return error_oom(err);
         if (r >= 0)
-                *ret = is_defined_with(domain, from) ? GUEST_NAMES_FROM
-                       : is_defined_with(domain, to) ? GUEST_NAMES_TO
-                                                     : GUEST_NAMES_NEITHER;
+                *ret = is_defined_with(&domain, from) ? GUEST_NAMES_FROM
+                       : is_defined_with(&domain, to) ? GUEST_NAMES_TO
+                                                      : GUEST_NAMES_NEITHER;
         return r;
 }
 
 /* --- any owner */
 
-int job_guest_switch_locked(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
+int job_guest_switch_locked(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
-        AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) json_get_uint(use, "vmid", 0), .pairs = pairs, .n = n };
+        AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) g->vmid, .pairs = pairs, .n = n };
 
-        if (!guest_has_config(use))
+        if (!guest_has_config(g))
                 return 0;
-        return e.vmid == 0 ? switch_domain(j, use, pairs, n, err) : job_aside(j, rewrite, &e, err);
+        return e.vmid == 0 ? switch_domain(j, g, pairs, n, err) : job_aside(j, rewrite, &e, err);
 }
 
-int job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
+int job_guest_switch(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
         AUTO(closep) int lock = -EBADF;
-        int r = json_get_uint(use, "vmid", 0) > 0 ? job_guest_lock(j, use, &lock, err) : 0;
+        int r = g->vmid > 0 ? job_guest_lock(j, g, &lock, err) : 0;
 
-        return r < 0 ? r : job_guest_switch_locked(j, use, pairs, n, err);
+        return r < 0 ? r : job_guest_switch_locked(j, g, pairs, n, err);
 }
 
-int job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
+int job_guest_which(Job *j, const Guest *g, const char *slot, const char *from, const char *to, enum guest_names *ret,
                     struct storaged_error *err)
 {
-        AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) json_get_uint(use, "vmid", 0) };
+        AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) g->vmid };
         int r;
 
-        if (e.vmid == 0 && guest_has_config(use))
-                return which_in_domain(j, use, from, to, ret, err);
-        r = guest_has_config(use) ? job_aside(j, read_conf, &e, err) : -ENOENT;
+        if (e.vmid == 0 && guest_has_config(g))
+                return which_in_domain(j, g, slot, from, to, ret, err);
+        r = guest_has_config(g) ? job_aside(j, read_conf, &e, err) : -ENOENT;
         if (r < 0 && r != -ENOENT)
                 return r;
         *ret = r < 0 ? GUEST_NAMES_NEITHER : names_of(&e, from, to);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A guest's configuration: its <vmid>.conf, or its persistent definition in libvirt. `use`: see guest.h. */
+/* A guest's configuration: its <vmid>.conf, or its persistent definition in libvirt. */
 #include "core/job/job.h"
+#include "wire/guest.h"
 
 DEFINE_CLEANUP(ClusterLock *, cluster_lock_release)
 
@@ -12,22 +13,26 @@ typedef struct GuestSwitch {
 } GuestSwitch;
 
 /* False for plain QEMU without a <vmid>.conf, and for a transient domain. */
-bool guest_has_config(json_object *use);
+bool guest_has_config(const Guest *g);
 /*
  * Replaces all these volumes in one atomic write. Idempotent; does nothing for a guest without a configuration.
  * -ESTALE: it names neither volume of a pair; -EBUSY: it is locked. After other errors it may have been written.
  */
-int job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
+int job_guest_switch(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
 /* The same for a caller that has the lock of job_guest_lock(). */
-int job_guest_switch_locked(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
+int job_guest_switch_locked(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
 
 enum guest_names { GUEST_NAMES_NEITHER, GUEST_NAMES_FROM, GUEST_NAMES_TO };
 
-/* Which of the two the guest would use at its next start. Neither, if it has no configuration. */
-int job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
+/* Which of the two the guest would use at its next start. Neither, if it has no configuration. `slot`: as for
+ * job_guest_domain(). */
+int job_guest_which(Job *j, const Guest *g, const char *slot, const char *from, const char *to, enum guest_names *ret,
                     struct storaged_error *err);
 
 /* Takes Proxmox VE's lock of the configuration until *ret_fd is closed. Without Proxmox VE, *ret_fd is untouched. */
-int job_guest_lock(Job *j, json_object *use, int *ret_fd, struct storaged_error *err);
-/* libvirt's view of its guest (guest/libvirt/domain.h). *ret is untouched if the domain no longer exists. */
-int job_guest_domain(Job *j, json_object *use, json_object **ret, struct storaged_error *err);
+int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *err);
+/*
+ * libvirt's view of its guest (guest/libvirt/domain.h), after the requests for the disk in `slot` (or NULL) have ended.
+ * *ret is untouched if the domain no longer exists.
+ */
+int job_guest_domain(Job *j, const Guest *g, const char *slot, json_object **ret, struct storaged_error *err);

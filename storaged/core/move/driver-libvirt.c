@@ -34,7 +34,7 @@ static int read_domain(Job *j, const MoveDisk *d, Domain *ret, struct storaged_e
         int r;
 
         domain_deinit(ret);
-        r = job_guest_domain(j, d->source.use.json, &ret->json, err);
+        r = job_guest_domain(j, &d->source.use.guest, d->source.use.disk.slot, &ret->json, err);
         return r < 0 ? r : move_check_memory(guest_from_json(ret->json, &ret->guest), err);
 }
 
@@ -48,7 +48,7 @@ static int act(Job *j, const MoveDisk *d, const char *op, uint64_t speed, struct
             json_add_string(args, "format", d->plan.format) < 0 || json_add_uint(args, "size", d->to_size) < 0 ||
             json_add_uint(args, "speed", speed) < 0)
                 return error_oom(err);
-        r = job_agent(j, AGENT_LIBVIRT, op, d->source.use.json, args, NULL, err);
+        r = job_agent_on_disk(j, op, &d->source.use.guest, d->source.use.disk.slot, args, NULL, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.done.%s", op);
         (void) fault_point(point);
         return r;
@@ -147,8 +147,8 @@ static int settle_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct
                 return *ret == SIDE_FROM ? 0 : err->code;
         /* A disk that was only hot-plugged is not in the definition. */
         if ((from && from->is_configured) || (to && to->is_configured))
-                r = move_check_memory(json_add_string(domain.json, "id", d->source.use.guest.id), err)
-                            ?: job_guest_switch(j, domain.json, &pair, 1, err);
+                r = move_check_memory(str_set(&domain.guest.id, d->source.use.guest.id), err)
+                            ?: job_guest_switch(j, &domain.guest, &pair, 1, err);
         if (r < 0)
                 return r;
         d->notes.has_switched = d->notes.is_switched = true;

@@ -43,15 +43,10 @@ static const char *key_of(const MoveDisk *d)
 static int find_guest(Job *j, const MoveDisk *d, Slot *ret, struct storaged_error *err)
 {
         const InventoryQuery query = { INVENTORY_ALL };
-        AUTO(inventory_deinit) Inventory all = { 0 };
         int r = job_inventory_here(j, &query, &ret->guests, err);
 
-        if (r >= 0 && !inventory_find_named(&ret->guests, id_of(d))) { /* it has migrated while storaged was down */
-                r = job_inventory(j, &query, &all, err);
-                INVENTORY_EACH (g, &all)
-                        if (r >= 0 && !g->is_unasked)
-                                r = move_check_memory(inventory_add(&ret->guests, g), err);
-        }
+        if (r >= 0 && !inventory_find_named(&ret->guests, id_of(d))) /* it has migrated while storaged was down */
+                r = job_inventory_of_online_nodes(j, &ret->guests, err);
         ret->guest = inventory_find_named(&ret->guests, id_of(d));
         return r;
 }
@@ -104,7 +99,7 @@ static int call_qm(Job *j, const MoveDisk *d, const char *op, json_object *argv,
         if (str_printf(&log, "%s/qm-%s.log", job_get_core(j)->paths.run, d->id) < 0 ||
             json_add_string(args, "log", log) < 0 || json_add(args, "argv", json_object_get(argv)) < 0)
                 return error_oom(err);
-        return job_agent(j, AGENT_QEMU, op, d->source.use.json, args, ret, err);
+        return job_agent(j, AGENT_QEMU, op, &d->source.use.guest, args, ret, err);
 }
 
 /* Proxmox VE holds the lock for the whole of a move, and waits only 10 s for it. */
@@ -113,7 +108,7 @@ static int wait_for_lock(Job *j, const MoveDisk *d, int *ret_fd, struct storaged
         int r;
 
         do
-                r = job_guest_lock(j, d->source.use.json, ret_fd, err);
+                r = job_guest_lock(j, &d->source.use.guest, ret_fd, err);
         while (r == -EBUSY);
         return r;
 }
@@ -172,7 +167,7 @@ static int start_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 static int find_job(Job *j, QmpHold *hold, const MoveDisk *d, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *jobs = NULL;
-        int r = job_qmp(j, hold, d->source.use.json, "query-block-jobs", NULL, &jobs, err);
+        int r = job_qmp(j, hold, &d->source.use.guest, "query-block-jobs", NULL, &jobs, err);
 
         for (size_t i = 0; i < json_count_rows(jobs) && !*ret; i++) {
                 json_object *job = json_get_row(jobs, i);
@@ -190,7 +185,7 @@ static int try_command(Job *j, QmpHold *hold, const MoveDisk *d, const char *com
                        struct storaged_error *err)
 {
         AUTO_JSON *owned = args;
-        int r = owned ? job_qmp(j, hold, d->source.use.json, command, owned, NULL, err) : error_oom(err);
+        int r = owned ? job_qmp(j, hold, &d->source.use.guest, command, owned, NULL, err) : error_oom(err);
 
         return r == -EREMOTEIO ? 0 : r;
 }
@@ -244,12 +239,14 @@ static int close_volume(Job *j, const MoveDisk *d, const char *volid, struct sto
         AUTO_JSON *args = json_object_new_object(), *nodes = NULL;
         int n = 0, r = json_add_new(args, "flat", json_object_new_boolean(true));
 
-        r = r < 0 ? error_oom(err) : job_qmp(j, NULL, d->source.use.json, "query-named-block-nodes", args, &nodes, err);
+        r = r < 0 ? error_oom(err)
+                  : job_qmp(j, NULL, &d->source.use.guest, "query-named-block-nodes", args, &nodes, err);
         for (size_t i = 0; r >= 0 && i < json_count_rows(nodes); i++) { /* parents come first */
                 json_object *node = json_get_row(nodes, i);
+                AUTO(need_deinit) Need file = { 0 };
 
-                r = job_guest_locate(j, json_get_string(node, "file"), node, err);
-                if (r < 0 || !guestconf_disk_is(node, volid))
+                r = job_guest_locate(j, json_get_string(node, "file"), &file, err);
+                if (r < 0 || !need_has_id(&file, volid))
                         continue;
                 n++;
                 r = try_command(j, NULL, d, "blockdev-del", TEXTS("node-name", json_get_string(node, "node-name")),
@@ -344,7 +341,7 @@ static int name_target(Job *j, Move *m, MoveDisk *d, const char *volid, struct s
 static int check_leftover(Job *j, Move *m, MoveDisk *d, const Slot *slot, const char *volid, struct storaged_error *err)
 {
         enum guest_names names = GUEST_NAMES_NEITHER;
-        int r = job_guest_which(j, d->source.use.json, volid, volid, &names, err);
+        int r = job_guest_which(j, &d->source.use.guest, d->source.use.disk.slot, volid, volid, &names, err);
 
         if (r < 0 || names != GUEST_NAMES_NEITHER || guest_find_drive(slot->guest, volid))
                 return r;
@@ -394,7 +391,7 @@ static int settle_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct
         if (r >= 0)
                 r = name_target(j, m, d, pair.to, err);
         if (r >= 0)
-                r = job_guest_switch(j, d->source.use.json, &pair, 1, err);
+                r = job_guest_switch(j, &d->source.use.guest, &pair, 1, err);
         return r < 0 ? r : close_volume(j, d, d->from, err);
 }
 

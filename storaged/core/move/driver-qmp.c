@@ -20,6 +20,7 @@
 #include "base/fault.h"
 #include "core/config/traits.h"
 #include "core/guest/agent.h"
+#include "core/guest/switch.h"
 #include "core/move/graph.h"
 #include "core/move/outcome.h"
 #include "core/move/parts.h"
@@ -59,7 +60,7 @@ static int execute(Session *s, const char *command, json_object *args, json_obje
 
         if (!owned)
                 return error_oom(s->err);
-        return job_qmp(s->job, s->is_held ? &s->hold : NULL, s->move->disks[0]->source.use.json, command, owned, ret,
+        return job_qmp(s->job, s->is_held ? &s->hold : NULL, &s->move->disks[0]->source.use.guest, command, owned, ret,
                        s->err);
 }
 
@@ -410,13 +411,13 @@ static int commit(Session *s)
         GuestSwitch pairs[MOVE_DISKS_MAX];
 
         assert(m->state == MOVE_SWITCHING);
-        if (!guest_use_has_config(&m->disks[0]->source.use)) {
+        if (!guest_has_config(&m->disks[0]->source.use.guest)) {
                 s->notes->is_committed = true;
                 return save(s);
         }
         for (size_t i = 0; i < m->n_disks; i++)
                 pairs[i] = move_disk_switch_to(m->disks[i], SIDE_TO);
-        return job_guest_switch(s->job, m->disks[0]->source.use.json, pairs, m->n_disks, s->err);
+        return job_guest_switch(s->job, &m->disks[0]->source.use.guest, pairs, m->n_disks, s->err);
 }
 
 static bool has_failed(const Session *s)
@@ -483,7 +484,8 @@ static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
 static int read_commit(Session *s, const MoveDisk *d, enum guest_names *ret)
 {
         if (outcome_is_in_config(s->move, d))
-                return job_guest_which(s->job, d->source.use.json, d->from, d->to, ret, s->err);
+                return job_guest_which(s->job, &d->source.use.guest, d->source.use.disk.slot, d->from, d->to, ret,
+                                       s->err);
         *ret = outcome_in_notes(s->move, d);
         return 0;
 }
@@ -557,7 +559,7 @@ static int settle_disk(Session *s, MoveDisk *d, json_object *nodes, json_object 
                 d->notes.is_switched = *ret == SIDE_TO;
                 r = save(s);
                 if (r >= 0)
-                        r = job_guest_switch(s->job, d->source.use.json, &pair, 1, s->err);
+                        r = job_guest_switch(s->job, &d->source.use.guest, &pair, 1, s->err);
         }
         return r < 0 || *ret == SIDE_FROM ? r : close_source(s, d);
 }

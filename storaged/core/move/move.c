@@ -6,6 +6,7 @@
 #include "core/move/parts.h"
 
 #include "base/fault.h"
+#include "core/guest/switch.h"
 #include "core/storage/storage.h"
 #include "wire/volname.h"
 
@@ -295,7 +296,7 @@ static json_object *report(Job *j, const MoveDisk *d)
         AUTO(freep) char *todo = NULL;
 
         job_log(j, "moved '%s' to '%s'; the old volume is %s", d->from, d->to, fate);
-        if (d->plan.method == METHOD_MIRROR && !guest_use_has_config(&d->source.use) &&
+        if (d->plan.method == METHOD_MIRROR && !guest_has_config(&d->source.use.guest) &&
             str_printf(&todo, "the guest has no configuration: from now on, start it with %s as %s", d->to_path,
                        d->plan.format) >= 0)
                 job_log(j, "%s", todo);

@@ -2,6 +2,7 @@
 /* No side is chosen by default: each needs evidence that the other one has no newer data. */
 #include "core/move/outcome.h"
 
+#include "core/guest/switch.h"
 #include "wire/volname.h"
 
 static enum move_side names_neither(const MoveDisk *d, struct storaged_error *err)
@@ -24,14 +25,14 @@ enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct sto
         if (m->state != MOVE_SWITCHING)
                 return SIDE_FROM;
         /* The guest may have been switched, and have written to the target, while storaged was down. */
-        if (names == GUEST_NAMES_NEITHER && !m->spec && guest_use_has_config(&m->disks[0]->source.use))
+        if (names == GUEST_NAMES_NEITHER && !m->spec && guest_has_config(&m->disks[0]->source.use.guest))
                 return names_neither(m->disks[0], err);
         return names == GUEST_NAMES_TO ? SIDE_TO : SIDE_FROM;
 }
 
 bool outcome_is_in_config(const Move *m, const MoveDisk *d)
 {
-        return m->state == MOVE_SWITCHING && guest_use_has_config(&d->source.use);
+        return m->state == MOVE_SWITCHING && guest_has_config(&d->source.use.guest);
 }
 
 enum guest_names outcome_in_notes(const Move *m, const MoveDisk *d)

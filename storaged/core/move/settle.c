@@ -90,9 +90,9 @@ static int switch_stopped(Job *j, Move *m, bool is_locked, struct storaged_error
         job_undo(j);
         /* The first guest comes last, because its configuration says after a crash whether the move took place. */
         for (size_t i = 0; r >= 0 && i < use->followers.n; i++)
-                r = job_guest_switch(j, use->followers.items[i].json, &pair, 1, err);
+                r = job_guest_switch(j, &use->followers.items[i].guest, &pair, 1, err);
         if (r >= 0)
-                r = (is_locked ? job_guest_switch_locked : job_guest_switch)(j, use->json, &pair, 1, err);
+                r = (is_locked ? job_guest_switch_locked : job_guest_switch)(j, &use->guest, &pair, 1, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.committed"), err);
         if (r >= 0)
@@ -111,7 +111,7 @@ static int lock_guest(Job *j, MoveDisk *d, int *ret_fd, struct storaged_error *e
 
         if (use->guest.owner != GUEST_PVE || !source_needs_lease(&d->source))
                 return 0;
-        for (bool is_first = true; (r = job_guest_lock(j, use->json, ret_fd, err)) == -EBUSY; is_first = false)
+        for (bool is_first = true; (r = job_guest_lock(j, &use->guest, ret_fd, err)) == -EBUSY; is_first = false)
                 if (is_first)
                         job_log(j, "waiting for another task of guest %s", use->guest.id);
         if (r >= 0) /* that task may have started the guest, or taken a snapshot */
@@ -137,7 +137,7 @@ int move_read_config(Job *j, const GuestUse *use, const MoveDisk *d, enum guest_
 {
         int r = use->guest.vmid > 0 ? node_check_quorum(job_get_core(j), NULL, err) : 0;
 
-        return r < 0 ? r : job_guest_which(j, use->json, d->from, d->to, ret, err);
+        return r < 0 ? r : job_guest_which(j, &use->guest, use->disk.slot, d->from, d->to, ret, err);
 }
 
 static int settle_stopped(Job *j, Move *m, struct storaged_error *err)
@@ -237,7 +237,7 @@ static int drop_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 
                 r = move_read_config(j, guest, d, &names, err);
                 if (r >= 0 && names == GUEST_NAMES_TO)
-                        r = job_guest_switch(j, guest->json, &back, 1, err);
+                        r = job_guest_switch(j, &guest->guest, &back, 1, err);
         }
         return r < 0 ? r : target_remove(j, m, d, err);
 }

@@ -82,11 +82,6 @@ void guest_use_deinit(GuestUse *u)
         json_object_put(TAKE(u->json));
 }
 
-bool guest_use_has_config(const GuestUse *u)
-{
-        return u->guest.vmid > 0 || u->guest.is_persistent;
-}
-
 int move_stat(Job *j, const char *volid, VolumeStat *ret, struct storaged_error *err)
 {
         AUTO_JSON *row = NULL;

@@ -31,7 +31,7 @@ typedef struct VolumeStat {
 
 /* From guest_find_use(). Without a guest, the owner is GUEST_NONE. */
 typedef struct GuestUse {
-        json_object *json; /* it also identifies the guest to its agent */
+        json_object *json; /* as the journal stores it */
         Guest guest;       /* without its needs; it is_running only if it has the volume attached */
         Need disk;         /* zeroed unless has_disk */
         bool has_disk;     /* false for an unused disk, and for one that only a snapshot has */
@@ -70,8 +70,6 @@ void volume_stat_deinit(VolumeStat *s);
 void guest_use_deinit(GuestUse *u);
 void source_deinit(Source *s);
 
-/* False for plain QEMU without a <vmid>.conf, and for a transient domain. */
-bool guest_use_has_config(const GuestUse *u);
 /* A guest's disk, unlike an ISO image, a backup or a snippet. */
 bool source_is_image(const Source *s);
 /* Templates and files are only read, by any number of nodes. */

@@ -76,18 +76,18 @@ int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged
         return r;
 }
 
-int __wrap_job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
-                           struct storaged_error *err);
-int __wrap_job_guest_which(Job *j, json_object *use, const char *from, const char *to, enum guest_names *ret,
-                           struct storaged_error *err)
+int __wrap_job_guest_which(Job *j, const Guest *use, const char *slot, const char *from, const char *to,
+                           enum guest_names *ret, struct storaged_error *err);
+int __wrap_job_guest_which(Job *j, const Guest *use, const char *slot, const char *from, const char *to,
+                           enum guest_names *ret, struct storaged_error *err)
 {
-        (void) j, (void) use, (void) from, (void) to;
+        (void) j, (void) use, (void) slot, (void) from, (void) to;
         *ret = world.config;
         return play_step(err, "read config");
 }
 
-int __wrap_job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
-int __wrap_job_guest_switch(Job *j, json_object *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
+int __wrap_job_guest_switch(Job *j, const Guest *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
+int __wrap_job_guest_switch(Job *j, const Guest *use, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
         int r = play_step(err, "switch config");
 
@@ -128,9 +128,9 @@ int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err)
 }
 
 /* The node has crashed, with its guests. */
-int __wrap_job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json_object *args, json_object **ret,
+int __wrap_job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
                    struct storaged_error *err);
-int __wrap_job_qmp(Job *j, QmpHold *hold, json_object *guest, const char *command, json_object *args, json_object **ret,
+int __wrap_job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
                    struct storaged_error *err)
 {
         (void) j, (void) hold, (void) guest, (void) command, (void) args, (void) ret;
