@@ -4,7 +4,7 @@
 #include "api/route.h"
 #include "api/visible.h"
 #include "core/guest/guest.h"
-#include "core/guest/migrate-check.h"
+#include "core/guest/migration.h"
 #include "core/guest/places.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"

@@ -6,6 +6,7 @@
 #include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "core/guest/migration.h"
 #include "core/volume/migrate.h"
 #include "wire/volname.h"
 

@@ -31,9 +31,6 @@ typedef struct MigrateCall {
  */
 void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata);
 
-/* migrate-list.c. Reply: [{"volume", "state", "source", "target", "created", "expires", "vmid"?, "guest"?}]. */
-void migrate_list(Core *c, reply_fn fn, void *userdata);
-
 #define MIGRATE_SETTLE_USEC (3 * USEC_PER_SEC) /* on pmxcfs the other node needs up to a second */
 enum { MIGRATE_E_UNSETTLED = 1 };
 /* Waits while the volume has a ticket that is decided, but at most that long. Don't hold the storage's lock. */

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "core/guest/inventory.h"
-#include "core/guest/migrate-check.h"
+#include "core/guest/migration.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
 

@@ -11,3 +11,6 @@ void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, 
 /* Pure. Fails unless the disk's lease can be handed to `target`. It changes v->ticket, which is not to be stored. */
 int migrate_check_lease(const Guest *g, const Need *disk, VolumeRecords *v, const char *target,
                         struct storaged_error *err);
+
+/* The open tickets. Reply: [{"volume", "state", "source", "target", "created", "expires", "vmid"?, "guest"?}]. */
+void migrate_list(Core *c, reply_fn fn, void *userdata);
