@@ -294,7 +294,7 @@ static void stored_journals_settle_as_they_did(void **state)
                 world = (World) {
                         has_moved ? GUEST_NAMES_TO : GUEST_NAMES_FROM, "source", "target", true, true, true, true
                 };
-                if (!guest_use_has_config(&m->disks[0]->source.use))
+                if (!guest_has_config(&m->disks[0]->source.use.guest))
                         world.config = GUEST_NAMES_NEITHER;
                 (void) play_job(settle);
                 assert_string_equal(play->text, "");
