@@ -57,19 +57,6 @@ int inventory_add_json(Inventory *v, json_object *guests)
         return r;
 }
 
-json_object *inventory_to_json(const Inventory *v)
-{
-        AUTO_JSON *guests = json_object_new_array();
-
-        INVENTORY_EACH (g, v) {
-                json_object *o = guest_to_json(g);
-
-                if (!o || json_push(guests, o) < 0)
-                        return NULL;
-        }
-        return TAKE(guests);
-}
-
 bool inventory_has_file(const Core *c, const char *name)
 {
         AUTO(freep) char *path = NULL;

@@ -75,8 +75,6 @@ const Guest *inventory_find_configured(const Inventory *v, const char *volid, co
 const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node);
 /* The guest with this id, else with this name; one that runs is preferred. Borrowed, or NULL. */
 const Guest *inventory_find_named(const Inventory *v, const char *name);
-/* New reference; NULL: out of memory. */
-json_object *inventory_to_json(const Inventory *v);
 
 /* Whether the file exists below the root. */
 bool inventory_has_file(const Core *c, const char *name);

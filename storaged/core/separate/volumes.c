@@ -209,13 +209,6 @@ int attributes_work(Job *j, void *given, json_object **ret, struct storaged_erro
                           NULL, err);
 }
 
-static int switch_guest(Job *j, const Guest *g, const GuestSwitch *pair, struct storaged_error *err)
-{
-        AUTO_JSON *use = guest_to_json(g);
-
-        return use ? job_guest_switch(j, use, pair, 1, err) : error_oom(err);
-}
-
 int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         GuestSwitch pair = { .from = json_get_string(args, "from") ?: "",
@@ -237,7 +230,7 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
                         return error_set(err, -EBUSY, "running guest %s has '%s' in its drive: eject the image", g->id,
                                          pair.from);
                 if (survey_guest_has(g, pair.from))
-                        r = switch_guest(j, g, &pair, err);
+                        r = job_guest_switch(j, g, &pair, 1, err);
         }
         return r;
 }
