@@ -1,0 +1,50 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""tools/check-layers refuses the name of a storage type in the daemon."""
+import os
+import pathlib
+import shutil
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import REPO, DaemonTest, main, run
+
+
+class TypeNames(DaemonTest):
+    wants_daemon = False
+
+    def check(self, file, line):
+        """Checks a tree that has only the table of types, the plugin `mine`, and that line."""
+        tree = pathlib.Path(self.tmp, "tree")
+        shutil.rmtree(tree, ignore_errors=True)
+        table = "storaged/core/config/schema-pve.c"
+        for name, text in {table: pathlib.Path(REPO, table).read_text(), "plugins/mine/plugin.mk": "", "storaged/" + file: line}.items():
+            (tree / name).parent.mkdir(parents=True, exist_ok=True)
+            (tree / name).write_text(text + "\n")
+        shutil.copytree(f"{REPO}/tools", tree / "tools", ignore=lambda _, names: [n for n in names if not n.startswith("check-")])
+        return run(tree / "tools/check-layers", check=False)
+
+    def test_names_and_properties_are_refused(self):
+        for file, line in [("core/move/plan.c", 'return is(s, "zfspool");'),
+                           ("core/move/plan.h", '#define MINE "mine"'),
+                           ("api/routes/x-api.c", 'if (str_skip(path, "rbd:"))'),
+                           ("host/x.c", 'schema_find(schema, "dir");'),
+                           ("core/drain/x.c", "str_eq(s->type_name, LUN_PLUGIN)"),
+                           ("core/drain/x.c", 'vg = storage_config_get(s, "vgname");'),
+                           ("wire/qemu-args.c", 'is(driver, "rbd") || is(type, "nfs")')]:
+            with self.subTest(line):
+                result = self.check(file, line)
+                self.assertEqual(result.rc, 1)
+                self.assertIn(f"storaged/{file}:1: {line}", result.out)
+
+    def test_the_rooms_of_types_and_the_exceptions_pass(self):
+        for file, line in [("core/san/vg.c", 'type = "lvm";'),
+                           ("wire/qemu-args.c", 'is(driver, "rbd")'),
+                           ("core/move/x.c", '/* such as "nfs" */'),
+                           ("core/guest/x.c", 'json_add_string(args, "dir", dir);')]:
+            with self.subTest(line):
+                self.assertEqual(self.check(file, line).rc, 0)
+
+
+if __name__ == "__main__":
+    main()
