@@ -78,6 +78,8 @@ class ClusterUnderValgrind(ClusterfsTest):
         n3.start_fs()
         wait_until(n3.is_writable, "clusterfs of n3 is back", SLOW, 0.2)
         wait_until(lambda: n3.d.request("PUT", "/storage/pool", {"content": "images,iso"}).status == 200, "n3 can change things", SLOW, 0.5)
+        # The answer does not wait for the release. A lock that is cut off with its holder stays for two minutes.
+        wait_until(lambda: not os.path.exists(n1.pve + "/priv/lock/file-storage_cfg"), "n3 has released its lock", SLOW, 0.2)
         n3.stop_network()
         wait_until(lambda: not n3.quorate(), "n3 knows that it is alone", SLOW, 0.2)
         self.assertIn("no quorum", self.refused(n3.d.request("DELETE", "/storage/pool"), 503).message)
