@@ -358,7 +358,7 @@ static int act_doctor(const struct storaged_host *host, json_object *rows, struc
         n_bad += check_seen(&all, rows);
         if (all.n > 0 && !has_rules(host))
                 row(rows, "warning", "LVM_UDEV_RULES", NULL,
-                    "install storaged's udev rules into /lib/udev/rules.d (`make install`)",
+                    "reinstall the package storaged, which has the udev rules",
                     "udev scans guests' disks, because 57-storaged-dm.rules is missing");
         if (n_bad > 0)
                 return 0;

@@ -60,6 +60,23 @@ class Docs(unittest.TestCase):
                     absent.append(f"{page}: {path}")
         self.assertEqual(absent, [])
 
+    def test_every_page_is_in_the_readme(self):
+        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/[^/]+", page) and f"({page}" not in read("README.md")], [])
+
+    def test_every_decision_has_its_own_number_and_is_in_the_index(self):
+        pages = [page for page in PAGES if page.startswith("docs/decisions/0")]
+        numbers = [os.path.basename(page)[:4] for page in pages]
+        self.assertEqual(len(numbers), len(set(numbers)))
+        for page, number in zip(pages, numbers):
+            title = read(page).partition("\n")[0].removeprefix(f"# {number} ")
+            self.assertTrue(f"| [{number}]({os.path.basename(page)}) | {title} |" in read("docs/decisions/README.md"), page)
+
+    def test_old_releases_are_named_only_under_upgrade(self):
+        internals = ("docs/decisions/", "docs/api.md", "docs/architecture.md", "docs/develop.md", "docs/promises.md")
+        pages = [*PAGES, *glob.glob("docs/man/*", root_dir=REPO), *glob.glob("plugins/*/*.7", root_dir=REPO)]
+        old = re.compile(r"(?<![\d.])0\.[12]\.0(?![\d.]\d)|(?:release|[Vv]ersion) 0\.[12]\b|first release")
+        self.assertEqual([page for page in pages if not page.startswith(internals) and old.search(read(page).partition("\n## Upgrade\n")[0])], [])
+
 
 if __name__ == "__main__":
     main()
