@@ -57,7 +57,9 @@ class Killed(MachinesTest):
                 kill(n)
                 if n.id > 1 and point in WITHOUT_VOTE:
                     self.assertTrue(self.nodes[0].is_writable(), point)
-                restart(n, env={"STORAGED_FAULTS": f"{following}=stop"})
+                restart(n, env={"STORAGED_FAULTS": f"{following}=stop"}, ready=False)  # it may reach that point before it is ready
+                if point in ("join.admitted", points[-1]):
+                    n.d.wait_ready()
                 if point == "join.admitted":  # it had not begun to change anything
                     self.begin(n)
             self.assert_entered(n)
