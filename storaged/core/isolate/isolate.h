@@ -4,7 +4,7 @@
  * The steps that make a member a node of its own, in the order in which they are called. Each is idempotent and keeps
  * what its undo needs. `node` is the one that leaves.
  */
-#include "core/job/job.h"
+#include "core/job/steps.h"
 
 /* --- on a node that stays */
 
@@ -25,6 +25,8 @@ int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err
 int job_isolate_leave(Job *j, const char *node, struct storaged_error *err);
 /* Undoes that. If the cluster does not take the node back, it leaves again and this fails. */
 int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err);
+/* The steps of those two. */
+extern const Procedure isolate_way_out, isolate_way_back;
 /* Drops what belongs to the cluster, with its identity and keys. */
 int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err);
 

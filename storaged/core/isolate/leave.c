@@ -106,8 +106,8 @@ static const Step steps_back[] = {
         { 0 },
 };
 
-static const Procedure way_out = { steps_out, .fault_after = "*" };
-static const Procedure way_back = { steps_back, .fault_after = "*" };
+const Procedure isolate_way_out = { steps_out, .fault_after = "*" };
+const Procedure isolate_way_back = { steps_back, .fault_after = "*" };
 
 static int follow(Job *j, const Procedure *procedure, struct storaged_error *err)
 {
@@ -153,7 +153,7 @@ int job_isolate_leave(Job *j, const char *node, struct storaged_error *err)
                 r = prepare(j, node, err);
         }
         if (r >= 0)
-                r = follow(j, &way_out, err);
+                r = follow(j, &isolate_way_out, err);
         if (r >= 0)
                 job_log(j, "node '%s' runs alone: Corosync is disabled, clusterfs is in local mode", node);
         return r;
@@ -171,12 +171,12 @@ int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err)
                                                                      "node '%s' has dropped the cluster's keys: it can "
                                                                      "only join anew, with pvecm add",
                                                                      node);
-        r = follow(j, &way_back, err);
+        r = follow(j, &isolate_way_back, err);
         if (r < 0)
                 return r;
         if (job_retry(j, REJOIN_S, runtime_check_writable, NULL, &why) >= 0)
                 return job_member_remove_dir(j, DIR_UNDO_NODE, err);
-        r = follow(j, &way_out, err);
+        r = follow(j, &isolate_way_out, err);
         return r < 0 ? r
                      : error_set(err, -EHOSTDOWN, "the cluster did not take node '%s' back, so it runs alone again: %s",
                                  node, why.text);

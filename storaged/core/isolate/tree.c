@@ -46,7 +46,7 @@ int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
         int r;
 
         if (!path || str_printf(&name, DIR_BACKUP "/before-separating-%s.tar.gz", node) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         r = job_member_read(j, FILE_SHARED_CONF, &conf, NULL, err); /* it is mounted */
         if (r >= 0)
                 r = job_member_write(j, FILE_ARCHIVE, "", 0, 0600, NULL, err); /* tar keeps the mode */
@@ -69,7 +69,7 @@ static int remove_entry(Job *j, const char *dir, const char *name, struct storag
 
         if (!name[0] || strchr(name, '/') || str_eq(name, ".."))
                 return error_set(err, -EINVAL, "invalid name '%s' in %s", name, dir);
-        return str_printf(&path, "%s/%s", dir, name) < 0 ? out_of_memory(err) : job_member_remove_dir(j, path, err);
+        return str_printf(&path, "%s/%s", dir, name) < 0 ? error_oom(err) : job_member_remove_dir(j, path, err);
 }
 
 /* The record with that name, with all that is below it. `name` NULL: all of that kind. */
@@ -106,14 +106,14 @@ static int drop_ssh_key(Job *j, const char *node, struct storaged_error *err)
         if (!text)
                 return r;
         if (str_printf(&comment, " root@%s", node) < 0)
-                return out_of_memory(err);
+                return error_oom(err);
         for (char *rest = text; rest && *rest;) {
                 const char *line = strsep(&rest, "\n");
 
                 if (!str_ends_with(line, comment))
                         strbuf_addf(&kept, "%s\n", line);
         }
-        return strbuf_error(&kept) < 0 ? out_of_memory(err)
+        return strbuf_error(&kept) < 0 ? error_oom(err)
                                        : job_member_write(j, FILE_SSH_KEYS, kept.data ?: "", kept.len, 0600, NULL, err);
 }
 
@@ -152,7 +152,7 @@ static int drop_records(Job *j, const char *node, struct storaged_error *err)
 
                 if (s->is_shared && is_leaving != str_eq(node, c->node) &&
                     (record_name(s->id, &name) < 0 || strlist_adds(&names, name) < 0))
-                        return out_of_memory(err);
+                        return error_oom(err);
         }
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = drop_records_of(j, names.items[i], err);

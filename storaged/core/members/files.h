@@ -8,8 +8,6 @@
 #define FILE_OWN_CONF "/etc/corosync/corosync.conf"
 #define FILE_AUTHKEY "/etc/corosync/authkey"
 
-#define out_of_memory(err) error_set(err, -ENOMEM, "out of memory")
-
 /* The caller frees it; NULL: out of memory. */
 char *member_path(const Core *c, const char *file);
 /* Not for the cluster directory. */

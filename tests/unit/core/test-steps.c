@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "base/fault.h"
+#include "core/isolate/isolate.h"
 #include "core/members/bootstrap.h"
 #include "core/members/command.h"
 #include "core/members/renewal.h"
@@ -24,9 +25,11 @@
 /* Stored journals have these names, so they must stay. `!` marks the point of no return. */
 static const struct {
         const Procedure *procedure;
-        const char *names;
+        const char *names; /* NULL: it has no journal */
 } procedures[] = {
         { &create_procedure, "adopt stop install start sync !publish certify" },
+        { &isolate_way_back },
+        { &isolate_way_out },
         { &join_procedure, "adopt stop backup install start sync certify !vote" },
         { &link_procedure, "drop bring-up" },
         { &lun_remove_procedure, "block flush !delete unmap prove" },
@@ -241,7 +244,8 @@ static void names_are_unique_and_stay(void **state)
                                     step->name);
                         is_past |= step->is_final;
                 }
-                assert_string_equal(names.data, procedures[i].names);
+                if (procedures[i].names)
+                        assert_string_equal(names.data, procedures[i].names);
                 assert_null(steps_find(p, "unknown"));
         }
 }
