@@ -502,7 +502,7 @@ static void on_event(Core *c, const DutyEvent *e)
 const Duty fencing_duty = {
         FENCING_DUTY("record", keep_record),
         .wake_on = DUTY_ON_START | DUTY_ON_CONFIG | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("cluster.cfg", FENCED_DIR "*", "priv/storaged/host-ids"),
+        .files = DUTY_FILES("cluster.cfg", "priv/storaged/fencing*", "priv/storaged/host-ids"),
         .on_event = on_event,
 };
 static const Duty keys_duty = { FENCING_DUTY("keys", keep_keys) };

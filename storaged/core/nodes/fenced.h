@@ -12,8 +12,6 @@
 
 #include <storaged/error.h>
 
-#define FENCED_DIR "priv/storaged/fencing"
-
 /* Reads its member "nodes"; empty without a file. Blocks. */
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);
 /* Whether `pvesm fence` was run for the node, with whatever result. */

@@ -13,11 +13,11 @@
 #include "cluster/https-files.h"
 #include "cluster/membership.h"
 #include "core/job/duty.h"
+#include "core/job/record.h"
 #include "wire/json.h"
 
 #define LOOK_USEC (24 * 60 * 60 * USEC_PER_SEC)
 #define RETRY_USEC (60 * USEC_PER_SEC)
-#define PUBLISHED "%s/storaged/https-%s.sha256" /* below paths.priv, for each node */
 
 struct HttpsCert {
         Core *core;
@@ -128,7 +128,7 @@ int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)
 
         if (!h || str_printf(&h->dir, HTTPS_CERT_DIR, core->paths.lib) < 0 ||
             str_printf(&h->shared, "%s/storaged", core->paths.priv) < 0 ||
-            str_printf(&h->published, PUBLISHED, core->paths.priv, core->node) < 0 ||
+            record_path(&core->paths, RECORD_HTTPS_FINGERPRINT, core->node, &h->published) < 0 ||
             strlist_adds(&h->names, core->node) < 0 || (is_specific && strlist_adds(&h->names, address) < 0))
                 return -ENOMEM;
         h->core = core;
@@ -181,7 +181,7 @@ int https_cert_add_fingerprint(const Core *c, const char *node, json_object *row
 
         if (m && m->is_local)
                 return json_add_string(row, "ssl_fingerprint", https_cert_get_fingerprint(c->https_cert));
-        if (str_printf(&path, PUBLISHED, c->paths.priv, node) < 0)
+        if (record_path(&c->paths, RECORD_HTTPS_FINGERPRINT, node, &path) < 0)
                 return -ENOMEM;
         if (fs_glance_file(path, HTTPS_FINGERPRINT_SIZE, &text, NULL) < 0 ||
             strspn(text, "0123456789ABCDEF:") != strlen(text))

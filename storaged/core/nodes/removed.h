@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Former members. core/members/renewal.c writes a line "NODEID TOKEN NAME[ clean]" for each: first to a file in
- * REMOVED_LEAVING_DIR, while the node may still be a member, and then to CLUSTER_REMOVED_FILE.
+ * Former members. core/members/renewal.c writes a line "NODEID TOKEN NAME[ clean]" for each: first to a
+ * RECORD_LEAVING, while the node may still be a member, and then to RECORD_REMOVED_NODES.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,7 +12,6 @@
 #include "base/paths.h"
 #include "base/vec.h"
 
-#define REMOVED_LEAVING_DIR "priv/storaged/leaving"
 #define REMOVED_CLEAN "clean"
 
 typedef struct RemovedNode {

@@ -5,21 +5,14 @@
 
 #include "base/guard.h"
 #include "core/job/record.h"
-#include "wire/volname.h"
-
-int draining_locate(const Core *c, const char *storage, char **ret)
-{
-        if (!storage_id_is_valid(storage, strlen(storage)))
-                return -EINVAL;
-        return record_path(&c->paths, RECORD_DRAIN, storage, ret);
-}
 
 /* If the cluster file system is slow, the storage counts as open: a drain also moves what arrives late. */
 int draining_check(const Core *c, const char *storage, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
 
-        if (guard_get_silence_usec() > 0 || draining_locate(c, storage, &path) < 0 || fs_glance_exists(path) <= 0)
+        if (guard_get_silence_usec() > 0 || record_path(&c->paths, RECORD_DRAIN, storage, &path) < 0 ||
+            fs_glance_exists(path) <= 0)
                 return 0;
         return error_set(
                 err, -EBUSY,

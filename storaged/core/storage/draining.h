@@ -3,10 +3,6 @@
 /* A storage takes no new volumes while the record of a drain (core/drain) exists. */
 #include "core/core.h"
 
-#define DRAINING_DIRECTORY "%s/storaged/drains" /* below priv; a file for each storage */
-
-/* The caller frees *ret. -EINVAL: that is not a storage id. */
-int draining_locate(const Core *c, const char *storage, char **ret);
 /* -EBUSY if the storage is being drained. */
 int draining_check(const Core *c, const char *storage, struct storaged_error *err);
 /* Removes the record; this blocks. */

@@ -173,43 +173,6 @@ int lease_list(const Paths *p, const char *storage, bool is_local, RecordList *r
         return record_list_below(p, is_local ? RECORD_LOCAL_LEASE : RECORD_LEASE, dir, ret, err);
 }
 
-int record_read(const char *path, json_object **ret)
-{
-        AUTO(freep) char *text = NULL;
-        AUTO_JSON *o = NULL;
-        size_t len = 0;
-        int r = fs_read_file(path, RECORD_SIZE_MAX, &text, &len);
-
-        if (r == -ENOTDIR)
-                return -ENOENT;
-        if (r < 0)
-                return r == -EFBIG ? -EBADMSG : r;
-        r = json_parse(text, len, &o);
-        if (r < 0)
-                return r == -ENOMEM ? r : -EBADMSG;
-        if (!json_object_is_type(o, json_type_object))
-                return -EBADMSG;
-        *ret = TAKE(o);
-        return 0;
-}
-
-int record_write(const char *path, json_object *o, const Fence *fence)
-{
-        AUTO(freep) char *dir = NULL, *text = NULL;
-        int r = str_printf(&text, "%s\n", json_text(o));
-
-        if (r >= 0)
-                r = fs_write_fenced(path, text, strlen(text), 0600, fence);
-        if (r != -ENOENT)
-                return r;
-        dir = strdup(path); /* the first record in this directory */
-        if (!dir)
-                return -ENOMEM;
-        *strrchr(dir, '/') = '\0';
-        r = fs_mkdir_p(dir, 0700);
-        return r < 0 ? r : fs_write_fenced(path, text, strlen(text), 0600, fence);
-}
-
 int record_get_text(json_object *o, const char *key, bool is_required, char *ret, size_t size)
 {
         const char *s = json_get_string(o, key);

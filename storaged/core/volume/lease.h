@@ -87,11 +87,7 @@ int lease_load_listed(const char *path, const char *volume, Lease *ret, struct s
 /* Writes the record, or removes it if nobody holds the lease. `here`: this node. Durable when it returns. */
 int lease_store(const char *path, const Lease *l, const char *here, const Fence *fence, struct storaged_error *err);
 
-/* For leases and tickets: reads the JSON object of a file; -ENOENT, -EBADMSG, … */
-struct json_object;
-int record_read(const char *path, struct json_object **ret);
-int record_write(const char *path, struct json_object *o, const Fence *fence);
 /* A short text, such as a node's name. -EBADMSG: it is missing though required, empty, or too long. */
-int record_get_text(struct json_object *o, const char *key, bool is_required, char *ret, size_t size);
+int record_get_text(json_object *o, const char *key, bool is_required, char *ret, size_t size);
 /* Appends the row that the API shows for this holder. */
-int lease_add_holder(struct json_object *rows, const Lease *l, const char *node);
+int lease_add_holder(json_object *rows, const Lease *l, const char *node);
