@@ -1,14 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The list of unfinished work, and the checks that follow from the table of records: damage, and work that is stuck. */
+#include <time.h>
+
 #include "cluster/membership.h"
 #include "core/doctor/doctor.h"
 #include "core/job/work.h"
+#include "core/move/move.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/ticket.h"
 
-static int load_own(Core *c, void *list, struct storaged_error *err)
+#define STUCK_S 600
+
+/* The journal of a move does not name its task. */
+static int load_own(Core *c, WorkList *list, struct storaged_error *err)
 {
-        return work_list_load(list, &c->paths, RECORD_ON_NODE, c->node, err);
+        int r = work_list_load(list, &c->paths, RECORD_ON_NODE, c->node, err);
+
+        for (size_t i = 0; i < list->n; i++)
+                if (str_eq(list->items[i].kind, record_kinds[RECORD_MOVE].work) &&
+                    move_is_running(list->items[i].object))
+                        list->items[i].state = WORK_RUNNING;
+        return r;
 }
 
 static int load_shared(Core *c, void *list, struct storaged_error *err)
@@ -30,9 +42,9 @@ static void check_task(Job *j, Work *w)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = -EHOSTDOWN;
 
-        if (w->state != WORK_RUNNING)
+        if (w->state != WORK_RUNNING || !w->upid)
                 return;
-        if (w->upid && is_online(job_get_core(j), w->node))
+        if (is_online(job_get_core(j), w->node))
                 r = job_task_status(j, &(NodeTask) { w->node, w->upid }, &status, &why);
         if (r < 0 || status.state != TASK_RUNNING)
                 w->state = r >= 0 || r == -ENOENT ? WORK_STOPPED : WORK_UNKNOWN;
@@ -94,8 +106,9 @@ static void report(Doctor *d, const char *severity, const char *code, const Work
                 strbuf_addf(&action, "to continue: %s", w->resume);
         if (w->undo)
                 strbuf_addf(&action, "%sto undo: %s", w->resume ? "; " : "", w->undo);
-        doctor_row(d, severity, code, w->object, action.data ?: "see pvesm work list", "this %s %s%s%s%s%s", w->kind,
-                   verb, w->step ? ", at the step " : "", w->step ?: "", w->error ? ": " : "", w->error ?: "");
+        doctor_row(d, severity, code, w->object,
+                   action.data ?: "storaged tries again by itself; its log says why that fails", "this %s %s%s%s%s%s",
+                   w->kind, verb, w->step ? ", at the step " : "", w->step ?: "", w->error ? ": " : "", w->error ?: "");
 }
 
 static bool is_damaged(enum record_kind kind, const RecordEntry *entry)
@@ -140,16 +153,21 @@ void check_records(Doctor *d)
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(work_list_deinit) WorkList list = { 0 };
         int n = job_aside(d->job, find_damage, d, &err);
-        int r = n < 0 ? n : load_own(d->core, &list, &err) ?: job_aside(d->job, load_shared, &list, &err);
+        int r = n < 0 ? n : load_own(d->core, &list, &err);
+        size_t n_own = list.n; /* pending work in the cluster directory has codes of its own */
 
+        if (r >= 0)
+                r = job_aside(d->job, load_shared, &list, &err);
         for (size_t i = 0; r >= 0 && i < list.n && i < DOCTOR_ROWS_MAX; i++) {
                 Work *w = &list.items[i];
 
                 if (!str_eq(w->node, d->node))
                         continue;
                 check_task(d->job, w);
-                if (w->state == WORK_STOPPED) {
-                        report(d, "warning", "WORK_STOPPED", w, "has stopped");
+                if (w->state == WORK_STOPPED ||
+                    (i < n_own && w->state == WORK_PENDING && time(NULL) - w->since > STUCK_S)) {
+                        report(d, "warning", "WORK_STOPPED", w,
+                               w->state == WORK_STOPPED ? "has stopped" : "makes no progress");
                         n++;
                 }
         }

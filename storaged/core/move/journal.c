@@ -194,6 +194,13 @@ const Move *move_find(const char *volid)
         return NULL;
 }
 
+bool move_is_running(const char *volid)
+{
+        const Move *m = move_find(volid);
+
+        return m && m->spec;
+}
+
 /* --- JSON */
 
 static int disk_from_json(json_object *o, MoveDisk *d)

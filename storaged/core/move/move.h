@@ -43,6 +43,8 @@ int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storag
 int job_move(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
 /* Unfinished moves and kept old volumes, as this node sees them: [{"from", "to"?, "state", "node", "since"}]. */
 int job_move_list(Job *j, json_object **ret, struct storaged_error *err);
+/* Whether a task of this node is moving the volume, rather than a recovery. */
+bool move_is_running(const char *volid);
 /* Deletes an old volume that a move has kept. 0 also if it is gone; -EINVAL: it exists, and is not marked. */
 int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err);
 

@@ -37,7 +37,7 @@ class RecordTest(DaemonTest):
         with open(self.d.path(self.d.alloc("old", 100, size="4M")), "wb") as f:
             f.write(b"x" * (4 << 20))
         upid = self.d.post(self.d.at("old", "/drain"), to="new", bwlimit=1)
-        wait_until(lambda: [w["step"] for w in self.d.get("/cluster/work") if w["kind"] == "move"] == ["copying"], "the move has begun")
+        wait_until(lambda: [w["state"] for w in self.d.get("/cluster/work") if w["kind"] == "move"] == ["running"], "the move has begun")
         return upid
 
 
@@ -227,6 +227,14 @@ class Work(RecordTest):
         self.assertEqual((work["state"], work["since"]), ("stopped", 1))
         self.d.pvesm(*work["undo"].split()[1:], "--keep")
         self.assertEqual(self.d.get("/cluster/work"), [])
+
+    def test_a_join_without_progress_is_stuck(self):
+        journal = os.path.join(self.root, "var/lib/storaged/join.json")
+        with open(journal, "w", encoding="utf-8") as f:
+            f.write('{"corosync_conf":"","step":"start"}')
+        self.assertEqual(self.findings("/cluster/doctor", "WORK_STOPPED"), [])
+        os.utime(journal, (1, 1))
+        self.assertEqual(len(self.findings("/cluster/doctor", "WORK_STOPPED")), 1)
 
     def test_the_doctor_names_damaged_records(self):
         self.assertEqual(self.findings("/cluster/doctor", "RECORDS", "RECORD_DAMAGED"), [("RECORDS", None)])

@@ -207,6 +207,7 @@ static void expect(const char *expected)
                 const char *object = json_get_string(row, "object");
 
                 assert_non_null(json_get_string(row, "summary"));
+                object = strstr(object ?: "", "priv/") ?: object; /* a path, without the temporary root */
                 if (!str_eq(json_get_string(row, "severity"), "ok"))
                         strbuf_addf(&lines, "%s %s %s %s %s\n", json_get_string(row, "node"),
                                     json_get_string(row, "check"), json_get_string(row, "severity"),
@@ -221,11 +222,12 @@ static void healthy_node(void **state)
 {
         (void) state;
         make("lock/storage-a", NULL, 60);
-        make("storaged/leases/a/one", "{\"volume\":\"a:one\",\"node\":\"n2\"}", 0);
+        make("storaged/leases/a/one", "{\"volume\":\"a:one\",\"node\":\"n2\",\"mode\":\"exclusive\",\"generation\":1}",
+             0);
         play_run(examine_node);
         assert_string_equal(play->calls.data, "health local\nhealth all\ndoctor dir\n");
         expect("");
-        assert_int_equal(json_object_array_length(play->result), 10);
+        assert_int_equal(json_object_array_length(play->result), 11);
 }
 
 static void findings_of_storages_and_plugins(void **state)
@@ -261,7 +263,8 @@ static void leftovers_in_the_cluster_directory(void **state)
 
         (void) state;
         make("lock/storage-a", NULL, 1000);
-        make("storaged/leases/a/one", "{\"volume\":\"a:one\",\"node\":\"gone\"}", 0);
+        make("storaged/leases/a/one",
+             "{\"volume\":\"a:one\",\"node\":\"gone\",\"mode\":\"exclusive\",\"generation\":1}", 0);
         make("storaged/leases/a/broken", "{", 0);
         make("storaged/luns/3600a", "{\"wwid\":\"3600a\",\"step\":\"unmap\"}", 0);
         make("storaged/tickets", NULL, 0);
@@ -271,7 +274,7 @@ static void leftovers_in_the_cluster_directory(void **state)
         play_run(examine_node);
         expect("n1 quorum warning NODE_OFFLINE n2\nn1 locks warning STALE_LOCK storage-a\n"
                "n1 leases warning LEASE_OF_UNKNOWN_NODE a:one\nn1 migrations warning STALE_TICKET a:two\n"
-               "n1 LUNs warning LUN_REMOVAL 3600a\n");
+               "n1 records error RECORD_DAMAGED priv/storaged/leases/a/broken\nn1 LUNs warning LUN_REMOVAL 3600a\n");
 }
 
 static void nodes_that_differ(void **state)

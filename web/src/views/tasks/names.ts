@@ -60,6 +60,12 @@ export const taskName = catalogue({
   vgaccept: ['Accept volume group', 'Volume-Gruppe übernehmen', '接受卷组', 'Прийняття групи томів'],
   vgconvert: ['Change lock type', 'Sperrtyp ändern', '更改锁类型', 'Зміна типу блокування'],
   vgstart: ['Start locks', 'Sperren starten', '启动锁', 'Запуск блокувань'],
+  configrestore: [
+    'Restore configuration',
+    'Konfiguration wiederherstellen',
+    '恢复配置',
+    'Відновлення конфігурації',
+  ],
   'ceph-repair': ['Repair Ceph', 'Ceph reparieren', '修复 Ceph', 'Виправлення Ceph'],
   cephcreatepool: ['Create pool', 'Pool erstellen', '创建存储池', 'Створення пулу'],
   'ceph-pool-destroy': ['Remove pool', 'Pool entfernen', '移除存储池', 'Вилучення пулу'],
