@@ -28,6 +28,7 @@
 #include "core/config/config-file.h"
 #include "core/config/foreign.h"
 #include "core/config/options.h"
+#include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
 #include "core/guest/agent.h"
 #include "core/fencing/roster.h"
@@ -411,7 +412,7 @@ static void on_defined(Job *j, Defining *d, bool is_written)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         manage_on_defined(j, d, is_written);
-        if (is_written && group_get_name(d->storage) &&
+        if (is_written && storage_get_volume_group(d->storage) &&
             (!pve_is_host(job_get_core(j)) || job_managed_get(j, d->id, &ignored) > 0))
                 unleased_adopt(j, d);
 }

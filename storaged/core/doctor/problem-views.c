@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/doctor/problem-views.h"
 
+#include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
 #include "core/monitor/group-problems.h"
 #include "core/monitor/monitor.h"
@@ -34,7 +35,8 @@ static void refresh_status(Job *j, const char *storage, bool is_patient)
 static bool has_group(const Core *c, const char *storage)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
-                if (group_get_name(c->config->storages[i]) && (!storage || str_eq(c->config->storages[i]->id, storage)))
+                if (storage_get_volume_group(c->config->storages[i]) &&
+                    (!storage || str_eq(c->config->storages[i]->id, storage)))
                         return true;
         return false;
 }

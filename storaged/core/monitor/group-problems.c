@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "core/config/traits.h"
 #include "core/guest/records.h"
 #include "core/job/duty.h"
 #include "core/monitor/lun-watch.h"
@@ -73,7 +74,7 @@ static int find_open_twice(Job *j, const char *storage, json_object *rows)
 
         if (!s || !storage_config_is_enabled_on(s, c->node) || !unleased_can_be_active(c, s))
                 return 0;
-        (void) snprintf(vg, sizeof(vg), "%s", group_get_name(s));
+        (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
         r = sharing_list_nodes(c, s, &nodes);
         return r < 0 || nodes.n < 2 ? r : compare_open(j, storage, vg, &nodes, rows);
 }
@@ -117,7 +118,7 @@ void job_open_volumes_read(Job *j, const char *storage)
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if (group_get_name(s) && (!storage || str_eq(s->id, storage)))
+                if (storage_get_volume_group(s) && (!storage || str_eq(s->id, storage)))
                         (void) strlist_adds(&ids, s->id); /* else its last result stays */
         }
         for (size_t i = 0; i < ids.n && !c->is_stopping; i++)
@@ -152,13 +153,13 @@ static void add_lookalike(Problems *list, const StorageConfig *s, const char *ww
                 problem_add(list, &p,
                             "LUN %s has a copy of volume group %s, such as a snapshot of the array: storaged does not "
                             "use it, but LVM's own commands may",
-                            wwid, group_get_name(s));
+                            wwid, storage_get_volume_group(s));
         } else {
                 p.remedy = "if it belongs to a guest, run `pvesm vg guard` on each node";
                 problem_add(list, &p,
                             "LUN %s has another volume group called %s: storaged does not use it, but LVM's own "
                             "commands may",
-                            wwid, group_get_name(s));
+                            wwid, storage_get_volume_group(s));
         }
 }
 
@@ -209,7 +210,7 @@ void problems_of_group(Problems *list, const StorageConfig *s)
 {
         const WatchedStorage *w = storage_watch_find(list->core->monitor, s->id);
 
-        if (!w || !group_get_name(s))
+        if (!w || !storage_get_volume_group(s))
                 return;
         check_lookalikes(list, s, w);
         check_open_twice(list, s, w);

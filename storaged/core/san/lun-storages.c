@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "core/config/traits.h"
 #include "core/san/lun.h"
 #include "core/storage/group.h"
 #include "wire/json-rows.h"
@@ -86,7 +87,7 @@ static int mark(json_object *lun, const StorageConfig *s, const VgRecord *record
 
         if (kin == VG_KIN_OWN || is_base(storage_config_get(s, "base"), json_get_string(lun, "wwid")))
                 return push(lun, "storages", s->id);
-        if (!vg_record_exists(record) && group_get_name(s) && has_group(lun, group_get_name(s)))
+        if (!vg_record_exists(record) && storage_get_volume_group(s) && has_group(lun, storage_get_volume_group(s)))
                 return push(lun, "storages", s->id) ?: push(lun, "by_name", s->id);
         if (kin == VG_KIN_NONE)
                 return 0;
@@ -109,7 +110,7 @@ int luns_mark_storages(const Core *c, json_object *luns)
                 const StorageConfig *s = c->config->storages[k];
                 AUTO(vg_record_deinit) VgRecord record = { 0 };
 
-                if (!group_get_name(s) && !storage_config_get(s, "base"))
+                if (!storage_get_volume_group(s) && !storage_config_get(s, "base"))
                         continue;
                 group_read_record(c, s, &record);
                 for (size_t i = 0; r >= 0 && (lun = json_get_row(luns, i)); i++)

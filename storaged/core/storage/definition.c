@@ -17,6 +17,7 @@
 #include "core/config/config-file.h"
 #include "core/config/pairs.h"
 #include "core/config/secret.h"
+#include "core/config/traits.h"
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
@@ -365,7 +366,7 @@ static void conclude(Job *j, Edit *e, bool is_written)
 /* A new storage must not inherit the record of a volume group, and one that is gone leaves none. */
 static void forget_group(Job *j, const Edit *e, const Config *config)
 {
-        if (config && group_get_name(config_find(config, e->id)))
+        if (config && storage_get_volume_group(config_find(config, e->id)))
                 job_group_forget(j, e->id);
 }
 

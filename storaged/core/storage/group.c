@@ -12,11 +12,6 @@
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
 
-const char *group_get_name(const StorageConfig *s)
-{
-        return storage_get_volume_group(s);
-}
-
 /* --- records */
 
 static bool read_in(const Core *c, enum record_kind kind, const StorageConfig *s, VgRecord *ret)
@@ -28,7 +23,7 @@ static bool read_in(const Core *c, enum record_kind kind, const StorageConfig *s
         if (record_path(&c->paths, kind, s->id, &path) < 0 ||
             fs_glance_file(path, VG_RECORD_BYTES_MAX, &text, &len) < 0 || vg_record_parse(text, len, ret) < 0)
                 return false;
-        if (!str_eq(ret->name, group_get_name(s)))
+        if (!str_eq(ret->name, storage_get_volume_group(s)))
                 vg_record_deinit(ret);
         return vg_record_exists(ret);
 }
@@ -117,7 +112,7 @@ static void on_config(Core *c, const DutyEvent *e)
         for (size_t i = 0; i < names.n; i++) {
                 const char *id = names.items[i];
 
-                if (!group_get_name(config_find(c->config, id)))
+                if (!storage_get_volume_group(config_find(c->config, id)))
                         job_begin(c,
                                   &(JobSpec) { "forget", id, .run = forget_run, .data = strdup(id), .free_data = free },
                                   on_forgotten, NULL);
@@ -133,7 +128,8 @@ static bool are_siblings(const Core *c, const StorageConfig *a, const StorageCon
         AUTO(vg_record_deinit) VgRecord x = { 0 };
         AUTO(vg_record_deinit) VgRecord y = { 0 };
 
-        if (a == b || (!a->is_shared && !b->is_shared) || !str_eq(group_get_name(a), group_get_name(b)))
+        if (a == b || (!a->is_shared && !b->is_shared) ||
+            !str_eq(storage_get_volume_group(a), storage_get_volume_group(b)))
                 return false;
         group_read_record(c, a, &x);
         group_read_record(c, b, &y);
@@ -142,7 +138,7 @@ static bool are_siblings(const Core *c, const StorageConfig *a, const StorageCon
 
 int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret)
 {
-        for (size_t i = 0, n = group_get_name(s) ? c->config->n_storages : 0; i < n; i++)
+        for (size_t i = 0, n = storage_get_volume_group(s) ? c->config->n_storages : 0; i < n; i++)
                 if (are_siblings(c, s, c->config->storages[i]) && strlist_adds(ret, c->config->storages[i]->id) < 0)
                         return -ENOMEM;
         return 0;
@@ -159,7 +155,7 @@ int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t
 
         if (r < 0 || siblings.n == 0)
                 return r;
-        if (str_printf(&name, "storaged-vg-%.100s", group_get_name(s)) < 0)
+        if (str_printf(&name, "storaged-vg-%.100s", storage_get_volume_group(s)) < 0)
                 return -ENOMEM;
         for (char *plus = strchr(name, '+'); plus; plus = strchr(plus, '+')) /* not allowed in the name of a lock */
                 *plus = '_';

@@ -7,8 +7,6 @@
 #include "core/nodes/everywhere.h"
 #include "wire/vg-record.h"
 
-/* The name of its group; NULL for other types. */
-const char *group_get_name(const StorageConfig *s);
 /* Waits only for a moment. *ret stays empty if there is no record, or if it can't be read. */
 void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret);
 /* Removes the records of a storage, so that a new one of that name starts afresh. */

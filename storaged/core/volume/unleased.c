@@ -22,7 +22,7 @@ bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };
 
-        if (!group_get_name(s) || !s->is_shared)
+        if (!storage_get_volume_group(s) || !s->is_shared)
                 return false;
         group_read_record(c, s, &record);
         return !record.has_locks;
@@ -85,7 +85,7 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
                 return error_set(err, -ENOMEM, "out of memory");
         if (nodes.n == 0)
                 return 0;
-        (void) snprintf(k->vg, sizeof(k->vg), "%s", group_get_name(s));
+        (void) snprintf(k->vg, sizeof(k->vg), "%s", storage_get_volume_group(s));
         a.nodes = (const char *const *) nodes.items;
         r = job_act(j, &a, &answers, &why);
         if (r < 0 && answers.n == 0)
@@ -233,7 +233,7 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
 
         if (r < 0)
                 return error_set(err, r, "out of memory");
-        r = job_group_ask_active(j, group_get_name(s), (const char *const *) nodes.items, &a->first, err);
+        r = job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->first, err);
         for (const NodeAnswer *one = a->first.items; r >= 0 && one < a->first.items + a->first.n; one++) {
                 is_any_active |= json_count_rows(json_get(one->data, "active")) > 0;
                 warn_of_other_lun(job_get_core(j), a->defining, one);
@@ -245,7 +245,8 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
                 return r;
         r = job_lock_storage(j, s->id, LOCK_WAIT_USEC, &a->lock, err);
         if (r >= 0)
-                r = job_group_ask_active(j, group_get_name(s), (const char *const *) nodes.items, &a->second, err);
+                r = job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->second,
+                                         err);
         if (r >= 0)
                 r = cluster_lock_prove(a->lock, &a->fence, err);
         return r < 0 ? r : job_aside(j, give_leases, a, err);
@@ -256,7 +257,7 @@ void unleased_adopt(Job *j, Defining *d)
         AUTO(adoption_deinit) Adoption a = { .defining = d };
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (group_get_name(d->storage) && d->storage->is_shared && !d->storage->is_disabled &&
+        if (storage_get_volume_group(d->storage) && d->storage->is_shared && !d->storage->is_disabled &&
             (d->is_new || pairs_get(d->given, "shared")) && adopt(j, &a, &err) < 0)
                 warn(d, "storage '%s': the volumes that are in use may lack their leases: %.600s", d->id, err.text);
 }
