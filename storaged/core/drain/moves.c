@@ -18,7 +18,7 @@ typedef struct Round {
         Drain *drain;
         DrainPlan *plan;
         size_t n_running, n_ended, parallel;
-        uint64_t total;
+        bool has_phase; /* one of its moves has given the task its phase in this step */
 } Round;
 
 static uint64_t share_of(const Round *round, const DrainMove *m)
@@ -96,12 +96,13 @@ static void follow(Job *j, Round *round, DrainMove *m)
                         end(j, round, m, why.text);
                 return;
         }
-        task_set_phase(job_get_task(j), /* several moves have no common phase */
-                       round->n_running == 1 && status.state == TASK_RUNNING ? status.phase : NULL);
         if (status.state != TASK_RUNNING) {
                 note_result(j, round, m, &status);
                 return;
         }
+        if (!round->has_phase) /* that of the first move; a node of 0.2.0 names none */
+                task_set_phase(job_get_task(j), status.phase[0] ? status.phase : "copying");
+        round->has_phase = true;
         m->done = MAX(m->done, task_status_scale(&status, m->volume.size)); /* each phase starts at 0 */
         task.user = round->drain->record.user;
         if (kib != m->kib && job_task_limit(j, &task, kib, &why) >= 0)
@@ -129,12 +130,13 @@ static int step(Job *j, Round *round, struct storaged_error *err)
         int r = 0;
 
         save_limit(j, round->drain);
+        round->has_phase = false;
         VEC_EACH (m, &round->plan->moves) {
                 if (m->state == DRAIN_MOVE_RUNNING)
                         follow(j, round, m);
                 done += m->done;
         }
-        job_progress(j, round->drain->moved_bytes + done, round->total);
+        job_progress(j, round->drain->moved_bytes + done, round->drain->total_bytes);
         if (node_check_quorum(job_get_core(j), NULL, &why) < 0)
                 return 0;
         VEC_EACH (m, &round->plan->moves)
@@ -151,14 +153,27 @@ static void stop_all(Job *j, const Round *round)
                         drain_task_stop(j, &(NodeTask) { m->volume.node, m->upid });
 }
 
+/* What is blocked now may move in a later round, and the total of the progress must not grow then. */
+static uint64_t count_bytes(const DrainPlan *plan)
+{
+        uint64_t bytes = 0;
+
+        VEC_EACH (m, &plan->moves)
+                bytes += m->volume.size;
+        VEC_EACH (o, &plan->blocked)
+                bytes += o->volume.size;
+        return bytes;
+}
+
 int drain_run_moves(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *err)
 {
-        Round round = { .drain = d, .plan = plan, .parallel = d->record.parallel ?: 1, .total = d->moved_bytes };
+        Round round = { .drain = d, .plan = plan, .parallel = d->record.parallel ?: 1 };
         uint64_t pause = POLL_MIN_USEC;
         int r;
 
-        VEC_EACH (m, &plan->moves)
-                round.total += m->volume.size;
+        if (d->total_bytes == 0)
+                task_set_phase(job_get_task(j), "preparing");
+        d->total_bytes = MAX(d->total_bytes, d->moved_bytes + count_bytes(plan));
         do {
                 size_t n_ended = round.n_ended;
 

@@ -34,7 +34,7 @@ typedef struct Drain {
         bool is_begun;       /* the record exists, so kept old volumes are the drain's own */
         Limit *limit;
         unsigned n_moved, n_deleted;
-        uint64_t moved_bytes;
+        uint64_t moved_bytes, total_bytes;
         struct storaged_error failure; /* of the last move that failed */
 } Drain;
 

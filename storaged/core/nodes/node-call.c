@@ -204,14 +204,14 @@ static int watch(Job *j, const NodeTask *task, const TaskFollow *how, TaskStatus
 
                 if (r < 0)
                         return r;
-                if (share && is_measurable(status)) {
+                if (share && share->total > 0 && is_measurable(status)) {
                         most = MAX(most, task_status_scale(status, share->size));
                         job_progress(j, share->before + most, share->total);
                 } else if (!share && status->has_progress) {
                         job_progress(j, status->done, status->total);
                 }
-                if (share)
-                        task_set_phase(job_get_task(j), status->state == TASK_RUNNING ? status->phase : NULL);
+                if (share && status->phase[0])
+                        task_set_phase(job_get_task(j), status->phase);
         }
         return 0;
 }

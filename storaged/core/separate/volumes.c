@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "core/guest/inventory.h"
 #include "core/guest/switch.h"
+#include "core/job/task.h"
 #include "core/move/move.h"
 #include "core/separate/parts.h"
 #include "core/storage/storage.h"
@@ -87,6 +88,7 @@ static int transfer(Job *j, const Separation *s, const SeparateVolume *v, const 
         get_storage(volid, id);
         (void) snprintf(limit, sizeof(limit), "%" PRIu64, s->request->has_bwlimit ? s->request->bwlimit : s->bwlimit);
         job_log(j, "  %s", volid);
+        task_set_phase(job_get_task(j), "copying"); /* until its task names another one */
         r = job_task_start(j, &call, &upid, err);
         (void) fault_point("separate.volume.begun");
         if (r >= 0)
