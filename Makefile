@@ -22,7 +22,7 @@ CFLAGS_OURS := -std=gnu17 $(OPT) -g $(WARN) $(HARDEN) $(SAN) -fvisibility=hidden
 LDFLAGS_OURS := -Wl,-z,relro,-z,now,--gc-sections,--as-needed $(SAN)
 
 PKG := pkg-config
-LIBS_COMMON := -ljson-c -lnettle
+LIBS_COMMON := -ljson-c -lnettle -lxxhash
 # A cluster is known from Corosync where its libraries are; storaged/cluster/corosync-none.c stands in where not.
 HAVE_COROSYNC := $(shell $(PKG) --exists libquorum libcmap libcpg libvotequorum 2>/dev/null && echo yes)
 LIBS_COROSYNC := $(if $(HAVE_COROSYNC),$(shell $(PKG) --libs libquorum libcmap libcpg libvotequorum))
@@ -41,7 +41,7 @@ CLI_OBJ := $(CLI_SRC:%.c=$(B)/obj/%.o)
 PLUGINS := $(patsubst plugins/%/plugin.mk,%,$(wildcard plugins/*/plugin.mk))
 PLUGIN_COMMON_SRC := $(wildcard plugins/common/*.c plugins/common-tree/*.c plugins/common-file/*.c)
 # Our plugins share these parts with the daemon (tools/check-layers); plugins/plugin.map keeps them inside the .so.
-PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/libnbd base/str base/textfile base/untrusted wire/backup-name wire/image-probe wire/image-qcow2 wire/image-vmdk wire/json wire/json-rows wire/vg-record wire/wwid)
+PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/str base/textfile base/untrusted wire/backup-name wire/image-probe wire/image-qcow2 wire/image-vmdk wire/json wire/json-rows wire/vg-record wire/wwid)
 # What the storages of Ceph share: a connection, its limits, monitors' commands. Linked by them alone.
 CEPH_COMMON_SRC := $(wildcard plugins/common-ceph/*.c)
 CEPH_COMMON_OBJ := $(CEPH_COMMON_SRC:%.c=$(B)/obj/%.o)

@@ -584,7 +584,7 @@ int run_export(Cli *c)
                        : open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOCTTY, 0666);
         if (fd < 0)
                 return cli_param_error(c, "filename", "can't open '%s' for writing: %s", file, strerror(errno));
-        if (stream_new(&s, &c->paths, fd, true, &err) < 0)
+        if (stream_new(&s, &c->paths, fd, true, !args_get(&c->args, "node"), &err) < 0)
                 r = cli_error("%s", err.text);
         else
                 r = run_stream(c, s, "to", to_stdout || c->format != OUTPUT_TEXT ? stderr : stdout, &result);
@@ -611,7 +611,7 @@ int run_import(Cli *c)
         if (r < 0)
                 return *err.param || r == -ENOENT ? cli_param_error(c, "filename", "%s", err.text)
                                                   : cli_error("%s", err.text);
-        if (stream_new(&s, &c->paths, fd, false, &err) < 0)
+        if (stream_new(&s, &c->paths, fd, false, !args_get(&c->args, "node"), &err) < 0)
                 return cli_error("%s", err.text);
         r = run_stream(c, s, "from", follow_log_file(c), &result);
         if (r != 0 || c->format != OUTPUT_TEXT)

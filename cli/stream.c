@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
+ * A regular file is handed over to the worker, whose copy engine skips its holes. In all other cases a thread copies
+ * between the worker's socket and our descriptor.
+ *
  * splice(2) moves the data through a pipe. Where it is not supported, for example for a file that was opened for
  * appending, the data is read and written. An export to a file leaves holes for zeros, so an image of 32 GiB with 2 GiB
  * of data takes 2 GiB. If our side fails, the task is stopped before the worker sees the end of the stream: otherwise
@@ -24,6 +27,7 @@
 
 #include "base/parse.h"
 #include "base/str.h"
+#include "wire/frame.h"
 
 #define PIECE (1u << 20)
 #define BUFFER (256u << 10)
@@ -36,6 +40,7 @@ struct Stream {
         char *path, *url;
         int listen_fd, fd;
         bool is_export;
+        bool offers_file; /* the socket is one for packets: see take_file() in host/worker/call-stream.c */
         pthread_t thread;
         bool has_thread;
         /* Events for the thread: no new connection will come; stop at once; on_failure is set. */
@@ -253,6 +258,25 @@ static int accept_worker(const Stream *s)
         }
 }
 
+/* Returns the socket to copy from or to, or a negative errno if there is nothing left to do. Takes `connection`. */
+static int offer_file(const Stream *s, int connection)
+{
+        AUTO(closep) int peer = connection;
+        FrameHeader header;
+        int fd = -EBADF;
+
+        if (wait_for(s, peer, POLLIN) < 0 || frame_recv_packet(peer, &header, sizeof(header), &fd) <= 0)
+                return -ECANCELED;
+        if (fd >= 0) {
+                (void) fcntl(fd, F_SETFL, O_NONBLOCK);
+                return fd;
+        }
+        /* The worker stops if this connection ends, and reports all errors. */
+        if (frame_send(peer, FRAME_ANSWER, 0, NULL, 0, s->fd) >= 0)
+                (void) wait_for(s, peer, POLLIN);
+        return -ECANCELED;
+}
+
 static void *stream_thread(void *userdata)
 {
         Stream *s = userdata;
@@ -260,6 +284,8 @@ static void *stream_thread(void *userdata)
         bool out_failed = false;
         int r;
 
+        if (peer >= 0 && s->offers_file)
+                peer = offer_file(s, TAKE_FD(peer));
         if (peer < 0)
                 return NULL;
         r = s->is_export ? copy(s, peer, s->fd, &out_failed) : copy(s, s->fd, peer, &out_failed);
@@ -315,7 +341,15 @@ static int start_thread(Stream *s)
         return -r;
 }
 
-int stream_new(Stream **ret, const Paths *paths, int fd, bool is_export, struct storaged_error *err)
+/* Files in /proc and the like are regular too, but have no size. */
+static bool has_content(int fd)
+{
+        struct stat st;
+
+        return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0;
+}
+
+int stream_new(Stream **ret, const Paths *paths, int fd, bool is_export, bool is_local, struct storaged_error *err)
 {
         const char *tmp = getenv("TMPDIR");
         AUTO(stream_freep) Stream *s = calloc(1, sizeof(*s));
@@ -330,7 +364,9 @@ int stream_new(Stream **ret, const Paths *paths, int fd, bool is_export, struct 
         s->late_fd = eventfd(0, EFD_CLOEXEC);
         s->stop_fd = eventfd(0, EFD_CLOEXEC);
         s->ready_fd = eventfd(0, EFD_CLOEXEC);
-        s->listen_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        /* The worker would write with root's quota. */
+        s->offers_file = is_local && geteuid() == 0 && (is_export ? can_have_holes(fd) : has_content(fd));
+        s->listen_fd = socket(AF_UNIX, (s->offers_file ? SOCK_SEQPACKET : SOCK_STREAM) | SOCK_CLOEXEC, 0);
         if (s->listen_fd < 0 || s->late_fd < 0 || s->stop_fd < 0 || s->ready_fd < 0)
                 return error_set(err, -errno, "can't create a socket: %s", strerror(errno));
         r = stream_listen(s, paths->run);

@@ -10,7 +10,6 @@
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
 #include "common-file/newfile.h"
-#include "common/qemu-img.h"
 #include "common-file/holders.h"
 
 #define ALLOC_UNIT 512u /* the target of a mirror must have the exact size of its source */
@@ -116,7 +115,7 @@ static int resize_with_qemu(FileStore *fs, STORAGED_VOL, const char *rel, uint64
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
         argv[n++] = graph;
         argv[n++] = size;
-        return qemu_img_run(fs, argv, "resize", rel, err);
+        return store_qemu_img(fs, argv, "resize", rel, err);
 }
 
 static int virtual_size(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t format, uint64_t *ret,

@@ -8,11 +8,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common-file/chain.h"
+#include "common-file/holders.h"
 #include "common/chain-step.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
 #include "common/open-files.h"
-#include "common/qemu-img.h"
 #include "common-file/store.h"
 
 static int image_path(FileStore *fs, STORAGED_VOL, const char *name, char ret[static TREE_PATH_MAX],
@@ -131,10 +132,10 @@ static int set_backing(FileStore *fs, STORAGED_VOL, const char *child, const cha
                 r = store_may_commit(fs, err);
         if (r < 0)
                 return r;
-        return qemu_img_run(fs,
-                            (const char *const[]) { "qemu-img", "rebase", "-u", "-f", "qcow2", "-b",
-                                                    strrchr(snap_rel, '/') + 1, "-F", "qcow2", path, NULL },
-                            "set the backing file of", rel, err);
+        return store_qemu_img(fs,
+                              (const char *const[]) { "qemu-img", "rebase", "-u", "-f", "qcow2", "-b",
+                                                      strrchr(snap_rel, '/') + 1, "-F", "qcow2", path, NULL },
+                              "set the backing file of", rel, err);
 }
 
 int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)

@@ -18,7 +18,6 @@
 #include "common-file/graph.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
-#include "common/qemu-img.h"
 #include "common-file/store.h"
 
 void chain_deinit(Chain *c)
@@ -137,10 +136,11 @@ static int make_overlay(FileStore *fs, const char *rel, const char *backing, uin
                 return r;
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
         tmp->tree = fs->data;
-        r = qemu_img_run(fs,
-                         (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing, "-F",
-                                                 "qcow2", "-o", "extended_l2=on,cluster_size=128k", path, size, NULL },
-                         "create the overlay of", rel, err);
+        r = store_qemu_img(fs,
+                           (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing, "-F",
+                                                   "qcow2", "-o", "extended_l2=on,cluster_size=128k", path, size,
+                                                   NULL },
+                           "create the overlay of", rel, err);
         if (r < 0)
                 return r;
         r = fs->data->ops->chmod(fs->data, tmp->rel, STORE_FILE_MODE);
@@ -266,7 +266,7 @@ static int run_merge(FileStore *fs, const char *const argv[], const char *action
         int r = can_lock ? host->lock(host->handle, false, err) : 0;
 
         if (r == 0)
-                r = qemu_img_run(fs, argv, action, rel, err);
+                r = store_qemu_img(fs, argv, action, rel, err);
         return r == 0 && can_lock ? host->lock(host->handle, true, err) : r;
 }
 

@@ -2,9 +2,8 @@
 #pragma once
 /* Snapshots as a chain of files: snap-<name>-<file> is the state at the snapshot, the image is an overlay on it. */
 #include "common-file/filestore.h"
+#include "common/chain-step.h"
 #include "wire/image.h"
-
-#define CHAIN_MAX 256
 
 typedef struct ChainLink {
         char file[TREE_NAME_MAX]; /* snap-… */

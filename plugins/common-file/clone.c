@@ -13,7 +13,6 @@
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
 #include "common-file/newfile.h"
-#include "common/qemu-img.h"
 
 /* Passes the size, so that qemu-img needn't open the template. */
 static int make_clone(FileStore *fs, STORAGED_VOL, uint64_t bytes, NewFile *f, struct storaged_error *err)
@@ -27,11 +26,11 @@ static int make_clone(FileStore *fs, STORAGED_VOL, uint64_t bytes, NewFile *f, s
                                  vol->volname);
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) (bytes + 511) / 512 * 512);
         if (r == 0)
-                r = qemu_img_run(fs,
-                                 (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing,
-                                                         "-F", vol->format, "-o", "extended_l2=on,cluster_size=128k",
-                                                         path, size, NULL },
-                                 "create the linked clone", f->rel, err);
+                r = store_qemu_img(fs,
+                                   (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b",
+                                                           backing, "-F", vol->format, "-o",
+                                                           "extended_l2=on,cluster_size=128k", path, size, NULL },
+                                   "create the linked clone", f->rel, err);
         if (r < 0)
                 return r;
         r = fs->data->ops->chmod(fs->data, f->tmp.rel, STORE_FILE_MODE);

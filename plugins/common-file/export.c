@@ -10,13 +10,11 @@
 #include <sys/stat.h>
 
 #include "common-file/chain.h"
-#include "common-file/export.h"
 #include "common-file/graph.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
-#include "common/nbd.h"
 #include "common-file/store.h"
-#include "common/stream-io.h"
+#include "common/stream.h"
 
 static bool has_word(const char *words, const char *word)
 {
@@ -39,90 +37,27 @@ static bool is_exportable(STORAGED_VOL, const char *stream, bool with_snapshots)
         return false;
 }
 
-/* Sends a file; holes are not read but sent as zeroes. */
-static int export_file(FileStore *fs, const char *rel, uint64_t size, Stream *s, struct storaged_error *err)
+static int export_file(FileStore *fs, const char *rel, uint64_t size, struct storaged_stream *s,
+                       struct storaged_error *err)
 {
         AUTO(closep) int fd = tree_local_openat(fs->data, rel, O_RDONLY | O_NONBLOCK, 0);
+        char path[TREE_PATH_MAX];
+        struct storaged_disk disk = {
+                .size = sizeof(disk), .name = path, .fd = fd, .self = &(StoreFile) { fs, rel }, .explain = store_explain
+        };
         struct stat st;
-        uint64_t at = 0, end;
         int r;
 
         if (fd < 0)
                 return store_fail(fs, err, fd, "export", rel);
         if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
                 return store_fail(fs, err, -EINVAL, "export", rel);
-        end = (uint64_t) st.st_size;
-        s->total = end;
-        r = stream_write_size(s, size, err);
-        while (r == 0 && at < end) {
-                off_t data = lseek(fd, (off_t) at, SEEK_DATA), hole;
-                uint64_t next;
-
-                if (data < 0 && errno != ENXIO)
-                        data = (off_t) at; /* a file system without holes */
-                next = data < 0 || (uint64_t) data > end ? end : (uint64_t) data;
-                r = stream_write_zeroes(s, next - at, err);
-                at = next;
-                if (r < 0 || at == end)
-                        break;
-                hole = lseek(fd, (off_t) at, SEEK_HOLE);
-                next = hole < 0 || (uint64_t) hole > end || (uint64_t) hole <= at ? end : (uint64_t) hole;
-                while (r == 0 && at < next) {
-                        size_t n = next - at < STREAM_CHUNK ? (size_t) (next - at) : STREAM_CHUNK;
-                        ssize_t k = pread(fd, s->buf, n, (off_t) at);
-
-                        if (k < 0 && errno == EINTR)
-                                continue;
-                        if (k <= 0) /* truncated while we read it */
-                                return store_fail(fs, err, k < 0 ? -errno : -EIO, "read", rel);
-                        r = stream_write(s, s->buf, (size_t) k, err);
-                        at += (uint64_t) k;
-                }
-        }
-        return r;
+        s->bytes = size;
+        r = store_absolute(fs, rel, path, err);
+        return r < 0 ? r : fs->host->stream_send(fs->host->handle, s, &disk, err);
 }
 
-static int send_view(NbdImage *image, Stream *s, struct storaged_error *err)
-{
-        uint64_t size, at = 0;
-        int r = nbd_image_size(image, &size, err);
-
-        if (r < 0)
-                return r;
-        s->total = size;
-        r = stream_write_size(s, size, err);
-        while (r == 0 && at < size) {
-                uint64_t n;
-                bool is_zero;
-
-                r = nbd_image_extent(image, at, size - at, &n, &is_zero, err);
-                if (r == 0 && is_zero) {
-                        r = stream_write_zeroes(s, n, err);
-                        at += n;
-                        continue;
-                }
-                for (uint64_t end = at + n; r == 0 && at < end;) {
-                        size_t k = end - at < STREAM_CHUNK ? (size_t) (end - at) : STREAM_CHUNK;
-
-                        r = nbd_image_read(image, s->buf, k, at, err);
-                        if (r == 0)
-                                r = stream_write(s, s->buf, k, err);
-                        at += k;
-                }
-        }
-        return r;
-}
-
-int export_guest_view(FileStore *fs, const char *rel, const char *format, const char *snap, Stream *s,
-                      struct storaged_error *err)
-{
-        AUTO(nbd_image_close) NbdImage image = { 0 };
-        int r = nbd_image_open(fs, rel, format, snap, false, &image, err);
-
-        return r < 0 ? r : send_view(&image, s, err);
-}
-
-static int export_tar(FileStore *fs, const char *rel, Stream *s, struct storaged_error *err)
+static int export_tar(FileStore *fs, const char *rel, struct storaged_stream *s, struct storaged_error *err)
 {
         char path[TREE_PATH_MAX];
         const char *const argv[] = { "tar",
@@ -147,8 +82,9 @@ static int export_tar(FileStore *fs, const char *rel, Stream *s, struct storaged
         struct storaged_proc_result result = { .size = sizeof(result) };
         int r = store_absolute(fs, rel, path, err);
 
+        s->bytes = 0; /* a directory has no virtual size */
         if (r == 0)
-                r = stream_write_size(s, 0, err); /* a directory has no virtual size */
+                r = fs->host->stream_send(fs->host->handle, s, NULL, err);
         if (r == 0)
                 r = fs->host->proc_run(fs->host->handle, &proc, &result, err);
         free(result.out);
@@ -158,7 +94,8 @@ static int export_tar(FileStore *fs, const char *rel, Stream *s, struct storaged
 }
 
 /* Sends the image file. It must not depend on other files. */
-static int export_image_file(FileStore *fs, STORAGED_VOL, const char *rel, Stream *s, struct storaged_error *err)
+static int export_image_file(FileStore *fs, STORAGED_VOL, const char *rel, struct storaged_stream *s,
+                             struct storaged_error *err)
 {
         ImageInfo info;
         int r = image_read(fs->data, rel, layout_format(vol->format), &info);
@@ -172,11 +109,16 @@ static int export_image_file(FileStore *fs, STORAGED_VOL, const char *rel, Strea
 }
 
 /* Sends what the guest sees: the image and its backing files in this storage. */
-static int export_chain(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t format, const char *snap, Stream *s,
-                        struct storaged_error *err)
+static int export_chain(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t format, const char *snap,
+                        struct storaged_stream *s, struct storaged_error *err)
 {
-        AUTO(nbd_image_close) NbdImage image = { 0 };
         AUTO(freep) char *graph = NULL;
+        char path[TREE_PATH_MAX];
+        struct storaged_disk disk = { .size = sizeof(disk),
+                                      .name = path,
+                                      .snapshot = snap,
+                                      .self = &(StoreFile) { fs, rel },
+                                      .explain = store_explain };
         ImageInfo info;
         int r = graph_open_chain(fs, vol, rel, format, &graph, err);
 
@@ -185,11 +127,12 @@ static int export_chain(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t f
                                  "volume \"%s\" is encrypted, and storaged has no key: copy its file instead",
                                  vol->volname);
         if (r == 0)
-                r = nbd_image_open_graph(fs, rel, graph, snap, &image, err);
-        return r < 0 ? r : send_view(&image, s, err);
+                r = store_absolute(fs, rel, path, err);
+        disk.image = graph;
+        return r < 0 ? r : fs->host->stream_send(fs->host->handle, s, &disk, err);
 }
 
-static int export_raw(FileStore *fs, STORAGED_VOL, const char *rel, const char *snap, Stream *s,
+static int export_raw(FileStore *fs, STORAGED_VOL, const char *rel, const char *snap, struct storaged_stream *s,
                       struct storaged_error *err)
 {
         AUTO(chain_deinit) Chain c = { 0 };
@@ -227,7 +170,7 @@ int filestore_export_stream(void *self, STORAGED_VOL, const char *stream_format,
                             int fd, struct storaged_error *err)
 {
         FileStore *fs = self;
-        AUTO(stream_deinit) Stream s = { 0 };
+        struct storaged_stream s = STREAM_OF(fs->storage, fd);
         char rel[TREE_PATH_MAX];
         TreeAttr attr;
         int r;
@@ -239,8 +182,6 @@ int filestore_export_stream(void *self, STORAGED_VOL, const char *stream_format,
         r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
         if (r == 0)
                 r = layout_path(fs, vol, rel, err);
-        if (r == 0)
-                r = stream_init(&s, fs, fd, err);
         if (r < 0)
                 return r;
         r = fs->data->ops->stat(fs->data, rel, &attr);

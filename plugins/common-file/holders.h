@@ -2,12 +2,7 @@
 #pragma once
 /* Who has an image open. */
 #include "common-file/filestore.h"
-
-enum HolderState {
-        HOLDER_NONE = 0,
-        HOLDER_READER,
-        HOLDER_WRITER, /* and nobody else may write */
-};
+#include "common/open-files.h"
 
 /* Reads QEMU's locks on the file in the data tree; enum HolderState or a negative errno. */
 int holders_query(FileStore *fs, const char *rel);

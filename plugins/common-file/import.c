@@ -8,13 +8,14 @@
 #include <fcntl.h>
 #include <string.h>
 
+#include "base/untrusted.h"
 #include "common-file/image-cache.h"
 #include "common-file/import.h"
 #include "common-file/layout.h"
-#include "common/nbd.h"
 #include "common-file/newfile.h"
-#include "common/qemu-img.h"
-#include "common/stream-io.h"
+#include "common/stream.h"
+
+#define QEMU_IMG_LEAKS 3 /* exit status: leaked clusters, which are harmless */
 
 /* The format of the volume for each stream. */
 static const struct {
@@ -35,99 +36,55 @@ static bool is_accepted(const char *stream, uint32_t format)
         return false;
 }
 
-int import_write_sparse(int fd, const char *buf, size_t n, uint64_t offset)
+/* Writes what the stream has announced to the temporary, or with `takes_all` the whole stream. */
+static int receive_file(FileStore *fs, NewFile *f, struct storaged_stream *s, bool takes_all,
+                        struct storaged_error *err)
 {
-        for (size_t at = 0; at < n;) {
-                size_t k = n - at < STREAM_BLOCK ? n - at : STREAM_BLOCK;
-                ssize_t w;
+        AUTO(closep) int fd = tree_local_openat(f->tmp.tree, f->tmp.rel, O_RDWR | O_CREAT | O_EXCL, STORE_FILE_MODE);
+        struct storaged_disk disk = { .size = sizeof(disk),
+                                      .flags = STORAGED_DISK_ZEROED | (takes_all ? STORAGED_DISK_GROWING : 0),
+                                      .name = f->rel,
+                                      .fd = fd,
+                                      .self = &(StoreFile) { fs, f->rel },
+                                      .explain = store_explain };
+        int r;
 
-                if (stream_is_zero(buf + at, k)) {
-                        at += k;
-                        continue;
-                }
-                w = pwrite(fd, buf + at, k, (off_t) (offset + at));
-                if (w < 0 && errno == EINTR)
-                        continue;
-                if (w < 0)
-                        return -errno;
-                at += (size_t) w;
-        }
+        if (fd < 0 || (!takes_all && ftruncate(fd, (off_t) s->bytes) < 0))
+                return store_fail(fs, err, fd < 0 ? fd : -errno, "write", f->rel);
+        if (!takes_all && f->vmid)
+                tree_local_fill_first_block(fd, s->bytes);
+        r = fs->host->stream_receive(fs->host->handle, s, &disk, err);
+        if (r == 0 && !takes_all)
+                r = stream_need_sectors(s, err);
+        if (r < 0)
+                return r;
+        /* disks consist of whole sectors, other files keep their exact length */
+        if ((takes_all || !f->vmid) && (ftruncate(fd, (off_t) s->received) < 0 || fsync(fd) < 0))
+                return store_fail(fs, err, -errno, "write", f->rel);
         return 0;
 }
 
-/* Writes exactly `size` bytes to the temporary, or the whole stream (UINT64_MAX). */
-static int receive_file(FileStore *fs, NewFile *f, Stream *s, uint64_t size, struct storaged_error *err)
-{
-        AUTO(closep) int fd = tree_local_openat(f->tmp.tree, f->tmp.rel, O_RDWR | O_CREAT | O_EXCL, STORE_FILE_MODE);
-        uint64_t at = 0;
-        int r = fd < 0 ? fd : 0;
-
-        if (r == 0 && size != UINT64_MAX && ftruncate(fd, (off_t) size) < 0)
-                r = -errno;
-        if (r == 0 && size != UINT64_MAX && f->vmid)
-                tree_local_fill_first_block(fd, size);
-        while (r == 0 && at < size) {
-                size_t want = size - at < STREAM_CHUNK ? (size_t) (size - at) : STREAM_CHUNK, n;
-
-                r = stream_read(s, s->buf, want, &n, err);
-                if (r < 0)
-                        return r;
-                r = import_write_sparse(fd, s->buf, n, at);
-                at += n;
-                if (r < 0 || n == want)
-                        continue;
-                if (size != UINT64_MAX && !stream_is_rounded(at, size))
-                        return stream_refuse_short(s, at, size, err);
-                /* disks consist of whole sectors, other files keep their exact length */
-                if (!f->vmid && ftruncate(fd, (off_t) at) < 0)
-                        r = -errno;
-                break;
-        }
-        if (r == 0 && size == UINT64_MAX && ftruncate(fd, (off_t) at) < 0)
-                r = -errno;
-        if (r == 0 && fsync(fd) < 0)
-                r = -errno;
-        return r < 0 ? store_fail(fs, err, r, "write", f->rel) : 0;
-}
-
-int import_guest_view(Stream *s, NbdImage *image, uint64_t size, struct storaged_error *err)
-{
-        uint64_t at = 0;
-        int r = 0;
-
-        while (r == 0 && at < size) {
-                size_t want = size - at < STREAM_CHUNK ? (size_t) (size - at) : STREAM_CHUNK, n, padded;
-
-                r = stream_read(s, s->buf, want, &n, err);
-                if (r < 0)
-                        return r;
-                if (n < want && !stream_is_rounded(at + n, size))
-                        return stream_refuse_short(s, at + n, size, err);
-                padded = (n + 511) / 512 * 512;
-                memset(s->buf + n, 0, padded - n);
-                for (size_t k = 0; r == 0 && k < padded; k += STREAM_BLOCK) {
-                        size_t len = padded - k < STREAM_BLOCK ? padded - k : STREAM_BLOCK;
-
-                        if (!stream_is_zero(s->buf + k, len))
-                                r = nbd_image_write(image, s->buf + k, len, at + k, err);
-                }
-                at += want;
-        }
-        return r < 0 ? r : nbd_image_flush(image, err);
-}
-
 /* Writes raw data into an image of another format. */
-static int receive_guest_view(FileStore *fs, NewFile *f, Stream *s, uint64_t size, struct storaged_error *err)
+static int receive_guest_view(FileStore *fs, NewFile *f, struct storaged_stream *s, struct storaged_error *err)
 {
-        AUTO(nbd_image_close) NbdImage image = { 0 };
-        int r = newfile_make_image(fs, f, (size + 511) / 512 * 512, err);
+        char path[TREE_PATH_MAX];
+        struct storaged_disk disk = { .size = sizeof(disk),
+                                      .flags = STORAGED_DISK_ZEROED,
+                                      .name = path,
+                                      .image = path,
+                                      .format = layout_format_name(f->format),
+                                      .self = &(StoreFile) { fs, f->rel },
+                                      .explain = store_explain };
+        int r = newfile_make_image(fs, f, (s->bytes + 511) / 512 * 512, err);
 
         if (r == 0)
-                r = nbd_image_open(fs, f->tmp.rel, layout_format_name(f->format), NULL, true, &image, err);
-        return r < 0 ? r : import_guest_view(s, &image, size, err);
+                r = store_absolute(fs, f->tmp.rel, path, err);
+        if (r == 0)
+                r = fs->host->stream_receive(fs->host->handle, s, &disk, err);
+        return r < 0 ? r : stream_need_sectors(s, err);
 }
 
-static int receive_tar(FileStore *fs, NewFile *f, Stream *s, struct storaged_error *err)
+static int receive_tar(FileStore *fs, NewFile *f, struct storaged_stream *s, struct storaged_error *err)
 {
         char path[TREE_PATH_MAX];
         const char *const argv[] = { "tar",
@@ -148,6 +105,8 @@ static int receive_tar(FileStore *fs, NewFile *f, Stream *s, struct storaged_err
 
         if (r == 0)
                 r = store_absolute(fs, f->tmp.rel, path, err);
+        if (r == 0)
+                r = fs->host->stream_receive(fs->host->handle, s, NULL, err);
         if (r == 0)
                 r = fs->host->proc_run(fs->host->handle, &proc, &result, err);
         free(result.out);
@@ -191,33 +150,49 @@ int import_check_image(FileStore *fs, Tree *tree, const char *rel, uint32_t form
         return 0;
 }
 
-static int receive_image(FileStore *fs, NewFile *f, Stream *s, uint64_t size, struct storaged_error *err)
+/* Checks, without privileges, that the tables of a temporary image are consistent and within the file. */
+static int check_tables(FileStore *fs, const char *rel, const char *format, struct storaged_error *err)
 {
-        int r = receive_file(fs, f, s, UINT64_MAX, err);
+        const char *const argv[] = { "qemu-img", "check", "-q", "-f", format, UNTRUSTED_PATH, NULL };
+        AUTO(closep) int fd = tree_local_openat(fs->data, rel, O_RDONLY, 0);
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = fd < 0 ? store_fail(fs, err, fd, "read", rel) : untrusted_run(fs->host, argv, fd, -1, &result, err);
 
-        if (r == 0)
-                r = import_check_image(fs, f->tmp.tree, f->tmp.rel, f->format, size, err);
-        /* in a truncated image, tables point beyond the end */
-        return r < 0 ? r : qemu_img_check(fs, f->tmp.rel, layout_format_name(f->format), err);
+        free(result.out);
+        if (r < 0)
+                return r;
+        if (result.status == 0 || result.status == QEMU_IMG_LEAKS)
+                return 0;
+        return error_set(err, -EIO, "%s storage \"%s\": the %s image is damaged or truncated: %s", fs->kind->type,
+                         fs->storage, format, result.last_error);
 }
 
-static int receive(FileStore *fs, NewFile *f, const char *stream_format, Stream *s, struct storaged_error *err)
+static int receive_image(FileStore *fs, NewFile *f, struct storaged_stream *s, struct storaged_error *err)
 {
-        uint64_t size;
-        int r = stream_read_size(s, &size, err);
+        int r = receive_file(fs, f, s, true, err);
+
+        if (r == 0)
+                r = import_check_image(fs, f->tmp.tree, f->tmp.rel, f->format, s->bytes, err);
+        /* in a truncated image, tables point beyond the end */
+        return r < 0 ? r : check_tables(fs, f->tmp.rel, layout_format_name(f->format), err);
+}
+
+static int receive(FileStore *fs, NewFile *f, const char *stream_format, struct storaged_stream *s,
+                   struct storaged_error *err)
+{
+        int r = fs->host->stream_open(fs->host->handle, s, err);
 
         if (r < 0)
                 return r;
-        s->total = size;
         if (f->format == STORAGED_FORMAT_SUBVOL)
                 return receive_tar(fs, f, s, err);
-        if (size == 0 && f->vmid)
+        if (s->bytes == 0 && f->vmid)
                 return error_set(err, -EINVAL, "storage \"%s\": the stream announces a volume of 0 bytes", fs->storage);
         if (strcmp(stream_format, "raw+size") != 0)
-                return receive_image(fs, f, s, size, err);
+                return receive_image(fs, f, s, err);
         if (f->format == STORAGED_FORMAT_RAW)
-                return receive_file(fs, f, s, size, err);
-        return receive_guest_view(fs, f, s, size, err);
+                return receive_file(fs, f, s, false, err);
+        return receive_guest_view(fs, f, s, err);
 }
 
 /* Chooses the name and creates the temporary. */
@@ -258,7 +233,7 @@ int filestore_import_stream(void *self, const struct storaged_import_spec *spec,
 {
         FileStore *fs = self;
         AUTO(newfile_dropp) NewFile f = NEWFILE_INIT;
-        AUTO(stream_deinit) Stream s = { 0 };
+        struct storaged_stream s = STREAM_OF(fs->storage, fd);
         bool is_image = layout_is_image(vol);
         uint32_t format = is_image ? layout_format(vol->format) : STORAGED_FORMAT_RAW;
         const char *prefix = vol->is_base ? "base" : format == STORAGED_FORMAT_SUBVOL ? "subvol" : "vm";
@@ -269,8 +244,6 @@ int filestore_import_stream(void *self, const struct storaged_import_spec *spec,
                                        "%s storage \"%s\": a %.32s stream can't be imported as volume \"%s\"",
                                        fs->kind->type, fs->storage, spec->stream_format, vol->volname);
         r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
-        if (r == 0)
-                r = stream_init(&s, fs, fd, err);
         if (r == 0)
                 r = is_image ? begin_guest(fs, spec, vol, &f, prefix, err) : begin_other(fs, vol, &f, err);
         if (r == 0)

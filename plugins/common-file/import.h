@@ -2,13 +2,7 @@
 #pragma once
 /* Shared by import and upload. */
 #include "common-file/filestore.h"
-#include "common/nbd.h"
-#include "common/stream-io.h"
 
-/* Writes n bytes at the offset, except 64 KiB blocks of zeroes. */
-int import_write_sparse(int fd, const char *buf, size_t n, uint64_t offset);
-/* Writes `size` bytes of raw data from the stream to a new, empty image, whose size is a multiple of 512 bytes. */
-int import_guest_view(Stream *s, NbdImage *image, uint64_t size, struct storaged_error *err);
 /* Checks an image from outside: it must be valid, refer to no other file, and have `size` bytes if that is known. */
 int import_check_image(FileStore *fs, Tree *tree, const char *rel, uint32_t format, uint64_t size,
                        struct storaged_error *err);

@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "common-file/layout.h"
-#include "common/qemu-img.h"
 
 #define PUBLISH_TRIES 64
 #define ZERO_CHUNK (1u << 20)
@@ -204,7 +203,7 @@ static int make_with_qemu(FileStore *fs, NewFile *f, uint64_t bytes, struct stor
         }
         argv[n++] = path;
         argv[n++] = size;
-        r = qemu_img_run(fs, argv, "create", f->rel, err);
+        r = store_qemu_img(fs, argv, "create", f->rel, err);
         if (r < 0)
                 return r;
         r = f->tmp.tree->ops->chmod(f->tmp.tree, f->tmp.rel, STORE_FILE_MODE);

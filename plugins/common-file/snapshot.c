@@ -12,7 +12,6 @@
 #include "common-file/holders.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
-#include "common/qemu-img.h"
 #include "common-file/store.h"
 
 #define SNAP_NAME_MAX 128
@@ -134,8 +133,8 @@ static int run_internal(FileStore *fs, STORAGED_VOL, const char *flag, const cha
                 r = store_may_commit(fs, err);
         if (r < 0)
                 return r;
-        return qemu_img_run(fs, (const char *const[]) { "qemu-img", "snapshot", "-q", flag, snap, file, NULL },
-                            "change the snapshots of", rel, err);
+        return store_qemu_img(fs, (const char *const[]) { "qemu-img", "snapshot", "-q", flag, snap, file, NULL },
+                              "change the snapshots of", rel, err);
 }
 
 static int refuse_busy(FileStore *fs, STORAGED_VOL, struct storaged_error *err)

@@ -11,7 +11,9 @@
 #include <string.h>
 
 #include "base/str.h"
+#include "common/qemu-img.h"
 
+#define NEW_IMAGE_BYTES (1u << 20)
 #define TMP_MARK ".storaged-"
 #define TMP_NAME_PART 64 /* of the final name, to keep the whole below 255 */
 
@@ -56,6 +58,32 @@ int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const ch
         if (r != -ENOENT)
                 return store_fail(fs, err, r, action, rel);
         return error_set(err, r, "%s storage \"%s\" has no volume \"%s\"", fs->kind->type, fs->storage, vol->volname);
+}
+
+/* NFS reports a failed write late, so qemu-img reads the new image back and says that it is invalid. */
+static bool is_full(FileStore *fs)
+{
+        TreeSpace space;
+
+        return fs->control && fs->control->ops->space(fs->control, &space) == 0 && space.avail_bytes < NEW_IMAGE_BYTES;
+}
+
+int store_qemu_img(FileStore *fs, const char *const *argv, const char *action, const char *rel,
+                   struct storaged_error *err)
+{
+        int r = qemu_img_run(&(ImageDir) { fs->host, fs->kind->type, fs->storage, fs->path }, argv, action, rel, err);
+
+        if (r == -ENOSPC || (r == -EIO && strcmp(argv[1], "create") == 0 && is_full(fs)))
+                return store_fail(fs, err, -ENOSPC, action, rel);
+        return r;
+}
+
+int store_explain(void *file, int code, bool is_write, uint64_t offset, struct storaged_error *err)
+{
+        const StoreFile *f = file;
+
+        (void) offset;
+        return store_fail(f->fs, err, code, is_write ? "write" : "read", f->rel);
 }
 
 int store_absolute(const FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX], struct storaged_error *err)

@@ -38,6 +38,17 @@ int store_fail(FileStore *fs, struct storaged_error *err, int r, const char *act
 /* The same for a volume's own file; -ENOENT becomes "has no volume". */
 int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const char *action, STORAGED_VOL,
                       const char *rel);
+/* qemu_img_run() on this storage. */
+int store_qemu_img(FileStore *fs, const char *const *argv, const char *action, const char *rel,
+                   struct storaged_error *err);
+
+typedef struct StoreFile {
+        FileStore *fs;
+        const char *rel;
+} StoreFile;
+
+/* store_fail() as the `explain` of a struct storaged_disk whose `self` is a StoreFile. */
+int store_explain(void *file, int code, bool is_write, uint64_t offset, struct storaged_error *err);
 /* Absolute path in the data tree. -ENAMETOOLONG. */
 int store_absolute(const FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX], struct storaged_error *err);
 

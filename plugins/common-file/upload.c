@@ -14,6 +14,24 @@
 
 #define COPY_CHUNK (8u << 20)
 #define COPY_BUFFER (256u * 1024)
+#define ZERO_BLOCK (64u * 1024)
+
+/* Writes n bytes at the offset, except blocks of zeroes. */
+static int write_sparse(int fd, const char *buf, size_t n, uint64_t offset)
+{
+        for (size_t at = 0; at < n;) {
+                size_t k = n - at < ZERO_BLOCK ? n - at : ZERO_BLOCK;
+                bool is_zero = buf[at] == 0 && memcmp(buf + at, buf + at + 1, k - 1) == 0;
+                ssize_t w = is_zero ? (ssize_t) k : pwrite(fd, buf + at, k, (off_t) (offset + at));
+
+                if (w < 0 && errno == EINTR)
+                        continue;
+                if (w < 0)
+                        return -errno;
+                at += (size_t) w;
+        }
+        return 0;
+}
 
 static int copy_by_buffer(int from, int to, uint64_t at, uint64_t n, uint64_t *ret_n)
 {
@@ -33,7 +51,7 @@ static int copy_by_buffer(int from, int to, uint64_t at, uint64_t n, uint64_t *r
                         return -errno;
                 if (k == 0)
                         break;
-                r = import_write_sparse(to, buf, (size_t) k, at + done);
+                r = write_sparse(to, buf, (size_t) k, at + done);
                 if (r < 0)
                         return r;
                 done += (uint64_t) k;
@@ -89,7 +107,7 @@ static int receive(FileStore *fs, const struct storaged_upload_spec *spec, int t
                 if (n > 0)
                         filled += (uint32_t) n;
                 if (n == 0 || filled == COPY_BUFFER) {
-                        int r = import_write_sparse(to, buf, filled, at);
+                        int r = write_sparse(to, buf, filled, at);
 
                         if (r < 0)
                                 return r;

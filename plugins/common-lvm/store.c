@@ -20,22 +20,11 @@
 
 #include "base/str.h"
 
-static int no_reach(FileStore *fs, unsigned planes, struct storaged_error *err)
-{
-        (void) fs;
-        (void) planes;
-        (void) err;
-        return 0;
-}
-
-static const FileStoreKind thick = { .type = "lvm", .reach = no_reach };
-static const FileStoreKind thin = { .type = "lvmthin", .reach = no_reach };
-
 void lvm_stop_common(Lvm *l)
 {
         vg_deinit(&l->state);
         lvm_cmd_deinit(&l->cmd);
-        free(l->fs.path);
+        free(l->path);
         free(l->storage);
         free(l->vg);
         free(l->pool);
@@ -52,13 +41,11 @@ int lvm_start_common(const struct storaged_host *host, const struct storaged_con
         l->host = host;
         l->storage = strdup(config->storage);
         l->vg = strdup(vg);
-        (void) str_printf(&l->fs.path, "/dev/%s", vg);
+        (void) str_printf(&l->path, "/dev/%s", vg);
         l->pool = pool ? strdup(pool) : NULL;
-        if (!l->storage || !l->vg || !l->fs.path || (pool && !l->pool))
+        if (!l->storage || !l->vg || !l->path || (pool && !l->pool))
                 return error_set(err, -ENOMEM, "out of memory");
-        l->fs.kind = pool ? &thin : &thick;
-        l->fs.host = host;
-        l->fs.storage = l->storage;
+        l->dir = (ImageDir) { host, pool ? "lvmthin" : "lvm", l->storage, l->path };
         l->cmd.what = l->storage;
         l->cmd.vg = l->vg;
         l->cmd.pin = (VgPin) { .host = host, .storage = l->storage, .is_shared = l->is_shared };

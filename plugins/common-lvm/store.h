@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Shared by the storage types on volume groups: access to one group with liblvm2cmd and device-mapper. */
+#include <limits.h>
+
 #include <storaged/cleanup.h>
 #include <storaged/plugin.h>
 
 #include "common-lvm/cmd.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/vg.h"
-#include "common-file/filestore.h"
-#include "common/stream-io.h"
+#include "common/qemu-img.h"
+#include "common/stream.h"
 
 #define LVM_SIZE_TAG "storaged-size/" /* + the virtual size in bytes of the qcow2 image in the LV */
 #define LVM_CHAIN_TAG                                                                                             \
@@ -26,9 +28,9 @@
 
 typedef struct Lvm Lvm;
 struct Lvm {
-        FileStore fs; /* only for streams and qemu-img; its root is /dev/VG */
+        ImageDir dir; /* /dev/VG */
         const struct storaged_host *host;
-        char *storage, *vg;
+        char *storage, *vg, *path;
         char *base;                                  /* STORAGE:WWID of the expected LUN; or NULL */
         char *pool;                                  /* thin pool; NULL: thick volumes */
         bool skips_zeroes;                           /* imports needn't write zeroes */
@@ -120,11 +122,13 @@ int lvm_forget(Lvm *l, const char *name, STORAGED_ERR);
 int lvm_refuse_open(Lvm *l, const char *name, STORAGED_ERR);
 
 /* --- stream.c: exports and imports; the LV is active on this node meanwhile */
-/* The beginning of every import: checks the volume's name, opens the stream and reads its size (s->total). */
-int lvm_import_begin(Lvm *l, const struct storaged_import_spec *spec, STORAGED_VOL, uint32_t format, int fd, Stream *s,
-                     char ret_name[static LVM_NAME_MAX], STORAGED_ERR);
+/* The beginning of every import: checks the volume's name, opens the stream and reads its size (s->bytes). */
+int lvm_import_begin(Lvm *l, const struct storaged_import_spec *spec, STORAGED_VOL, uint32_t format, int fd,
+                     struct storaged_stream *s, char ret_name[static LVM_NAME_MAX], STORAGED_ERR);
 /* Chooses the name for an import in the current group. */
 int lvm_import_name(Lvm *l, const struct storaged_import_spec *spec, STORAGED_VOL, uint32_t format,
                     char ret[static LVM_NAME_MAX], STORAGED_ERR);
-int lvm_export_raw(Lvm *l, const char *name, uint64_t bytes, Stream *s, STORAGED_ERR);
-int lvm_import_raw(Lvm *l, const char *name, uint64_t size, Stream *s, STORAGED_ERR);
+/* Sends what a guest sees of an active LV, whose format is "raw" or "qcow2". */
+int lvm_export_data(Lvm *l, const char *name, const char *format, int fd, STORAGED_ERR);
+/* Fills a new, active LV; one of qcow2 has its empty image already. */
+int lvm_import_data(Lvm *l, const char *name, const char *format, struct storaged_stream *s, STORAGED_ERR);

@@ -1,56 +1,66 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Exports and imports raw volumes. The blocks of a new LV contain old data of others, so an import must write every
+ * Exports and imports volumes. The blocks of a new LV contain old data of others, so an import must write every
  * byte. For zeroes it uses a command to the device. A thin pool that zeroes new blocks needs no zeroes at all.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fs.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
 
 #include "common-lvm/store.h"
 
-static int open_lv(Lvm *l, const char *name, int flags, int *ret, struct storaged_error *err)
-{
-        char path[TREE_PATH_MAX];
-        int fd;
+/* An LV as the host's copy engine takes it. */
+typedef struct LvDisk {
+        struct storaged_disk disk;
+        const Lvm *l;
+        const char *name;
+        char path[PATH_MAX];
+} LvDisk;
 
-        (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
-        fd = open(path, flags | O_CLOEXEC);
-        if (fd < 0)
-                return error_set(err, -errno, "storage \"%s\": cannot open %s: %s", l->storage, path, strerror(errno));
-        *ret = fd;
-        return 0;
+static void lv_disk_close(LvDisk *d)
+{
+        closep(&d->disk.fd);
+}
+
+static int explain(void *self, int code, bool is_write, uint64_t offset, struct storaged_error *err)
+{
+        const LvDisk *d = self;
+
+        if (is_write)
+                return error_set(err, code, "storage \"%s\": cannot write to %s/%s: %s", d->l->storage, d->l->vg,
+                                 d->name, strerror(-code));
+        return error_set(err, code, "storage \"%s\": cannot read %s/%s at %" PRIu64 ": %s", d->l->storage, d->l->vg,
+                         d->name, offset, strerror(-code));
+}
+
+/* *d can be closed in any case. */
+static int lv_disk_open(LvDisk *d, const Lvm *l, const char *name, const char *format, int flags,
+                        struct storaged_error *err)
+{
+        *d = (LvDisk) {
+                .disk = { .size = sizeof(d->disk), .name = d->path, .fd = -EBADF, .self = d, .explain = explain },
+                .l = l,
+                .name = name
+        };
+        (void) snprintf(d->path, sizeof(d->path), "%s/%s", l->path, name);
+        if (strcmp(format, "raw") != 0) {
+                d->disk.image = d->path;
+                d->disk.format = format;
+                return 0;
+        }
+        d->disk.fd = open(d->path, flags | O_CLOEXEC);
+        return d->disk.fd < 0 ? error_set(err, -errno, "storage \"%s\": cannot open %s: %m", l->storage, d->path) : 0;
 }
 
 /* --- export */
 
-int lvm_export_raw(Lvm *l, const char *name, uint64_t bytes, Stream *s, struct storaged_error *err)
+int lvm_export_data(Lvm *l, const char *name, const char *format, int fd, struct storaged_error *err)
 {
-        AUTO(closep) int fd = -EBADF;
-        uint64_t at = 0;
-        int r = open_lv(l, name, O_RDONLY, &fd, err);
+        AUTO(lv_disk_close) LvDisk d;
+        struct storaged_stream s = STREAM_OF(l->storage, fd);
+        int r = lv_disk_open(&d, l, name, format, O_RDONLY, err);
 
-        if (r < 0)
-                return r;
-        s->total = bytes;
-        r = stream_write_size(s, bytes, err);
-        while (r == 0 && at < bytes) {
-                size_t want = bytes - at < STREAM_CHUNK ? (size_t) (bytes - at) : STREAM_CHUNK;
-                ssize_t n = pread(fd, s->buf, want, (off_t) at);
-
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n <= 0)
-                        return error_set(err, n < 0 ? -errno : -EIO, "storage \"%s\": cannot read %s/%s at %llu: %s",
-                                         l->storage, l->vg, name, (unsigned long long) at,
-                                         n < 0 ? strerror(errno) : "unexpected end");
-                r = stream_write(s, s->buf, (size_t) n, err);
-                at += (uint64_t) n;
-        }
-        return r;
+        return r < 0 ? r : l->host->stream_send(l->host->handle, &s, &d.disk, err);
 }
 
 /* --- import */
@@ -65,84 +75,32 @@ int lvm_import_name(Lvm *l, const struct storaged_import_spec *spec, STORAGED_VO
         return r == -EEXIST && spec->allow_rename ? lvm_new_name(l, vol->vmid, format, NULL, ret, err) : r;
 }
 
-int lvm_import_begin(Lvm *l, const struct storaged_import_spec *spec, STORAGED_VOL, uint32_t format, int fd, Stream *s,
-                     char ret_name[static LVM_NAME_MAX], struct storaged_error *err)
+int lvm_import_begin(Lvm *l, const struct storaged_import_spec *spec, STORAGED_VOL, uint32_t format, int fd,
+                     struct storaged_stream *s, char ret_name[static LVM_NAME_MAX], struct storaged_error *err)
 {
-        uint64_t size = 0;
         int r = 0;
 
         if (strcmp(spec->stream_format, "raw+size") != 0)
                 return error_set_param(err, -EOPNOTSUPP, "format",
                                        "a %.32s stream can't be imported as volume \"%s\" on %s; use raw+size",
-                                       spec->stream_format, vol->volname, l->fs.kind->type);
+                                       spec->stream_format, vol->volname, l->dir.type);
         r = lvm_import_name(l, spec, vol, format, ret_name, err);
+        *s = (struct storaged_stream) STREAM_OF(l->storage, fd);
         if (r == 0)
-                r = stream_init(s, &l->fs, fd, err);
-        if (r == 0)
-                r = stream_read_size(s, &size, err);
-        if (r < 0)
-                return r;
-        if (size == 0)
+                r = l->host->stream_open(l->host->handle, s, err);
+        if (r == 0 && s->bytes == 0)
                 return error_set(err, -EINVAL, "storage \"%s\": the stream announces a volume of 0 bytes", l->storage);
-        s->total = size;
-        return 0;
-}
-
-static int put(int fd, const char *buf, size_t n, uint64_t at)
-{
-        if (stream_is_zero(buf, n) && at % 512 == 0 && n % 512 == 0 &&
-            ioctl(fd, BLKZEROOUT, (uint64_t[2]) { at, n }) == 0)
-                return 0;
-        while (n > 0) {
-                ssize_t k = pwrite(fd, buf, n, (off_t) at);
-
-                if (k < 0 && errno == EINTR)
-                        continue;
-                if (k < 0)
-                        return -errno;
-                buf += k;
-                at += (uint64_t) k;
-                n -= (size_t) k;
-        }
-        return 0;
-}
-
-/* Writes the data, but skips blocks of zeroes. */
-static int put_data(int fd, const char *buf, size_t n, uint64_t at)
-{
-        int r = 0;
-
-        for (size_t k = 0; r == 0 && k < n; k += STREAM_BLOCK) {
-                size_t len = n - k < STREAM_BLOCK ? n - k : STREAM_BLOCK;
-
-                if (!stream_is_zero(buf + k, len))
-                        r = put(fd, buf + k, len, at + k);
-        }
         return r;
 }
 
-int lvm_import_raw(Lvm *l, const char *name, uint64_t size, Stream *s, struct storaged_error *err)
+int lvm_import_data(Lvm *l, const char *name, const char *format, struct storaged_stream *s, struct storaged_error *err)
 {
-        AUTO(closep) int fd = -EBADF;
-        uint64_t at = 0;
-        int r = open_lv(l, name, O_WRONLY, &fd, err);
+        AUTO(lv_disk_close) LvDisk d;
+        int r = lv_disk_open(&d, l, name, format, O_WRONLY, err);
 
-        while (r == 0 && at < size) {
-                size_t want = size - at < STREAM_CHUNK ? (size_t) (size - at) : STREAM_CHUNK, n;
-
-                r = stream_read(s, s->buf, want, &n, err);
-                if (r < 0)
-                        return r;
-                if (n < want)
-                        return stream_refuse_short(s, at + n, size, err);
-                r = l->skips_zeroes ? put_data(fd, s->buf, n, at) : put(fd, s->buf, n, at);
-                at += n;
-                if (r < 0)
-                        return error_set(err, r, "storage \"%s\": cannot write to %s/%s: %s", l->storage, l->vg, name,
-                                         strerror(-r));
-        }
-        if (r == 0 && fsync(fd) < 0)
-                r = error_set(err, -errno, "storage \"%s\": cannot write to %s/%s: %s", l->storage, l->vg, name,
-                              strerror(errno));
-        return r;
+        if (d.disk.image || l->skips_zeroes)
+                d.disk.flags = STORAGED_DISK_ZEROED;
+        if (r == 0)
+                r = l->host->stream_receive(l->host->handle, s, &d.disk, err);
+        return r < 0 ? r : (d.disk.image ? stream_need_sectors : stream_need_all)(s, err);
 }

@@ -21,7 +21,7 @@ int lvm_fault(Lvm *l, const char *point, struct storaged_error *err)
         char name[96];
         int r;
 
-        (void) snprintf(name, sizeof(name), "%s.%s", l->fs.kind->type, point);
+        (void) snprintf(name, sizeof(name), "%s.%s", l->dir.type, point);
         r = l->host->fault(l->host->handle, name);
         return r < 0 ? error_set(err, r, "storage \"%s\": fault point %s", l->storage, name) : 0;
 }

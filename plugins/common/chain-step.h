@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Decides whether a step may be taken on a chain that QEMU has open. The same for files and for LVs. */
-#include "common-file/chain.h"
-#include "common-file/holders.h"
+#include <limits.h>
+
+#include "common/open-files.h"
+
+#define CHAIN_MAX 256
 
 typedef struct LiveImage {
-        char name[TREE_NAME_MAX]; /* a snapshot's, or STORAGED_CHAIN_TOP */
-        char on[TREE_NAME_MAX];   /* the snapshot that its header names as backing file; or "" */
+        char name[NAME_MAX + 1]; /* a snapshot's, or STORAGED_CHAIN_TOP */
+        char on[NAME_MAX + 1];   /* the snapshot that its header names as backing file; or "" */
         uint64_t bytes;
         enum HolderState holder; /* on this node */
 } LiveImage;

@@ -1,7 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The files and block devices that other processes on this node have open, whether or not they lock them. */
-#include "common-file/holders.h"
+#include <storaged/cleanup.h>
+#include <storaged/plugin.h>
+
+enum HolderState {
+        HOLDER_NONE = 0,
+        HOLDER_READER,
+        HOLDER_WRITER, /* and nobody else may write */
+};
 
 typedef struct OpenFile OpenFile;
 

@@ -106,13 +106,13 @@ static int finish_merge(Lvm *l, STORAGED_VOL, Tagged *t, struct storaged_error *
 static int set_backing(Lvm *l, const char *child, const char *backing, struct storaged_error *err)
 {
         enum LvmHold hold = LVM_NOT_HELD;
-        char path[TREE_PATH_MAX];
+        char path[PATH_MAX];
         int r = lvm_device_path(l, child, path, sizeof(path), err);
 
         if (r == 0)
                 r = lvm_hold(l, child, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
         if (r == 0)
-                r = qemu_img_run(&l->fs,
+                r = qemu_img_run(&l->dir,
                                  (const char *const[]) { "qemu-img", "rebase", "-u", "-f", "qcow2", "-b", backing, "-F",
                                                          "qcow2", path, NULL },
                                  "set the backing file of", child, err);
@@ -160,7 +160,7 @@ int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_err
 
 static int find_holder(Lvm *l, const OpenFiles *open, const char *lv, struct storaged_error *err)
 {
-        char path[TREE_PATH_MAX];
+        char path[PATH_MAX];
         int r = lvm_device_path(l, lv, path, sizeof(path), err);
 
         if (r == 0)

@@ -126,12 +126,12 @@ static int begin(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
 
 static int make_overlay(Lvm *l, const char *lv, const char *backing, uint64_t bytes, struct storaged_error *err)
 {
-        char path[TREE_PATH_MAX], size[32];
+        char path[PATH_MAX], size[32];
 
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, lv);
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
         /* The backing file is a name without a directory, so it stays valid if the VG is renamed. */
-        return qemu_img_run(&l->fs,
+        return qemu_img_run(&l->dir,
                             (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing,
                                                     "-F", "qcow2", "-o", "cluster_size=128k,extended_l2=on", path, size,
                                                     NULL },
@@ -308,7 +308,7 @@ int lvm_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_err
 /* Rebases `child` onto the next older image, and copies the snapshot's own data into it. */
 static int detach(Lvm *l, const char *child, const Link *k, struct storaged_error *err)
 {
-        char path[TREE_PATH_MAX];
+        char path[PATH_MAX];
         const char *const onto[] = {
                 "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", k->on, "-F", "qcow2", path, NULL
         };
@@ -317,7 +317,7 @@ static int detach(Lvm *l, const char *child, const Link *k, struct storaged_erro
 
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, child);
         lvm_unlock(l); /* this may take hours, and changes no metadata */
-        r = qemu_img_run(&l->fs, k->on[0] ? onto : alone, "detach from its snapshot", child, err);
+        r = qemu_img_run(&l->dir, k->on[0] ? onto : alone, "detach from its snapshot", child, err);
         if (r == 0)
                 r = lvm_lock(l, err);
         vg_forget(&l->state);

@@ -75,7 +75,7 @@ static int read_image(const Place *p, ImageInfo *ret)
 static int read_active(Lvm *l, const char *lv, uint64_t bytes, ImageInfo *ret, struct storaged_error *err)
 {
         enum LvmHold hold = LVM_NOT_HELD;
-        char path[TREE_PATH_MAX];
+        char path[PATH_MAX];
         Place p = { .device = path, .bytes = bytes };
         int r = lvm_device_path(l, lv, path, sizeof(path), err);
 

@@ -334,7 +334,8 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_CHAIN_ONLY | STORAGED_TRAIT_GROUP_LOCKS,
+        .flags = STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_CHAIN_ONLY | STORAGED_TRAIT_GROUP_LOCKS |
+                 STORAGED_TRAIT_HOST_STREAMS,
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
         .revoke_remedy = "unmap the LUNs from that node on the array",

@@ -58,7 +58,7 @@ static int zero_device(Lvm *l, const char *name, uint64_t *done, uint64_t total,
         uint64_t bytes = 0, at = 0;
         bool is_punched = true;
         struct timespec begin;
-        char path[TREE_PATH_MAX];
+        char path[PATH_MAX];
 
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         fd = open(path, O_WRONLY | O_EXCL | O_CLOEXEC);

@@ -5,19 +5,11 @@
  * command to the device.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <linux/fs.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "common-file/export.h"
-#include "common-file/import.h"
-#include "common/nbd.h"
-#include "common/qemu-img.h"
-#include "common/stream-io.h"
 #include "lvm/chain.h"
 #include "lvm/links.h"
 #include "common-lvm/unfinished.h"
@@ -79,7 +71,6 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
 {
         Lvm *l = self;
         bool is_qcow2 = strcmp(vol->format, "qcow2") == 0;
-        AUTO(stream_deinit) Stream s = { 0 };
         AUTO(holds_freep) Holds *h = calloc(1, sizeof(*h));
         char name[LVM_NAME_MAX];
         const VgLv *lv = NULL;
@@ -105,31 +96,23 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
                 r = hold_link(h, lv, NULL);
         if (r == 0 && is_qcow2)
                 r = lvm_each_snapshot(l, vol, hold_link, h);
-        if (r == 0)
-                r = stream_init(&s, &l->fs, fd, err);
-        if (r < 0)
-                return r;
-        return is_qcow2 ? export_guest_view(&l->fs, name, "qcow2", NULL, &s, err)
-                        : lvm_export_raw(l, name, lv->bytes, &s, err);
+        return r < 0 ? r : lvm_export_data(l, name, is_qcow2 ? "qcow2" : "raw", fd, err);
 }
 
 /* --- import */
 
-static int import_qcow2(Lvm *l, const char *name, uint64_t size, Stream *s, struct storaged_error *err)
+static int import_qcow2(Lvm *l, const char *name, struct storaged_stream *s, struct storaged_error *err)
 {
-        AUTO(nbd_image_close) NbdImage image = { 0 };
-        char path[TREE_PATH_MAX], bytes[32];
+        char path[PATH_MAX], bytes[32];
         int r;
 
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
-        (void) snprintf(bytes, sizeof(bytes), "%" PRIu64, (uint64_t) (size + 511) / 512 * 512);
-        r = qemu_img_run(&l->fs,
+        (void) snprintf(bytes, sizeof(bytes), "%" PRIu64, (s->bytes + 511) / 512 * 512);
+        r = qemu_img_run(&l->dir,
                          (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", "-o",
                                                  "cluster_size=128k,extended_l2=on", path, bytes, NULL },
                          "make", name, err);
-        if (r == 0)
-                r = nbd_image_open(&l->fs, name, "qcow2", NULL, true, &image, err);
-        return r < 0 ? r : import_guest_view(s, &image, size, err);
+        return r < 0 ? r : lvm_import_data(l, name, "qcow2", s, err);
 }
 
 /* Refresh the state: another node may have changed the group while we waited for the lock. */
@@ -171,17 +154,17 @@ int lvm_import_stream(void *self, const struct storaged_import_spec *spec, STORA
         Lvm *l = self;
         uint32_t format = strcmp(vol->format, "qcow2") == 0 ? STORAGED_FORMAT_QCOW2 : STORAGED_FORMAT_RAW;
         bool is_qcow2 = format == STORAGED_FORMAT_QCOW2;
-        AUTO(stream_deinit) Stream s = { 0 };
+        struct storaged_stream s;
         char name[LVM_NAME_MAX];
         int r = lvm_import_begin(l, spec, vol, format, fd, &s, name, err);
 
         if (r == 0)
-                r = make_target(l, spec, vol, format, s.total, name, err);
+                r = make_target(l, spec, vol, format, s.bytes, name, err);
         if (r < 0)
                 return r;
         r = lvm_fault(l, "import.created", err);
         if (r == 0)
-                r = is_qcow2 ? import_qcow2(l, name, s.total, &s, err) : lvm_import_raw(l, name, s.total, &s, err);
+                r = is_qcow2 ? import_qcow2(l, name, &s, err) : lvm_import_data(l, name, "raw", &s, err);
         if (r == 0)
                 r = lvm_fault(l, "import.written", err);
         r = end_import(l, name, r, err);

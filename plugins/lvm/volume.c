@@ -43,7 +43,7 @@ static ssize_t read_header(void *userdata, void *buf, size_t n, uint64_t offset)
 int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
 {
         AUTO(closep) int fd = -EBADF;
-        char path[TREE_PATH_MAX];
+        char path[PATH_MAX];
         ImageInfo info;
         int r;
 
@@ -61,11 +61,11 @@ int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_erro
 
 static int make_qcow2(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
 {
-        char path[TREE_PATH_MAX], size[32];
+        char path[PATH_MAX], size[32];
 
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
-        return qemu_img_run(&l->fs,
+        return qemu_img_run(&l->dir,
                             (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", "-o",
                                                     "cluster_size=128k,extended_l2=on,preallocation=off", path, size,
                                                     NULL },
@@ -150,7 +150,7 @@ static int find_chain(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *
 static int resize_qcow2(Lvm *l, const char *name, const Links *all, uint64_t bytes, struct storaged_error *err)
 {
         ChainHold hold = { 0 };
-        char path[TREE_PATH_MAX], size[32];
+        char path[PATH_MAX], size[32];
         /*
          * Refresh first: an active LV whose size differs from the state counts as stale, and would be deactivated at
          * the end.
@@ -163,7 +163,7 @@ static int resize_qcow2(Lvm *l, const char *name, const Links *all, uint64_t byt
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
         r = chain_hold(l, name, all, &hold, err);
         if (r == 0)
-                r = qemu_img_run(&l->fs,
+                r = qemu_img_run(&l->dir,
                                  (const char *const[]) { "qemu-img", "resize", "-q", "-f", "qcow2", path, size, NULL },
                                  "resize", name, err);
         chain_let_go(&hold);

@@ -268,7 +268,7 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_ZEROES_ALLOCATE,
+        .flags = STORAGED_TRAIT_ZEROES_ALLOCATE | STORAGED_TRAIT_HOST_STREAMS,
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
         .revoke_remedy = "unmap the LUNs from that node on the array",

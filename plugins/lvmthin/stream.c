@@ -10,11 +10,9 @@ int thin_export_stream(void *self, STORAGED_VOL, const char *stream_format, cons
                        int fd, struct storaged_error *err)
 {
         Lvm *l = self;
-        AUTO(stream_deinit) Stream s = { 0 };
         enum LvmHold hold = LVM_NOT_HELD;
         char name[LVM_NAME_MAX];
         const VgLv *lv = NULL;
-        uint64_t bytes;
         int r;
 
         if (strcmp(stream_format, "raw+size") != 0 || with_snapshots)
@@ -26,24 +24,21 @@ int thin_export_stream(void *self, STORAGED_VOL, const char *stream_format, cons
         if (r < 0)
                 return r;
         (void) snprintf(name, sizeof(name), "%s", lv->name);
-        bytes = lv->bytes;
-        r = stream_init(&s, &l->fs, fd, err);
+        r = lvm_hold(l, name, STORAGED_ACTIVATION_READ_ONLY, &hold, err);
         if (r == 0)
-                r = lvm_hold(l, name, STORAGED_ACTIVATION_READ_ONLY, &hold, err);
-        if (r == 0)
-                r = lvm_export_raw(l, name, bytes, &s, err);
+                r = lvm_export_data(l, name, "raw", fd, err);
         lvm_let_go(l, name, hold);
         return r;
 }
 
-static int write_volume(Lvm *l, const char *name, uint64_t size, Stream *s, struct storaged_error *err)
+static int write_volume(Lvm *l, const char *name, struct storaged_stream *s, struct storaged_error *err)
 {
         int r = lvm_fault(l, "import.created", err);
 
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "activate a new volume", err, "lvchange -y -ay -K %s/%s", l->vg, name);
         if (r == 0)
-                r = lvm_import_raw(l, name, size, s, err);
+                r = lvm_import_data(l, name, "raw", s, err);
         if (r == 0)
                 r = lvm_fault(l, "import.written", err);
         if (r == 0)
@@ -55,7 +50,7 @@ int thin_import_stream(void *self, const struct storaged_import_spec *spec, STOR
                        char ret_volname[static STORAGED_VOLNAME_MAX], struct storaged_error *err)
 {
         Lvm *l = self;
-        AUTO(stream_deinit) Stream s = { 0 };
+        struct storaged_stream s;
         PoolState pool = { 0 };
         char name[LVM_NAME_MAX];
         int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
@@ -73,11 +68,11 @@ int thin_import_stream(void *self, const struct storaged_import_spec *spec, STOR
         if (r < 0)
                 return r;
         l->skips_zeroes = pool.is_zeroing;
-        r = unfinished_make(l, name, vol->vmid, s.total, NULL, err);
+        r = unfinished_make(l, name, vol->vmid, s.bytes, NULL, err);
         vg_forget(&l->state);
         if (r < 0)
                 return r;
-        r = write_volume(l, name, s.total, &s, err);
+        r = write_volume(l, name, &s, err);
         if (r < 0) {
                 (void) lvm_remove(l, name, NULL); /* report the first error */
                 return r;

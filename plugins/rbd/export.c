@@ -10,14 +10,13 @@
 #include <stdlib.h>
 
 #include "rbd/diff.h"
+#include "rbd/disk.h"
 #include "rbd/pipe.h"
 
 typedef struct Export {
         Pipe pipe;
         rbd_image_t image;
         const char *name;
-        uint64_t at; /* raw: the stream's position in the image */
-        bool is_raw;
         struct storaged_error *err;
 } Export;
 
@@ -51,18 +50,9 @@ static int on_extent(uint64_t offset, size_t n, int exists, void *userdata)
 {
         Export *e = userdata;
         DiffRecord d = { .tag = exists ? DIFF_DATA : DIFF_ZERO, .offset = offset, .length = n };
-        int r = 0;
+        int r = give_record(e, &d);
 
-        if (e->is_raw && !exists)
-                return 0;
-        if (e->is_raw)
-                r = pipe_write_zeroes(&e->pipe, offset - e->at, e->err);
-        else
-                r = give_record(e, &d);
-        if (r >= 0 && exists)
-                r = copy_out(e, offset, n);
-        e->at = offset + n;
-        return r;
+        return r >= 0 && exists ? copy_out(e, offset, n) : r;
 }
 
 static int give_size(Export *e, uint64_t bytes)
@@ -87,18 +77,28 @@ static int iterate(Export *e, const char *from, uint64_t bytes)
         return r;
 }
 
-static int export_raw(Export *e)
+/*
+ * Begins the stream, and with `is_raw` sends all of it. If it has only one state, an importer in the same cluster may
+ * copy that itself: the result is 1 then.
+ */
+static int send_state(Export *e, const char *snap, bool is_raw, bool has_one_state)
 {
-        uint64_t bytes = 0;
-        int r = image_size(e, &bytes);
+        RbdStore *s = e->pipe.store;
+        struct storaged_stream stream = STREAM_OF(s->cluster.storage, e->pipe.fd);
+        AUTO(rbd_disk_deinit) RbdDisk d = { 0 };
+        char origin[ORIGIN_MAX];
+        int r = image_size(e, &stream.bytes);
 
-        e->is_raw = true;
-        e->pipe.total = bytes + sizeof(bytes);
-        if (r >= 0)
-                r = give_size(e, bytes);
-        if (r >= 0)
-                r = iterate(e, NULL, bytes);
-        return r < 0 ? r : pipe_write_zeroes(&e->pipe, bytes - e->at, e->err);
+        rbd_disk_init(&d, s, e->image, e->name, stream.bytes);
+        if (r >= 0 && has_one_state)
+                r = rbd_disk_read_map(&d, e->err);
+        if (r < 0)
+                return r;
+        stream.origin = has_one_state ? rbd_disk_get_origin(&d, snap, origin) : NULL;
+        ceph_watch_pause(&s->cluster.watch);
+        r = s->cluster.host->stream_send(s->cluster.host->handle, &stream, is_raw ? &d.disk : NULL, e->err);
+        ceph_watch_resume(&s->cluster.watch);
+        return r < 0 ? r : stream.is_copied;
 }
 
 /* Writes the differences from `from` to `to`; `to` NULL: the live image. */
@@ -158,14 +158,11 @@ static int export_chain(Export *e, const SnapList *snaps, const char *base, cons
 static int export_all(Export *e)
 {
         AUTO(snap_list_deinit) SnapList snaps = { 0 };
-        uint64_t bytes = 0;
         int r = image_snapshots(e->pipe.store, e->image, e->name, &snaps, e->err);
 
         if (r >= 0)
-                r = image_size(e, &bytes);
-        if (r >= 0)
-                r = give_size(e, bytes);
-        return r < 0 ? r : export_chain(e, &snaps, NULL, NULL, true);
+                r = send_state(e, NULL, false, snaps.n == (int) snap_list_has(&snaps, TEMPLATE_SNAPSHOT));
+        return r != 0 ? r : export_chain(e, &snaps, NULL, NULL, true);
 }
 
 int rbdstore_export_stream(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots,
@@ -194,7 +191,7 @@ int rbdstore_export_stream(void *self, STORAGED_VOL, const char *stream_format, 
                 r = image_open_whole(s, vol->name, snap, IMAGE_READ, &image, &why);
         e.image = image;
         if (r >= 0)
-                r = is_raw ? export_raw(&e) : export_all(&e);
+                r = is_raw ? send_state(&e, snap, true, true) : export_all(&e);
         pipe_deinit(&e.pipe);
         return r < 0 ? error_set_param(err, r, why.param, "%s", why.text) : 0;
 }

@@ -4,10 +4,10 @@
  * step. The worker has it open while it writes. So a temporary image without watchers was left by a worker that died;
  * the next activation of the storage on its node removes it.
  */
-#include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
 
+#include "rbd/disk.h"
 #include "rbd/import.h"
 
 #define TEMPORARY "storaged-import~" /* followed by NODE~PID~NUMBER */
@@ -133,6 +133,44 @@ static int import_all(Import *i)
         return r;
 }
 
+static int open_stream(Import *i, struct storaged_stream *stream)
+{
+        CephCluster *cluster = &i->pipe.store->cluster;
+        int r;
+
+        ceph_watch_pause(&cluster->watch);
+        r = cluster->host->stream_open(cluster->host->handle, stream, i->err);
+        ceph_watch_resume(&cluster->watch);
+        if (r == -EINVAL || (r >= 0 && stream->bytes > BYTES_MAX)) {
+                *i->err = (struct storaged_error) STORAGED_ERROR_INIT;
+                return -EBADMSG;
+        }
+        i->bytes = i->pipe.total = stream->bytes;
+        return r;
+}
+
+static int receive(Import *i, struct storaged_stream *stream, bool is_raw)
+{
+        CephCluster *cluster = &i->pipe.store->cluster;
+        RbdDisk d;
+        int r;
+
+        rbd_disk_init(&d, i->pipe.store, i->image, i->name, i->bytes);
+        r = rbd_disk_copy_origin(&d, stream, i->err);
+        if (r < 0)
+                return r;
+        ceph_watch_pause(&cluster->watch);
+        r = cluster->host->stream_receive(cluster->host->handle, stream, is_raw && !stream->is_copied ? &d.disk : NULL,
+                                          i->err);
+        ceph_watch_resume(&cluster->watch);
+        if (r < 0 || stream->is_copied)
+                return r;
+        if (is_raw && stream->received < stream->bytes)
+                return error_set(i->err, -EIO, "storage '%s': the stream ended early, after %" PRIu64 " bytes",
+                                 cluster->storage, stream->received + sizeof(stream->bytes));
+        return is_raw ? 0 : import_all(i);
+}
+
 /* --- names */
 
 static int begin(Import *i, STORAGED_ERR)
@@ -238,7 +276,7 @@ int rbdstore_import_stream(void *self, const struct storaged_import_spec *spec, 
         RbdStore *s = self;
         struct storaged_error why = STORAGED_ERROR_INIT;
         Import i = { .err = &why };
-        uint64_t bytes = 0;
+        struct storaged_stream stream = STREAM_OF(s->cluster.storage, fd);
         int r;
 
         if (spec->base)
@@ -250,15 +288,11 @@ int rbdstore_import_stream(void *self, const struct storaged_import_spec *spec, 
         if (r >= 0)
                 r = pipe_init(&i.pipe, s, fd, &why);
         if (r >= 0)
-                r = pipe_read(&i.pipe, &bytes, sizeof(bytes), &why);
-        i.bytes = le64toh(bytes);
-        i.pipe.total = i.bytes + sizeof(bytes);
-        if (r >= 0 && i.bytes > BYTES_MAX)
-                r = -EBADMSG;
+                r = open_stream(&i, &stream);
         if (r >= 0)
                 r = begin(&i, &why);
         if (r >= 0)
-                r = spec->with_snapshots ? import_all(&i) : fill(&i, 0, i.bytes, true);
+                r = receive(&i, &stream, !spec->with_snapshots);
         if (r >= 0)
                 r = finish(&i, spec, vol, ret_volname, &why);
         image_closep(&i.image);

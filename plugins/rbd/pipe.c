@@ -54,20 +54,6 @@ int pipe_write(Pipe *p, const void *data, size_t n, STORAGED_ERR)
         return tell(p, err);
 }
 
-int pipe_write_zeroes(Pipe *p, uint64_t n, STORAGED_ERR)
-{
-        static const char zeroes[1u << 20];
-        int r = 0;
-
-        while (r >= 0 && n > 0) {
-                size_t k = n < sizeof(zeroes) ? (size_t) n : sizeof(zeroes);
-
-                r = pipe_write(p, zeroes, k, err);
-                n -= k;
-        }
-        return r;
-}
-
 int pipe_read(Pipe *p, void *to, size_t n, STORAGED_ERR)
 {
         char *at = to;

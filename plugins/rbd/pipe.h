@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A stream: reads and writes its descriptor, counts bytes, and pauses the watch meanwhile. */
+/* A stream of differences: reads and writes its descriptor, counts bytes, and pauses the watch meanwhile. */
 #include "rbd/store.h"
 
 #define PIPE_CHUNK (4u << 20)  /* size of an object of an image */
@@ -17,7 +17,6 @@ typedef struct Pipe {
 int pipe_init(Pipe *p, RbdStore *s, int fd, STORAGED_ERR);
 void pipe_deinit(Pipe *p);
 int pipe_write(Pipe *p, const void *data, size_t n, STORAGED_ERR);
-int pipe_write_zeroes(Pipe *p, uint64_t n, STORAGED_ERR);
 /* Reads exactly n bytes; -EIO if the stream ends early. */
 int pipe_read(Pipe *p, void *to, size_t n, STORAGED_ERR);
 bool pipe_is_zero(const char *data, size_t n);

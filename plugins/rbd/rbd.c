@@ -428,7 +428,7 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_TRIAL_WRITE,
+        .flags = STORAGED_TRAIT_TRIAL_WRITE | STORAGED_TRAIT_HOST_STREAMS,
         .location = "rbd:{pool=rbd}/{namespace=}",
         .servers = "{monhost=/ceph.conf}",
         .qemu_protocol = "rbd",

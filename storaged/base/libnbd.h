@@ -10,10 +10,11 @@
 
 #define LIBNBD_EACH_FUNCTION(X)              \
         X(add_meta_context)                  \
+        X(aio_get_fd)                        \
         X(block_status)                      \
-        X(can_meta_context)                  \
         X(close)                             \
         X(connect_systemd_socket_activation) \
+        X(connect_unix)                      \
         X(create)                            \
         X(flush)                             \
         X(get_errno)                         \

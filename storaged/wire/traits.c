@@ -8,8 +8,10 @@
 #include "wire/json-rows.h"
 
 /* In the order of the bits. */
-static const char *const flag_names[] = { "content-dirs", "local-path", "mounted",     "trial-write", "zeroes-allocate",
-                                          "sector-sizes", "chain-only", "group-locks", "luns",        NULL };
+static const char *const flag_names[] = {
+        "content-dirs", "local-path", "mounted",      "trial-write", "zeroes-allocate", "sector-sizes", "chain-only",
+        "group-locks",  "luns",       "host-streams", NULL
+};
 
 static const struct Text {
         const char *key;

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include "base/fault.h"
+#include "core/config/traits.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
 #include "wire/traits.h"
@@ -18,6 +19,7 @@ typedef struct Pass {
         Move *move;
         const char *from, *snapshot, *stream; /* stream NULL: raw+size */
         bool with_snapshots;
+        bool needs_plain_stream; /* the importer does not take the shortcuts of host/worker/transfer.c */
         const char *storage, *op;
         json_object *args, *answer; /* owned */
         Core *core;
@@ -53,9 +55,11 @@ static int on_question(void *userdata, enum worker_question question, json_objec
 
 static json_object *stream_args(const Pass *p, const char *volid)
 {
-        return move_with(TEXTS("volume", strchr(volid, ':') + 1, "format", p->stream ? p->stream : "raw+size",
-                               "snapshot", p->snapshot),
-                         "with_snapshots", json_object_new_boolean(p->with_snapshots));
+        json_object *args = TEXTS("volume", strchr(volid, ':') + 1, "format", p->stream ? p->stream : "raw+size",
+                                  "snapshot", p->snapshot);
+
+        args = move_with(args, "is-local", json_object_new_boolean(!p->needs_plain_stream));
+        return move_with(args, "with_snapshots", json_object_new_boolean(p->with_snapshots));
 }
 
 static int pass_send(Job *j, void *data, struct storaged_error *err)
@@ -114,12 +118,17 @@ static int pass_run(Job *j, Pass *p, struct storaged_error *err)
         return r;
 }
 
-/* Runs the pass that reads the copy, and compares its checksum with that of the pass that has read the source. */
+/*
+ * Runs the pass that reads the copy, and compares its checksum with that of the pass that has read the source. If that
+ * has written the copy, it has read most of it back already.
+ */
 static int verify(Job *j, const MoveDisk *d, const Pass *source, Pass *copy, uint64_t share, struct storaged_error *err)
 {
         const char *expected = json_get_string(source->answer, "checksum"), *found;
         int r;
 
+        if (json_get(source->answer, "resume"))
+                copy->args = move_with(copy->args, "resume", json_object_get(json_get(source->answer, "resume")));
         move_reach(j, copy->move, PHASE_VERIFY, share);
         r = pass_run(j, copy, err);
         if (r < 0)
@@ -205,6 +214,7 @@ static int copy_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct s
         int r;
 
         write.args = move_with(json_object_new_object(), "target", describe_target(j, d, state == 0));
+        write.args = move_with(write.args, "read-back", json_object_new_boolean(!m->spec->skip_verify));
         read.args = move_with(json_object_new_object(), "source", describe_target(j, d, state == 0));
         /* A raw file or device has no header that its plugin would have to check. */
         if (!write.snapshot && path_is_local(d->from_path) && source_needs_lease(&d->source) &&
@@ -290,24 +300,27 @@ int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 
 /* --- as a whole */
 
-static int import_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+static int import_whole(Job *j, Move *m, MoveDisk *d, Pass *p, struct storaged_error *err)
 {
-        AUTO(pass_deinit)
-        Pass p = { .move = m,
-                   .op = "import",
-                   .from = d->from,
-                   .stream = d->plan.stream,
-                   .with_snapshots = move_disk_keeps_snapshots(d) };
+        const StorageConfig *to = config_find(job_get_core(j)->config, d->plan.storage);
         bool is_image = source_is_image(&d->source);
         AUTO(freep) char *file = NULL;
-        int r = is_image ? target_announce(j, m, d, err)
-                         : move_check_memory(str_printf(&file, "%s%s", m->spec->storage, strchr(p.from, ':')), err);
+        int r;
 
+        *p = (Pass) { .move = m,
+                      .op = "import",
+                      .from = d->from,
+                      .stream = d->plan.stream,
+                      .with_snapshots = move_disk_keeps_snapshots(d) || str_eq(d->plan.stream, "qcow2+size"),
+                      .needs_plain_stream = !storage_has_trait(to, STORAGED_TRAIT_HOST_STREAMS) };
+        r = is_image ? target_announce(j, m, d, err)
+                     : move_check_memory(str_printf(&file, "%s%s", m->spec->storage, strchr(d->from, ':')), err);
         if (r < 0)
                 return r;
-        p.args = stream_args(&p, is_image ? d->temporary : file);
+        p->args = move_with(stream_args(p, is_image ? d->temporary : file), "read-back",
+                            json_object_new_boolean(!m->spec->skip_verify));
         move_reach(j, m, PHASE_COPY, d->share);
-        r = pass_run(j, &p, err);
+        r = pass_run(j, p, err);
         if (r < 0)
                 return r;
         return is_image ? target_name(j, m, d, err) : target_adopt(j, m, d, file, err);
@@ -336,18 +349,33 @@ static int verify_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct
         return r < 0 ? r : verify(j, d, &source, &copy, share - share / 2, err);
 }
 
-static int copy_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+/* Equal files have equal snapshots. For other streams, each state is read from both storages. */
+static int verify_whole(Job *j, Move *m, const MoveDisk *d, const Pass *import, struct storaged_error *err)
 {
-        int r = import_whole(j, m, d, err);
+        AUTO(pass_deinit) Pass read = { .move = m, .op = "copy" };
+        int r = 0;
 
-        if (r >= 0)
-                r = move_check_fault(fault_point("move.copied"), err);
-        if (m->spec->skip_verify)
-                move_finish_pass(m);
-        for (size_t i = 0; r >= 0 && i <= count_snapshots(d) && !m->spec->skip_verify; i++) {
+        if (json_get(import->answer, "checksum") && path_is_local(d->to_path)) {
+                read.args = move_with(json_object_new_object(), "source", TEXTS("path", d->to_path, "format", "raw"));
+                return verify(j, d, import, &read, d->share, err);
+        }
+        for (size_t i = 0; r >= 0 && i <= count_snapshots(d); i++) {
                 r = verify_state(j, m, d, i, err);
                 move_finish_pass(m);
         }
+        return r;
+}
+
+static int copy_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        AUTO(pass_deinit) Pass import = { 0 };
+        int r = import_whole(j, m, d, &import, err);
+
+        if (r >= 0)
+                r = move_check_fault(fault_point("move.copied"), err);
+        if (r >= 0 && !m->spec->skip_verify)
+                r = verify_whole(j, m, d, &import, err);
+        move_finish_pass(m);
         if (r >= 0 && d->source.stat.notes)
                 r = move_call(j, VOLUME_SET_ATTRIBUTES, d->to, TEXTS("notes", d->source.stat.notes), NULL, err);
         return r;

@@ -314,6 +314,26 @@ static bool is_preallocated(const Plan *p)
         return (str_eq(mode, "full") || str_eq(mode, "falloc")) && !p->stream && !p->is_linked;
 }
 
+/*
+ * Without snapshots, too, some volumes are faster as a whole. A qcow2 file needs no QEMU then, and the storage may copy
+ * it. So may Ceph; but if the source has to be read for its checksum anyway, that saves nothing.
+ */
+static void choose_shortcut(Plan *p)
+{
+        const Feature *from = type_find_feature(p->from->type, p->old_format, false);
+        const Feature *to = type_find_feature(p->to->type, p->format, false);
+
+        if (p->stream || p->n_snapshots > 0 || p->is_running || p->is_linked || p->spec->format || !from || !to ||
+            p->source->name.is_template || p->stat->parent || !storage_has_trait(p->to, STORAGED_TRAIT_HOST_STREAMS))
+                return;
+        if (str_eq(from->exports_with_snapshots, "qcow2+size") && str_eq(to->exports_with_snapshots, "qcow2+size") &&
+            !storage_has_chains(p->from) && !storage_has_chains(p->to) && !is_preallocated(p))
+                p->stream = "qcow2+size";
+        else if (p->spec->skip_verify && p->from->type == p->to->type &&
+                 str_eq(from->exports_with_snapshots, "rbd+size"))
+                p->stream = "raw+size";
+}
+
 /* If it is not known how much of a thin volume is used, the move is tried. */
 static bool check_space(Plan *p)
 {
@@ -350,6 +370,7 @@ static void decide(Plan *p)
                 return;
         choose_link(p);
         choose_snapshots(p);
+        choose_shortcut(p);
         if (check_guest(p) && check_visible(p) && check_space(p) && p->loss && !p->spec->drop_snapshots)
                 (void) refuse(p, OBSTACLE_SNAPSHOTS, "use --drop-snapshots to move it without them",
                               "its snapshots can't go along: %s", p->loss);

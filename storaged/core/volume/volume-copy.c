@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Copying a volume to a storage of any type: one worker exports a stream, another one imports it, and a socket pair
- * connects them. If the copy is for another node, that node imports it (far-import.c). The format of the stream is the
- * first one that the source can export and the target can import.
+ * connects them; host/worker/transfer.c has the shortcuts that they take. If the copy is for another node, that node
+ * imports it (far-import.c). The format of the stream is the first one that the source can export and the target can
+ * import.
  */
 #include "core/volume/volume-job.h"
 
@@ -12,6 +13,7 @@
 #include <sys/socket.h>
 
 #include "core/config/foreign.h"
+#include "core/config/traits.h"
 #include "core/job/job.h"
 #include "core/nodes/far-import.h"
 #include "core/nodes/nodes.h"
@@ -25,11 +27,12 @@ typedef struct Copy {
         char *node;                            /* that gets the copy; NULL: this one */
         char *stream;                          /* its format */
         bool with_snapshots, allow_rename;
+        bool is_local;   /* the importer is a worker here that may read the source itself */
         int out, in;     /* the stream's ends for the two workers */
         CallLock moment; /* the target's, while the importer wants it */
         FarImport far;   /* the importer of another node */
         char *volid;     /* of the copy */
-        Limit *limit;    /* paces the exporter */
+        Limit *limit;    /* paces that importer, or else the exporter */
 } Copy;
 
 static void copy_free(void *data)
@@ -215,6 +218,7 @@ static int plan(Job *j, Copy *copy, json_object *row, struct storaged_error *err
                 r = draining_check(c, copy->target_storage, err);
         if (r >= 0)
                 r = pick_stream(copy, from->type, to->type, row, err);
+        copy->is_local = !copy->node && storage_has_trait(to, STORAGED_TRAIT_HOST_STREAMS);
         if (r >= 0 && !copy->target_volname)
                 r = derive_name(copy, from->type, to->type, err);
         if (r >= 0)
@@ -236,6 +240,8 @@ static json_object *stream_args(const Copy *copy, const char *volname, bool allo
                 r = json_add(o, "with_snapshots", json_object_new_boolean(true));
         if (r >= 0 && allow_rename)
                 r = json_add(o, "allow_rename", json_object_new_boolean(true));
+        if (r >= 0 && copy->is_local)
+                r = json_add(o, "is-local", json_object_new_boolean(true));
         return r < 0 ? NULL : TAKE(o);
 }
 
@@ -256,7 +262,7 @@ static int export_here(Job *j, void *data, struct storaged_error *err)
                              .fd = fd,
                              .needs_activation = true,
                              .progress = ignore_progress,
-                             .limit = copy->limit };
+                             .limit = copy->is_local ? NULL : copy->limit };
         int r;
 
         if (!from || !args)
@@ -289,6 +295,7 @@ static int import_here(Job *j, void *data, struct storaged_error *err)
                              .fd = fd,
                              .needs_activation = true,
                              .ask = on_importer_asks,
+                             .limit = copy->is_local ? copy->limit : NULL,
                              .userdata = copy };
         int r;
 

@@ -12,13 +12,14 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
+#include "wire/frame.h"
 #include "wire/volname.h"
 
 /* --- streams and files */
 
-static int connect_unix(const char *key, const char *path, int *ret, struct storaged_error *err)
+static int connect_unix(const char *key, const char *path, int type, int *ret, struct storaged_error *err)
 {
-        AUTO(closep) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        AUTO(closep) int fd = socket(AF_UNIX, type | SOCK_CLOEXEC, 0);
         struct sockaddr_un a = { .sun_family = AF_UNIX };
         int r;
 
@@ -37,21 +38,61 @@ static int connect_unix(const char *key, const char *path, int *ret, struct stor
         return 0;
 }
 
+/* Whether the host copies all of such a stream. Archives and differences are written by a program or the plugin. */
+static bool is_copied_by_host(const Call *c, const char *format)
+{
+        return c->ops->traits && (c->ops->traits->flags & STORAGED_TRAIT_HOST_STREAMS) && !str_eq(format, "tar+size") &&
+               !str_eq(format, "rbd+size");
+}
+
+/*
+ * pvesm listens for packets if the stream is a file (cli/stream.c). It answers an empty one with that file. If the
+ * packet brings a socket instead, it copies between the two.
+ */
+static int take_file(Call *c, const char *key, const char *format)
+{
+        AUTO(closep) int theirs = -EBADF;
+        FrameHeader header;
+        int fds[2], r;
+
+        if (!is_copied_by_host(c, format)) {
+                if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
+                        return error_set(c->err, -errno, "can't create a socket pair: %m");
+                c->opened = fds[0];
+                theirs = fds[1];
+        }
+        r = frame_send(c->peer, FRAME_ASK, 0, NULL, 0, theirs);
+        if (r >= 0 && theirs < 0) {
+                r = frame_recv_packet(c->peer, &header, sizeof(header), &c->opened);
+                c->target->transfer->peer = c->peer;
+        }
+        if (r < 0 || c->opened < 0)
+                return error_set_param(c->err, r < 0 ? r : -EPIPE, key, "the caller did not hand over its file");
+        return 0;
+}
+
 /* The other end of the stream: the descriptor that came with the call, or the socket named by `key`. */
-static int call_stream(Call *c, const char *key, int *ret)
+static int call_stream(Call *c, const char *key, const char *format, int *ret)
 {
         const char *url = json_get_string(c->args, key);
         const char *path = url ? str_skip(url, "unix://") : NULL;
         int r;
 
         if (c->fd >= 0) {
+                c->target->transfer->is_local = json_get_bool(c->args, "is-local", false);
                 *ret = c->fd;
                 return 0;
         }
         if (!path)
                 return error_set_param(c->err, -EINVAL, key,
                                        "%s must be a unix:// address if no descriptor comes with the call", key);
-        r = connect_unix(key, path, &c->opened, c->err);
+        r = connect_unix(key, path, SOCK_STREAM, &c->opened, c->err);
+        if (r == -EPROTOTYPE) {
+                *c->err = (struct storaged_error) STORAGED_ERROR_INIT;
+                r = connect_unix(key, path, SOCK_SEQPACKET, &c->peer, c->err);
+                if (r >= 0)
+                        r = take_file(c, key, format);
+        }
         if (r < 0)
                 return r;
         *ret = c->opened;
@@ -61,8 +102,8 @@ static int call_stream(Call *c, const char *key, int *ret)
 /* tar works on the descriptor itself, so the plugin has no progress by which it could be paced. */
 static int relay_tar(Call *c, const char *format, bool is_output, PaceRelay *relay, int *fd)
 {
-        int r = c->target->rate && str_eq(format, "tar+size") ? pace_relay_begin(relay, c->target->rate, is_output, fd)
-                                                              : 0;
+        const PaceRate *rate = c->target->transfer->control.rate;
+        int r = rate && str_eq(format, "tar+size") ? pace_relay_begin(relay, rate, is_output, fd) : 0;
 
         return r < 0 ? error_set(c->err, r, "can't relay the stream: %s", strerror(-r)) : 0;
 }
@@ -103,7 +144,7 @@ int call_export(Call *c)
         if (r >= 0 && spec.base && !c->ops->export_difference)
                 return no_differences(c);
         if (r >= 0)
-                r = call_stream(c, "to", &fd);
+                r = call_stream(c, "to", spec.stream_format, &fd);
         if (r >= 0)
                 r = relay_tar(c, spec.stream_format, true, &relay, &fd);
         if (r < 0)
@@ -151,7 +192,7 @@ int call_import(Call *c)
                 return error_set_param(c->err, -EOPNOTSUPP, "delete-snapshot", "type %s can't delete snapshots",
                                        c->ops->name);
         if (r >= 0)
-                r = call_stream(c, "from", &fd);
+                r = call_stream(c, "from", spec.stream_format, &fd);
         if (r >= 0)
                 r = relay_tar(c, spec.stream_format, false, &relay, &fd);
         if (r < 0)
@@ -159,6 +200,7 @@ int call_import(Call *c)
         spec.volname = vol.volname;
         spec.allow_rename = json_get_bool(c->args, "allow_rename", false);
         spec.with_snapshots = json_get_bool(c->args, "with_snapshots", false);
+        c->target->transfer->wants_read_back = json_get_bool(c->args, "read-back", false);
         r = c->ops->import_stream(c->self, &spec, &vol, fd, made, c->err);
         (void) pace_relay_end(&relay, false);
         if (r >= 0 && unwanted)

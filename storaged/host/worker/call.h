@@ -15,6 +15,7 @@ typedef struct Call {
         json_object *args;
         int fd;     /* borrowed; -1: none came with the call */
         int opened; /* owned; -EBADF: none */
+        int peer;   /* likewise: the connection to a caller that has handed over its file */
         StrBuf *reply;
         struct storaged_error *err;
 } Call;
@@ -117,6 +118,8 @@ int call_partial_list(Call *c);
 int call_partial_remove(Call *c);
 
 /* call-copy.c */
+/* The members "checksum" and "resume" of a reply. */
+void call_add_sums(StrBuf *b, const CopySum *sum, const CopySum *read_back);
 int call_copy(Call *c);
 int call_compare_tree(Call *c);
 int call_clear(Call *c);

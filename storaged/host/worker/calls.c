@@ -23,6 +23,8 @@ int call_reply_volume(Call *c, const char *volname)
                                  c->ops->name, volname, why.text);
         jsonw_object_begin(c->reply);
         call_add_text(c->reply, "volume", volname);
+        if (c->target->transfer->has_sums)
+                call_add_sums(c->reply, &c->target->transfer->sum, &c->target->transfer->read_back);
         jsonw_object_end(c->reply);
         return 0;
 }
@@ -126,6 +128,7 @@ int call_run(const CallTarget *target, const char *op, json_object *args, int fd
                 .args = args,
                 .fd = fd,
                 .opened = -EBADF,
+                .peer = -EBADF,
                 .reply = reply,
                 .err = err,
         };
@@ -142,7 +145,9 @@ int call_run(const CallTarget *target, const char *op, json_object *args, int fd
                         return error_set(err, -EINVAL, "%s needs a storage, and this worker was started without one",
                                          op);
                 r = calls[i].run(&c);
+                transfer_reset(target->transfer);
                 closep(&c.opened);
+                closep(&c.peer);
                 if (r >= 0)
                         r = strbuf_error(reply);
                 if (r < 0)

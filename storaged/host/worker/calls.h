@@ -7,8 +7,8 @@
 #include <storaged/plugin.h>
 
 #include "base/str.h"
-#include "host/worker/pace.h"
 #include "host/worker/rows.h"
+#include "host/worker/transfer.h"
 #include "wire/json.h"
 
 /* The plugin that the calls go to. */
@@ -19,7 +19,7 @@ typedef struct CallTarget {
         const char *storage; /* id; NULL: the worker has no storage, so only check_config, scan and some actions work */
         rows_flush_fn flush; /* sends the start of a long list while the rest is written; or NULL */
         void *flush_userdata;
-        const PaceRate *rate; /* or NULL */
+        Transfer *transfer; /* behind the host's stream services */
 } CallTarget;
 
 /*

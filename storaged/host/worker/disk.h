@@ -1,35 +1,112 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The guest's view of an active volume, at any offset. Several threads may read and write at once. */
+/*
+ * What the copy engine reads and writes: a file or device, an image behind qemu-nbd, a plugin's functions, or a stream.
+ * Several threads may read and write a disk at once, unless it says otherwise.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <storaged/error.h>
+#include <storaged/plugin.h>
 
-#define DISK_ALIGNMENT 4096u /* of buffers */
+#define DISK_ALIGNMENT 4096u  /* of buffers */
+#define DISK_CHUNK (2u << 20) /* the largest request */
+#define DISK_CONNECTIONS 4
+#define DISK_SOCKET_MAX 108
+#define DISK_ENDLESS ((uint64_t) INT64_MAX) /* the size of what ends with a stream */
 
-typedef struct Disk {
-        const char *path;
+typedef struct Disk Disk;
+
+/* A hole or data, from the offset that was asked for. */
+typedef struct DiskRun {
+        uint64_t end;
+        bool is_hole;
+} DiskRun;
+
+/* They return 0 or -errno. Only read and write are required. */
+typedef struct DiskOps {
+        /* A stream that ends early lowers d->size, and fills the rest with zeroes. */
+        int (*read)(Disk *d, void *buf, size_t n, uint64_t offset);
+        int (*write)(Disk *d, const void *buf, size_t n, uint64_t offset);
+        /* If it fails, the zeroes are written. */
+        int (*zero)(Disk *d, size_t n, uint64_t offset);
+        int (*flush)(Disk *d);
+        /* Leaves *run as it is if it can't tell. */
+        int (*find_run)(Disk *d, uint64_t offset, DiskRun *run);
+        /* Takes the range, and what came before it, out of the page cache. */
+        int (*evict)(Disk *d, uint64_t n, uint64_t offset, bool is_written);
+        void (*close)(Disk *d);
+} DiskOps;
+
+struct Disk {
+        const DiskOps *ops; /* NULL: not open, and of size 0 */
+        const char *name;   /* borrowed */
         uint64_t size;
-        int fd, direct_fd; /* of a raw file or device */
-        bool is_device;
-        bool is_shared;            /* set before it is opened: QEMU may write to it meanwhile */
-        struct nbd_handle *handle; /* of any other image */
-        uint64_t run_end;          /* of the hole or the data that was found last */
-        bool is_run_hole;
-} Disk;
+        bool is_shared;     /* set before it is opened: QEMU may write to it meanwhile */
+        bool is_sequential; /* it takes one read or write at a time, with growing offsets */
+        bool is_in_order;   /* the same for writes only */
+        bool is_device, is_file;
+        bool has_metadata; /* which is cached until it is closed */
 
-#define DISK_INIT { .fd = -1, .direct_fd = -1 }
+        /* disk-file.c */
+        int fd, direct_fd;
+        uint64_t base; /* where the data begins in the file */
+        bool is_in_memory;
+        _Atomic bool is_direct;
+
+        /* disk-nbd.c */
+        struct nbd_handle *handles[DISK_CONNECTIONS];
+        size_t n_handles;
+
+        /* disk-stream.c */
+        int stream_fd;
+        uint64_t position, record_end;
+        const _Atomic int *failure; /* set by the engine: once it is negative, a read stops waiting */
+
+        const struct storaged_disk *plugin;
+};
+
+#define DISK_INIT { .fd = -1, .direct_fd = -1, .stream_fd = -1 }
 
 /* `path` is borrowed. The header of an image is trusted, so any format but raw must have been created by us. */
 int disk_open(Disk *d, const char *path, const char *format, bool is_writable, struct storaged_error *err);
+/* Opens what a plugin describes; `spec` is borrowed. */
+int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, struct storaged_error *err);
+/* Also takes a disk that is not open. */
 void disk_close(Disk *d);
-/* These return 0 or -errno. */
-int disk_read(Disk *d, void *buf, size_t n, uint64_t offset);
-int disk_write(Disk *d, const void *buf, size_t n, uint64_t offset);
-/* `zeroes` is written if there is no faster way. */
-int disk_zero(Disk *d, const void *zeroes, size_t n, uint64_t offset);
-int disk_flush(Disk *d);
-/* Whether the range is known to read as zeroes. For one thread at a time, with growing offsets. */
-bool disk_is_hole(Disk *d, size_t n, uint64_t offset);
+
+/* --- disk-file.c */
+
+/* A raw file or device. -EBUSY if QEMU may write to it, unless it is_shared. */
+int disk_open_file(Disk *d, const char *path, bool is_writable, struct storaged_error *err);
+/* The part of a file or device from `base` on. `fd` is borrowed; its position may change. */
+int disk_open_fd(Disk *d, const char *name, int fd, uint64_t base, struct storaged_error *err);
+/* Makes the next read of the range come from the storage; n 0: to the end. */
+void disk_drop_cache(Disk *d, uint64_t n, uint64_t offset);
+
+typedef enum Offload {
+        OFFLOAD_NONE,
+        OFFLOAD_REFLINK,
+        OFFLOAD_SERVER, /* copy_file_range() on a network file system */
+} Offload;
+
+/* The first way to try for letting the storage copy between the two. */
+Offload disk_choose_offload(const Disk *from, const Disk *to);
+/* Lets the storage copy the range. *way becomes the way to use from now on. False: the range was not copied. */
+bool disk_offload(Disk *from, Disk *to, uint64_t n, uint64_t offset, Offload *way);
+
+/* --- disk-nbd.c */
+
+/* Starts qemu-nbd, which exits with its last connection. `format` and `snapshot` may be NULL. */
+int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
+                    struct storaged_error *err);
+/* The socket by which one more process can read an open image. False: it has none. */
+bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
+/* Connects to such a socket. */
+int disk_open_socket(Disk *d, const char *name, const char *socket, struct storaged_error *err);
+
+/* --- disk-stream.c */
+
+/* `fd` is borrowed. A sparse stream has records of data, and no holes; it is only used between two workers. */
+void disk_open_stream(Disk *d, int fd, uint64_t size, bool is_sparse);

@@ -108,8 +108,9 @@ static bool is_cancelled(Services *s)
         return s->is_cancelled;
 }
 
-static int send_progress(Services *s, uint64_t done, uint64_t total)
+static int send_progress(void *handle, uint64_t done, uint64_t total)
 {
+        Services *s = handle;
         uint64_t now = now_usec();
         char body[80];
         int n;
@@ -370,6 +371,29 @@ static void service_give_up(void *handle, const struct storaged_error *why)
         _exit(EXIT_FAILURE);
 }
 
+static int service_stream_send(void *handle, struct storaged_stream *stream, const struct storaged_disk *disk,
+                               struct storaged_error *err)
+{
+        if (!size_is_set(stream->size, sizeof(*stream)) || (disk && !size_is_set(disk->size, sizeof(*disk))))
+                return error_set(err, -EINVAL, "stream_send() was called with a struct whose size is not set");
+        return transfer_send(&((Services *) handle)->transfer, stream, disk, err);
+}
+
+static int service_stream_open(void *handle, struct storaged_stream *stream, struct storaged_error *err)
+{
+        if (!size_is_set(stream->size, sizeof(*stream)))
+                return error_set(err, -EINVAL, "stream_open() was called with a struct whose size is not set");
+        return transfer_open(&((Services *) handle)->transfer, stream, err);
+}
+
+static int service_stream_receive(void *handle, struct storaged_stream *stream, const struct storaged_disk *disk,
+                                  struct storaged_error *err)
+{
+        if (!size_is_set(stream->size, sizeof(*stream)) || (disk && !size_is_set(disk->size, sizeof(*disk))))
+                return error_set(err, -EINVAL, "stream_receive() was called with a struct whose size is not set");
+        return transfer_receive(&((Services *) handle)->transfer, stream, disk, err);
+}
+
 void services_init(Services *s, int socket, int log_level, uint32_t naming)
 {
         *s = (Services){
@@ -388,12 +412,16 @@ void services_init(Services *s, int socket, int log_level, uint32_t naming)
                         .give_up = service_give_up,
                         .may_commit = service_may_commit,
                         .lock = service_lock,
+                        .stream_send = service_stream_send,
+                        .stream_open = service_stream_open,
+                        .stream_receive = service_stream_receive,
                 },
                 .socket = socket,
                 .log_level = log_level,
                 .naming = naming,
                 .deadline = UINT64_MAX,
         };
+        transfer_init(&s->transfer, &s->host, &(CopyControl) { send_progress, s, &s->rate });
 }
 
 void services_deinit(Services *s)

@@ -7,7 +7,7 @@
 #include <storaged/cleanup.h>
 #include <storaged/plugin.h>
 
-#include "host/worker/pace.h"
+#include "host/worker/transfer.h"
 
 typedef struct Services {
         struct storaged_host host; /* what the plugin sees; its handle is this struct */
@@ -24,6 +24,7 @@ typedef struct Services {
         bool is_cancelled;
         uint64_t done; /* its last progress */
         Pace pace;
+        Transfer transfer;
 
         char *node, *root, *run_dir;
 } Services;

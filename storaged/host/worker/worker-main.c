@@ -143,7 +143,7 @@ static int worker_call(Worker *w, uint32_t call, const char *op, json_object *ar
                 .host = &w->services.host,
                 .self = w->self,
                 .storage = w->is_started ? w->config.config.storage : NULL,
-                .rate = &w->services.rate,
+                .transfer = &w->services.transfer,
                 .flush = flush_reply,
                 .flush_userdata = w,
         };

@@ -1,14 +1,17 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """`pvesm move` to, from and between pools of a real Ceph cluster."""
+import concurrent.futures
 import os
 import pathlib
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from ceph import CephTest
-from harness import MiB, main
+from harness import MiB, main, wait_until
 from moving import SIZE, Moving
+from qemuguest import PATIENCE
 
 
 class Pools(Moving, CephTest):
@@ -28,6 +31,39 @@ class Pools(Moving, CephTest):
             volume = self.move(volume, storage, delete=1)
             self.has_states(volume, states)
         self.assertEqual(self.marks(), {})
+
+    def test_ceph_copies_a_full_image_itself(self):
+        volume = self.d.alloc("one", 500, size="64M")
+        self.write(volume, 512, 63 * MiB)
+        data = self.read(volume)
+        upid = self.d.post(self.d.at("one", "/content/" + volume), target="two", bwlimit=1)
+        wait_until(lambda: self.d.get(self.d.task(upid) + "/status").get("progress", {}).get("done"), "the copy begins", PATIENCE, 0.05)
+        self.d.delete(self.d.task(upid))
+        self.assertEqual((self.failure(upid), self.d.volids("two")), ("received interrupt", []))
+        self.assertIn("Ceph has copied", self.d.pvesm("copy", volume, "two").out)
+        self.assertIn("Ceph has copied", self.d.pvesm("move", volume, "two", "--verify", "0", "--delete", "1").out)
+        self.assertEqual([self.read(copy) == data for copy in self.d.volids("two")], [True, True])
+        for copy in self.d.volids("two"):
+            self.d.pvesm("free", copy)
+
+    def test_a_tebibyte_of_holes_is_skipped(self):
+        volume = self.d.alloc("files", 600, size="1024G")
+        self.write(volume, 700 * 1024 * MiB + 512, MiB)
+        moved = self.move(self.move(self.move(volume, "one"), "two", delete=1, verify=0), "files", delete=1)
+        self.qemu("qemu-img", "compare", self.d.path(volume), self.d.path(moved))
+
+    def test_damaged_copy_is_detected(self):
+        volume = self.disk("files", vmid=700)
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "move.copied=stop"})
+        copy = self.d.path("one:vm-700-disk-0")
+        cli = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.d.pvesm, "move", volume, "one", check=False)
+        wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), "the copy is written", PATIENCE)
+        try:
+            self.qemu("qemu-io", "-f", "raw", "-c", "write -P 1 5 1", copy)
+        finally:
+            os.kill(self.d.pid, signal.SIGCONT)
+        self.cli_refused(cli.result(), text="has checksum")
 
     def test_clone_stays_linked(self):
         base = self.d.pvesm("template", self.disk("files", vmid=300)).out.strip()

@@ -14,6 +14,7 @@
 #include <storaged/plugin.h>
 
 #include "base/proc.h"
+#include "host/worker/transfer.h"
 #include "wire/volname.h"
 
 typedef struct HostFake {
@@ -22,6 +23,7 @@ typedef struct HostFake {
         int fault_error;    /* negative errno; 0: SIGKILL to itself */
         uint64_t cancel_at; /* progress() says stop from so many bytes on; 0: never */
         unsigned n_progress, n_logged, n_run;
+        Transfer transfer; /* the real copy engine */
 } HostFake;
 
 static inline void host_fake_log(void *handle, int level, const char *fmt, ...)
@@ -99,6 +101,23 @@ static inline int host_fake_next(void *handle, uint32_t vmid, const char *prefix
         return volname_next_disk(vmid, prefix, "", used, n_used, ret, ret_size, err);
 }
 
+static inline int host_fake_stream_send(void *handle, struct storaged_stream *stream, const struct storaged_disk *disk,
+                                        struct storaged_error *err)
+{
+        return transfer_send(&((HostFake *) handle)->transfer, stream, disk, err);
+}
+
+static inline int host_fake_stream_open(void *handle, struct storaged_stream *stream, struct storaged_error *err)
+{
+        return transfer_open(&((HostFake *) handle)->transfer, stream, err);
+}
+
+static inline int host_fake_stream_receive(void *handle, struct storaged_stream *stream,
+                                           const struct storaged_disk *disk, struct storaged_error *err)
+{
+        return transfer_receive(&((HostFake *) handle)->transfer, stream, disk, err);
+}
+
 static inline void host_fake_init(HostFake *h, const char *node)
 {
         *h = (HostFake) { .host = {
@@ -112,6 +131,10 @@ static inline void host_fake_init(HostFake *h, const char *node)
                                   .fault = host_fake_fault,
                                   .parse_volname = host_fake_parse,
                                   .next_disk_name = host_fake_next,
+                                  .stream_send = host_fake_stream_send,
+                                  .stream_open = host_fake_stream_open,
+                                  .stream_receive = host_fake_stream_receive,
                           } };
         h->host.handle = h;
+        transfer_init(&h->transfer, &h->host, &(CopyControl) { host_fake_progress, h });
 }

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* For exports and imports by the host's copy engine. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include <storaged/plugin.h>
+
+#define STREAM_OF(storage_id, stream_fd)          \
+        { .size = sizeof(struct storaged_stream), \
+          .fd = (stream_fd),                      \
+          .storage = (storage_id),                \
+          .bytes = STORAGED_SIZE_UNKNOWN }
+
+/* -EIO unless all that the stream has announced was received. */
+static inline int stream_need_all(const struct storaged_stream *s, STORAGED_ERR)
+{
+        if (s->received >= s->bytes)
+                return 0;
+        return error_set(err, -EIO,
+                         "storage \"%s\": the stream ended after %" PRIu64 " of %" PRIu64 " bytes; nothing was created",
+                         s->storage, s->received, s->bytes);
+}
+
+/* The same, but Proxmox VE announces the size of qemu-img, which is rounded up to 512, and sends the file as it is. */
+static inline int stream_need_sectors(const struct storaged_stream *s, STORAGED_ERR)
+{
+        return (s->received + 511) / 512 * 512 == s->bytes ? 0 : stream_need_all(s, err);
+}

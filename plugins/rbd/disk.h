@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* An open image as the host's copy engine reads and writes it, and copies that Ceph makes itself. */
+#include "common/stream.h"
+#include "rbd/store.h"
+
+#define ORIGIN_MAX 512
+
+typedef struct RbdDisk {
+        struct storaged_disk disk;
+        RbdStore *store;
+        rbd_image_t image; /* borrowed */
+        uint8_t *map;      /* a bit for each part that may have data; NULL: not read */
+        uint64_t data_bytes;
+        pthread_mutex_t mutex;
+        unsigned n_requests; /* the watch runs while there are some */
+} RbdDisk;
+
+/* `name` is borrowed, and *d must not move. */
+void rbd_disk_init(RbdDisk *d, RbdStore *s, rbd_image_t image, const char *name, uint64_t bytes);
+/* Also takes a zeroed one. */
+void rbd_disk_deinit(RbdDisk *d);
+/* Asks Ceph where the image has data. */
+int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR);
+/* The `origin` for an image whose map was read, in `buf`. NULL: Ceph's own copy does not suit it. */
+const char *rbd_disk_get_origin(RbdDisk *d, const char *snap, char buf[static ORIGIN_MAX]);
+/*
+ * Lets Ceph fill the new image, if the stream has an origin in this cluster that this storage's user may read.
+ * stream->is_copied says whether it did.
+ */
+int rbd_disk_copy_origin(RbdDisk *d, struct storaged_stream *stream, STORAGED_ERR);

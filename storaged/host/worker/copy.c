@@ -1,0 +1,567 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A pass goes over a disk once. Its threads take one piece after the other, and each reads, hashes and writes its own:
+ * that keeps several requests in flight on both storages. A hole of any size is one piece.
+ *
+ * A second pass reads the target back behind the first. It flushes the target from time to time, and reads only what
+ * was written before the last flush. It ends with the first pass; the caller reads the rest.
+ *
+ * The buffers take 16 MiB, twice that for a target with earlier content, and 8 MiB for reading back.
+ */
+#include "host/worker/copy.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/mman.h>
+#include <sys/param.h>
+
+#include <storaged/cleanup.h>
+
+#include "base/fault.h"
+#include "host/worker/checksum.h"
+
+#define THREADS 8
+#define THREADS_READING_BACK 4
+#define FLUSH_EVERY (64u << 20)
+#define OFFLOAD_MAX (32u << 20) /* a server gets one request at a time, so they are large */
+#define IDLE UINT64_MAX
+
+typedef struct Engine Engine;
+typedef struct Pass Pass;
+
+typedef enum PieceKind {
+        PIECE_DATA,
+        PIECE_ZEROES,  /* a hole that the target has to get */
+        PIECE_SKIPPED, /* a hole on both sides */
+        PIECE_OFFLOADED,
+} PieceKind;
+
+typedef struct Piece {
+        PieceKind kind;
+        uint64_t offset, n, checksum, offloaded;
+        bool is_read, is_target_zero;
+} Piece;
+
+typedef struct Thread {
+        Pass *pass;
+        pthread_t id;
+        pthread_cond_t is_first; /* no piece before its own is in flight */
+        uint64_t offset;         /* of its piece, or IDLE */
+        uint8_t *data, *old;
+} Thread;
+
+struct Pass {
+        Engine *engine;
+        Disk *source, *target;
+        bool wants_checksum;
+        Thread threads[THREADS];
+        size_t n_threads;
+
+        pthread_mutex_t take_mutex; /* for these and for reading a stream; taken before the engine's */
+        DiskRun source_run, target_run;
+
+        /* changed with both mutexes */
+        uint64_t next, end;
+
+        /* changed with the engine's mutex */
+        uint64_t done, checksum;
+};
+
+struct Engine {
+        Copy *copy;
+        Pass write, check;
+        size_t unit; /* pieces begin at its multiples */
+        _Atomic int result;
+        _Atomic Offload offload;
+        _Atomic bool has_offloaded;
+
+        pthread_mutex_t mutex;     /* for the rest, the results in `copy`, and its control */
+        pthread_cond_t check_goes; /* enough was written for a flush, or the first pass has ended */
+        uint64_t unflushed;
+        bool is_written;
+        Pace pace;
+
+        Pace check_pace; /* with check.take_mutex */
+};
+
+/* --- the state that threads share */
+
+/* The thread with the first piece in flight, or NULL. Called with the mutex. */
+static Thread *find_first(Pass *p)
+{
+        Thread *first = NULL;
+
+        for (Thread *t = p->threads; t < p->threads + THREADS; t++)
+                if (t->offset < (first ? first->offset : IDLE))
+                        first = t;
+        return first;
+}
+
+/* Keeps the first failure, and wakes everybody. Called without the mutex. */
+static int fail(Engine *e, int r, const Disk *d, bool is_write, uint64_t offset)
+{
+        if (r >= 0)
+                return r;
+        (void) pthread_mutex_lock(&e->mutex);
+        if (e->result >= 0) {
+                e->result = r;
+                e->copy->failed = d;
+                e->copy->is_write_failure = is_write;
+                e->copy->failed_at = offset;
+        }
+        for (size_t i = 0; i < THREADS; i++)
+                (void) pthread_cond_signal(&e->write.threads[i].is_first);
+        (void) pthread_cond_signal(&e->check_goes);
+        (void) pthread_mutex_unlock(&e->mutex);
+        return r;
+}
+
+static uint64_t get_rate(const Engine *e)
+{
+        return e->copy->control.rate ? *e->copy->control.rate : 0;
+}
+
+/* Called with the mutex. */
+static int report(const Engine *e)
+{
+        const Copy *c = e->copy;
+        uint64_t done = e->write.done, total = e->write.end == DISK_ENDLESS ? MAX(c->total, done) : e->write.end;
+
+        return c->control.report(c->control.handle, MIN(done, total), total) == 0 ? 0 : -ECANCELED;
+}
+
+/* --- cutting the disk into pieces; called with take_mutex */
+
+static size_t part_of(const Disk *d, uint64_t n, uint64_t offset)
+{
+        return d && offset < d->size ? (size_t) MIN(n, d->size - offset) : 0;
+}
+
+/* How far the disk is known to read as zeroes from `offset` on. Offsets only grow. */
+static int find_hole_end(const Pass *p, Disk *d, DiskRun *run, uint64_t offset, uint64_t *ret)
+{
+        int r = 0;
+
+        if (offset < d->size && offset >= run->end) {
+                *run = (DiskRun) { .end = d->size };
+                r = d->ops->find_run ? d->ops->find_run(d, offset, run) : 0;
+        }
+        *ret = offset >= d->size || (run->is_hole && run->end >= d->size) ? UINT64_MAX
+               : run->is_hole                                             ? run->end
+                                                                          : offset;
+        return fail(p->engine, r, d, false, offset);
+}
+
+static int find_target_zeroes(Pass *p, uint64_t offset, uint64_t *ret)
+{
+        CopyContent content = p->engine->copy->content;
+
+        if (p->target && content == COPY_TO_EARLIER)
+                return find_hole_end(p, p->target, &p->target_run, offset, ret);
+        *ret = !p->target || content == COPY_TO_ZEROES || offset >= p->target->size ? UINT64_MAX : offset;
+        return 0;
+}
+
+/* Data ends at the first unit that is a hole. A stream can't be asked beyond its next record. */
+static int find_data_end(Pass *p, uint64_t offset, uint64_t limit, uint64_t *ret)
+{
+        size_t unit = p->engine->unit;
+        uint64_t at = offset + unit, hole_end = 0;
+        int r = 0;
+
+        if (p->source->is_sequential)
+                at = MAX(at, roundup(MIN(p->source_run.end, limit), unit));
+        for (; !p->source->is_sequential && at < limit; at += unit) {
+                r = find_hole_end(p, p->source, &p->source_run, at, &hole_end);
+                if (r < 0 || hole_end >= at + unit)
+                        break;
+        }
+        *ret = MIN(at, limit);
+        return r;
+}
+
+static int cut_piece(Pass *p, Piece *k)
+{
+        const Engine *e = p->engine;
+        bool is_offloaded = p->target && e->offload != OFFLOAD_NONE;
+        uint64_t most = is_offloaded && e->has_offloaded && get_rate(e) == 0 ? OFFLOAD_MAX : DISK_CHUNK;
+        uint64_t at = p->next, end, hole_end, zeroes_end = 0, chunk_end = at - at % DISK_CHUNK + DISK_CHUNK;
+        int r = find_hole_end(p, p->source, &p->source_run, at, &hole_end);
+
+        if (r >= 0)
+                r = find_target_zeroes(p, at, &zeroes_end);
+        if (r < 0)
+                return r;
+        hole_end -= hole_end % e->unit;
+        zeroes_end -= zeroes_end % e->unit;
+        *k = (Piece) { .offset = at };
+        if (hole_end > at) {
+                k->kind = zeroes_end > at ? PIECE_SKIPPED : PIECE_ZEROES;
+                end = MIN(hole_end, zeroes_end > at ? zeroes_end : chunk_end);
+        } else {
+                k->kind = is_offloaded ? PIECE_OFFLOADED : PIECE_DATA;
+                r = find_data_end(p, at, MIN(chunk_end - DISK_CHUNK + most, p->end), &end);
+        }
+        end = MIN(end, p->end);
+        k->n = end - at;
+        k->is_target_zero = zeroes_end >= end;
+        return r;
+}
+
+/* Fills the buffer up to a whole block. */
+static int read_source(Thread *t, size_t n, uint64_t offset)
+{
+        Pass *p = t->pass;
+        Disk *d = p->source;
+        size_t part = part_of(d, n, offset);
+        int r;
+
+        /* For a check. Some file systems accept O_DIRECT, and use the cache all the same. */
+        if (!p->target && (d->is_file || d->is_device))
+                disk_drop_cache(d, roundup(n, COPY_BLOCK), offset);
+        r = part > 0 ? d->ops->read(d, t->data, part, offset) : 0;
+        if (r >= 0 && d->ops->evict)
+                r = d->ops->evict(d, part, offset, false);
+        memset(t->data + part, 0, roundup(n, COPY_BLOCK) - part);
+        return fail(p->engine, r, d, false, offset);
+}
+
+/* Waits until there is something to read back, and makes it durable first. False: the pass ends instead. */
+static bool wait_for_flushed(Engine *e)
+{
+        Pass *p = &e->check;
+        const Thread *first;
+        uint64_t written;
+        bool goes_on;
+
+        (void) pthread_mutex_lock(&e->mutex);
+        while (p->next >= p->end && e->unflushed < FLUSH_EVERY && !e->is_written && e->result >= 0)
+                (void) pthread_cond_wait(&e->check_goes, &e->mutex);
+        goes_on = !e->is_written && e->result >= 0;
+        first = find_first(&e->write);
+        written = first ? first->offset : e->write.next;
+        if (p->next >= p->end)
+                e->unflushed = 0;
+        (void) pthread_mutex_unlock(&e->mutex);
+        if (!goes_on || p->next < p->end)
+                return goes_on;
+        p->end = MIN(written, p->source->size) / e->unit * e->unit;
+        p->source_run.end = 0; /* it was found while the rest was still a hole */
+        return fail(e, p->source->ops->flush(p->source), p->source, true, written) >= 0;
+}
+
+/* Reading back has a rate of its own, as large as that of the copy. */
+static bool may_read_back(Engine *e)
+{
+        do
+                if (!wait_for_flushed(e))
+                        return false;
+        while (e->check.next >= e->check.end || pace_wait(&e->check_pace, get_rate(e)));
+        return true;
+}
+
+/* 1: the thread has a piece; 0: there is none left. */
+static int take_piece(Thread *t, Piece *k)
+{
+        Pass *p = t->pass;
+        Engine *e = p->engine;
+        uint64_t size = p->source->size;
+        int r;
+
+        if (e->result < 0 || (p == &e->check ? !may_read_back(e) : p->next >= p->end))
+                return 0;
+        r = cut_piece(p, k);
+        k->is_read = p->source->is_sequential && k->kind == PIECE_DATA;
+        if (r >= 0 && k->is_read)
+                r = read_source(t, k->n, k->offset);
+        if (r < 0)
+                return r;
+        if (p == &e->check && k->kind == PIECE_DATA)
+                e->check_pace.ahead += (double) k->n;
+        (void) pthread_mutex_lock(&e->mutex);
+        if (p->source->size < size) {
+                p->end = p->source->size;
+                k->n = p->end - k->offset;
+        }
+        t->offset = k->offset;
+        p->next += k->n;
+        (void) pthread_mutex_unlock(&e->mutex);
+        return 1;
+}
+
+/* --- the work on a piece */
+
+static bool grain_differs(const Thread *t, const Piece *k, size_t n, size_t at)
+{
+        const Copy *c = t->pass->engine->copy;
+
+        if (k->is_target_zero)
+                return !bytes_are_zero(t->data + at, n);
+        return c->content != COPY_TO_EARLIER || memcmp(t->data + at, t->old + at, n) != 0;
+}
+
+static int write_range(Disk *d, const uint8_t *data, size_t n, uint64_t offset)
+{
+        if (d->ops->zero && bytes_are_zero(data, n) && d->ops->zero(d, n, offset) >= 0)
+                return 0;
+        return d->ops->write(d, data, n, offset);
+}
+
+static int wait_for_turn(Thread *t)
+{
+        Engine *e = t->pass->engine;
+
+        (void) pthread_mutex_lock(&e->mutex);
+        while (find_first(t->pass) != t && e->result >= 0)
+                (void) pthread_cond_wait(&t->is_first, &e->mutex);
+        (void) pthread_mutex_unlock(&e->mutex);
+        return e->result;
+}
+
+/* Writes the n bytes in the buffer, which belong to `offset`. */
+static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
+{
+        Engine *e = t->pass->engine;
+        Disk *d = t->pass->target;
+        size_t part = part_of(d, n, offset), grain = e->copy->grain;
+        int r = 0;
+
+        if (!bytes_are_zero(t->data + part, n - part))
+                return fail(e, -EFBIG, NULL, true, offset);
+        if (e->copy->content == COPY_TO_EARLIER && !k->is_target_zero)
+                r = d->ops->read(d, t->old, part, offset);
+        if (r >= 0 && d->is_in_order)
+                r = wait_for_turn(t);
+        for (size_t at = 0, end; r >= 0 && at < part; at = end + grain) {
+                for (end = at; end < part && grain_differs(t, k, MIN(grain, part - end), end);)
+                        end = MIN(end + grain, part);
+                if (end > at)
+                        r = write_range(d, t->data + at, end - at, offset + at);
+        }
+        return fail(e, r, d, true, offset);
+}
+
+static int copy_piece(Thread *t, Piece *k)
+{
+        Pass *p = t->pass;
+        int r = 0;
+
+        k->checksum = 0;
+        for (uint64_t at = k->offset, end = at + k->n; r >= 0 && at < end; at += DISK_CHUNK) {
+                size_t n = (size_t) MIN(DISK_CHUNK, end - at);
+
+                if (k->kind == PIECE_ZEROES)
+                        memset(t->data, 0, n);
+                else if (!k->is_read)
+                        r = read_source(t, n, at);
+                if (r >= 0 && p->wants_checksum && k->kind != PIECE_ZEROES)
+                        k->checksum ^= checksum_range(t->data, roundup(n, COPY_BLOCK), at);
+                if (r >= 0 && p->target)
+                        r = write_target(t, k, n, at);
+        }
+        return r;
+}
+
+/* A source that is read for its checksum also shows which blocks needn't be copied. */
+static int hash_piece(Thread *t, Piece *k, bool is_zero[static OFFLOAD_MAX / COPY_BLOCK])
+{
+        for (size_t at = 0; at < k->n; at += DISK_CHUNK) {
+                size_t n = (size_t) MIN(DISK_CHUNK, k->n - at);
+                int r = read_source(t, n, k->offset + at);
+
+                if (r < 0)
+                        return r;
+                k->checksum ^= checksum_range(t->data, roundup(n, COPY_BLOCK), k->offset + at);
+                for (size_t i = 0; i < n; i += COPY_BLOCK)
+                        is_zero[(at + i) / COPY_BLOCK] = bytes_are_zero(t->data + i, COPY_BLOCK);
+        }
+        return 0;
+}
+
+/* Whatever the storage refuses is copied in the ordinary way, which also finds the reason if it is a real failure. */
+static int offload_piece(Thread *t, Piece *k)
+{
+        Pass *p = t->pass;
+        Engine *e = p->engine;
+        bool is_zero[OFFLOAD_MAX / COPY_BLOCK] = { 0 };
+        size_t n = part_of(p->source, k->n, k->offset);
+        int r = p->wants_checksum ? hash_piece(t, k, is_zero) : 0;
+
+        for (size_t at = 0, end; r >= 0 && at < n; at = end + COPY_BLOCK) {
+                Offload way = e->offload, tried = way;
+                bool is_copied;
+
+                for (end = at; end < n && !is_zero[end / COPY_BLOCK];)
+                        end = MIN(end + COPY_BLOCK, n);
+                if (end == at)
+                        continue;
+                is_copied = disk_offload(p->source, p->target, end - at, k->offset + at, &way);
+                if (way != tried)
+                        e->offload = way;
+                if (!is_copied)
+                        return copy_piece(t, k);
+                k->offloaded += end - at;
+                e->has_offloaded = true;
+        }
+        return r;
+}
+
+/* It waits for the rate with the mutex, which holds all threads back. */
+static int count_piece(Thread *t, const Piece *k)
+{
+        Pass *p = t->pass;
+        Engine *e = p->engine;
+        Copy *c = e->copy;
+        bool is_free = k->kind == PIECE_SKIPPED ||
+                       (c->skips_zeroes && k->is_read && k->is_target_zero && bytes_are_zero(t->data, k->n));
+        Thread *first;
+        int r = 0;
+
+        (void) pthread_mutex_lock(&e->mutex);
+        p->checksum ^= k->checksum;
+        p->done += k->n;
+        if (p == &e->write) {
+                c->offloaded += k->offloaded;
+                e->unflushed += is_free ? 0 : k->n;
+                e->pace.ahead += is_free ? 0 : (double) k->n;
+                r = e->result < 0 ? e->result : c->fault ? fault_point(c->fault) : 0;
+                do
+                        r = r < 0 ? r : report(e);
+                while (r >= 0 && pace_wait(&e->pace, get_rate(e)));
+        }
+        t->offset = r < 0 ? t->offset : IDLE; /* after a failure nobody gets a turn */
+        if ((first = find_first(p)))
+                (void) pthread_cond_signal(&first->is_first);
+        if (e->unflushed >= FLUSH_EVERY)
+                (void) pthread_cond_signal(&e->check_goes);
+        (void) pthread_mutex_unlock(&e->mutex);
+        return fail(e, r, NULL, false, k->offset);
+}
+
+static void *thread_run(void *userdata)
+{
+        Thread *t = userdata;
+        Pass *p = t->pass;
+        Disk *target = p->target;
+
+        for (int r = 0; r >= 0;) {
+                Piece k;
+
+                (void) pthread_mutex_lock(&p->take_mutex);
+                r = take_piece(t, &k);
+                (void) pthread_mutex_unlock(&p->take_mutex);
+                if (r <= 0)
+                        break;
+                if (k.kind != PIECE_SKIPPED)
+                        r = (k.kind == PIECE_OFFLOADED ? offload_piece : copy_piece)(t, &k);
+                if (r >= 0)
+                        r = count_piece(t, &k);
+                if (r >= 0 && k.kind != PIECE_SKIPPED && k.n > 0 && target && target->ops->evict)
+                        r = fail(p->engine, target->ops->evict(target, k.n, k.offset, true), target, true, k.offset);
+        }
+        return NULL;
+}
+
+/* --- the passes */
+
+static void pass_init(Pass *p, Engine *e, Disk *source, Disk *target)
+{
+        *p = (Pass) { .engine = e, .source = source, .target = target, .take_mutex = PTHREAD_MUTEX_INITIALIZER };
+        for (size_t i = 0; i < THREADS; i++)
+                p->threads[i] = (Thread) { .pass = p, .is_first = PTHREAD_COND_INITIALIZER, .offset = IDLE };
+}
+
+/* In a huge page, a request is one segment for the device instead of 512, and is not split. */
+static uint8_t *buffer_new(void)
+{
+        uint8_t *buffer = aligned_alloc(DISK_CHUNK, DISK_CHUNK);
+
+        if (buffer)
+                (void) madvise(buffer, DISK_CHUNK, MADV_HUGEPAGE);
+        return buffer;
+}
+
+/* Starts up to n threads. */
+static void pass_start(Pass *p, size_t n)
+{
+        bool needs_old = p->target && p->engine->copy->content == COPY_TO_EARLIER;
+
+        for (; p->n_threads < n; p->n_threads++) {
+                Thread *t = &p->threads[p->n_threads];
+
+                t->data = buffer_new();
+                t->old = needs_old ? buffer_new() : NULL;
+                if (!t->data || (needs_old && !t->old) || pthread_create(&t->id, NULL, thread_run, t) != 0)
+                        break;
+        }
+}
+
+static void pass_join(Pass *p)
+{
+        for (size_t i = 0; i < THREADS; i++) {
+                if (i < p->n_threads)
+                        (void) pthread_join(p->threads[i].id, NULL);
+                free(p->threads[i].data);
+                free(p->threads[i].old);
+        }
+}
+
+static int explain(const Copy *c, int r, struct storaged_error *err)
+{
+        const Disk *d = c->failed;
+
+        if (d && d->plugin && d->plugin->explain)
+                return d->plugin->explain(d->plugin->self, r, c->is_write_failure, c->failed_at, err);
+        if (d)
+                return error_set(err, r, "can't %s %s at byte %" PRIu64 ": %s", c->is_write_failure ? "write" : "read",
+                                 d->name, c->failed_at, strerror(-r));
+        if (c->is_write_failure)
+                return error_set(err, r, "the source has data beyond the end of %s", c->target->name);
+        return error_set(err, r, "the copy stopped at byte %" PRIu64 ": %s", c->failed_at, strerror(-r));
+}
+
+static void engine_run(Engine *e)
+{
+        Copy *c = e->copy;
+
+        pass_start(&e->write, THREADS);
+        if (e->write.n_threads == 0)
+                (void) fail(e, -ENOMEM, NULL, false, 0);
+        /* QEMU would answer from the tables in its memory, and not from those on the storage. */
+        if (c->wants_read_back && c->target && c->target->ops->flush && !c->target->has_metadata &&
+            c->target->size > FLUSH_EVERY && c->target->size < DISK_ENDLESS)
+                pass_start(&e->check, THREADS_READING_BACK);
+        pass_join(&e->write);
+        (void) pthread_mutex_lock(&e->mutex);
+        e->is_written = true;
+        (void) pthread_cond_signal(&e->check_goes);
+        (void) pthread_mutex_unlock(&e->mutex);
+        pass_join(&e->check);
+        if (e->result >= 0 && c->target && c->target->ops->flush)
+                (void) fail(e, c->target->ops->flush(c->target), c->target, true, e->write.end);
+}
+
+int copy_run(Copy *c, struct storaged_error *err)
+{
+        Engine e = { .copy = c,
+                     .unit = MAX(c->grain, COPY_BLOCK),
+                     .mutex = PTHREAD_MUTEX_INITIALIZER,
+                     .check_goes = PTHREAD_COND_INITIALIZER };
+
+        pass_init(&e.write, &e, c->source, c->target);
+        pass_init(&e.check, &e, c->target, NULL);
+        e.write.wants_checksum = c->wants_checksum;
+        e.write.checksum = c->sum.checksum;
+        e.write.next = e.write.done = c->sum.offset;
+        e.write.end = MAX(c->source->size, c->target ? c->target->size : 0);
+        e.check.wants_checksum = true;
+        if (c->target && c->content == COPY_TO_ZEROES && c->source->size <= c->target->size)
+                e.offload = disk_choose_offload(c->source, c->target);
+        c->source->failure = &e.result;
+        if (fail(&e, report(&e), NULL, false, 0) >= 0)
+                engine_run(&e);
+        c->source->failure = NULL;
+        c->sum = (CopySum) { e.write.end, e.write.checksum };
+        c->read_back = (CopySum) { e.check.next, e.check.checksum };
+        return e.result < 0 ? explain(c, e.result, err) : 0;
+}

@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * qemu-nbd serves what a guest sees of an image. The child inherits its socket, which libnbd creates in a private
+ * directory. A call of libnbd occupies its connection, so there are several; one process serves them all, and one
+ * flush covers them. qemu-nbd exits when the last one ends, also if this process is killed.
+ */
+#include "host/worker/disk.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include <storaged/cleanup.h>
+
+#include "base/libnbd.h"
+#include "base/str.h"
+
+#define EXTENT_MAX (1ull << 31)
+#define EVICT_EVERY (16u << 20)
+
+static int nbd_result(int r)
+{
+        return r >= 0 ? 0 : nbd.get_errno() > 0 ? -nbd.get_errno() : -EIO;
+}
+
+static struct nbd_handle *get_handle(const Disk *d, uint64_t offset)
+{
+        return d->handles[offset / DISK_CHUNK % d->n_handles];
+}
+
+static int image_read(Disk *d, void *buf, size_t n, uint64_t offset)
+{
+        return nbd_result(nbd.pread(get_handle(d, offset), buf, n, offset, 0));
+}
+
+static int image_write(Disk *d, const void *buf, size_t n, uint64_t offset)
+{
+        return nbd_result(nbd.pwrite(get_handle(d, offset), buf, n, offset, 0));
+}
+
+static int image_zero(Disk *d, size_t n, uint64_t offset)
+{
+        return nbd_result(nbd.zero(get_handle(d, offset), n, offset, 0));
+}
+
+static int image_flush(Disk *d)
+{
+        return nbd_result(nbd.flush(d->handles[0], 0));
+}
+
+static int on_extents(void *userdata, const char *context, uint64_t offset, uint32_t *entries, size_t n, int *error)
+{
+        DiskRun *run = userdata;
+
+        (void) context, (void) error;
+        if (n < 2 || entries[0] == 0)
+                return 0;
+        *run = (DiskRun) { .end = offset + entries[0], .is_hole = entries[1] & LIBNBD_STATE_ZERO };
+        return 0;
+}
+
+static int image_find_run(Disk *d, uint64_t offset, DiskRun *run)
+{
+        (void) nbd.block_status(get_handle(d, offset), MIN(d->size - offset, EXTENT_MAX), offset,
+                                (nbd_extent_callback) { .callback = on_extents, .user_data = run },
+                                LIBNBD_CMD_FLAG_REQ_ONE);
+        return 0;
+}
+
+/* d->fd is only open if QEMU uses the page cache. Where the range is in the file is not known. */
+static int image_evict(Disk *d, uint64_t n, uint64_t offset, bool is_written)
+{
+        (void) is_written;
+        if (offset / EVICT_EVERY != (offset + n) / EVICT_EVERY)
+                disk_drop_cache(d, 0, 0);
+        return 0;
+}
+
+/* The first connection comes last: closing it waits for qemu-nbd. */
+static void image_close(Disk *d)
+{
+        while (d->n_handles > 0) {
+                struct nbd_handle *h = d->handles[--d->n_handles];
+
+                (void) nbd.shutdown(h, 0); /* if this fails, close() still ends the connection */
+                nbd.close(h);
+        }
+        disk_drop_cache(d, 0, 0);
+}
+
+/* Adds a connection to a new qemu-nbd if `argv` is set, or else to the socket. */
+static int add_connection(Disk *d, const char **argv, const char *socket, struct storaged_error *err)
+{
+        static const DiskOps ops = { image_read,     image_write, image_zero, image_flush,
+                                     image_find_run, image_evict, image_close };
+        struct nbd_handle *h = nbd.create();
+        int64_t size = -1;
+
+        if (h && nbd.add_meta_context(h, LIBNBD_CONTEXT_BASE_ALLOCATION) >= 0 &&
+            (argv ? nbd.connect_systemd_socket_activation(h, (char **) argv) : nbd.connect_unix(h, socket)) >= 0)
+                size = nbd.get_size(h);
+        if (size < 0) {
+                (void) error_set(err, -EIO,
+                                 "qemu-nbd can't open %s (%s): are qemu-utils and qemu-block-extra installed? Is the "
+                                 "image in use or damaged?",
+                                 d->name, nbd.get_error());
+                if (h)
+                        nbd.close(h);
+                return -EIO;
+        }
+        d->ops = &ops;
+        d->size = (uint64_t) size;
+        d->handles[d->n_handles++] = h;
+        return 0;
+}
+
+bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX])
+{
+        struct sockaddr_un a = { 0 };
+        socklen_t size = sizeof(a) - 1;
+
+        if (d->n_handles == 0 || getpeername(nbd.aio_get_fd(d->handles[0]), (struct sockaddr *) &a, &size) < 0)
+                return false;
+        memcpy(ret, a.sun_path, DISK_SOCKET_MAX);
+        return ret[0] == '/';
+}
+
+/* One connection is enough to work with. */
+static void add_connections(Disk *d)
+{
+        char socket[DISK_SOCKET_MAX];
+
+        if (disk_get_socket(d, socket))
+                while (d->n_handles < DISK_CONNECTIONS && add_connection(d, NULL, socket, NULL) >= 0)
+                        ;
+}
+
+int disk_open_socket(Disk *d, const char *name, const char *socket, struct storaged_error *err)
+{
+        int r = libnbd_load(err);
+
+        d->name = name;
+        if (r >= 0)
+                r = add_connection(d, NULL, socket, err);
+        if (r >= 0)
+                add_connections(d);
+        return r;
+}
+
+/* QEMU fails if it is told to bypass a cache that can't be bypassed. d->name is the image's own file. */
+static bool can_bypass_cache(Disk *d, bool drops_cache)
+{
+        AUTO(disk_close) Disk file = DISK_INIT;
+        AUTO(closep) int fd = d->name[0] == '/' ? open(d->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -EBADF;
+
+        if (fd < 0 || disk_open_fd(&file, d->name, fd, 0, NULL) < 0)
+                return true;
+        if (drops_cache)
+                disk_drop_cache(&file, 0, 0);
+        if (file.is_direct)
+                return true;
+        if (!file.is_in_memory)
+                d->fd = TAKE_FD(fd);
+        return false;
+}
+
+int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
+                    struct storaged_error *err)
+{
+        const char *argv[12] = { "qemu-nbd", "--shared=8", is_writable ? "--discard=unmap" : "--read-only" };
+        char load[256];
+        size_t n = 3;
+        int r = libnbd_load(err);
+
+        _Static_assert(2 * DISK_CONNECTIONS <= 8, "two workers may be connected");
+        if (r < 0)
+                return r;
+        /* It may be opened for a check. What a plugin exports may be a template in the cache of running guests. */
+        argv[n++] = can_bypass_cache(d, !d->plugin) ? "--cache=none" : "--cache=writeback";
+        if (format) {
+                argv[n++] = "--format";
+                argv[n++] = format;
+        }
+        if (snapshot) {
+                (void) snprintf(load, sizeof(load), "--load-snapshot=snapshot.name=%s", snapshot);
+                argv[n++] = load;
+        }
+        argv[n++] = "--";
+        argv[n] = file;
+        d->has_metadata = !str_eq(format, "raw");
+        r = add_connection(d, argv, NULL, err);
+        if (r >= 0)
+                add_connections(d);
+        return r;
+}

@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A stream is the size as 64 bits, little-endian, and then the data. That is what other nodes, Proxmox VE, pipes and
+ * files get. A file is read and written at any offset, so its holes are skipped.
+ *
+ * Between two workers of one node the exporter makes an offer instead: the descriptor of its file or device, or the
+ * socket of its qemu-nbd. The importer then reads the source itself, and answers when it is done; meanwhile the
+ * exporter keeps the volume active. If there is nothing to offer, the importer asks for a sparse stream.
+ */
+#include "host/worker/transfer.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#include <storaged/cleanup.h>
+
+#include "base/fs.h"
+#include "wire/frame.h"
+
+#define OFFER_MARK UINT64_MAX /* in the place of the size, where it is invalid */
+#define POLL_MSEC 100
+#define RELEASE_MSEC 2000        /* less than a cancelled worker has before it is killed */
+#define FILE_GRAIN 4096u         /* the smallest hole in an exported file */
+#define IMPORT_GRAIN (64u << 10) /* and in an imported volume */
+#define SOCKET_BUFFER (1 << 20)
+
+typedef enum Answer {
+        ANSWER_DONE = 'D',
+        ANSWER_SEND_SPARSE = 'S',
+        ANSWER_SEND_PLAIN = 'P',
+} Answer;
+
+void transfer_init(Transfer *t, const struct storaged_host *host, const CopyControl *control)
+{
+        *t = (Transfer) { .host = host, .control = *control, .peer = -1, .offered_fd = -EBADF };
+}
+
+void transfer_reset(Transfer *t)
+{
+        CopyControl control = t->control;
+
+        closep(&t->offered_fd);
+        transfer_init(t, t->host, &control);
+}
+
+static bool has_hung_up(int fd, int msec)
+{
+        return fd >= 0 && poll(&(struct pollfd) { .fd = fd, .events = POLLRDHUP }, 1, msec) > 0;
+}
+
+static int report(void *handle, uint64_t done, uint64_t total)
+{
+        const Transfer *t = handle;
+
+        return has_hung_up(t->peer, 0) ? -EPIPE : t->control.report(t->control.handle, done, total);
+}
+
+int transfer_run(Transfer *t, Copy *c, struct storaged_error *err)
+{
+        int r;
+
+        c->control = (CopyControl) { report, t, t->control.rate };
+        r = copy_run(c, err);
+        if (r == -ECANCELED && has_hung_up(t->peer, 0))
+                return error_set(err, -EPIPE, "the other end of the stream stopped after %" PRIu64 " bytes",
+                                 c->failed_at);
+        if (r >= 0 && c->offloaded > 0)
+                t->host->log(t->host->handle, STORAGED_LOG_INFO, "the storage has copied %" PRIu64 " MiB itself",
+                             howmany(c->offloaded, 1u << 20));
+        return r;
+}
+
+static int fail_cancelled(const struct storaged_stream *s, uint64_t done, struct storaged_error *err)
+{
+        return error_set(err, -ECANCELED, "storage \"%s\": the stream was cancelled after %" PRIu64 " bytes",
+                         s->storage, done);
+}
+
+static int fail_send(const struct storaged_stream *s, int r, uint64_t done, struct storaged_error *err)
+{
+        if (r == -EPIPE || r == -ECONNRESET)
+                return error_set(err, r,
+                                 "storage \"%s\": the receiver stopped after %" PRIu64 " bytes of the stream: %s",
+                                 s->storage, done, strerror(-r));
+        return error_set(err, r, "can't write the stream: %s", strerror(-r));
+}
+
+static int fail_receive(const struct storaged_stream *s, int r, struct storaged_error *err)
+{
+        return error_set(err, r, "storage \"%s\": cannot read the stream: %s", s->storage, strerror(-r));
+}
+
+/* The position in a stream that is a regular file, or -1. One that is written must have nothing behind it. */
+static off_t get_file_position(int fd, bool is_written)
+{
+        off_t at = lseek(fd, 0, SEEK_CUR);
+        struct stat st;
+
+        if (at < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
+                return -1;
+        return is_written && (st.st_size > at || (fcntl(fd, F_GETFL) & O_APPEND)) ? -1 : at;
+}
+
+/* --- the exporter */
+
+static int send_size(const struct storaged_stream *s, uint64_t bytes)
+{
+        bytes = htole64(bytes);
+        return fs_write_all(s->fd, &bytes, sizeof(bytes));
+}
+
+/* Returns the answer. */
+static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *source, struct storaged_error *err)
+{
+        Offer offer = { .bytes = s->bytes, .length = source->size };
+        bool is_fd = source->is_file || source->is_device;
+        uint8_t answer;
+        ssize_t n;
+        int r = send_size(s, OFFER_MARK);
+
+        (void) snprintf(offer.name, sizeof(offer.name), "%s", source->name ?: "");
+        if (s->origin && strlen(s->origin) < sizeof(offer.origin))
+                memcpy(offer.origin, s->origin, strlen(s->origin));
+        if (!disk_get_socket(source, offer.socket))
+                offer.socket[0] = '\0';
+        if (r >= 0)
+                r = frame_send(s->fd, FRAME_CALL, 0, &offer, sizeof(offer), is_fd ? source->fd : -1);
+        while (r >= 0 && poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, POLL_MSEC) <= 0) {
+                if (report(t, 0, 0) == 0)
+                        continue;
+                /* The volume can't be deactivated while the importer has it open. */
+                (void) has_hung_up(s->fd, RELEASE_MSEC);
+                return fail_cancelled(s, 0, err);
+        }
+        if (r >= 0 && (n = recv(s->fd, &answer, 1, 0)) <= 0)
+                r = n < 0 ? -errno : -EPIPE;
+        return r < 0 ? fail_send(s, r, 0, err) : answer;
+}
+
+/* A file gets its size last, and its data in order: one that was interrupted must not look complete. */
+static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, bool is_sparse, struct storaged_error *err)
+{
+        AUTO(disk_close) Disk target = DISK_INIT;
+        off_t at = get_file_position(s->fd, true), end = at + (off_t) source->size;
+        Copy c = { .source = source,
+                   .target = &target,
+                   .content = is_sparse || at >= 0 ? COPY_TO_ZEROES : COPY_TO_ANYTHING,
+                   .grain = at >= 0 ? FILE_GRAIN : IMPORT_GRAIN };
+        int r = 0;
+
+        if (at >= 0)
+                r = disk_open_fd(&target, "the stream", s->fd, (uint64_t) at, err);
+        else
+                disk_open_stream(&target, s->fd, 0, is_sparse);
+        if (r < 0)
+                return r;
+        target.size = source->size;
+        target.is_in_order = true;
+        (void) setsockopt(s->fd, SOL_SOCKET, SO_SNDBUF, &(int) { SOCKET_BUFFER }, sizeof(int)); /* only for speed */
+        r = transfer_run(t, &c, err);
+        if (r == -ECANCELED)
+                return fail_cancelled(s, c.failed_at, err);
+        if (r < 0)
+                return c.failed == &target ? fail_send(s, r, c.failed_at, err) : r;
+        if (at >= 0 && (ftruncate(s->fd, end) < 0 || lseek(s->fd, end, SEEK_SET) < 0))
+                return fail_send(s, -errno, source->size, err);
+        return 0;
+}
+
+int transfer_send(Transfer *t, struct storaged_stream *s, const struct storaged_disk *disk, struct storaged_error *err)
+{
+        AUTO(disk_close) Disk source = DISK_INIT;
+        int r = disk ? disk_open_spec(&source, disk, false, err) : 0;
+
+        if (r < 0)
+                return r;
+        if (s->bytes == STORAGED_SIZE_UNKNOWN)
+                s->bytes = source.size;
+        if (t->is_local && (disk || s->origin))
+                r = make_offer(t, s, &source, err);
+        else if ((r = send_size(s, s->bytes)) < 0)
+                return fail_send(s, r, 0, err);
+        s->is_copied = r == ANSWER_DONE;
+        if (r < 0 || s->is_copied || !disk)
+                return MIN(r, 0);
+        return send_data(t, s, &source, r == ANSWER_SEND_SPARSE, err);
+}
+
+/* --- the importer */
+
+static int receive_offer(Transfer *t, struct storaged_stream *s, struct storaged_error *err)
+{
+        struct {
+                FrameHeader header;
+                Offer offer;
+        } packet;
+        int n = frame_recv_packet(s->fd, &packet, sizeof(packet), &t->offered_fd);
+
+        if (n != (int) sizeof(packet))
+                return fail_receive(s, n < 0 ? n : -EPROTO, err);
+        t->has_offer = true;
+        t->offer = packet.offer;
+        t->offer.name[sizeof(t->offer.name) - 1] = t->offer.origin[sizeof(t->offer.origin) - 1] = '\0';
+        t->offer.socket[sizeof(t->offer.socket) - 1] = '\0';
+        s->bytes = t->offer.bytes;
+        s->origin = t->offer.origin[0] ? t->offer.origin : NULL;
+        return 0;
+}
+
+int transfer_open(Transfer *t, struct storaged_stream *s, struct storaged_error *err)
+{
+        Disk header = DISK_INIT;
+        uint64_t bytes;
+        int r;
+
+        disk_open_stream(&header, s->fd, sizeof(bytes), false);
+        r = header.ops->read(&header, &bytes, sizeof(bytes), 0);
+        if (r < 0)
+                return fail_receive(s, r, err);
+        if (header.size < sizeof(bytes))
+                return error_set(err, -EIO,
+                                 "storage \"%s\": the stream ends within its first 8 bytes, which contain the size",
+                                 s->storage);
+        s->bytes = le64toh(bytes);
+        r = t->is_local && s->bytes == OFFER_MARK ? receive_offer(t, s, err) : 0;
+        if (r >= 0 && s->bytes > INT64_MAX)
+                return error_set(err, -EINVAL,
+                                 "storage \"%s\": the stream announces a size of %" PRIu64
+                                 " bytes, so it isn't a …+size stream",
+                                 s->storage, s->bytes);
+        return r;
+}
+
+static int answer(const Transfer *t, const struct storaged_stream *s, Answer what, struct storaged_error *err)
+{
+        return !t->has_offer || send(s->fd, &(uint8_t) { what }, 1, MSG_NOSIGNAL) == 1 ? 0
+                                                                                       : fail_receive(s, -errno, err);
+}
+
+static int open_source(Transfer *t, const struct storaged_stream *s, Disk *d, struct storaged_error *err)
+{
+        AUTO(closep) int fd = TAKE_FD(t->offered_fd);
+        off_t at = get_file_position(s->fd, false);
+        int r;
+
+        if (at >= 0)
+                return disk_open_fd(d, "the stream", s->fd, (uint64_t) at, err);
+        if (fd < 0 && !t->offer.socket[0]) {
+                disk_open_stream(d, s->fd, t->has_offer ? t->offer.length : DISK_ENDLESS, t->has_offer);
+                return answer(t, s, ANSWER_SEND_SPARSE, err);
+        }
+        t->peer = s->fd;
+        r = fd >= 0 ? disk_open_fd(d, t->offer.name, fd, 0, err)
+                    : disk_open_socket(d, t->offer.name, t->offer.socket, err);
+        d->size = MIN(d->size, t->offer.length);
+        return r;
+}
+
+/* A file that is as long as the stream gets its size first if that is known: writes that extend it are slow. */
+static int fit_target(Disk *target, const Disk *source, struct storaged_error *err)
+{
+        target->size = source->size;
+        if (source->size == DISK_ENDLESS || ftruncate(target->fd, (off_t) source->size) == 0)
+                return 0;
+        return error_set(err, -errno, "can't write %s: %m", target->name);
+}
+
+/* The sender of a sparse stream must not find it closed before its last record. */
+static int read_to_end(const Transfer *t, const struct storaged_stream *s, Disk *source, struct storaged_error *err)
+{
+        DiskRun run;
+        int r = t->has_offer ? source->ops->find_run(source, source->size, &run) : 0;
+
+        return r < 0 ? fail_receive(s, r, err) : 0;
+}
+
+int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c, struct storaged_error *err)
+{
+        AUTO(disk_close) Disk source = DISK_INIT;
+        int r = open_source(t, s, &source, err);
+
+        source.size = MIN(source.size, most);
+        if (r >= 0 && most == DISK_ENDLESS)
+                r = fit_target(c->target, &source, err);
+        s->received = source.size;
+        if (r < 0 || (most < DISK_ENDLESS && roundup(source.size, 512) < most))
+                return r; /* a file that is too short is not worth copying */
+        c->source = &source;
+        c->total = s->bytes;
+        r = transfer_run(t, c, err);
+        c->source = NULL;
+        s->received = source.size;
+        if (r < 0)
+                return c->failed == &source && source.is_sequential ? fail_receive(s, r, err) : r;
+        if (source.is_sequential)
+                return read_to_end(t, s, &source, err);
+        if (!t->has_offer)
+                (void) lseek(s->fd, (off_t) (source.base + source.size), SEEK_SET); /* as if it had been read */
+        disk_close(&source);
+        return answer(t, s, ANSWER_DONE, err);
+}
+
+int transfer_receive(Transfer *t, struct storaged_stream *s, const struct storaged_disk *disk,
+                     struct storaged_error *err)
+{
+        AUTO(disk_close) Disk target = DISK_INIT;
+        Copy c = { .target = &target,
+                   .grain = IMPORT_GRAIN,
+                   .wants_checksum = t->wants_read_back,
+                   .wants_read_back = t->wants_read_back };
+        int r;
+
+        if (!disk)
+                return answer(t, s, s->is_copied ? ANSWER_DONE : ANSWER_SEND_PLAIN, err);
+        c.content = disk->flags & STORAGED_DISK_ZEROED ? COPY_TO_ZEROES : COPY_TO_ANYTHING;
+        r = disk_open_spec(&target, disk, true, err);
+        if (r >= 0)
+                r = transfer_copy(t, s,
+                                  disk->flags & STORAGED_DISK_GROWING ? DISK_ENDLESS : MIN(s->bytes, DISK_ENDLESS - 1),
+                                  &c, err);
+        t->has_sums = r >= 0 && t->wants_read_back && target.is_file;
+        t->sum = c.sum;
+        t->read_back = c.read_back;
+        return r == -ECANCELED ? fail_cancelled(s, c.failed_at, err) : r;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The stream of one call, and the host's services for it: stream_send, stream_open and stream_receive. */
+#include "host/worker/copy.h"
+
+/* What an exporter tells an importer on the same node, instead of the stream's size. */
+typedef struct Offer {
+        uint64_t bytes, length; /* what the stream would announce, and what would follow */
+        char name[256], origin[512];
+        char socket[DISK_SOCKET_MAX]; /* of its qemu-nbd; or "" */
+} Offer;
+
+typedef struct Transfer {
+        const struct storaged_host *host;
+        CopyControl control;
+
+        /* set by the call */
+        bool is_local; /* the other end is a worker, and the importer understands offers */
+        bool wants_read_back;
+        int peer; /* borrowed; the transfer stops if this connection ends. -1: none */
+
+        bool has_offer;
+        Offer offer;
+        int offered_fd;
+
+        bool has_sums; /* stream_receive has computed these */
+        CopySum sum, read_back;
+} Transfer;
+
+/* `control` is copied. */
+void transfer_init(Transfer *t, const struct storaged_host *host, const CopyControl *control);
+/* Forgets the state of a call. */
+void transfer_reset(Transfer *t);
+
+/* The services, as plugin.h describes them. */
+int transfer_send(Transfer *t, struct storaged_stream *s, const struct storaged_disk *disk, struct storaged_error *err);
+int transfer_open(Transfer *t, struct storaged_stream *s, struct storaged_error *err);
+int transfer_receive(Transfer *t, struct storaged_stream *s, const struct storaged_disk *disk,
+                     struct storaged_error *err);
+/* Runs a copy whose source is the rest of an opened stream, up to `most` bytes. */
+int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c, struct storaged_error *err);
+/* Runs any copy under the call's control. */
+int transfer_run(Transfer *t, Copy *c, struct storaged_error *err);

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The copy engine on disks in memory, which count what is done to them. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "host/worker/copy.h"
+
+#define KIB UINT64_C(1024)
+#define MIB (1024 * KIB)
+#define NEVER UINT64_MAX
+#define PATIENCE_SECONDS 60
+
+typedef struct Memory {
+        Disk disk; /* first */
+        uint8_t *data;
+        uint64_t data_end;            /* a hole follows */
+        uint64_t fails_at, damage_at; /* the request with this byte fails, or writes it wrongly */
+        uint64_t waits_at;            /* the write with this byte waits until the disk is read */
+        _Atomic uint64_t n_read, n_written, n_flushes;
+        _Atomic bool was_read_unflushed;
+} Memory;
+
+static bool has(uint64_t byte, size_t n, uint64_t offset)
+{
+        return byte >= offset && byte - offset < n;
+}
+
+static int memory_read(Disk *d, void *buf, size_t n, uint64_t offset)
+{
+        Memory *m = (Memory *) d;
+
+        if (m->n_written > 0 && m->n_flushes == 0)
+                m->was_read_unflushed = true;
+        m->n_read += n;
+        memcpy(buf, m->data + offset, n);
+        return has(m->fails_at, n, offset) ? -EIO : 0;
+}
+
+static int memory_write(Disk *d, const void *buf, size_t n, uint64_t offset)
+{
+        Memory *m = (Memory *) d;
+
+        for (int i = 0; has(m->waits_at, n, offset) && m->n_read == 0 && i < PATIENCE_SECONDS * 1000; i++)
+                (void) usleep(1000);
+        memcpy(m->data + offset, buf, n);
+        if (has(m->damage_at, n, offset))
+                m->data[m->damage_at] ^= 1;
+        m->n_written += n;
+        return has(m->fails_at, n, offset) ? -ENOSPC : 0;
+}
+
+static int memory_flush(Disk *d)
+{
+        ((Memory *) d)->n_flushes++;
+        return 0;
+}
+
+static int memory_find_run(Disk *d, uint64_t offset, DiskRun *run)
+{
+        uint64_t end = ((Memory *) d)->data_end;
+
+        *run = (DiskRun) { offset < end ? end : d->size, offset >= end };
+        return 0;
+}
+
+static void memory_init(Memory *m, uint64_t size, uint64_t data_end)
+{
+        static const DiskOps ops = {
+                .read = memory_read, .write = memory_write, .flush = memory_flush, .find_run = memory_find_run
+        };
+
+        *m = (Memory) { DISK_INIT, .data_end = data_end, .fails_at = NEVER, .damage_at = NEVER, .waits_at = NEVER };
+        m->disk.ops = &ops;
+        m->disk.name = "memory";
+        m->disk.size = size;
+        m->data = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+        assert_true(m->data != MAP_FAILED);
+}
+
+static void memory_deinit(Memory *m)
+{
+        assert_int_equal(munmap(m->data, m->disk.size), 0);
+}
+
+static struct {
+        uint64_t done, total, cancel_at;
+        bool is_unsteady;
+} progress;
+static struct storaged_error err;
+
+static int report(void *handle, uint64_t done, uint64_t total)
+{
+        (void) handle;
+        progress.is_unsteady |= done < progress.done || (progress.total && total != progress.total);
+        progress.done = done;
+        progress.total = total;
+        return progress.cancel_at && done >= progress.cancel_at;
+}
+
+static int run(Copy *c)
+{
+        progress.done = progress.total = 0;
+        c->control.report = report;
+        c->grain = c->grain ?: COPY_BLOCK;
+        c->wants_checksum = true;
+        return copy_run(c, &err);
+}
+
+static uint64_t checksum(Disk *d, CopySum from)
+{
+        Copy c = { .source = d, .sum = from };
+
+        assert_int_equal(run(&c), 0);
+        return c.sum.checksum;
+}
+
+static void scribble(uint8_t *data, uint64_t size)
+{
+        for (int i = 0; i < 6; i++) {
+                uint64_t at = (uint64_t) random() % size, n = (uint64_t) random() % (i % 2 ? 9 * KIB : 3 * MIB);
+
+                memset(data + at, 1 + i, MIN(n + 1, size - at));
+        }
+}
+
+static void any_size_to_any_target(void **state)
+{
+        static const uint64_t sizes[] = { 1, 511, 4097, COPY_BLOCK, COPY_BLOCK + 1, DISK_CHUNK - 1, 9 * MIB + 513 };
+        static const size_t grains[] = { 4096, COPY_BLOCK, DISK_CHUNK };
+
+        (void) state;
+        for (unsigned i = 0; i < 7 * 3 * 3; i++) {
+                uint64_t size = sizes[i % 7], extra = i % 2 ? 0 : (uint64_t) random() % (3 * MIB);
+                Memory from, to;
+                Copy c = { &from.disk, &to.disk, (CopyContent) (i / 7 % 3), grains[i / 21] };
+
+                memory_init(&from, size, size - (uint64_t) random() % size / 2);
+                memory_init(&to, size + extra, size + extra);
+                scribble(from.data, from.data_end);
+                if (c.content != COPY_TO_ZEROES)
+                        scribble(to.data, size + extra);
+                assert_int_equal(run(&c), 0);
+                assert_int_equal(progress.done, size + extra);
+                assert_false(progress.is_unsteady);
+                assert_int_equal(to.n_flushes, 1);
+                assert_true(memcmp(from.data, to.data, size) == 0);
+                assert_true(extra == 0 || (!to.data[size] && !memcmp(to.data + size, to.data + size + 1, extra - 1)));
+                assert_int_equal(checksum(&to.disk, (CopySum) { 0 }), c.sum.checksum);
+                to.data[(uint64_t) random() % (size + extra)] ^= 0x10;
+                assert_int_not_equal(checksum(&to.disk, (CopySum) { 0 }), c.sum.checksum);
+                memory_deinit(&from);
+                memory_deinit(&to);
+        }
+}
+
+static void holes_zeroes_and_equal_blocks_cost_nothing(void **state)
+{
+        Memory from, to;
+        Copy c = { &from.disk, &to.disk, COPY_TO_ZEROES };
+
+        (void) state;
+        memory_init(&from, 4096 * MIB, 3 * MIB);
+        memory_init(&to, 4096 * MIB, 3 * MIB);
+        from.data[MIB] = 1;
+        assert_int_equal(run(&c), 0);
+        assert_int_equal(from.n_read, 3 * MIB);
+        assert_int_equal(to.n_written, COPY_BLOCK);
+        from.data[2 * MIB] = 2;
+        c = (Copy) { &from.disk, &to.disk, COPY_TO_EARLIER };
+        assert_int_equal(run(&c), 0);
+        assert_int_equal(to.n_written, 2 * COPY_BLOCK);
+        memory_deinit(&from);
+        memory_deinit(&to);
+}
+
+/* The last write waits for a read, so reading back has to begin before writing ends. */
+static void damage_is_found_before_and_after_the_end_of_writing(void **state)
+{
+        static const uint64_t places[] = { NEVER, 5, 90 * MIB - 1 };
+        Memory from, to;
+
+        (void) state;
+        memory_init(&from, 90 * MIB, 90 * MIB);
+        memset(from.data, 7, 90 * MIB);
+        for (size_t i = 0; i < 3; i++) {
+                Copy c = { &from.disk, &to.disk, COPY_TO_ZEROES, .wants_read_back = true };
+
+                memory_init(&to, 90 * MIB, 90 * MIB);
+                to.disk.is_in_order = true; /* so that the first chunk is among those that are flushed */
+                to.damage_at = places[i];
+                to.waits_at = 90 * MIB - 1;
+                assert_int_equal(run(&c), 0);
+                assert_in_range(c.read_back.offset, DISK_CHUNK, 90 * MIB);
+                assert_false(to.was_read_unflushed);
+                assert_int_equal(checksum(&to.disk, c.read_back) == c.sum.checksum, places[i] == NEVER);
+                assert_int_equal(to.n_read, 90 * MIB);
+                memory_deinit(&to);
+        }
+        memory_deinit(&from);
+}
+
+static void failures_end_all_threads(void **state)
+{
+        Memory from, to;
+        Copy c = { &from.disk, &to.disk, COPY_TO_ANYTHING };
+
+        (void) state;
+        memory_init(&from, 40 * MIB, 40 * MIB);
+        memory_init(&to, 40 * MIB, 0);
+        to.disk.is_in_order = true;
+        from.fails_at = 5 * MIB;
+        assert_int_equal(run(&c), -EIO);
+        assert_string_equal(err.text, "can't read memory at byte 4194304: Input/output error");
+        assert_in_range(to.n_written, 0, 4 * MIB); /* nothing is written behind the gap */
+        from.fails_at = NEVER;
+        to.fails_at = 3 * MIB;
+        c.sum = (CopySum) { 0 };
+        assert_int_equal(run(&c), -ENOSPC);
+        to.fails_at = NEVER;
+        progress.cancel_at = 1;
+        c.sum = (CopySum) { 0 };
+        assert_int_equal(run(&c), -ECANCELED);
+        progress.cancel_at = 0;
+        from.data[39 * MIB] = 1;
+        to.disk.size -= 2 * MIB;
+        c.sum = (CopySum) { 0 };
+        assert_int_equal(run(&c), -EFBIG);
+        to.disk.size += 2 * MIB;
+        assert_int_equal(to.n_flushes, 0);
+        memory_deinit(&from);
+        memory_deinit(&to);
+}
+
+static void sparse_streams_are_checked(void **state)
+{
+        static const struct {
+                uint64_t words[6];
+                size_t n;
+                int result;
+        } cases[] = {
+                { { MIB + 8, 8, 77, 0, 0 }, 5, 0 },    { { MIB + 8, 8, 77 }, 3, -EPIPE }, /* the sender has died */
+                { { MIB + 8, 16, 77 }, 3, -EPIPE },    { { MIB + 8, 8, 77, MIB, 8, 78 }, 6, -EPROTO },
+                { { 0, DISK_CHUNK + 1 }, 2, -EPROTO },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                Disk from = DISK_INIT;
+                Memory to;
+                Copy c = { &from, &to.disk, COPY_TO_ZEROES };
+                int fds[2];
+
+                assert_int_equal(pipe(fds), 0);
+                assert_int_equal(write(fds[1], cases[i].words, cases[i].n * 8), cases[i].n * 8);
+                assert_int_equal(close(fds[1]), 0);
+                disk_open_stream(&from, fds[0], 8 * MIB, true);
+                memory_init(&to, 8 * MIB, 0);
+                assert_int_equal(run(&c), cases[i].result);
+                assert_true(cases[i].result < 0 || memcmp(to.data + MIB + 8, &cases[i].words[2], 8) == 0);
+                memory_deinit(&to);
+                assert_int_equal(close(fds[0]), 0);
+        }
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(any_size_to_any_target),
+                cmocka_unit_test(holes_zeroes_and_equal_blocks_cost_nothing),
+                cmocka_unit_test(damage_is_found_before_and_after_the_end_of_writing),
+                cmocka_unit_test(failures_end_all_threads),
+                cmocka_unit_test(sparse_streams_are_checked),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
