@@ -7,8 +7,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/membership.h"
-#include "core/separate/parts.h"
 #include "core/isolate/isolate.h"
+#include "core/separate/parts.h"
 
 #define LEAVE_WAIT_USEC (180 * USEC_PER_SEC)
 

@@ -3,13 +3,15 @@
  * Proves by trying that each storage belongs to one side only. Its owners must reach it, and the other side must be
  * refused: without the first, a dead server would pass. A timeout is not a refusal.
  */
+#include "base/clock.h"
+#include "core/config/config-file.h"
 #include "core/fencing/cutoff.h"
 #include "core/fencing/rules.h"
 #include "core/nodes/stream.h"
 #include "core/separate/parts.h"
-#include "base/clock.h"
-#include "core/config/config-file.h"
 #include "core/storage/storage.h"
+
+#define PROBE_TIMEOUT_USEC (60 * USEC_PER_SEC)
 
 typedef struct Trial {
         Separation *s;
@@ -43,8 +45,9 @@ static int note(const Trial *t, const char *node, const char *tried, const char 
                             .is_owner = is_leaving == t->is_own,
                             .is_ok = is_ok };
 
+        remedy = remedy ?: remedy_of(t, p.is_owner);
         if (str_set(&p.storage, t->storage->id) >= 0 && str_set(&p.node, node) >= 0 && str_set(&p.tried, tried) >= 0 &&
-            str_set(&p.result, result ?: "") >= 0 && str_set(&p.remedy, is_ok ? NULL : remedy ?: remedy_of(t, p.is_owner)) >= 0 &&
+            str_set(&p.result, result ?: "") >= 0 && str_set(&p.remedy, is_ok ? NULL : remedy) >= 0 &&
             VEC_PUSH(&t->s->proof, p) >= 0)
                 return 0;
         separate_proof_deinit(&p);
@@ -262,8 +265,6 @@ int verify_all(Job *j, void *s, struct storaged_error *err)
 
 /* --- which data a node reaches under the definition of a storage, even one that is not meant for it */
 
-#define TIMEOUT_USEC (60 * USEC_PER_SEC)
-
 /* A failure is an answer: as an error, its errno would not reach the asking node. */
 int probe_work(Job *j, void *given, json_object **ret, struct storaged_error *err)
 {
@@ -283,7 +284,8 @@ int probe_work(Job *j, void *given, json_object **ret, struct storaged_error *er
         if (json_copy_members(args, given, (const char *const[]) { "mark", "name", NULL }) < 0)
                 return error_oom(err);
         r = job_worker(j, s->type, NULL,
-                       &(StorageCall) { .op = "try", .args = args, .fd = -1, .timeout_usec = TIMEOUT_USEC }, ret, err);
+                       &(StorageCall) { .op = "try", .args = args, .fd = -1, .timeout_usec = PROBE_TIMEOUT_USEC }, ret,
+                       err);
         if (r >= 0 || r == -ECANCELED)
                 return r;
         json_object_put(*ret);
