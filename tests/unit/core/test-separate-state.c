@@ -39,29 +39,24 @@ static void finish_before(Separation *s, enum separate_step end)
 
 static void rewrite_keeps_every_member_also_of_a_later_release(void **state)
 {
-        AUTO_JSON
-                *rewritten = NULL,
-                *journal = parse(
-                        HEAD
-                        ",'type':'lvm','wwid':'3600a','properties':{'vgname':'own'},'bwlimit':0,'bytes':0,'has_secrets'"
-                        ":1,"
-                        "'guests':0,'started':0,'phase':'abort','state':'failed','error':'why','has_rejoined':1,'new':["
-                        "1],"
-                        "'steps':{'leave':{'state':'done','new':2},'later':{'state':'odd'}},'notes':{'exclusive':1,'"
-                        "new':3},"
-                        "'volumes':[{'volid':'a:b','size':0,'action':'move','snapshots':0,'live':0,'shared_with':[120],"
-                        "'base':'a:c','target':'solo:b','returned':'a:d','kept':0,'new':4}],"
-                        "'storages':[{'storage':'ibm','type':'lvm','vg':'ibm','nodes':'','listed':1,'wwids':['3600b'],"
-                        "'released':'x','cut_off':'y','new':5},{'storage':'e','vg':'e','nodes':'n1','listed':0,'wwids':"
-                        "[]}],"
-                        "'proof':[{'storage':'ibm','side':'node','node':'n3','owner':0,'tried':'t','result':'r','ok':0,"
-                        "'remedy':'m','new':6}],'log':[{'time':1,'text':'t','new':7}]}");
+        static const char text[] =
+                HEAD ",'type':'lvm','wwid':'3600a','properties':{'vgname':'own'},'bwlimit':0,'bytes':0,'guests':0,"
+                     "'has_secrets':1,'started':0,'phase':'abort','state':'failed','error':'why','has_rejoined':1,"
+                     "'steps':{'leave':{'state':'done','new':1},'later':{'state':'odd'}},'new':[2],"
+                     "'notes':{'exclusive':1,'new':3},'log':[{'time':1,'text':'t','new':4}],"
+                     "'volumes':[{'volid':'a:b','size':0,'action':'move','snapshots':0,'live':0,'base':'a:c',"
+                     "'shared_with':[120],'target':'solo:b','returned':'a:d','kept':0,'new':5}],"
+                     "'storages':[{'storage':'e','vg':'e','nodes':'n1','listed':0,'wwids':[]},{'storage':'ibm',"
+                     "'type':'lvm','nodes':'','listed':1,'wwids':['3600b'],'released':'x','cut_off':'y','new':6}],"
+                     "'proof':[{'storage':'ibm','side':'node','node':'n3','owner':0,'tried':'t','result':'r',"
+                     "'ok':0,'remedy':'m','new':7}]}";
+        AUTO_JSON *rewritten = NULL, *journal = parse(text);
         AUTO(separation_deinit) Separation s = { 0 };
 
         (void) state;
         assert_int_equal(separation_from_json(journal, &s), 0);
         assert_true(s.has_bwlimit && s.has_rejoined && s.notes.is_exclusive && separation_is_committed(&s));
-        assert_string_equal(s.storages.items[0].wwids.items[0], "3600b");
+        assert_string_equal(s.storages.items[1].wwids.items[0], "3600b");
         rewritten = separation_to_json(&s);
         assert_true(json_object_equal(rewritten, journal));
 }
