@@ -100,6 +100,11 @@ def execute(netns, address, script, timeout=120, stdin=b"", on_output=None, conn
         s.close()
 
 
+def own_input():
+    """Our standard input, for execute(). Unbuffered: Python aborts at its exit if a thread waits in a buffered read."""
+    return b"" if sys.stdin.isatty() else sys.stdin.buffer.raw
+
+
 def to_terminal(kind, data):
     stream = sys.stdout.buffer if kind == 1 else sys.stderr.buffer
     stream.write(data)
