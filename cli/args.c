@@ -2,12 +2,14 @@
 /*
  * Command line to names and values, as in Proxmox VE's pvesm: `--x v`, `-x v`, `--x=v`, options and positional
  * arguments in any order, unique prefixes of option names, booleans without a value. The daemon checks the values. Only
- * booleans are converted here, because `yes` and `on` are for the command line, not for the API.
+ * booleans are converted here, because `yes` and `on` are for the command line, not for the API, and sizes, because a
+ * node of an older release knows fewer units.
  */
 #include "cli/args.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -19,6 +21,15 @@
 static const Param global_params[] = {
         { .name = "root", .flags = PARAM_LOCAL },
         { .name = "output-format", .flags = PARAM_LOCAL },
+        { 0 },
+};
+
+/* What the lists of Proxmox VE's pveum take. Our tables have no borders and no sizes anyway. */
+static const Param pveum_params[] = {
+        { .name = "human-readable", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL },
+        { .name = "noborder", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL },
+        { .name = "noheader", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL },
+        { .name = "quiet", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL },
         { 0 },
 };
 
@@ -59,6 +70,19 @@ const char *args_get(const Args *a, const char *name)
 bool args_get_bool(const Args *a, const char *name)
 {
         return str_eq(args_get(a, name), "1");
+}
+
+bool args_has_unit(const Args *a, const char *name)
+{
+        const Arg *arg = args_find(a, name);
+
+        return arg && arg->has_unit;
+}
+
+bool args_is_missing(const Args *a, const Param *p)
+{
+        return (p->flags & (PARAM_POSITIONAL | PARAM_REQUIRED)) && !(p->flags & PARAM_OPTIONAL) &&
+               !args_get(a, p->name);
 }
 
 static int args_add(Args *a, const char *name, const char *value, const Param *param)
@@ -127,6 +151,8 @@ static const Param *find_option(const Verb *verb, const char *name, size_t len)
         p = verb ? params_match(verb->params, name, len, false, &exact) : NULL;
         if (!p)
                 p = params_match(global_params, name, len, false, &exact);
+        if (!p && verb && verb_get_program() == &pveum_program)
+                p = params_match(pveum_params, name, len, false, &exact);
         if (p || is_open)
                 return p;
         p = verb ? params_match(verb->params, name, len, true, &matches) : NULL;
@@ -147,9 +173,27 @@ static int store_global(Args *a, const Param *p, const char *value, struct stora
         return 0;
 }
 
+#define SIZE_TEXT_MAX 24
+
+/* "+1.5G" becomes "+1572864". False if it is no size with a unit; the daemon judges those. */
+static bool remove_unit(const Param *p, const char *value, char ret[static SIZE_TEXT_MAX])
+{
+        bool has_sign = value[0] == '+';
+        uint64_t bytes;
+
+        if (!p || (p->type != PARAM_KIB && p->type != PARAM_BYTES) || parse_alloc_size(value + has_sign, &bytes) < 0 ||
+            isdigit((unsigned char) value[strlen(value) - 1]))
+                return false;
+        (void) snprintf(ret, SIZE_TEXT_MAX, "%s%" PRIu64, has_sign ? "+" : "",
+                        p->type == PARAM_KIB ? bytes / 1024 : bytes);
+        return true;
+}
+
 static int store(Args *a, const char *name, const char *value, const Param *p, bool is_bare, struct storaged_error *err)
 {
-        bool yes;
+        char size[SIZE_TEXT_MAX];
+        bool yes, has_unit = remove_unit(p, value, size);
+        Arg *arg;
 
         if (p && p >= global_params && p < global_params + sizeof(global_params) / sizeof(global_params[0]))
                 return store_global(a, p, value, err);
@@ -161,9 +205,11 @@ static int store(Args *a, const char *name, const char *value, const Param *p, b
                 else
                         value = yes ? "1" : "0";
         }
-        if (args_set(a, p ? p->name : name, value, p) < 0)
+        if (args_set(a, p ? p->name : name, has_unit ? size : value, p) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        args_find(a, p ? p->name : name)->is_bare = is_bare;
+        arg = args_find(a, p ? p->name : name);
+        arg->is_bare = is_bare;
+        arg->has_unit = has_unit;
         return 0;
 }
 
@@ -198,7 +244,7 @@ static int parse_option(Args *a, Scan *s, struct storaged_error *err)
         if (!key)
                 return error_set(err, -ENOMEM, "out of memory");
         if (!p && !(s->verb && (s->verb->flags & VERB_OPEN)))
-                return error_set(err, -EINVAL, "Unknown option: %s", key);
+                return error_set(err, -EINVAL, ARGS_UNKNOWN "%s", key);
         if (equals)
                 return store(a, key, equals + 1, p, false, err);
         if (takes_next(p, next)) {
@@ -237,10 +283,10 @@ static int check_complete(const Args *a, const Verb *verb, size_t position, stru
         const Param *next = positional_at(verb, position);
 
         if (next && !(next->flags & PARAM_OPTIONAL))
-                return error_set(err, -EINVAL, "not enough arguments");
+                return error_set(err, -EINVAL, ARGS_NOT_ENOUGH);
         for (const Param *p = verb->params; p && p->name; p++)
                 if ((p->flags & PARAM_REQUIRED) && !args_get(a, p->name))
-                        return error_set_param(err, -EINVAL, p->name, "property is missing and it is not optional");
+                        return error_set_param(err, -EINVAL, p->name, ARGS_MISSING);
         return 0;
 }
 

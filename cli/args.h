@@ -13,6 +13,7 @@ typedef struct Arg {
         char *name, *value;
         const Param *param; /* NULL: an open command's, not in the table */
         bool is_bare;       /* given without a value */
+        bool has_unit;      /* a size that was given with one */
 } Arg;
 
 typedef struct Args {
@@ -20,6 +21,11 @@ typedef struct Args {
         char *root;   /* --root, or NULL */
         char *format; /* --output-format, or NULL */
 } Args;
+
+/* Errors of args_parse(), in the words of Proxmox VE. */
+#define ARGS_NOT_ENOUGH "not enough arguments"
+#define ARGS_MISSING "property is missing and it is not optional"
+#define ARGS_UNKNOWN "Unknown option: "
 
 #define ARGS_INIT (Args){ 0 }
 
@@ -37,5 +43,9 @@ int args_parse(Args *a, const Verb *verb, char **words, int n_words, struct stor
 /* NULL if it was not given. Borrowed. */
 const char *args_get(const Args *a, const char *name);
 bool args_get_bool(const Args *a, const char *name);
+/* True if the size was given with a unit. Its value has none. */
+bool args_has_unit(const Args *a, const char *name);
+/* True if the command needs this parameter and it was not given. */
+bool args_is_missing(const Args *a, const Param *p);
 /* Adds or replaces a value. 0 or -ENOMEM. */
 int args_set(Args *a, const char *name, const char *value, const Param *param);

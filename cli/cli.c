@@ -13,6 +13,7 @@
 
 #include "cli/complete.h"
 #include "cli/help.h"
+#include "cli/hints.h"
 #include "cli/man.h"
 #include "cli/once.h"
 #include "wire/json.h"
@@ -73,16 +74,23 @@ int cli_param_error(Cli *c, const char *param, const char *fmt, ...)
 /* For errors of args_parse(). */
 static int line_error(Cli *c, const struct storaged_error *err)
 {
-        const char *option = str_skip(err->text, "Unknown option: ");
+        const char *option = str_skip(err->text, ARGS_UNKNOWN);
 
-        if (*err->param)
+        if (str_eq(err->text, ARGS_MISSING)) {
+                (void) fputs("400 Parameter verification failed.\n", stderr);
+                hint_missing_options(c);
+        } else if (*err->param) {
                 return cli_param_error(c, err->param, "%s", err->text);
-        if (option || str_skip(err->text, "Option ")) {
+        } else if (option || str_skip(err->text, "Option ")) {
                 output_text(stderr, err->text);
                 (void) fputs("\n400 unable to parse option\n", stderr);
         } else {
                 (void) fprintf(stderr, "400 %s\n", err->text);
         }
+        if (option)
+                hint_option(c, option);
+        if (str_eq(err->text, ARGS_NOT_ENOUGH))
+                hint_missing_arguments(c);
         print_usage_line(c->verb);
         return CLI_USAGE;
 }
@@ -113,6 +121,7 @@ int cli_refused(Cli *c, const Answer *a)
                         output_text(stderr, output_scalar(text, buf));
                         (void) fputc('\n', stderr);
                 }
+                hint_properties(c, a->errors);
         }
         print_usage_line(c->verb);
         return CLI_USAGE;
@@ -313,8 +322,14 @@ int cli_call_verb(Cli *c, Answer *ret)
 
 int cli_show(Cli *c, json_object *data)
 {
+        bool is_empty = json_object_is_type(data, json_type_array) && json_object_array_length(data) == 0;
+
+        if (verb_get_program() == &pveum_program && args_get_bool(&c->args, "quiet"))
+                return CLI_OK;
         if (c->format == OUTPUT_TEXT) {
-                if (c->verb->show)
+                if (is_empty && c->verb->empty && output_is_for_people())
+                        (void) puts(c->verb->empty);
+                else if (c->verb->show)
                         c->verb->show(c, data);
         } else if (output_value(stdout, data, c->format) < 0) {
                 return cli_oom();
@@ -335,6 +350,7 @@ static int run_plain(Cli *c)
 static int run_verb(Cli *c, char **words, int n_words)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
+        OutputStyle style = { 0 };
         const char *root;
 
         if (args_parse(&c->args, c->verb, words, n_words, &err) < 0)
@@ -344,6 +360,11 @@ static int run_verb(Cli *c, char **words, int n_words)
                         c, "output-format",
                         "value '%s' does not have a value in the enumeration 'text, json, json-pretty, yaml'",
                         c->args.format);
+        if (c->format == OUTPUT_TEXT)
+                style = (OutputStyle) { .terminal_width = output_get_terminal_width(stdout),
+                                        .is_human = args_get_bool(&c->args, "human"),
+                                        .without_header = args_get_bool(&c->args, "noheader") };
+        output_set_style(style);
         root = c->args.root ? c->args.root : getenv("STORAGED_ROOT");
         if (paths_init(&c->paths, root) < 0)
                 return cli_oom();

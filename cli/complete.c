@@ -31,7 +31,7 @@ static const char head[] =
 
 static const char tail[] =
         "_pvesm() {\n"
-        "        local cur prev words cword command='' options='' kind='' at i n=0 positional=()\n"
+        "        local cur prev words cword command='' options='' kind='' more='' at i n=0 positional=()\n"
         "        local -A values=()\n"
         "        COMPREPLY=()\n"
         "        if declare -F _get_comp_words_by_ref >/dev/null; then\n"
@@ -48,6 +48,11 @@ static const char tail[] =
         "        fi\n"
         "        command=${words[at]}\n"
         "        while [[ -n ${_pvesm_groups[$command]} ]]; do\n"
+        "                if _pvesm_verb \"$command\" && [[ \" ${_pvesm_groups[$command]}\" != *\" ${words[at + 1]} \"* "
+        "]]; then\n"
+        "                        [[ $((at + 1)) -ne $cword ]] || more=${_pvesm_groups[$command]}\n"
+        "                        break # a command and a group, as move\n"
+        "                fi\n"
         "                at=$((at + 1))\n"
         "                if [[ $at -eq $cword ]]; then\n"
         "                        COMPREPLY=($(compgen -W \"${_pvesm_groups[$command]}\" -- \"$cur\"))\n"
@@ -73,37 +78,48 @@ static const char tail[] =
         "                mapfile -t COMPREPLY < <(compgen -f -- \"$cur\")\n"
         "                return\n"
         "        fi\n"
-        "        COMPREPLY=($(compgen -W \"$(_pvesm_words \"$kind\" \"$cur\")\" -- \"$cur\"))\n"
+        "        COMPREPLY=($(compgen -W \"$more $(_pvesm_words \"$kind\" \"$cur\")\" -- \"$cur\"))\n"
         "        if declare -F __ltrim_colon_completions >/dev/null; then __ltrim_colon_completions \"$cur\"; fi\n"
         "        if [[ $kind == volume && ${#COMPREPLY[@]} -eq 1 && ${COMPREPLY[0]} == *: ]]; then compopt -o nospace; "
         "fi\n"
         "}\n"
         "complete -F _pvesm pvesm\n";
 
-/* Lists the first words of all commands, and the words that can follow them. */
+/* Notes the first word of a command in `first`, and lists the words that follow it. */
+static void add_name(StrBuf *b, StrList *first, const char *name)
+{
+        AUTO(freep) char *word = strndup(name, strcspn(name, " "));
+
+        if (!word || (!strlist_has(first, word) && strlist_adds(first, word) < 0))
+                b->error = -ENOMEM;
+        for (const char *space = strchr(name, ' '); space; space = strchr(space + 1, ' '))
+                strbuf_addf(b, "_pvesm_groups['%.*s']+='%.*s '\n", (int) (space - name), name,
+                            (int) strcspn(space + 1, " "), space + 1);
+}
+
 static void add_names(StrBuf *b)
 {
         AUTO(strlist_deinit) StrList first = STRLIST_INIT;
 
-        VERB_EACH (v) {
-                AUTO(freep) char *word = strndup(v->name, strcspn(v->name, " "));
-
-                if (!word || (!strlist_has(&first, word) && strlist_adds(&first, word) < 0))
-                        b->error = -ENOMEM;
-        }
+        strbuf_adds(b, "declare -gA _pvesm_groups=()\n");
+        VERB_EACH (v)
+                add_name(b, &first, v->name);
+        ALIAS_EACH(a)
+        if (alias_is_listed(a))
+                add_name(b, &first, a->name);
         strbuf_adds(b, "_pvesm_commands='");
         for (size_t i = 0; i < first.n; i++)
                 strbuf_addf(b, "%s%s", i ? " " : "", first.items[i]);
-        strbuf_adds(b, "'\ndeclare -gA _pvesm_groups=()\n");
-        VERB_EACH (v)
-                for (const char *space = strchr(v->name, ' '); space; space = strchr(space + 1, ' '))
-                        strbuf_addf(b, "_pvesm_groups['%.*s']+='%.*s '\n", (int) (space - v->name), v->name,
-                                    (int) strcspn(space + 1, " "), space + 1);
+        strbuf_adds(b, "'\n");
 }
 
 static void add_verb(StrBuf *b, const Verb *v)
 {
-        strbuf_addf(b, "        '%s')\n                positional=(", v->name);
+        strbuf_adds(b, "        ");
+        ALIAS_EACH(a)
+        if (alias_is_listed(a) && str_eq(a->target, v->name))
+                strbuf_addf(b, "'%s' | ", a->name);
+        strbuf_addf(b, "'%s')\n                positional=(", v->name);
         for (const Param *p = v->params; p && p->name; p++)
                 if (p->flags & PARAM_POSITIONAL)
                         strbuf_addf(b, " '%s'", p->complete ? p->complete : "-");

@@ -114,11 +114,6 @@ static int get_across_restart(Follow *f, const char *tail, const StrBuf *params,
         return r;
 }
 
-static const char *task_program(void)
-{
-        return verb_is_pvecm() ? "pvesm" : verb_program();
-}
-
 static bool is_end_line(const char *s)
 {
         return str_eq(s, "TASK OK") || str_skip(s, "TASK ERROR: ") || str_skip(s, "TASK WARNINGS: ");
@@ -176,7 +171,8 @@ static int on_signal(Follow *f)
         }
         progress_clear(&f->progress);
         if (f->n_signals > 1 || (leaves && f->n_signals > 0)) {
-                (void) cli_error("not waiting for the task; its state: %s task status '%s'", task_program(), f->upid);
+                (void) cli_error("not waiting for the task; its state: %s task show '%s'", verb_main_program(),
+                                 f->upid);
                 return 1;
         }
         (void) fputs("stopping the task; press ^C again to exit without waiting\n", stderr);
@@ -199,7 +195,8 @@ static int next_status(Follow *f, Answer *ret)
                 return r;
         if (r < 0) {
                 progress_clear(&f->progress);
-                return cli_error("%s; the state of the task: %s task status '%s'", err.text, task_program(), f->upid);
+                return cli_error("%s; the state of the task: %s task show '%s'", err.text, verb_main_program(),
+                                 f->upid);
         }
         if (ret->status != 200) {
                 progress_clear(&f->progress);

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define WIDTH 80
 #define NAME_COLUMN 12 /* where the text of the overview begins */
@@ -16,20 +16,35 @@
 
 #define N(a) (sizeof(a) / sizeof((a)[0]))
 
-/* The overview. Commands and self-explanatory groups stand under a subject, which is only a word for `pvesm help`. */
-static const struct {
+typedef struct Subject {
         const char *name, *commands;
-} subjects[] = {
+} Subject;
+
+/* The overview. Commands and self-explanatory groups stand under a subject, which is only a word for `pvesm help`. */
+static const Subject subjects[] = {
         { "Storages", "status, add, set, remove, health, repair, manage, unmanage" },
-        { "Volumes", "list, info, path, alloc, free, resize, rename, move, moves, unmark" },
-        { "Copies", "copy, clone, template, snapshot, snapshots, rollback, delsnapshot" },
-        { "Transfer", "drain, undrain, export, import, upload, uploads, discard-upload" },
+        { "Volumes", "list, info, path, alloc, free, resize, rename" },
+        { "Copies", "snapshot, copy, clone, template" },
+        { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
-        { "Access", "activate, deactivate, holders, share, unshare, shared-disks, guest" },
-        { "Nodes", "separate, fence, fence-status, unfence" },
+        { "Activation", "activate, deactivate, holders, shared-volume, guest" },
+        { "Nodes", "fence, unfence, fencing, separate" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
-        { "Alarms", "alarm, notify, monitor" },
-        { "General", "doctor, work, config, cert, schema, apiinfo, version, help" },
+        { "Monitoring", "doctor, work, alarm, notify, monitor" },
+        { "General", "config, cert, schema, apiinfo, version, help" },
+};
+
+/* The overview of pveum. */
+static const Subject user_subjects[] = {
+        { "user", "list, show, add, modify, delete, permissions" },
+        { "user token", "list, show, add, modify, delete, permissions" },
+        { "user tfa", "list, show, add, set, delete, unlock" },
+        { "group", "list, show, add, modify, delete" },
+        { "role", "list, show, add, modify, delete" },
+        { "acl", "list, modify, delete" },
+        { "pool", "list, show, add, modify, delete" },
+        { "realm", "list, show, add, modify, delete, sync" },
+        { "Others", "passwd, ticket, help" },
 };
 
 /* The other groups. */
@@ -38,11 +53,11 @@ static const struct {
 } groups[] = {
         { "scan", "Find storage to add: exports, shares, targets, volume groups, LUNs" },
         { "migrate", "Hand the volumes of a running guest over to another node" },
-        { "lun", "Manage LUNs and create volume groups on them" },
-        { "vg", "Manage shared volume groups" },
+        { "lun", "Find, resize and remove LUNs; set up multipath" },
+        { "vg", "Create and manage volume groups on LUNs" },
         { "ceph", "Check and repair a Ceph cluster, manage its pools" },
         { "rbd", "Detach a linked clone from its template" },
-        { "cluster", "Create or join a cluster; show nodes, quorum, locks and storages" },
+        { "cluster", "Create or join a cluster; manage its nodes, links and quorum" },
         { "task", "List, follow and stop tasks" },
 };
 
@@ -86,9 +101,17 @@ static void print_summary(FILE *f, const Verb *v);
 static void print_overview(FILE *f)
 {
         (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
-        if (verb_is_pvecm()) {
+        if (verb_get_program() == &pvecm_program) {
                 VERB_EACH (v)
                         print_summary(f, v);
+                return;
+        }
+        if (verb_get_program() == &pveum_program) {
+                for (size_t i = 0; i < N(user_subjects); i++)
+                        (void) fprintf(f, "%-*s%s\n", NAME_COLUMN, user_subjects[i].name, user_subjects[i].commands);
+                (void) fputs("\n`pveum help NAME` explains a command or lists a group.\n"
+                             "The words of pvesm work, too: set for modify, remove for delete.\n",
+                             f);
                 return;
         }
         for (size_t i = 0; i < N(subjects); i++)
@@ -99,8 +122,8 @@ static void print_overview(FILE *f)
                 (void) fprintf(f, "%*s%s\n", NAME_COLUMN - n, "", groups[i].text);
         }
         (void) fprintf(f,
-                       "\n`%s help NAME` explains a command or lists a group (volumes, scan, ...).\n"
-                       "`%s help --verbose` explains all commands.\n",
+                       "\nNouns take list, show, add, set and remove, as in `%s snapshot list`.\n"
+                       "`%s help NAME` explains a command, a noun or a subject; --verbose, all.\n",
                        verb_program(), verb_program());
 }
 
@@ -123,28 +146,47 @@ static void print_summary(FILE *f, const Verb *v)
                 print_row(f, left, v->text, len);
 }
 
-/* The commands whose names begin with the words of `group`. */
+static bool group_has_commands(const char *group)
+{
+        VERB_EACH (v)
+                if (verb_is_in_group(v->name, group))
+                        return true;
+        return false;
+}
+
+/* The commands whose names begin with the words of `group`. A group of aliases shows even the hidden ones. */
+static void print_members(FILE *f, const char *group)
+{
+        VERB_EACH (v)
+                if (verb_is_in_group(v->name, group))
+                        print_summary(f, v);
+        ALIAS_EACH(a)
+        {
+                char text[WIDTH];
+
+                if (!verb_is_in_group(a->name, group) || (!alias_is_listed(a) && group_has_commands(group)))
+                        continue;
+                (void) snprintf(text, sizeof(text), "Same as %s", a->target);
+                print_row(f, a->name, text, strlen(text));
+        }
+}
+
 static void print_group(FILE *f, const char *group)
 {
         (void) fprintf(f, "USAGE: %s %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program(), group);
-        VERB_EACH (v) {
-                const char *rest = str_skip(v->name, group);
-
-                if (rest && *rest == ' ')
-                        print_summary(f, v);
-        }
+        print_members(f, group);
 }
 
 /* False if there is no such subject. */
 static bool print_subject(FILE *f, const char *word)
 {
         for (size_t i = 0; i < N(subjects); i++) {
-                if (!*word || verb_is_pvecm() || strncasecmp(subjects[i].name, word, strlen(word)) != 0)
+                if (!*word || verb_get_program() != &pvesm_program ||
+                    strncasecmp(subjects[i].name, word, strlen(word)) != 0)
                         continue;
                 (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
                 VERB_EACH (v)
-                        if (verb_list_has(subjects[i].commands, v->name, strcspn(v->name, " ")) &&
-                            !(v->flags & VERB_ALIAS))
+                        if (verb_list_has(subjects[i].commands, v->name, strcspn(v->name, " ")))
                                 print_summary(f, v);
                 return true;
         }
@@ -217,7 +259,8 @@ static void print_properties(json_object *type)
 {
         json_object *properties = json_get(type, "properties");
 
-        (void) printf("\n  Properties of type %s:\n", json_get_string(type, "type"));
+        (void) printf("\n  Properties of type %s%s:\n", json_get_string(type, "type"),
+                      json_get_bool(type, "plugin", false) ? "" : ", which storaged does not serve (no plugin)");
         for (size_t i = 0; json_object_is_type(properties, json_type_array) && i < json_object_array_length(properties);
              i++)
                 print_property(json_object_array_get_idx(properties, i));
@@ -231,6 +274,18 @@ static json_object *find_type(json_object *types, const char *name)
         return NULL;
 }
 
+/* The types that have a plugin, or those that have none. */
+static void print_type_list(json_object *types, bool has_plugin, const char *heading)
+{
+        JSON_EACH (t, types) {
+                if (json_get_bool(t, "plugin", false) != has_plugin)
+                        continue;
+                if (heading)
+                        (void) printf("\n  %s\n", TAKE(heading));
+                (void) printf("  %-14s %s\n", json_get_string(t, "type") ?: "", json_get_string(t, "summary") ?: "");
+        }
+}
+
 /* The properties of the type that is named, else the list of types, with the properties of all if is_verbose. */
 static void print_types(json_object *types, const char *name, bool is_verbose)
 {
@@ -240,13 +295,9 @@ static void print_types(json_object *types, const char *name, bool is_verbose)
                 print_properties(type);
                 return;
         }
-        (void) printf("\n  Types; `%s help add TYPE` shows the properties of one:\n", verb_program());
-        for (size_t i = 0; i < json_object_array_length(types); i++) {
-                json_object *t = json_object_array_get_idx(types, i);
-                const char *id = json_get_string(t, "type"), *summary = json_get_string(t, "summary");
-
-                (void) printf("  %-14s %s\n", id ? id : "", summary ? summary : "");
-        }
+        print_type_list(types, true, "Types that storaged serves:");
+        print_type_list(types, false, "Types without a plugin on this node, which storaged does not serve:");
+        (void) printf("\n  `%s help add TYPE` shows the properties of a type.\n", verb_program());
         for (size_t i = 0; is_verbose && i < json_object_array_length(types); i++)
                 print_properties(json_object_array_get_idx(types, i));
 }
@@ -328,6 +379,18 @@ static void explain_all(void)
         }
 }
 
+/* `v` (may be NULL): the command that has the group's name, or has it as an alias. */
+static void explain_group(Cli *c, const char *name, const Verb *v, bool is_verbose)
+{
+        if (v && str_eq(v->name, name)) { /* a command and a group, as `move` */
+                explain(c, v, NULL, is_verbose);
+                (void) putchar('\n');
+                print_members(stdout, name);
+        } else if (group_has_commands(name) || !print_subject(stdout, name)) {
+                print_group(stdout, name);
+        }
+}
+
 int help_run(Cli *c)
 {
         const char *typed = args_get(&c->args, "command");
@@ -347,10 +410,12 @@ int help_run(Cli *c)
         if (strlist_split(&words, typed, ", ") < 0)
                 return cli_oom();
         r = verb_find((const char *const *) words.items, words.n, &v, &used, &names);
-        if (r == VERB_FOUND)
+        if (strbuf_error(&names) < 0)
+                return cli_oom();
+        if (used == words.n && (r == VERB_E_GROUP || (r == VERB_FOUND && group_has_commands(names.data))))
+                explain_group(c, names.data, v, is_verbose);
+        else if (r == VERB_FOUND)
                 explain(c, v, used < words.n ? words.items[used] : NULL, is_verbose);
-        else if (r == VERB_E_GROUP && used == words.n)
-                print_group(stdout, names.data);
         else if (r != VERB_E_UNKNOWN || !print_subject(stdout, words.items[0])) {
                 help_refuse(r, (const char *const *) words.items, words.n, used, &names);
                 return CLI_USAGE;

@@ -45,8 +45,14 @@ static void add_verb(StrBuf *b, const Verb *v)
         add_roff(b, usage ? usage : v->name);
         strbuf_addc(b, '\n');
         add_roff(b, v->text);
+        ALIAS_EACH(a)
+        if (alias_is_listed(a) && str_eq(a->target, v->name)) {
+                strbuf_adds(b, "\nAlso: \\fB");
+                add_roff(b, a->name);
+                strbuf_adds(b, "\\fR.");
+        }
         strbuf_addc(b, '\n');
-        for (const Param *p = v->params; !(v->flags & VERB_ALIAS) && p->name; p++)
+        for (const Param *p = v->params; p->name; p++)
                 if (p->text)
                         add_param(b, p);
 }

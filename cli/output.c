@@ -7,11 +7,54 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <locale.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
+#include <wchar.h>
 
+#include "cli/progress.h"
 #include "wire/json.h"
+
+#define DEFAULT_TERMINAL_WIDTH 80
+#define SHRUNK_WIDTH_MIN 8
+#define ELLIPSIS "..."
+
+static OutputStyle style;
+
+void output_set_style(OutputStyle new_style)
+{
+        style = new_style;
+}
+
+bool output_is_for_people(void)
+{
+        return style.terminal_width > 0 || style.is_human;
+}
+
+bool output_is_human(void)
+{
+        return style.is_human;
+}
+
+size_t output_get_terminal_width(FILE *f)
+{
+        struct winsize size;
+
+        if (!isatty(fileno(f)))
+                return 0;
+        return ioctl(fileno(f), TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : DEFAULT_TERMINAL_WIDTH;
+}
+
+const char *output_size(uint64_t bytes, uint64_t unit, char buf[OUTPUT_CELL_SIZE])
+{
+        if (style.is_human)
+                progress_format_bytes(buf, OUTPUT_CELL_SIZE, bytes);
+        else
+                (void) snprintf(buf, OUTPUT_CELL_SIZE, "%" PRIu64, bytes / unit);
+        return buf;
+}
 
 int output_format_from_string(const char *s, enum output_format *ret)
 {
@@ -237,20 +280,56 @@ int output_value(FILE *f, json_object *value, enum output_format format)
 
 /* --- tables */
 
-/* In characters: continuation bytes of UTF-8 don't count. */
-static size_t text_width(const char *s)
+/* The columns of the character at `s`: 2 for a Chinese one, 0 for a combining one. Our text is UTF-8 in any locale. */
+static size_t character_width(const char *s, size_t len)
+{
+        static locale_t utf8;
+        mbstate_t state = { 0 };
+        locale_t previous;
+        wchar_t c;
+        int width;
+
+        if (!utf8)
+                utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t) 0);
+        if (!utf8)
+                return 1;
+        previous = uselocale(utf8);
+        width = mbrtowc(&c, s, len, &state) <= len ? wcwidth(c) : 1;
+        (void) uselocale(previous);
+        return width < 0 ? 1 : (size_t) width;
+}
+
+size_t output_width(const char *s, size_t len)
 {
         size_t n = 0;
 
-        for (; *s; s++)
-                n += ((unsigned char) *s & 0xc0) != 0x80;
+        for (size_t i = 0; i < len; i++) {
+                unsigned char byte = (unsigned char) s[i];
+
+                if (byte >= 0xc0 && output_is_for_people())
+                        n += character_width(s + i, len - i);
+                else
+                        n += (byte & 0xc0) != 0x80;
+        }
         return n;
+}
+
+static size_t text_width(const char *s)
+{
+        return output_width(s, strlen(s));
+}
+
+static const char *title_of(const Column *c)
+{
+        return style.is_human && c->human_title ? c->human_title : c->title;
 }
 
 static const char *cell_of(const Column *c, json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         if (c->cell)
                 return c->cell(row, buf);
+        if (c->is_bytes && style.is_human && json_get(row, c->key))
+                return output_size(json_get_uint(row, c->key, 0), 1, buf);
         return output_scalar(json_get(row, c->key), buf);
 }
 
@@ -269,7 +348,7 @@ static const char *cell_text(const Column *c, json_object *row, char buf[OUTPUT_
 static size_t column_width(const Column *c, json_object *const *rows, size_t n_rows, StrBuf *escaped)
 {
         char buf[OUTPUT_CELL_SIZE];
-        size_t max = c->fits_title ? strlen(c->title) : 0;
+        size_t max = c->fits_title ? strlen(title_of(c)) : 0;
 
         if (c->is_fixed)
                 return c->width;
@@ -300,15 +379,53 @@ static void add_cell(StrBuf *b, const char *s, size_t width, bool is_right, bool
                 strbuf_adds(b, s);
 }
 
+/* Returns `s`, or in `cut` as much of it as fits in `width`. */
+static const char *shorten(const char *s, size_t width, StrBuf *cut)
+{
+        size_t len = 0, used = strlen(ELLIPSIS);
+
+        if (text_width(s) <= width)
+                return s;
+        for (size_t n; (n = printable((const unsigned char *) s + len)) > 0; len += n) {
+                used += output_width(s + len, n);
+                if (used > width)
+                        break;
+        }
+        strbuf_addf(cut, "%.*s" ELLIPSIS, (int) len, s);
+        return cut->data ?: "";
+}
+
+/* Narrows the widest of the columns that allow it, until the table fits the terminal. */
+static void shrink(const Column *columns, size_t *widths, size_t n)
+{
+        size_t total = n - 1;
+
+        for (size_t i = 0; i < n; i++)
+                total += widths[i];
+        for (; style.terminal_width > 0 && total > style.terminal_width; total--) {
+                size_t *widest = NULL;
+
+                for (size_t i = 0; i < n; i++)
+                        if (columns[i].may_shrink && widths[i] > (widest ? *widest : SHRUNK_WIDTH_MIN))
+                                widest = &widths[i];
+                if (!widest)
+                        return;
+                (*widest)--;
+        }
+}
+
 static void add_row(StrBuf *b, const Column *columns, const size_t *widths, size_t n, json_object *row, StrBuf *escaped)
 {
         char buf[OUTPUT_CELL_SIZE];
 
         for (size_t i = 0; i < n; i++) {
-                const char *s = row ? cell_text(&columns[i], row, buf, escaped) : columns[i].title;
+                const char *s = row ? cell_text(&columns[i], row, buf, escaped) : title_of(&columns[i]);
+                AUTO(strbuf_deinit) StrBuf cut = STRBUF_INIT;
 
                 if (!s)
                         break;
+                if (columns[i].may_shrink)
+                        s = shorten(s, widths[i], &cut);
                 if (i > 0)
                         strbuf_addc(b, ' ');
                 add_cell(b, s, widths[i], columns[i].is_right, i + 1 == n);
@@ -327,7 +444,10 @@ int output_table(FILE *f, const Column *columns, size_t n_columns, json_object *
                 return -ENOMEM;
         for (size_t i = 0; i < n_columns; i++)
                 widths[i] = column_width(&columns[i], rows, n_rows, &escaped);
-        if (!without_header)
+        shrink(columns, widths, n_columns);
+        if (n_rows == 0 && output_is_for_people())
+                strbuf_adds(&b, "There is nothing to list.\n");
+        else if (!without_header && !style.without_header)
                 add_row(&b, columns, widths, n_columns, NULL, &escaped);
         for (size_t i = 0; i < n_rows; i++)
                 add_row(&b, columns, widths, n_columns, rows[i], &escaped);

@@ -3,6 +3,7 @@
 /* Output: values as JSON and YAML, tables, and text that is safe for a terminal. */
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
 
 #include <json-c/json.h>
@@ -15,6 +16,24 @@ enum output_format {
         OUTPUT_JSON_PRETTY,
         OUTPUT_YAML,
 };
+
+/* How text on standard output looks. Zeroed is what scripts get, which must never change. */
+typedef struct OutputStyle {
+        size_t terminal_width; /* 0: no terminal */
+        bool is_human;         /* --human */
+        bool without_header;   /* --noheader of pveum */
+} OutputStyle;
+
+/* For all that is printed from now on. */
+void output_set_style(OutputStyle style);
+/* True on a terminal and with --human. */
+bool output_is_for_people(void);
+/* True with --human. */
+bool output_is_human(void);
+/* The columns of the terminal that `f` is; 0 if it is none. */
+size_t output_get_terminal_width(FILE *f);
+/* The width of `len` bytes of UTF-8: for people in columns of a terminal, whatever the locale; else in characters. */
+size_t output_width(const char *s, size_t len);
 
 /* -EINVAL if there is no such format. */
 int output_format_from_string(const char *s, enum output_format *ret);
@@ -44,6 +63,9 @@ typedef struct Column {
         bool is_fixed; /* exactly `width`; longer cells move the rest of the line */
         bool is_right;
         bool fits_title;
+        bool is_bytes;           /* the member is a size, which gets a unit with --human */
+        bool may_shrink;         /* its cells are cut if the table is wider than the terminal */
+        const char *human_title; /* with --human; NULL: the same */
 } Column;
 
 /* 0 or -ENOMEM. */
@@ -57,3 +79,5 @@ void output_array(const Column *columns, size_t n_columns, json_object *data);
 int output_object(FILE *f, json_object *o);
 /* The text of a value; "" for null; `buf` is for numbers. */
 const char *output_scalar(json_object *v, char buf[OUTPUT_CELL_SIZE]);
+/* A size as a number of `unit` bytes; with --human as "1.5 GiB". */
+const char *output_size(uint64_t bytes, uint64_t unit, char buf[OUTPUT_CELL_SIZE]);

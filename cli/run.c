@@ -65,18 +65,6 @@ int run_extractconfig(Cli *c)
                 args_get(&c->args, "volume"));
 }
 
-int run_tasks(Cli *c)
-{
-        AUTO(answer_deinit) Answer a = ANSWER_INIT;
-        int r;
-
-        /* Includes running tasks. The API lists only finished ones by default, as Proxmox VE's does. */
-        if (!args_get(&c->args, "source") && args_set(&c->args, "source", "all", NULL) < 0)
-                return cli_oom();
-        r = cli_call_verb(c, &a);
-        return r != 0 ? r : cli_show(c, a.data);
-}
-
 /* --- list */
 
 int run_list(Cli *c)
@@ -85,7 +73,7 @@ int run_list(Cli *c)
         AUTO(strbuf_deinit) StrBuf params = STRBUF_INIT;
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         AUTO_JSON *data = NULL;
-        AUTO(volumes_deinit) Volumes volumes = { 0 };
+        AUTO(volumes_deinit) Volumes volumes = { .empty = output_is_for_people() ? c->verb->empty : NULL };
         int r = cli_build(c, &path, &params);
         Request rq = { .method = "GET",
                        .path = path.data,
@@ -115,7 +103,67 @@ int run_list(Cli *c)
         return r == -ENOMEM ? cli_oom() : r < 0 ? cli_error("the answer of storaged is not a list of volumes") : CLI_OK;
 }
 
-/* --- info */
+/* --- info, alloc, resize */
+
+static void print_size(FILE *f, const char *label, json_object *volume, const char *note)
+{
+        char text[OUTPUT_CELL_SIZE];
+
+        if (!json_get(volume, "size"))
+                return;
+        progress_format_bytes(text, sizeof(text), json_get_uint(volume, "size", 0));
+        (void) fprintf(f, "%s%s%s\n", label, text, note);
+}
+
+/* An addition to other output: without a daemon, or if the volume does not exist, *ret has no data. */
+static void get_volume(Cli *c, const char *volid, Answer *ret)
+{
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        char id[STORAGE_ID_MAX];
+        const char *volname;
+
+        if (!c->client || !volid || volid_split(volid, id, &volname, NULL) < 0)
+                return;
+        cli_add_node(c, &path);
+        strbuf_addf(&path, "/storage/%s/content/", id);
+        client_add_encoded(&path, volid, "/:@");
+        if (strbuf_error(&path) == 0)
+                (void) client_call(c->client, &(Request) { .method = "GET", .path = path.data }, ret, &err);
+}
+
+/* The storage may have rounded it, and a number without a unit may have been meant as GiB. */
+static void tell_size(Cli *c, const char *volid)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+
+        if (!isatty(STDERR_FILENO))
+                return;
+        get_volume(c, volid, &a);
+        print_size(stderr, "size: ", a.data,
+                   args_has_unit(&c->args, "size") ? "" : " (a number without a unit is KiB)");
+}
+
+int run_alloc(Cli *c)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        AUTO_JSON *result = NULL;
+        int r = cli_call_verb(c, &a) ?: follow_answer(c, a.data, follow_log_file(c), &result) ?: cli_show(c, result);
+
+        if (r == 0)
+                tell_size(c, json_object_is_type(result, json_type_string) ? json_object_get_string(result)
+                                                                           : json_get_string(result, "volid"));
+        return r;
+}
+
+int run_resize(Cli *c)
+{
+        int r = run_warned(c);
+
+        if (r == 0)
+                tell_size(c, args_get(&c->args, "volume"));
+        return r;
+}
 
 /* Only a running daemon knows the path; without one it is left out. */
 static void print_path(Cli *c)
@@ -148,14 +196,16 @@ static void print_path(Cli *c)
 
 int run_info(Cli *c)
 {
-        AUTO(answer_deinit) Answer a = ANSWER_INIT;
-        int r = cli_call_verb(c, &a);
+        AUTO(answer_deinit) Answer a = ANSWER_INIT, volume = ANSWER_INIT;
+        int r = cli_call_verb(c, &a) ?: cli_show(c, a.data);
 
-        if (r == 0)
-                r = cli_show(c, a.data);
-        if (r == 0 && c->format == OUTPUT_TEXT)
-                print_path(c);
-        return r;
+        if (r != 0 || c->format != OUTPUT_TEXT)
+                return r;
+        print_path(c);
+        if (output_is_for_people())
+                get_volume(c, args_get(&c->args, "volume"), &volume);
+        print_size(stdout, "size:     ", volume.data, "");
+        return CLI_OK;
 }
 
 /* --- add, set */

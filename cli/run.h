@@ -8,6 +8,8 @@ int run_take_secrets(Cli *c);
 
 int run_add(Cli *c);
 int run_withdraw(Cli *c); /* set and remove: also warns of the guests that lose the storage */
+int run_alloc(Cli *c);    /* this and run_resize() also tell a terminal the size */
+int run_resize(Cli *c);
 int run_cluster_status(Cli *c);
 int run_config_check(Cli *c);
 int run_doctor(Cli *c);
@@ -22,6 +24,5 @@ int run_migrate(Cli *c);
 int run_notes(Cli *c);
 int run_prune(Cli *c);
 int run_task(Cli *c); /* makes the API call, follows its task, shows the result */
-int run_tasks(Cli *c);
 int run_upload(Cli *c);
 int run_warned(Cli *c); /* makes the API call, prints warnings in its answer to stderr */

@@ -60,8 +60,7 @@ static const char *status_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
 
 static const char *status_kib(json_object *row, const char *key, char buf[OUTPUT_CELL_SIZE])
 {
-        (void) snprintf(buf, OUTPUT_CELL_SIZE, "%" PRIu64, json_get_uint(row, key, 0) / 1024);
-        return buf;
+        return output_size(json_get_uint(row, key, 0), 1024, buf);
 }
 
 static const char *status_total(json_object *row, char buf[OUTPUT_CELL_SIZE])
@@ -118,9 +117,24 @@ void show_status(Cli *c, json_object *data)
                 { .title = "Name", .key = "storage", .extra = 1 },
                 { .title = "Type", .key = "type", .width = 10, .is_fixed = true, .is_right = true },
                 { .title = "Status", .cell = status_state, .width = 10, .is_fixed = true, .is_right = true },
-                { .title = "Total (KiB)", .cell = status_total, .width = 15, .is_fixed = true, .is_right = true },
-                { .title = "Used (KiB)", .cell = status_used, .width = 15, .is_fixed = true, .is_right = true },
-                { .title = "Available (KiB)", .cell = status_avail, .width = 15, .is_fixed = true, .is_right = true },
+                { .title = "Total (KiB)",
+                  .human_title = "Total",
+                  .cell = status_total,
+                  .width = 15,
+                  .is_fixed = true,
+                  .is_right = true },
+                { .title = "Used (KiB)",
+                  .human_title = "Used",
+                  .cell = status_used,
+                  .width = 15,
+                  .is_fixed = true,
+                  .is_right = true },
+                { .title = "Available (KiB)",
+                  .human_title = "Available",
+                  .cell = status_avail,
+                  .width = 15,
+                  .is_fixed = true,
+                  .is_right = true },
                 { .title = "%", .cell = status_percent, .width = 8, .is_fixed = true, .is_right = true },
         };
         AUTO(freep) json_object **rows = NULL;
@@ -147,9 +161,6 @@ static const struct {
         { "scan nfs", "path", "options" },    { "scan cifs", "share", "description" },
         { "scan iscsi", "target", "portal" }, { "scan lvm", "vg", NULL },
         { "scan lvmthin", "lv", NULL },       { "scan zfs", "pool", NULL },
-        { "nfsscan", "path", "options" },     { "cifsscan", "share", "description" },
-        { "iscsiscan", "target", "portal" },  { "lvmscan", "vg", NULL },
-        { "lvmthinscan", "lv", NULL },        { "zfsscan", "pool", NULL },
 };
 
 void show_scan(Cli *c, json_object *data)
@@ -287,11 +298,6 @@ static const char *cell_ctime(json_object *row, char buf[OUTPUT_CELL_SIZE])
         return time_text(json_get(row, "ctime"), buf);
 }
 
-static const char *cell_starttime(json_object *row, char buf[OUTPUT_CELL_SIZE])
-{
-        return time_text(json_get(row, "starttime"), buf);
-}
-
 static const char *cell_parent(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         const char *s = json_get_string(row, "parent");
@@ -312,14 +318,6 @@ static const char *cell_exclusive(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         (void) buf;
         return json_get_bool(row, "exclusive", false) ? "exclusive" : "shared";
-}
-
-static const char *cell_end(json_object *row, char buf[OUTPUT_CELL_SIZE])
-{
-        const char *end = json_get_string(row, "exitstatus"), *status = json_get_string(row, "status");
-
-        (void) buf;
-        return end ? end : status && *status ? status : "running";
 }
 
 static const char *cell_action(json_object *row, char buf[OUTPUT_CELL_SIZE])
@@ -403,20 +401,6 @@ void show_findings(Cli *c, json_object *data)
                 { .title = "Code", .key = "code", .fits_title = true },
                 { .title = "Finding", .key = "summary", .fits_title = true },
                 { .title = "What to do", .cell = cell_action },
-        };
-
-        (void) c;
-        table(columns, N(columns), data, false);
-}
-
-void show_tasks(Cli *c, json_object *data)
-{
-        static const Column columns[] = {
-                { .title = "Start", .cell = cell_starttime, .fits_title = true },
-                { .title = "Type", .key = "type", .fits_title = true },
-                { .title = "Id", .key = "id", .fits_title = true },
-                { .title = "UPID", .key = "upid", .fits_title = true },
-                { .title = "Status", .cell = cell_end },
         };
 
         (void) c;

@@ -20,6 +20,5 @@ void show_schema(Cli *c, json_object *data);
 void show_snapshots(Cli *c, json_object *data);
 void show_status(Cli *c, json_object *data);
 void show_task_log(Cli *c, json_object *data);
-void show_tasks(Cli *c, json_object *data);
 void show_text(Cli *c, json_object *data);
 void show_trial(Cli *c, json_object *data);

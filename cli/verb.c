@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Finding a command by what was typed. An exact name wins. A prefix must be unique, and Proxmox VE's own commands come
- * before ours: a prefix that is unique there stays unique, however many commands we add.
+ * before ours: a prefix that is unique there stays unique, however many commands we add. Newer commands
+ * (VERB_EXACT) only get the prefixes that are left.
  */
 #include "cli/verb.h"
 
+#include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
+#define NAME_MAX_LEN 64
 #define WORD_MAX 32 /* longer ones are nobody's typing errors */
 
 typedef struct Match {
@@ -51,66 +55,110 @@ static size_t word_len(const char *name)
         return strcspn(name, " ");
 }
 
+/* Offers the next word of each name that begins with `prefix` and has, or lacks, VERB_EXACT. */
+static void match_all(Match *m, const char *prefix, size_t len, uint32_t exact)
+{
+        VERB_EACH (v)
+                if (strncmp(v->name, prefix, len) == 0 && (v->flags & VERB_EXACT) == exact)
+                        match_one(m, v->name + len, word_len(v->name + len), v->flags & VERB_PVE);
+        ALIAS_EACH(a)
+        if (strncmp(a->name, prefix, len) == 0 && (a->flags & VERB_EXACT) == exact)
+                match_one(m, a->name + len, word_len(a->name + len), false);
+}
+
+static bool goes_on_with(const char *name, const char *prefix, size_t len, const char *word)
+{
+        return strncmp(name, prefix, len) == 0 && word_len(name + len) == strlen(word) && str_skip(name + len, word);
+}
+
+/* As find_word(), without prefixes. */
+static const char *find_exact_word(const char *prefix, size_t len, const char *word)
+{
+        VERB_EACH (v)
+                if (goes_on_with(v->name, prefix, len, word))
+                        return v->name + len;
+        ALIAS_EACH(a)
+        if (goes_on_with(a->name, prefix, len, word))
+                return a->name + len;
+        return NULL;
+}
+
 /*
  * Finds the next word of a command whose name so far is `prefix` (of `len` bytes, including the space after it).
  * Returns it as it starts in the table, or NULL.
  */
 static const char *find_word(const char *prefix, size_t len, const char *word, StrBuf *names, int *ret_answer)
 {
-        Match m = { .word = word ? word : "", .len = word ? strlen(word) : 0, .names = names };
+        Match m = { .word = word, .len = strlen(word), .names = names };
+        const char *found = find_exact_word(prefix, len, word);
 
         if (names)
                 names->len = 0;
         *ret_answer = VERB_FOUND;
-        VERB_EACH (v)
-                if (strncmp(v->name, prefix, len) == 0 && word_len(v->name + len) == m.len &&
-                    strncmp(v->name + len, m.word, m.len) == 0)
-                        return v->name + len;
-        VERB_EACH (v)
-                if (strncmp(v->name, prefix, len) == 0 && !(v->flags & (VERB_ALIAS | VERB_EXACT)))
-                        match_one(&m, v->name + len, word_len(v->name + len), v->flags & VERB_PVE);
+        if (found)
+                return found;
+        match_all(&m, prefix, len, 0);
+        if (m.n_pve + m.n_all == 0 && (len > 0 || verb_get_program() == &pveum_program))
+                match_all(&m, prefix, len, VERB_EXACT);
         return match_end(&m, ret_answer);
 }
 
-/* The command whose whole name is the first `len` bytes; NULL if only a group begins so. */
-static const Verb *find_whole(const char *name, size_t len)
+const Verb *verb_get(const char *name)
 {
         VERB_EACH (v)
-                if (strlen(v->name) == len && strncmp(v->name, name, len) == 0)
+                if (str_eq(v->name, name))
                         return v;
+        ALIAS_EACH(a)
+        if (str_eq(a->name, name))
+                return verb_get(a->target);
         return NULL;
 }
 
 int verb_find(const char *const *words, size_t n_words, const Verb **ret, size_t *ret_used, StrBuf *names)
 {
-        const char *name = "";
-        size_t len = 0;
+        char name[NAME_MAX_LEN] = ""; /* the words so far, each with a space after it */
+        const Verb *found = NULL;
+        size_t len = 0, i;
 
         if (n_words == 0)
                 return VERB_E_NONE;
-        for (size_t i = 0;; i++) {
-                int answer;
-                const char *word = find_word(name, len, i < n_words ? words[i] : NULL, names, &answer);
-                const Verb *found;
+        for (i = 0; i < n_words; i++) {
+                int answer = VERB_FOUND;
+                /* `move` is a command and a group. Whatever is not a word of the group is an argument. */
+                const char *word =
+                        found ? find_exact_word(name, len, words[i]) : find_word(name, len, words[i], names, &answer);
 
                 *ret_used = i;
                 if (!word && (i == 0 || answer == VERB_E_AMBIGUOUS))
                         return answer;
-                if (!word) {
-                        if (names)
-                                strbuf_add(names, name, len - 1);
-                        return VERB_E_GROUP;
-                }
-                name = word - len; /* the row that the word is in */
-                len += word_len(word);
-                found = find_whole(name, len);
-                if (found) {
-                        *ret = found;
-                        *ret_used = i + 1;
-                        return VERB_FOUND;
-                }
-                len++;
+                if (!word)
+                        break;
+                assert(len + word_len(word) + 1 < sizeof(name));
+                len += (size_t) snprintf(name + len, sizeof(name) - len, "%.*s", (int) word_len(word), word);
+                found = verb_get(name);
+                name[len++] = ' ';
         }
+        *ret_used = i;
+        if (names) {
+                names->len = 0;
+                strbuf_add(names, name, len - 1);
+        }
+        if (!found)
+                return VERB_E_GROUP;
+        *ret = found;
+        return VERB_FOUND;
+}
+
+bool alias_is_listed(const Alias *a)
+{
+        return (a->flags & VERB_LISTED) || verb_get_program() == &pveum_program;
+}
+
+bool verb_is_in_group(const char *name, const char *group)
+{
+        const char *rest = str_skip(name, group);
+
+        return rest && *rest == ' ';
 }
 
 /* How many letters to add, remove, change or swap with their neighbours to make `a` from `b` (of `m` bytes). */
@@ -137,25 +185,32 @@ static unsigned edit_distance(const char *a, const char *b, size_t m)
         return d[n][m];
 }
 
+bool nearest_offer(Nearest *n, const char *name, size_t len)
+{
+        unsigned distance = edit_distance(n->word, name, len);
+
+        if (distance == WORD_MAX || distance > (strlen(n->word) + 1) / 3 || (n->name && distance >= n->distance))
+                return false;
+        n->name = name;
+        n->distance = distance;
+        return true;
+}
+
 const char *verb_suggest(const char *group, const char *word, size_t *ret_len)
 {
         size_t skip = *group ? strlen(group) + 1 : 0;
-        unsigned best = (unsigned) (strlen(word) + 1) / 3 + 1; /* what is farther away is not meant */
-        const char *found = NULL;
+        Nearest n = { .word = word };
 
-        VERB_EACH (v) {
-                unsigned distance;
-
-                if ((v->flags & VERB_ALIAS) || (skip > 0 && (!str_skip(v->name, group) || v->name[skip - 1] != ' ')))
-                        continue;
-                distance = edit_distance(word, v->name + skip, word_len(v->name + skip));
-                if (distance >= best)
-                        continue;
-                best = distance;
-                found = v->name;
-                *ret_len = skip + word_len(v->name + skip);
-        }
-        return found;
+        VERB_EACH (v)
+                if (skip == 0 || verb_is_in_group(v->name, group))
+                        (void) nearest_offer(&n, v->name + skip, word_len(v->name + skip));
+        ALIAS_EACH(a)
+        if (alias_is_listed(a) && (skip == 0 || verb_is_in_group(a->name, group)))
+                (void) nearest_offer(&n, a->name + skip, word_len(a->name + skip));
+        if (!n.name)
+                return NULL;
+        *ret_len = skip + word_len(n.name);
+        return n.name - skip;
 }
 
 bool verb_list_has(const char *list, const char *name, size_t len)
@@ -189,16 +244,21 @@ bool verb_has_options(const Verb *v)
         return verb_prints_data(v);
 }
 
-bool verb_is_pvecm(void)
+const Program *verb_get_program(void)
 {
-        return str_eq(program_invocation_short_name, "pvecm");
+        if (str_eq(program_invocation_short_name, pvecm_program.name))
+                return &pvecm_program;
+        return str_eq(program_invocation_short_name, pveum_program.name) ? &pveum_program : &pvesm_program;
+}
+
+const char *verb_main_program(void)
+{
+        return str_eq(program_invocation_short_name, "storagectl") ? "storagectl" : "pvesm";
 }
 
 const char *verb_program(void)
 {
-        if (verb_is_pvecm())
-                return "pvecm";
-        return str_eq(program_invocation_short_name, "storagectl") ? "storagectl" : "pvesm";
+        return verb_get_program() == &pvesm_program ? verb_main_program() : verb_get_program()->name;
 }
 
 char *verb_usage(const Verb *v)
@@ -222,6 +282,7 @@ const char *param_hint(const Param *p)
         static const char *const words[] = {
                 [PARAM_STRING] = "string", [PARAM_BOOLEAN] = "boolean", [PARAM_INTEGER] = "integer",
                 [PARAM_LIST] = "list",     [PARAM_SECRET] = "password", [PARAM_FILE] = "file",
+                [PARAM_KIB] = "size",      [PARAM_BYTES] = "size",
         };
 
         if (p->hint)

@@ -21,6 +21,8 @@ enum param_type {
         PARAM_LIST,   /* given several times: joined by commas */
         PARAM_SECRET, /* bare or empty: asked for on the terminal */
         PARAM_FILE,   /* names a local file whose content is sent */
+        PARAM_KIB,    /* a size in KiB, or with a unit: sent in KiB, which every release accepts */
+        PARAM_BYTES,  /* the same in bytes */
 };
 
 enum param_flags {
@@ -44,12 +46,12 @@ typedef struct Param {
 
 enum verb_flags {
         VERB_PVE = 1 << 0,     /* Proxmox VE has it: prefixes prefer it */
-        VERB_ALIAS = 1 << 1,   /* an old name: has no prefixes and is not in the overview */
+        VERB_LISTED = 1 << 1,  /* an alias that help and completion offer */
         VERB_OPEN = 1 << 2,    /* takes any --key value; the daemon checks them */
         VERB_OFFLINE = 1 << 3, /* also works without a running daemon */
         VERB_SYNC = 1 << 4,    /* asks for the result instead of a task */
         VERB_DATA = 1 << 5,    /* prints data although it has no `show` */
-        VERB_EXACT = 1 << 6,   /* has no prefixes, which it would take from an older command */
+        VERB_EXACT = 1 << 6,   /* takes no prefix from an older command, and its first word has none */
 };
 
 typedef struct Verb {
@@ -61,15 +63,32 @@ typedef struct Verb {
         const char *path;                        /* below /api2/json; {storage} and {volume} come from the parameters */
         void (*show)(Cli *c, json_object *data); /* the answer as text; NULL: prints nothing */
         int (*run)(Cli *c);                      /* instead of the plain call; returns the exit code */
+        const char *empty;                       /* what a terminal shows instead of an empty list */
 } Verb;
 
-/* All commands: tables that end with name NULL, then NULL. */
-extern const Verb *const verb_tables[], *const pvecm_tables[];
-/* Called as pvecm, this program has other commands. */
-bool verb_is_pvecm(void);
-#define VERB_EACH(v)                                                                                               \
-        for (const Verb *const *v##_table = verb_is_pvecm() ? pvecm_tables : verb_tables; *v##_table; v##_table++) \
+/* Another name of a command. */
+typedef struct Alias {
+        const char *name, *target;
+        uint32_t flags; /* VERB_EXACT, VERB_LISTED */
+} Alias;
+
+/* The commands depend on the name that this program was called by. */
+typedef struct Program {
+        const char *name;
+        const Verb *const *verbs;    /* tables that end with name NULL, then NULL */
+        const Alias *const *aliases; /* the same */
+} Program;
+
+extern const Program pvesm_program, pvecm_program, pveum_program;
+/* storagectl, and any other name, has the commands of pvesm. */
+const Program *verb_get_program(void);
+
+#define VERB_EACH(v)                                                                            \
+        for (const Verb *const *v##_table = verb_get_program()->verbs; *v##_table; v##_table++) \
                 for (const Verb *v = *v##_table; v->name; v++)
+#define ALIAS_EACH(a)                                                                              \
+        for (const Alias *const *a##_table = verb_get_program()->aliases; *a##_table; a##_table++) \
+                for (const Alias *a = *a##_table; a->name; a++)
 
 enum verb_answer {
         VERB_FOUND = 0,
@@ -81,16 +100,34 @@ enum verb_answer {
 
 /*
  * The command that the first words name. *ret_used: how many words matched. `names` (may be NULL) gets the matches with
- * VERB_E_AMBIGUOUS, and the group's full name with VERB_E_GROUP.
+ * VERB_E_AMBIGUOUS, and otherwise the words in full: the name of the group, the command or its alias.
  */
 int verb_find(const char *const *words, size_t n_words, const Verb **ret, size_t *ret_used, StrBuf *names);
+/* The command with this name or alias; NULL if there is none. */
+const Verb *verb_get(const char *name);
+/* True if help and completion offer the alias. pveum offers all, as they are the words of its namesake. */
+bool alias_is_listed(const Alias *a);
+/* True if `name` is the words of `group` and more. */
+bool verb_is_in_group(const char *name, const char *group);
+
+/* The search for what a mistyped word was meant to be. */
+typedef struct Nearest {
+        const char *word;
+        const char *name; /* NULL: none is near */
+        unsigned distance;
+} Nearest;
+
+/* Keeps `name` (of `len` bytes) and returns true if it is near the word, and the nearest so far. */
+bool nearest_offer(Nearest *n, const char *name, size_t len);
 /* The name nearest to a mistyped word after `group` ("" for none): the first *ret_len bytes; NULL if none is near. */
 const char *verb_suggest(const char *group, const char *word, size_t *ret_len);
 /* True if `name` (of `len` bytes) is in a list such as "scan, set". */
 bool verb_list_has(const char *list, const char *name, size_t len);
 const Param *verb_find_param(const Verb *v, const char *name);
-/* The name for usage and hints: "storagectl" or "pvecm" if we were called so, otherwise "pvesm". */
+/* The name for usage and hints: "storagectl", "pvecm" or "pveum" if we were called so, otherwise "pvesm". */
 const char *verb_program(void);
+/* The same for a hint at a command that pvecm and pveum lack. */
+const char *verb_main_program(void);
 
 /* "pvesm alloc <storage> <vmid> <filename> <size> [OPTIONS]"; the caller's to free; NULL if out of memory. */
 char *verb_usage(const Verb *v);

@@ -5,11 +5,35 @@
  */
 #include "cli/verbs.h"
 
+#include "cli/run.h"
+
 const Param no_params[] = { P_END };
 const Param node_params[] = { P_NODE_END };
 const Param volume_params[] = { P_VOLUME, P_NODE_END };
 
-const Verb *const verb_tables[] = { pve_verbs,    volume_verbs, move_verbs,    drain_verbs,   upload_verbs,
-                                    manage_verbs, san_verbs,    ceph_verbs,    cluster_verbs, separate_verbs,
-                                    member_verbs, fence_verbs,  monitor_verbs, cert_verbs,    access_verbs,
-                                    login_verbs,  guest_verbs,  work_verbs,    NULL };
+static const Param help_params[] = {
+        { .name = "command", .type = PARAM_LIST, .flags = POS | PARAM_OPTIONAL, .text = "Command to explain." },
+        { .name = "verbose", .type = PARAM_BOOLEAN, .text = "Explain all commands." },
+        P_END,
+};
+
+/* Of pvecm and pveum, which know no storage types. */
+static const Verb help_verbs[] = { { "help", "Explain the commands.", help_params, .run = run_help }, { 0 } };
+
+static const Verb *const pvesm_verbs[] = { pve_verbs,    volume_verbs, move_verbs,    drain_verbs,   upload_verbs,
+                                           manage_verbs, san_verbs,    ceph_verbs,    cluster_verbs, separate_verbs,
+                                           member_verbs, fence_verbs,  monitor_verbs, cert_verbs,    access_verbs,
+                                           login_verbs,  guest_verbs,  work_verbs,    NULL };
+static const Alias *const pvesm_aliases[] = { storage_aliases, access_aliases, NULL };
+
+const Program pvesm_program = { "pvesm", pvesm_verbs, pvesm_aliases };
+
+static const Verb *const pvecm_verbs[] = { pvecm_member_verbs, pvecm_only_verbs, help_verbs, NULL };
+static const Alias *const no_aliases[] = { NULL };
+
+const Program pvecm_program = { "pvecm", pvecm_verbs, no_aliases };
+
+static const Verb *const pveum_verbs[] = { access_verbs, login_verbs, ticket_verbs, help_verbs, NULL };
+static const Alias *const pveum_aliases[] = { access_aliases, pveum_only_aliases, NULL };
+
+const Program pveum_program = { "pveum", pveum_verbs, pveum_aliases };

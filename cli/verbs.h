@@ -8,10 +8,15 @@
 #define POS PARAM_POSITIONAL
 #define P_STORAGE { .name = "storage", .flags = POS, .complete = "storage", .text = "Storage id." }
 #define P_VOLUME { .name = "volume", .flags = POS, .complete = "volume", .text = "Volume id: STORAGE:NAME." }
-#define P_BWLIMIT                \
-        { .name = "bwlimit",     \
-          .type = PARAM_INTEGER, \
-          .text = "Bandwidth limit in KiB/s; 0: none. Default: from storage.cfg and datacenter.cfg." }
+#define P_BWLIMIT            \
+        { .name = "bwlimit", \
+          .type = PARAM_KIB, \
+          .text = "Bandwidth limit in KiB/s, or as 100M; 0: none. Default: from storage.cfg and datacenter.cfg." }
+#define P_HUMAN                  \
+        { .name = "human",       \
+          .type = PARAM_BOOLEAN, \
+          .flags = PARAM_LOCAL,  \
+          .text = "Print for people: sizes with units, as 1.5 GiB." }
 #define P_END { 0 }
 /* The end of the table of a command that runs on one node. */
 #define P_NODE_END                                                \
@@ -40,3 +45,6 @@ extern const Verb member_verbs[];
 extern const Verb cert_verbs[];
 extern const Verb fence_verbs[], monitor_verbs[];
 extern const Verb cluster_verbs[];
+extern const Verb pvecm_member_verbs[], pvecm_only_verbs[], ticket_verbs[];
+
+extern const Alias storage_aliases[], access_aliases[], pveum_only_aliases[];

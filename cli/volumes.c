@@ -98,11 +98,7 @@ static int read_member(Volumes *v, Volume *row, Span key, Span value)
 
 static size_t width_of(Span s)
 {
-        size_t n = 0;
-
-        for (size_t i = 0; i < s.len; i++)
-                n += ((unsigned char) s.p[i] & 0xc0) != 0x80;
-        return n;
+        return output_width(s.p, s.len);
 }
 
 static void add_padding(StrBuf *b, size_t width, size_t used)
@@ -151,8 +147,18 @@ static Line line_make(StrBuf *b, const Volume *row)
 
 static int volumes_add(Volumes *v, const Volume *row)
 {
-        Line l = line_make(&v->text, row);
+        char buf[OUTPUT_CELL_SIZE];
+        Volume shown;
+        uint64_t bytes;
+        Line l;
 
+        if (output_is_human() && row->size.p && span_uint(row->size, &bytes)) {
+                shown = *row;
+                shown.size.p = output_size(bytes, 1, buf);
+                shown.size.len = strlen(buf);
+                row = &shown;
+        }
+        l = line_make(&v->text, row);
         v->volid_width = MAX(v->volid_width, l.volid_width);
         v->size_digits = MAX(v->size_digits, row->size.p ? row->size.len : 1);
         v->any_approximate |= row->is_approximate;
@@ -261,6 +267,12 @@ int volumes_print(Volumes *v, FILE *f, Span rows)
                 return r;
         if (!is_sorted(v))
                 qsort_r(v->lines.items, v->lines.n, sizeof(*v->lines.items), by_owner_and_format, v->text.data);
+        if (v->lines.n == 0 && v->empty) {
+                (void) fprintf(f, "%s\n", v->empty);
+                return 0;
+        }
+        if (output_is_for_people()) /* scripts get the titles of Proxmox VE, which may stick out */
+                v->size_digits = MAX(v->size_digits, titles.size.len);
         add_line(&b, v, &header);
         for (size_t i = 0; i < v->lines.n; i++) {
                 if (b.len >= WRITE_SIZE) {

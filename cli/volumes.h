@@ -14,6 +14,7 @@ typedef struct Volumes {
         StrList aside; /* strings that had to be decoded or escaped */
         size_t volid_width, size_digits;
         bool any_approximate;
+        const char *empty; /* printed instead of a table without rows; may be NULL */
 } Volumes;
 
 void volumes_deinit(Volumes *v);

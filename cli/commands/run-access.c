@@ -85,6 +85,18 @@ void show_groups(Cli *c, json_object *data)
         table(columns, N(columns), data);
 }
 
+void show_role(Cli *c, json_object *data)
+{
+        (void) c;
+        if (!json_object_is_type(data, json_type_object))
+                return;
+        json_object_object_foreach (data, privilege, unused) {
+                (void) unused;
+                output_text(stdout, privilege);
+                (void) putchar('\n');
+        }
+}
+
 void show_roles(Cli *c, json_object *data)
 {
         static const Column columns[] = { COLUMN("Role", "roleid"), COLUMN("Built-in", "special"),

@@ -10,6 +10,7 @@ void show_acls(Cli *c, json_object *data);
 void show_groups(Cli *c, json_object *data);
 void show_permissions(Cli *c, json_object *data);
 void show_resource_pools(Cli *c, json_object *data);
+void show_role(Cli *c, json_object *data);
 void show_roles(Cli *c, json_object *data);
 void show_token_secret(Cli *c, json_object *data);
 void show_tokens(Cli *c, json_object *data);

@@ -4,6 +4,7 @@
 
 #include "cli/run.h"
 #include "cli/secret.h"
+#include "cli/show.h"
 #include "wire/json.h"
 
 static int ask(Cli *c, const char *name, const char *prompt, char **ret)
@@ -35,6 +36,16 @@ int run_passwd(Cli *c)
         if (second && !str_eq(first, second))
                 return cli_error("the passwords differ; nothing was changed");
         return set(c, "password", first) ?: run_warned(c);
+}
+
+int run_ticket(Cli *c)
+{
+        return (args_get(&c->args, "password") ? 0 : set(c, "password", "")) ?: run_take_secrets(c) ?: run_warned(c);
+}
+
+void show_ticket(Cli *c, json_object *data)
+{
+        show_text(c, json_get(data, "ticket"));
 }
 
 static int make_key(Cli *c)

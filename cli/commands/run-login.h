@@ -3,6 +3,8 @@
 /* `run` and `show` of the commands in verbs-login.c. */
 #include "cli/cli.h"
 
+int run_ticket(Cli *c); /* asks for the password if it is left out */
+void show_ticket(Cli *c, json_object *data);
 int run_passwd(Cli *c);
 int run_tfa_add(Cli *c);
 int run_tfa_delete(Cli *c);

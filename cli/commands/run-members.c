@@ -72,7 +72,7 @@ static int confirm_fingerprint(Cli *c)
                        fingerprint);
         if (!fgets(line, sizeof(line), stdin) || !str_eq(line, "yes\n"))
                 return cli_error("the fingerprint was not confirmed: compare it with %s cert show on that node",
-                                 verb_is_pvecm() ? "pvesm" : verb_program());
+                                 verb_main_program());
         return set(c, "fingerprint", fingerprint);
 }
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A Ceph cluster as text: a paragraph for each health check, a table of pools. */
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "cli/output.h"
@@ -73,8 +72,7 @@ static const char *cell_applications(json_object *row, char buf[OUTPUT_CELL_SIZE
 
 static const char *cell_mib(json_object *row, const char *key, char buf[OUTPUT_CELL_SIZE])
 {
-        (void) snprintf(buf, OUTPUT_CELL_SIZE, "%" PRIu64, json_get_uint(row, key, 0) >> 20);
-        return buf;
+        return output_size(json_get_uint(row, key, 0), 1 << 20, buf);
 }
 
 static const char *cell_used(json_object *row, char buf[OUTPUT_CELL_SIZE])
@@ -96,8 +94,16 @@ void show_ceph_pools(Cli *c, json_object *data)
                 { .title = "Min", .key = "min_size", .fits_title = true, .is_right = true },
                 { .title = "PGs", .key = "pg_num", .fits_title = true, .is_right = true },
                 { .title = "Objects", .key = "objects", .fits_title = true, .is_right = true },
-                { .title = "Used (MiB)", .cell = cell_used, .fits_title = true, .is_right = true },
-                { .title = "Available (MiB)", .cell = cell_avail, .fits_title = true, .is_right = true },
+                { .title = "Used (MiB)",
+                  .human_title = "Used",
+                  .cell = cell_used,
+                  .fits_title = true,
+                  .is_right = true },
+                { .title = "Available (MiB)",
+                  .human_title = "Available",
+                  .cell = cell_avail,
+                  .fits_title = true,
+                  .is_right = true },
                 { .title = "Application", .cell = cell_applications },
         };
         json_object **rows = NULL;

@@ -189,6 +189,26 @@ bool finding_is_problem(json_object *row)
         return severity && (strcmp(severity, "warning") == 0 || strcmp(severity, "error") == 0);
 }
 
+/* If there is no problem, prints only the rows that say more than "ok", and returns true. */
+static bool show_if_well(const Column *columns, size_t n_columns, json_object *data)
+{
+        AUTO(freep) json_object **rows = NULL;
+        size_t n = 0, n_notes = 0;
+
+        if (output_rows(data, &rows, &n) < 0)
+                return false;
+        for (size_t i = 0; i < n; i++) {
+                if (finding_is_problem(rows[i]))
+                        return false;
+                if (!str_eq(json_get_string(rows[i], "severity"), "ok"))
+                        rows[n_notes++] = rows[i];
+        }
+        if (n_notes > 0 && output_table(stdout, columns, n_columns, rows, n_notes, false) >= 0)
+                (void) putchar('\n');
+        (void) printf("No problems in %zu check%s.\n", n, n == 1 ? "" : "s");
+        return true;
+}
+
 void show_doctor(Cli *c, json_object *data)
 {
         static const Column columns[] = {
@@ -201,7 +221,8 @@ void show_doctor(Cli *c, json_object *data)
         };
         size_t n = json_object_is_type(data, json_type_array) ? json_object_array_length(data) : 0, n_problems = 0;
 
-        (void) c;
+        if (output_is_for_people() && !args_get_bool(&c->args, "full") && show_if_well(columns, N(columns), data))
+                return;
         table(columns, N(columns), data);
         for (size_t i = 0; i < n; i++) {
                 json_object *row = json_object_array_get_idx(data, i);

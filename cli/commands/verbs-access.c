@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Users, tokens, groups, roles, ACLs and pools, in the words of Proxmox VE's pveum. */
+/* Users, tokens, groups, roles, ACLs and pools, with the options of Proxmox VE's pveum. */
 #include "cli/commands/run-access.h"
 #include "cli/run.h"
+#include "cli/show.h"
 #include "cli/verbs.h"
 
 #define ID(name_, text_) { .name = (name_), .flags = POS, .text = (text_) }
@@ -110,50 +111,49 @@ static const Param pool_modify_params[] = {
 #define GROUP "/access/groups/{groupid}"
 #define ROLE "/access/roles/{roleid}"
 
-/* pveum has these below `user`. */
-#define TOKEN_VERBS(group_, flags_)                                                                                         \
-        { group_ " list", "List the API tokens of a user.", user_params, flags_, "GET", USER "/token", show_tokens },       \
-                { group_ " add",    "Add an API token. Prints USER@REALM!NAME=SECRET; the secret is not shown again.",      \
-                  token_add_params, flags_,                                                                                 \
-                  "POST",           TOKEN,                                                                                  \
-                  show_token_secret },                                                                                      \
-                { group_ " modify", "Change an API token.", token_modify_params, flags_, "PUT", TOKEN, show_token_secret }, \
-                { group_ " delete", "Delete an API token and its ACLs.", token_params, flags_, "DELETE", TOKEN },           \
-        {                                                                                                                   \
-                group_ " permissions", "Show the effective privileges of a token.", token_permissions_params, flags_,       \
-                        "GET", "/access/permissions", show_permissions, run_token_permissions                               \
-        }
-
 const Verb access_verbs[] = {
         { "user list", "List users.", user_list_params, VERB_EXACT, "GET", "/access/users", show_users },
+        { "user show", "Show a user.", user_params, VERB_EXACT, "GET", USER, show_object },
         { "user add", "Add a user. It has no privileges until an ACL names it or one of its groups.", user_add_params,
           VERB_EXACT, "POST", "/access/users", .run = run_add },
-        { "user modify", "Change a user.", user_modify_params, VERB_EXACT, "PUT", USER },
-        { "user delete", "Delete a user. Its password, second factors, tokens and ACLs are deleted, too.", user_params,
+        { "user set", "Change a user.", user_modify_params, VERB_EXACT, "PUT", USER },
+        { "user remove", "Remove a user. Its password, second factors, tokens and ACLs are deleted, too.", user_params,
           VERB_EXACT, "DELETE", USER },
         { "user permissions", "Show the effective privileges of a user.", user_permissions_params, VERB_EXACT, "GET",
           "/access/permissions", show_permissions },
-        TOKEN_VERBS("user token", VERB_ALIAS),
-        { "user token remove", "Old name of token delete.", token_params, VERB_ALIAS, "DELETE", TOKEN },
-        TOKEN_VERBS("token", VERB_EXACT),
-        { "group list", "List groups.", no_params, VERB_EXACT, "GET", "/access/groups", show_groups },
-        { "group add", "Add a group. Set its members with user modify.", group_change_params, VERB_EXACT, "POST",
+        { "token list", "List the API tokens of a user.", user_params, VERB_EXACT, "GET", USER "/token", show_tokens,
+          .empty = "The user has no API tokens." },
+        { "token show", "Show an API token, without its secret.", token_params, VERB_EXACT, "GET", TOKEN, show_object },
+        { "token add", "Add an API token. Prints USER@REALM!NAME=SECRET; the secret is not shown again.",
+          token_add_params, VERB_EXACT, "POST", TOKEN, show_token_secret },
+        { "token set", "Change an API token.", token_modify_params, VERB_EXACT, "PUT", TOKEN, show_token_secret },
+        { "token remove", "Remove an API token and its ACLs.", token_params, VERB_EXACT, "DELETE", TOKEN },
+        { "token permissions", "Show the effective privileges of a token.", token_permissions_params, VERB_EXACT, "GET",
+          "/access/permissions", show_permissions, run_token_permissions },
+        { "group list", "List groups.", no_params, VERB_EXACT, "GET", "/access/groups", show_groups,
+          .empty = "There are no groups." },
+        { "group show", "Show a group and its members.", group_params, VERB_EXACT, "GET", GROUP, show_object },
+        { "group add", "Add a group. Set its members with user set.", group_change_params, VERB_EXACT, "POST",
           "/access/groups" },
-        { "group modify", "Change a group.", group_change_params, VERB_EXACT, "PUT", GROUP },
-        { "group delete", "Delete a group and its ACLs.", group_params, VERB_EXACT, "DELETE", GROUP },
+        { "group set", "Change a group.", group_change_params, VERB_EXACT, "PUT", GROUP },
+        { "group remove", "Remove a group and its ACLs.", group_params, VERB_EXACT, "DELETE", GROUP },
         { "role list", "List roles and their privileges.", no_params, VERB_EXACT, "GET", "/access/roles", show_roles },
+        { "role show", "Show the privileges of a role.", role_params, VERB_EXACT, "GET", ROLE, show_role },
         { "role add", "Add a role.", role_add_params, VERB_EXACT, "POST", "/access/roles" },
-        { "role modify", "Set the privileges of a role.", role_modify_params, VERB_EXACT, "PUT", ROLE },
-        { "role delete", "Delete a role and its ACLs.", role_params, VERB_EXACT, "DELETE", ROLE },
-        { "acl list", "List who has which role where.", no_params, VERB_EXACT, "GET", "/access/acl", show_acls },
-        { "acl modify", "Grant roles on a path.", acl_params, VERB_EXACT, "PUT", "/access/acl" },
-        { "acl delete", "Revoke roles on a path.", acl_params, VERB_EXACT, "PUT", "/access/acl",
+        { "role set", "Set the privileges of a role.", role_modify_params, VERB_EXACT, "PUT", ROLE },
+        { "role remove", "Remove a role and its ACLs.", role_params, VERB_EXACT, "DELETE", ROLE },
+        { "acl list", "List who has which role where.", no_params, VERB_EXACT, "GET", "/access/acl", show_acls,
+          .empty = "No roles are granted." },
+        { "acl add", "Grant roles on a path.", acl_params, VERB_EXACT, "PUT", "/access/acl" },
+        { "acl remove", "Revoke roles on a path.", acl_params, VERB_EXACT, "PUT", "/access/acl",
           .run = run_acl_delete },
         { "pool list", "List resource pools. For those of Ceph, see ceph pool.", pool_list_params, VERB_EXACT, "GET",
-          "/pools", show_resource_pools },
+          "/pools", show_resource_pools, .empty = "There are no resource pools." },
+        { "pool show", "Show a resource pool and its members.", pool_params, VERB_EXACT, "GET", "/pools",
+          show_resource_pools },
         { "pool add", "Add a resource pool. Its ACLs apply to the storages and guests in it.", pool_add_params,
           VERB_EXACT, "POST", "/pools" },
-        { "pool modify", "Change a resource pool or its members.", pool_modify_params, VERB_EXACT, "PUT", "/pools" },
-        { "pool delete", "Delete an empty resource pool and its ACLs.", pool_params, VERB_EXACT, "DELETE", "/pools" },
+        { "pool set", "Change a resource pool or its members.", pool_modify_params, VERB_EXACT, "PUT", "/pools" },
+        { "pool remove", "Remove an empty resource pool and its ACLs.", pool_params, VERB_EXACT, "DELETE", "/pools" },
         { 0 },
 };

@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Tasks, the cluster, and diagnosis. */
 #include "cli/run.h"
+#include "cli/commands/run-tasks.h"
 #include "cli/commands/show-cluster.h"
 #include "cli/show.h"
 #include "cli/verbs.h"
+
+#define P_FULL(text_) { .name = "full", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = (text_) }
 
 static const Param doctor_params[] = {
         { .name = "all",
           .type = PARAM_BOOLEAN,
           .flags = PARAM_LOCAL,
           .text = "Check all nodes, and compare their clocks, versions and storages." },
+        P_FULL("On a terminal: list all checks even if there is no problem."),
         P_NODE_END,
 };
 
@@ -23,6 +27,7 @@ static const Param check_params[] = {
 
 static const Param tasks_params[] = {
         { .name = "errors", .type = PARAM_BOOLEAN, .text = "Only failed tasks." },
+        P_FULL("On a terminal: show the UPIDs, and shorten nothing."),
         { .name = "limit", .type = PARAM_INTEGER, .text = "Maximum number of tasks." },
         { .name = "since", .type = PARAM_INTEGER, .text = "Started at or after this Unix time." },
         { .name = "source",
@@ -37,7 +42,7 @@ static const Param tasks_params[] = {
         P_NODE_END,
 };
 
-#define P_UPID { .name = "upid", .flags = POS, .complete = "task", .text = "Task id." }
+#define P_UPID { .name = "upid", .flags = POS, .complete = "task", .text = "The UPID, or the short id from task list." }
 
 static const Param task_params[] = { P_UPID, P_NODE_END };
 
@@ -50,7 +55,7 @@ static const Param task_log_params[] = {
 
 static const Param limit_params[] = {
         P_UPID,
-        { .name = "bwlimit", .type = PARAM_INTEGER, .flags = POS, .text = "Limit in KiB/s; 0: none." },
+        { .name = "bwlimit", .type = PARAM_KIB, .flags = POS, .text = "Limit in KiB/s, or as 100M; 0: none." },
         P_NODE_END,
 };
 
@@ -69,36 +74,44 @@ const Verb cluster_verbs[] = {
           .method = "GET",
           .path = NODE "/tasks",
           .show = show_tasks,
-          .run = run_tasks },
+          .run = run_tasks,
+          .empty = "No tasks were found." },
         { .name = "task log",
           .text = "Show the log of a task.",
           .params = task_log_params,
           .method = "GET",
           .path = NODE "/tasks/{upid}/log",
-          .show = show_task_log },
-        { .name = "task status",
+          .show = show_task_log,
+          .run = run_on_task },
+        { .name = "task show",
           .text = "Show the state of a task.",
           .params = task_params,
+          .flags = VERB_EXACT,
           .method = "GET",
           .path = NODE "/tasks/{upid}/status",
-          .show = show_object },
+          .show = show_object,
+          .run = run_on_task },
         { .name = "task stop",
           .text = "Stop a task.",
           .params = task_params,
           .method = "DELETE",
-          .path = NODE "/tasks/{upid}" },
+          .path = NODE "/tasks/{upid}",
+          .run = run_on_task },
         { .name = "task limit",
           .text = "Change the bandwidth limit of a running task.",
           .params = limit_params,
           .flags = VERB_EXACT,
           .method = "PUT",
-          .path = NODE "/tasks/{upid}" },
-        { .name = "cluster locks",
+          .path = NODE "/tasks/{upid}",
+          .run = run_on_task },
+        { .name = "cluster lock list",
           .text = "List cluster locks and who waits for them.",
           .params = no_params,
+          .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/locks",
-          .show = show_locks },
+          .show = show_locks,
+          .empty = "No cluster lock is held." },
         { .name = "cluster status",
           .text = "Show quorum, nodes and storages. Storages are listed as each node sees them.",
           .params = no_params,

@@ -25,7 +25,7 @@ static void show_plan(Cli *c, json_object *plan)
 {
         static const Column columns[] = {
                 { .title = "Volid", .key = "volid", .fits_title = true },
-                { .title = "Size", .key = "size", .fits_title = true, .is_right = true },
+                { .title = "Size", .key = "size", .is_bytes = true, .fits_title = true, .is_right = true },
                 { .title = "Target", .key = "target", .fits_title = true },
                 { .title = "Format", .key = "format", .fits_title = true },
                 { .title = "Node", .key = "node", .fits_title = true },
@@ -57,6 +57,25 @@ static void show_plan(Cli *c, json_object *plan)
         print_member("error: ", plan, "error");
 }
 
+static bool is_idle(json_object *plan)
+{
+        return str_eq(json_get_string(plan, "state"), "open") && json_count_rows(json_get(plan, "blocked")) == 0 &&
+               json_count_rows(json_get(plan, "moves")) == 0 && json_count_rows(json_get(plan, "old")) == 0;
+}
+
+/* Instead of a plan that has nothing but its state. */
+static int explain_idle(Cli *c)
+{
+        const char *storage = args_get(&c->args, "storage");
+
+        if (args_get(&c->args, "to"))
+                (void) printf("Storage '%s' has no volumes to move. A drain would only disable it.\n", storage);
+        else
+                (void) printf("Storage '%s' is not being drained. Add --to STORAGE to see what a drain would move.\n",
+                              storage);
+        return CLI_OK;
+}
+
 static int run_drain(Cli *c)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, all = STRBUF_INIT, params = STRBUF_INIT;
@@ -71,6 +90,8 @@ static int run_drain(Cli *c)
         r = strbuf_error(&params) < 0 ? cli_oom() : cli_build(c, &path, &all);
         if (r == 0)
                 r = cli_call(c, "GET", path.data, &params, &a);
+        if (r == 0 && output_is_for_people() && is_idle(a.data))
+                return explain_idle(c);
         if (r == 0)
                 r = cli_show(c, a.data);
         return r == 0 && json_count_rows(json_get(a.data, "blocked")) > 0 ? CLI_FOUND : r;
@@ -97,6 +118,7 @@ static const Param drain_params[] = {
           .flags = PARAM_LOCAL,
           .text = "Only print the plan; without --to, what is left of an unfinished drain. The exit code is 1 if a "
                   "volume can't move." },
+        P_HUMAN,
         P_NODE_END,
 };
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Realms, passwords and second factors, in the words of Proxmox VE's pveum. */
+/* Realms, passwords and second factors, with the options of Proxmox VE's pveum. */
 #include "cli/commands/run-login.h"
 #include "cli/run.h"
+#include "cli/show.h"
 #include "cli/verbs.h"
 
 #define P_REALM { .name = "realm", .flags = POS, .text = "Name of the realm." }
@@ -66,6 +67,8 @@ static const Param sync_params[] = {
         P_REALM,
         { .name = "dry-run", .type = PARAM_BOOLEAN, .text = "Only show what would change." },
         { .name = "enable-new", .type = PARAM_BOOLEAN, .text = "Enable new users; default 1." },
+        { .name = "full", .type = PARAM_BOOLEAN, .text = "Old name of --remove-vanished 'entry;properties'." },
+        { .name = "purge", .type = PARAM_BOOLEAN, .text = "Old name of --remove-vanished acl." },
         { .name = "remove-vanished",
           .text = "What to remove if the directory no longer has it: none, or some of acl;entry;properties." },
         { .name = "scope", .hint = "both | groups | users", .complete = "both groups users", .text = "What to sync." },
@@ -75,6 +78,9 @@ static const Param sync_params[] = {
 static const Param passwd_params[] = {
         P_LOGIN,
         { .name = "password", .type = PARAM_SECRET, .text = "The new password; asked for if it is left out." },
+        { .name = "confirmation-password",
+          .type = PARAM_SECRET,
+          .text = "The caller's own password; root needs none." },
         P_END,
 };
 
@@ -101,15 +107,42 @@ static const Param tfa_delete_params[] = { P_LOGIN,
                                            P_END };
 static const Param tfa_unlock_params[] = { P_LOGIN, P_END };
 
+#define P_FACTOR { .name = "id", .flags = PARAM_REQUIRED, .text = "The factor, as in user tfa list." }
+
+static const Param tfa_show_params[] = { P_LOGIN, P_FACTOR, P_END };
+
+static const Param tfa_set_params[] = {
+        P_LOGIN,
+        P_FACTOR,
+        { .name = "description", .text = "A note, such as the name of the device." },
+        { .name = "enable", .type = PARAM_BOOLEAN, .text = "Whether it is used for logins." },
+        P_END,
+};
+
+static const Param ticket_params[] = {
+        { .name = "username", .flags = POS, .text = "User: NAME@REALM." },
+        { .name = "new-format", .type = PARAM_BOOLEAN, .text = "Ignored." },
+        { .name = "otp", .text = "The second factor: totp:CODE or recovery:KEY." },
+        { .name = "password", .type = PARAM_SECRET, .text = "The password; asked for if it is left out." },
+        { .name = "path", .text = "With --privs: also check the user's privileges on this ACL path." },
+        { .name = "privs", .type = PARAM_LIST, .text = "The privileges to check." },
+        { .name = "realm", .text = "The realm, if the user is given without it." },
+        { .name = "tfa-challenge", .text = "The ticket that has asked for a second factor." },
+        P_END,
+};
+
+#define FACTOR "/access/tfa/{userid}/{id}"
 #define REALM "/access/domains/{realm}"
 
 const Verb login_verbs[] = {
         { "user tfa list", "List second factors.", tfa_list_params, VERB_EXACT, "GET", "/access/tfa", show_factors,
-          run_tfa_list },
+          run_tfa_list, .empty = "There are no second factors." },
         { "user tfa add", "Add a second factor. Recovery keys are shown only once.", tfa_add_params, VERB_EXACT, "POST",
           "/access/tfa/{userid}", show_new_factor, run_tfa_add },
-        { "user tfa delete", "Remove one or all second factors of a user.", tfa_delete_params, VERB_EXACT, "DELETE",
-          "/access/tfa/{userid}/{id}", .run = run_tfa_delete },
+        { "user tfa show", "Show a second factor.", tfa_show_params, VERB_EXACT, "GET", FACTOR, show_object },
+        { "user tfa set", "Enable, disable or describe a second factor.", tfa_set_params, VERB_EXACT, "PUT", FACTOR },
+        { "user tfa remove", "Remove one or all second factors of a user.", tfa_delete_params, VERB_EXACT, "DELETE",
+          FACTOR, .run = run_tfa_delete },
         { "user tfa unlock", "End a lock-out after wrong second factors.", tfa_unlock_params, VERB_EXACT, "PUT",
           "/access/users/{userid}/unlock-tfa" },
         { "passwd", "Set a user's password. In realm pam, it changes on this node only.", passwd_params, VERB_EXACT,
@@ -120,10 +153,17 @@ const Verb login_verbs[] = {
           "Add an LDAP or Active Directory realm. LDAP needs server1, base_dn and user_attr; Active Directory needs "
           "server1 and domain.",
           add_params, VERB_EXACT, "POST", "/access/domains", .run = run_add },
-        { "realm modify", "Change a realm.", modify_params, VERB_EXACT, "PUT", REALM, .run = run_add },
-        { "realm delete", "Remove a realm. Its users remain, but can no longer log in.", realm_params, VERB_EXACT,
+        { "realm set", "Change a realm.", modify_params, VERB_EXACT, "PUT", REALM, .run = run_add },
+        { "realm remove", "Remove a realm. Its users remain, but can no longer log in.", realm_params, VERB_EXACT,
           "DELETE", REALM },
         { "realm sync", "Copy users and groups from a realm's directory.", sync_params, VERB_EXACT, "POST",
           REALM "/sync", .run = run_task },
+        { 0 },
+};
+
+/* Only in pveum. */
+const Verb ticket_verbs[] = {
+        { "ticket", "Log in, and print the ticket.", ticket_params, VERB_EXACT, "POST", "/access/ticket", show_ticket,
+          run_ticket },
         { 0 },
 };

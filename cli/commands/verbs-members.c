@@ -161,12 +161,6 @@ static const Param keygen_params[] = {
         P_END,
 };
 
-static const Param help_params[] = {
-        { .name = "command", .type = PARAM_LIST, .flags = POS | PARAM_OPTIONAL, .text = "Command to explain." },
-        { .name = "verbose", .type = PARAM_BOOLEAN, .text = "Explain all commands." },
-        P_END,
-};
-
 #define COMMANDS(ROW)                                                                                                  \
         ROW("create", "create", "Create a cluster on this node. The files in /etc/pve are kept.", create_params,       \
             .method = "POST", .path = CONFIG, .run = run_task)                                                         \
@@ -176,20 +170,20 @@ static const Param help_params[] = {
             "Join a cluster with this node. Its /etc/pve is replaced. Without a token, root's password on the member " \
             "is asked for.",                                                                                           \
             join_params, .method = "POST", .path = CONFIG "/join", .run = run_join)                                    \
-        ROW("delnode", "leave",                                                                                        \
+        ROW("delnode", "node remove",                                                                                  \
             "Remove another node and renew the cluster's keys. The node keeps its access to shared storage: "          \
             "reinstall it before you use it again.",                                                                   \
             leave_params, .method = "DELETE", .path = CONFIG "/nodes/{member}", .run = run_leave)                      \
+        ROW("nodes", "node list", "List the nodes that are online.", no_params, .method = "GET",                       \
+            .path = CONFIG "/quorum", .show = show_quorum, .run = run_nodes)                                           \
+        ROW("votes", "node set", "Change the votes of a node.", votes_params, .method = "PUT",                         \
+            .path = CONFIG "/nodes/{member}", .run = run_task)                                                         \
         ROW("status", "quorum",                                                                                        \
             "Show the votes and the quorum. Without quorum, it says what to do and the exit code is 2.", no_params,    \
             .method = "GET", .path = CONFIG "/quorum", .show = show_quorum, .run = run_quorum)                         \
-        ROW("nodes", "nodes", "List the nodes that are online.", no_params, .method = "GET", .path = CONFIG "/quorum", \
-            .show = show_quorum, .run = run_nodes)                                                                     \
         ROW("expected", "expected",                                                                                    \
             "Lower the expected votes to regain quorum. Use it only if the missing nodes are switched off.",           \
             expected_params, .method = "PUT", .path = CONFIG "/quorum")                                                \
-        ROW("votes", "votes", "Change the votes of a node.", votes_params, .method = "PUT",                            \
-            .path = CONFIG "/nodes/{member}", .run = run_task)                                                         \
         ROW("reload", "reload", "Check corosync.conf and reload it on all nodes.", no_params, .method = "POST",        \
             .path = CONFIG "/reload", .run = run_task)                                                                 \
         ROW("updatecerts", "updatecerts", "Create this node's missing certificates.", updatecerts_params,              \
@@ -202,7 +196,7 @@ static const Param help_params[] = {
             .method = "PUT", .path = CONFIG "/links/{link}", .run = run_task)                                          \
         ROW("link remove", "link remove", "Remove a link. Another one must connect all nodes.", link_remove_params,    \
             .method = "DELETE", .path = CONFIG "/links/{link}", .run = run_task)                                       \
-        ROW("qdevice setup", "qdevice setup", "Add a quorum device. Logs in to its server once, with ssh as root.",    \
+        ROW("qdevice setup", "qdevice add", "Add a quorum device. Logs in to its server once, with ssh as root.",      \
             qdevice_params, .method = "POST", .path = CONFIG "/qdevice", .run = run_qdevice_setup)                     \
         ROW("qdevice remove", "qdevice remove", "Remove the quorum device.", no_params, .method = "DELETE",            \
             .path = CONFIG "/qdevice", .run = run_task)                                                                \
@@ -214,14 +208,11 @@ static const Param help_params[] = {
 
 const Verb member_verbs[] = { COMMANDS(IN_PVESM){ 0 } };
 
-static const Verb pvecm_verbs[] = { COMMANDS(IN_PVECM){ 0 } };
+const Verb pvecm_member_verbs[] = { COMMANDS(IN_PVECM){ 0 } };
 
-static const Verb pvecm_only_verbs[] = {
+const Verb pvecm_only_verbs[] = {
         { "addnode", "Only add a node to corosync.conf. To join, run `pvecm add` on the new node instead.",
           addnode_params, .method = "POST", .path = CONFIG "/nodes/{member}" },
         { "keygen", "Write a new key for Corosync to a file.", keygen_params, .run = run_keygen },
-        { "help", "Explain the commands.", help_params, .run = run_help },
         { 0 },
 };
-
-const Verb *const pvecm_tables[] = { pvecm_verbs, pvecm_only_verbs, NULL };

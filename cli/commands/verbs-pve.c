@@ -15,6 +15,7 @@ static const Param status_params[] = {
         { .name = "format", .type = PARAM_BOOLEAN, .text = "Include the image formats (json and yaml only)." },
         { .name = "storage", .complete = "storage", .text = "Only this storage." },
         { .name = "target", .complete = "node", .text = "Only shared storages that are also available on that node." },
+        P_HUMAN,
         P_NODE_END,
 };
 
@@ -24,6 +25,7 @@ static const Param list_params[] = {
           .complete = "images rootdir iso vztmpl backup snippets import",
           .text = "Only this content." },
         { .name = "vmid", .type = PARAM_INTEGER, .text = "Only volumes of this guest." },
+        P_HUMAN,
         P_NODE_END,
 };
 
@@ -31,7 +33,10 @@ static const Param alloc_params[] = {
         P_STORAGE,
         { .name = "vmid", .type = PARAM_INTEGER, .flags = POS, .text = "Guest that owns the volume." },
         { .name = "filename", .flags = POS, .text = "Name of the volume; '' picks the next free one." },
-        { .name = "size", .flags = POS, .text = "Size in KiB, or a number with M or G." },
+        { .name = "size",
+          .type = PARAM_KIB,
+          .flags = POS,
+          .text = "Size, such as 512M, 1.5G or 1T. A number without a unit is KiB." },
         { .name = "format",
           .hint = "qcow2 | raw | subvol | vmdk",
           .complete = "qcow2 raw subvol vmdk",
@@ -240,16 +245,8 @@ static const Param path_params[] = {
           .flags = VERB_PVE,           \
           .method = "GET",             \
           .path = NODE "/scan/" kind_, \
-          .show = show_scan }
-
-#define OLD_SCAN(kind_, params_)                   \
-        { .name = kind_ "scan",                    \
-          .text = "Old name of `scan " kind_ "`.", \
-          .params = params_,                       \
-          .flags = VERB_PVE | VERB_ALIAS,          \
-          .method = "GET",                         \
-          .path = NODE "/scan/" kind_,             \
-          .show = show_scan }
+          .show = show_scan,           \
+          .empty = "Nothing was found." }
 
 const Verb pve_verbs[] = {
         { .name = "add",
@@ -287,26 +284,22 @@ const Verb pve_verbs[] = {
           .show = show_object,
           .run = run_add },
         SCAN("zfs", node_params, "List ZFS pools and datasets of this node."),
-        OLD_SCAN("cifs", cifs_params),
-        OLD_SCAN("iscsi", portal_params),
-        OLD_SCAN("lvm", node_params),
-        OLD_SCAN("lvmthin", vg_params),
-        OLD_SCAN("nfs", server_params),
-        OLD_SCAN("zfs", node_params),
         { .name = "status",
           .text = "Show state and space of the storages.",
           .params = status_params,
           .flags = VERB_PVE,
           .method = "GET",
           .path = NODE "/storage",
-          .show = show_status },
+          .show = show_status,
+          .empty = "No storage matches." },
         { .name = "list",
           .text = "List volumes of a storage.",
           .params = list_params,
           .flags = VERB_PVE | VERB_DATA,
           .method = "GET",
           .path = STORAGE "/content",
-          .run = run_list },
+          .run = run_list,
+          .empty = "No volumes were found." },
         { .name = "alloc",
           .text = "Create a volume.",
           .params = alloc_params,
@@ -314,7 +307,7 @@ const Verb pve_verbs[] = {
           .method = "POST",
           .path = STORAGE "/content",
           .show = show_created,
-          .run = run_task },
+          .run = run_alloc },
         { .name = "free",
           .text = "Remove a volume. Fails if it does not exist, is protected or is in use.",
           .params = free_params,

@@ -86,7 +86,8 @@ static int run_release(Cli *c)
 }
 
 #define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "The node that leaves." }
-#define P_LIMIT { .name = "bwlimit", .type = PARAM_INTEGER, .text = "Limit for moving volumes, in KiB/s; 0: none." }
+#define P_LIMIT \
+        { .name = "bwlimit", .type = PARAM_KIB, .text = "Limit for moving volumes, in KiB/s or as 100M; 0: none." }
 
 static const Param target_params[] = {
         P_MEMBER,

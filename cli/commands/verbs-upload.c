@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* pvesm uploads and discard-upload. */
+/* pvesm transfer: unfinished uploads and downloads. */
 #include "cli/run.h"
 #include "cli/verbs.h"
 
@@ -8,8 +8,8 @@ static void show_uploads(Cli *c, json_object *data)
         static const Column columns[] = {
                 { .title = "ID", .key = "id", .fits_title = true },
                 { .title = "Volid", .key = "volid", .fits_title = true },
-                { .title = "Arrived", .key = "offset", .fits_title = true, .is_right = true },
-                { .title = "Size", .key = "size", .fits_title = true, .is_right = true },
+                { .title = "Arrived", .key = "offset", .is_bytes = true, .fits_title = true, .is_right = true },
+                { .title = "Size", .key = "size", .is_bytes = true, .fits_title = true, .is_right = true },
                 { .title = "User", .key = "user", .fits_title = true },
                 { .title = "Node", .key = "node", .fits_title = true },
         };
@@ -18,7 +18,7 @@ static void show_uploads(Cli *c, json_object *data)
         output_array(columns, sizeof(columns) / sizeof(columns[0]), data);
 }
 
-static const Param list_params[] = { P_STORAGE, P_NODE_END };
+static const Param list_params[] = { P_STORAGE, P_HUMAN, P_NODE_END };
 static const Param discard_params[] = {
         P_STORAGE,
         { .name = "id", .flags = POS, .text = "ID of the upload, as in the list." },
@@ -26,14 +26,15 @@ static const Param discard_params[] = {
 };
 
 const Verb upload_verbs[] = {
-        { .name = "uploads",
+        { .name = "transfer list",
           .text = "List unfinished uploads and downloads.",
           .params = list_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = STORAGE "/uploads",
-          .show = show_uploads },
-        { .name = "discard-upload",
+          .show = show_uploads,
+          .empty = "No upload or download is unfinished." },
+        { .name = "transfer remove",
           .text = "Remove an unfinished upload or download.",
           .params = discard_params,
           .flags = VERB_EXACT,

@@ -290,8 +290,8 @@ static int check_size(const ParamSpec *spec, const char *value, struct storaged_
         if (r == -ERANGE)
                 return error_set_param(err, -EINVAL, spec->name, "size '%s' is too large", value);
         if (r < 0)
-                return error_set_param(err, -EINVAL, spec->name, "invalid size '%s': use KiB, or a number with M or G",
-                                       value);
+                return error_set_param(err, -EINVAL, spec->name,
+                                       "invalid size '%s': use KiB, or a number with M, G or T", value);
         return 0;
 }
 

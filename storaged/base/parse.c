@@ -54,22 +54,49 @@ int parse_bool(const char *s, bool *ret)
         return -EINVAL;
 }
 
+/* K, M, G, T or P, alone or with B or iB, in any case. */
+static int parse_unit(const char *s, uint64_t *ret_kib)
+{
+        static const char letters[] = "kmgtp";
+        const char *letter = *s ? strchr(letters, *s | 0x20) : NULL;
+
+        if (!letter || (s[1] && strcasecmp(s + 1, "B") != 0 && strcasecmp(s + 1, "iB") != 0))
+                return -EINVAL;
+        *ret_kib = UINT64_C(1) << (10 * (letter - letters));
+        return 0;
+}
+
+/* The `n` digits after a decimal point, times `unit`, rounded up. */
+static uint64_t scale_fraction(const char *digits, size_t n, uint64_t unit)
+{
+        uint64_t v = 0;
+
+        while (n-- > 0)
+                v = (v + (uint64_t) (digits[n] - '0') * unit + 9) / 10;
+        return v;
+}
+
 int parse_alloc_size(const char *s, uint64_t *ret_bytes)
 {
-        size_t len = strlen(s);
-        uint64_t v, unit = 1024;
+        size_t n_whole = strspn(s, "0123456789"), n_fraction = 0;
+        const char *fraction = s + n_whole;
+        uint64_t kib, unit = 1;
         int r;
 
-        if (len > 0 && strchr("MmGg", s[len - 1])) {
-                unit = (s[len - 1] | 0x20) == 'm' ? UINT64_C(1) << 20 : UINT64_C(1) << 30;
-                len--;
+        if (*fraction == '.') {
+                n_fraction = strspn(++fraction, "0123456789");
+                if (n_fraction == 0)
+                        return -EINVAL;
         }
-        r = parse_digits(s, len, &v);
+        if (s[n_whole] && parse_unit(fraction + n_fraction, &unit) < 0)
+                return -EINVAL;
+        r = parse_digits(s, n_whole, &kib);
         if (r < 0)
                 return r;
-        if (__builtin_mul_overflow(v, unit, &v) || v > INT64_MAX)
+        if (__builtin_mul_overflow(kib, unit, &kib) ||
+            __builtin_add_overflow(kib, scale_fraction(fraction, n_fraction, unit), &kib) || kib > INT64_MAX / 1024)
                 return -ERANGE;
-        *ret_bytes = v;
+        *ret_bytes = kib * 1024;
         return 0;
 }
 

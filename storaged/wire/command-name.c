@@ -19,14 +19,11 @@ static const char members[] =
         "text undo warning warnings ";
 static const char commands[] =
         " acl activate add alarm alloc apiinfo ceph cert cifsscan clone cluster config copy deactivate delsnapshot "
-        "discard-upload doctor drain export extractconfig fence fence-status free group guest health help holders "
-        "import info "
-        "iscsiscan list lun lvmscan lvmthinscan manage migrate monitor move moves nfsscan notes notify passwd path "
-        "pool "
-        "protect prune-backups rbd realm remove rename repair resize role rollback scan schema separate set share "
-        "shared-disks snapshot "
-        "snapshots status task template token undrain unfence unmanage unmark unshare upload uploads user version vg "
-        "work zfsscan ";
+        "discard-upload doctor drain export extractconfig fence fence-status fencing free group guest health help "
+        "holders import info iscsiscan list lun lvmscan lvmthinscan manage migrate monitor move moves nfsscan notes "
+        "notify passwd path pool protect prune-backups rbd realm remove rename repair resize role rollback scan "
+        "schema separate set share shared-disks shared-volume snapshot snapshots status task template token transfer "
+        "undrain unfence unmanage unmark unshare upload uploads user version vg work zfsscan ";
 static const char advising[] = " run see until with ", possessive[] = " VE's its own ";
 
 typedef struct Span {

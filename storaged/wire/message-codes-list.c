@@ -27,7 +27,7 @@ const MessageCode message_codes[] = {
         { "EXPECTED_NUMBER", "expected a whole number" },
         { "EXPECTED_RANGE", "expected a number from {min} to {max}" },
         { "EXPECTED_ONE_OF", "expected one of: {text}" },
-        { "SIZE_INVALID", "invalid size '{value}': use KiB, or a number with M or G" },
+        { "SIZE_INVALID", "invalid size '{value}': use KiB, or a number with M, G or T" },
         { "NAME_INVALID", "invalid name '{value}': use letters, digits, '_', '-' and '.', but not '-' or '.' first" },
         { "VMID_INVALID", "invalid VMID '{value}': use 100 to 999999999" },
         { "PATH_INVALID", "invalid path '{value}': expected '/', then letters, digits and '-', '_', '.', '@', '/'" },

@@ -213,7 +213,7 @@ static const ParamSpec resize_params[] = {
         { .name = "size",
           .type = PARAM_SIZE,
           .flags = PARAM_REQUIRED | PARAM_SIGNED_SIZE,
-          .description = "New size in KiB, or a number with M or G; +SIZE grows the volume by that much." },
+          .description = "New size in KiB, or a number with M, G or T; +SIZE grows the volume by that much." },
         RECLAIM_PARAM,
         SYNC_PARAM,
         { 0 },

@@ -75,10 +75,10 @@ class BadInput(DaemonTest):
             self.bad("DELETE", f"/storage/{name}", None)
 
     def test_sizes(self):
-        for size in ("0", "-1", "-4", str(1 << 63), str((1 << 64) - 1), str(1 << 64), "9" * 40, "1T", "1.5G", "1e3", "0x10",
+        for size in ("0", "-1", "-4", str(1 << 63), str((1 << 64) - 1), str(1 << 64), "9" * 40, "1X", "1.5", "1e3", "0x10",
                      " 4", "4 ", "", "M", "4MM", "4\n", "4\0", "٤"):
             self.bad("POST", self.d.at("st", "/content"), {"vmid": 100, "filename": "", "size": size}, "size")
-        for size in ("0", "-1", str(1 << 63), "+0", "+-1", "1T", "", "+" + str(1 << 63), "4\n"):
+        for size in ("0", "-1", str(1 << 63), "+0", "+-1", "1X", "", "+" + str(1 << 63), "4\n"):
             self.bad("PUT", self.d.at("st", "/resize"), {"volume": "st:100/vm-100-disk-0.qcow2", "size": size, "sync": 1}, "size")
 
     def test_vmids(self):

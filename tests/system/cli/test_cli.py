@@ -29,7 +29,8 @@ class Verbs(DaemonTest):
         self.assertEqual(len(self.d.pvesm("list", "st").lines), 1)
 
     def test_alloc_size_spellings(self):
-        for n, (size, expected) in enumerate({"4": 4096, "1024": MiB, "3M": 3 * MiB, "1G": 1 << 30}.items()):
+        for n, (size, expected) in enumerate({"4": 4096, "1024": MiB, "3M": 3 * MiB, "1G": 1 << 30, "1T": 1 << 40,
+                                                 "1.5G": 3 << 29, "1GB": 1 << 30}.items()):
             r = self.d.pvesm("alloc", "st", "100", f"vm-100-x{n}.raw", size)
             self.assertEqual(r.lines[-1], f"successfully created 'st:100/vm-100-x{n}.raw'")
             self.assertEqual(os.path.getsize(f"{self.path}/images/100/vm-100-x{n}.raw"), expected)
@@ -51,8 +52,8 @@ class Verbs(DaemonTest):
 
     def test_alloc_refusals(self):
         before = self.state()
-        for args, rc in ((("100", "vm-100-x.qcow2", "1M", "--format", "raw"), None), (("100", "", "1T"), 2),
-                         (("100", "", "1.5G"), 2), (("99", "", "4"), 2), (("0100", "", "4"), 2), (("100", "", "-4"), 2),
+        for args, rc in ((("100", "vm-100-x.qcow2", "1M", "--format", "raw"), None), (("100", "", "1X"), 2),
+                         (("100", "", "1.5"), 2), (("99", "", "4"), 2), (("0100", "", "4"), 2), (("100", "", "-4"), 2),
                          (("100", "../x.raw", "4"), None), (("100", "x.iso", "4"), None), (("100", ""), 2),
                          (("100", "", "4", "--format", "zip"), 2)):
             with self.subTest(args=args):
@@ -186,8 +187,9 @@ class Verbs(DaemonTest):
         self.assertEqual(self.d.pvesm("apiinfo").out, "APIVER 15\nAPIAGE 6\n")
         text = self.d.pvesm("help").out
         for verb in ("add", "alloc", "free", "list", "status", "path", "scan", "export", "import", "prune-backups", "set",
-                     "remove", "apiinfo", "info", "config", "resize", "clone", "template", "snapshot", "rollback"):
+                     "remove", "apiinfo", "info", "config", "resize", "clone", "template", "snapshot"):
             self.assertRegex(text, rf"(?m)(^| ){verb}\b")
+        self.assertIn("snapshot rollback", self.d.pvesm("help", "snapshot").out)
         text = self.d.pvesm("help", "add", "--verbose").out
         for word in ("--path", "--content", "--nodes", "--preallocation", "--server", "--export"):
             self.assertIn(word, text)
@@ -214,7 +216,7 @@ class Verbs(DaemonTest):
         r = subprocess.run(["groff", "-ww", "-K", "utf8", "-man", "-Tascii", "-P-cbou"], capture_output=True, text=True, check=True,
                            input=f"{before}\n{self.d.pvesm('--dump-man').out}{after}")
         self.assertEqual(r.stderr, "", "warnings")
-        for words in ("pvesm alloc <storage> <vmid> <filename> <size>", "pvesm lun create-vg <wwid>", "EXIT STATUS"):
+        for words in ("pvesm alloc <storage> <vmid> <filename> <size>", "pvesm vg add <wwid>", "EXIT STATUS"):
             self.assertIn(words, r.stdout)
 
     def test_output_formats(self):

@@ -73,6 +73,15 @@ class Release(unittest.TestCase):
         script = '. ./pvecm; . ./pvesm; COMP_WORDS=(pvecm del) COMP_CWORD=1 COMP_LINE="pvecm del" COMP_POINT=9; _pvecm; echo ${COMPREPLY[*]}'
         self.assertEqual(run("bash", "-c", script, cwd=self.dir / "usr/share/bash-completion/completions").out, "delnode\n")
 
+    def test_pveum_comes_with_pvesm_only(self):
+        run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged_*.deb"), self.dir)
+        self.assertEqual(list(self.dir.rglob("pveum*")), [], "this package is for Proxmox VE's nodes, too")
+        run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged-pvesm_*.deb"), self.dir)
+        self.assertIn("USAGE: pveum", run(self.dir / "usr/sbin/pveum", "--root", self.dir, "help").out)
+        self.assertTrue((self.dir / "usr/share/man/man1/pveum.1.gz").exists())
+        script = '. ./pveum; . ./pvesm; COMP_WORDS=(pveum acl mo) COMP_CWORD=2 COMP_LINE="pveum acl mo" COMP_POINT=12; _pveum; echo ${COMPREPLY[*]}'
+        self.assertEqual(run("bash", "-c", script, cwd=self.dir / "usr/share/bash-completion/completions").out, "modify\n")
+
     @needs_web
     def test_package_has_the_web_interface(self):
         run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged_*.deb"), self.dir)

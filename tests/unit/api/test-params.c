@@ -98,8 +98,8 @@ static void refusals_name_the_parameter(void **state)
                 { "name=x&colours=red,green", "colours" },
                 { "name=x&colours=,", "colours" },
                 { "name=x&size=-1", "size" },
-                { "name=x&size=1T", "size" },
-                { "name=x&size=1.5G", "size" },
+                { "name=x&size=1X", "size" },
+                { "name=x&size=1.5", "size" },
                 { "name=x&size=9223372036854775808", "size" },
                 { "name=x&size=9007199254740992", "size" }, /* 2^63 bytes */
                 { "name=x&size=%2B1M", "size" },

@@ -72,6 +72,21 @@ static void booleans(void **state)
 
 static void sizes_of_alloc(void **state)
 {
+        static const struct {
+                const char *text;
+                uint64_t kib;
+        } good[] = {
+                { "1T", 1 << 30 },
+                { "1.5G", 3 << 19 },
+                { "1GB", 1 << 20 },
+                { "1gib", 1 << 20 },
+                { "4k", 4 },
+                { "0.1M", 103 },
+                { "0.25M", 256 },
+                { "1.0000000000000000000000001K", 2 },
+                { "1P", UINT64_C(1) << 40 },
+        };
+        static const char *const bad[] = { "1.5", "1.G", ".5G", "1,5G", "1 G", "1B", "1Gi", "1e3M", "1.2.3G" };
         uint64_t v = 7;
 
         (void) state;
@@ -82,14 +97,19 @@ static void sizes_of_alloc(void **state)
         assert_int_equal(parse_alloc_size("2g", &v), 0);
         assert_true(v == UINT64_C(2) << 30);
         assert_int_equal(parse_alloc_size("0", &v), 0);
+        for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+                assert_int_equal(parse_alloc_size(good[i].text, &v), 0);
+                assert_int_equal(v, good[i].kib * 1024);
+        }
         v = 7;
+        for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+                assert_int_equal(parse_alloc_size(bad[i], &v), -EINVAL);
+        assert_int_equal(parse_alloc_size("8192P", &v), -ERANGE);
         assert_int_equal(parse_alloc_size("9007199254740992", &v), -ERANGE); /* 2^63 bytes */
         assert_int_equal(parse_alloc_size("99999999999G", &v), -ERANGE);
         assert_int_equal(parse_alloc_size("", &v), -EINVAL);
         assert_int_equal(parse_alloc_size("M", &v), -EINVAL);
-        assert_int_equal(parse_alloc_size("1T", &v), -EINVAL);
         assert_int_equal(parse_alloc_size("-1", &v), -EINVAL);
-        assert_int_equal(parse_alloc_size("1.5G", &v), -EINVAL);
         assert_int_equal(parse_alloc_size("1MM", &v), -EINVAL);
         assert_int_equal(v, 7);
 }

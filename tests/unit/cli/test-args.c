@@ -67,7 +67,7 @@ static void options_between_positional_arguments(void **state)
         assert_string_equal(args_get(&a, "storage"), "st");
         assert_string_equal(args_get(&a, "vmid"), "100");
         assert_string_equal(args_get(&a, "filename"), "");
-        assert_string_equal(args_get(&a, "size"), "1G");
+        assert_string_equal(args_get(&a, "size"), "1048576");
         assert_string_equal(a.format, "json");
         args_deinit(&a);
 }
@@ -157,6 +157,33 @@ static void open_commands_do_not_expand_prefixes(void **state)
         args_deinit(&a);
 }
 
+/* A node of 0.2.0 knows neither T nor fractions, and no unit at all for a limit. */
+static void sizes_are_sent_without_their_unit(void **state)
+{
+        static const char *const rows[][2] = { { "1T", "1073741824" },
+                                               { "+1.5G", "+1572864" },
+                                               { "1GB", "1048576" },
+                                               { "10", "10" },
+                                               { "1X", "1X" },
+                                               { "", "" },
+                                               { "+", "+" } };
+        struct storaged_error err;
+        Args a;
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+                assert_int_equal(PARSE("resize", "st:x", rows[i][0]), 0);
+                assert_string_equal(args_get(&a, "size"), rows[i][1]);
+                args_deinit(&a);
+        }
+        assert_int_equal(PARSE("move", "st:x", "b", "--bwlimit", "100M"), 0);
+        assert_string_equal(args_get(&a, "bwlimit"), "102400");
+        args_deinit(&a);
+        assert_int_equal(PARSE("ceph pool set", "p", "--quota-bytes", "1.5K", "--size", "3"), 0);
+        assert_string_equal(args_get(&a, "quota-bytes"), "2048");
+        args_deinit(&a);
+}
+
 static void wrong_lines_are_refused(void **state)
 {
         struct storaged_error err;
@@ -210,6 +237,7 @@ int main(void)
                 cmocka_unit_test(bare_flags_are_1),
                 cmocka_unit_test(lists_given_twice_are_joined_and_others_replaced),
                 cmocka_unit_test(open_commands_do_not_expand_prefixes),
+                cmocka_unit_test(sizes_are_sent_without_their_unit),
                 cmocka_unit_test(wrong_lines_are_refused),
                 cmocka_unit_test(options_before_the_command),
         };

@@ -374,7 +374,7 @@ static void alloc_sends_a_form(void **state)
         (void) state;
         PVESM("alloc", "st", "100", "", "1G", "-format", "raw");
         gave(0, "successfully created 'st:100/vm-100-disk-0.raw'\n", "");
-        was_asked("POST " NODE "/storage/st/content vmid=100&filename=&size=1G&format=raw\n");
+        was_asked("POST " NODE "/storage/st/content vmid=100&filename=&size=1048576&format=raw\n");
         PVESM("alloc", "st", "100", "a b&=%\xff", "1");
         assert_non_null(strstr(fake.asked.data, "filename=a%20b%26%3D%25%FF"));
 }
@@ -396,7 +396,9 @@ static void wrong_lines_send_no_request(void **state)
 {
         (void) state;
         PVESM("alloc", "st");
-        gave(2, "", "400 not enough arguments\npvesm alloc <storage> <vmid> <filename> <size> [OPTIONS]\n");
+        gave(2, "",
+             "400 not enough arguments\nmissing: <vmid> <filename> <size>\npvesm alloc <storage> <vmid> <filename> "
+             "<size> [OPTIONS]\n");
         PVESM("list", "st", "--nosuch", "1");
         gave(2, "", "Unknown option: nosuch\n400 unable to parse option\npvesm list <storage> [OPTIONS]\n");
         PVESM("status", "--enabled=maybe");
@@ -490,12 +492,10 @@ static void help_fits_a_screen(void **state)
                 PVESM("help", v->name);
                 assert_int_equal(result.rc, 0);
                 (void) count_lines();
-                if (v->flags & VERB_ALIAS)
-                        continue;
                 if (!overview_has(overview, v->name))
                         fail_msg("not in the overview: %s", v->name);
                 PVESM("help", first);
-                if (strchr(v->name, ' '))
+                if (strstr(result.out, " <COMMAND> "))
                         assert_in_range(count_lines(), 3, 23);
         }
 }

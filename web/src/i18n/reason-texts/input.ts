@@ -43,9 +43,9 @@ export const input: ReasonTexts = {
   ],
   EXPECTED_ONE_OF: ['erwartet wird eines von: {text}', '应为以下之一：{text}', 'очікується одне з: {text}'],
   SIZE_INVALID: [
-    "ungültige Größe '{value}': KiB oder eine Zahl mit M oder G angeben",
-    "大小 '{value}' 无效：请用 KiB，或带 M、G 的数字",
-    "неприпустимий розмір '{value}': вкажіть KiB або число з M чи G",
+    "ungültige Größe '{value}': KiB oder eine Zahl mit M, G oder T angeben",
+    "大小 '{value}' 无效：请用 KiB，或带 M、G、T 的数字",
+    "неприпустимий розмір '{value}': вкажіть KiB або число з M, G чи T",
   ],
   NAME_INVALID: [
     "ungültiger Name '{value}': erlaubt sind Buchstaben, Ziffern, '_', '-' und '.', am Anfang aber nicht '-' oder '.'",

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Other names of commands. An old name keeps the prefixes that it had: tests/data/old-commands.txt has them all.
+ * docs/develop.md has the rule for new names.
+ */
+#include "cli/verbs.h"
+
+const Alias storage_aliases[] = {
+        /* The rule's spelling of commands that keep a word of their own. */
+        { "storage list", "status", VERB_EXACT | VERB_LISTED },
+        { "storage add", "add", VERB_EXACT | VERB_LISTED },
+        { "storage set", "set", VERB_EXACT | VERB_LISTED },
+        { "storage remove", "remove", VERB_EXACT | VERB_LISTED },
+        { "volume list", "list", VERB_EXACT | VERB_LISTED },
+        { "volume show", "info", VERB_EXACT | VERB_LISTED },
+        { "volume add", "alloc", VERB_EXACT | VERB_LISTED },
+        { "volume remove", "free", VERB_EXACT | VERB_LISTED },
+        { "vg list", "scan lvm", VERB_EXACT | VERB_LISTED },
+        { "fencing add", "fence", VERB_EXACT | VERB_LISTED },
+        { "fencing remove", "unfence", VERB_EXACT | VERB_LISTED },
+
+        /* Old names of Proxmox VE. */
+        { "cifsscan", "scan cifs", VERB_EXACT },
+        { "iscsiscan", "scan iscsi", VERB_EXACT },
+        { "lvmscan", "scan lvm", VERB_EXACT },
+        { "lvmthinscan", "scan lvmthin", VERB_EXACT },
+        { "nfsscan", "scan nfs", VERB_EXACT },
+        { "zfsscan", "scan zfs", VERB_EXACT },
+
+        /* Our old names. */
+        { "snapshot", "snapshot add" },
+        { "snapshots", "snapshot list" },
+        { "rollback", "snapshot rollback" },
+        { "delsnapshot", "snapshot remove" },
+        { "share", "shared-volume add" },
+        { "unshare", "shared-volume remove" },
+        { "shared-disks", "shared-volume list" },
+        { "moves", "move list", VERB_EXACT },
+        { "uploads", "transfer list", VERB_EXACT },
+        { "discard-upload", "transfer remove", VERB_EXACT },
+        { "fence-status", "fencing list", VERB_EXACT },
+        { "lun create-vg", "vg add" },
+        { "lun extend-vg", "vg extend" },
+        { "lun reduce-vg", "vg reduce" },
+        { "lun destroy-vg", "vg remove" },
+        { "lun ports", "lun port list" },
+        { "ceph pool create", "ceph pool add" },
+        { "ceph pool destroy", "ceph pool remove" },
+        { "task status", "task show" },
+        { "cluster locks", "cluster lock list" },
+        { "monitor status", "monitor show", VERB_EXACT },
+        { "guest policy", "guest policy set" },
+        { "cluster leave", "cluster node remove", VERB_EXACT },
+        { "cluster nodes", "cluster node list", VERB_EXACT },
+        { "cluster votes", "cluster node set", VERB_EXACT },
+        { "cluster qdevice setup", "cluster qdevice add", VERB_EXACT },
+
+        /* Prefixes of old names that newer commands would take. */
+        { "u", "upload", VERB_EXACT },
+        { "cluster lock", "cluster lock list", VERB_EXACT },
+        { "lun port", "lun port list", VERB_EXACT },
+        { 0 },
+};
+
+/* The words of Proxmox VE's pveum. */
+const Alias access_aliases[] = {
+        { "user modify", "user set", VERB_EXACT },
+        { "user delete", "user remove", VERB_EXACT },
+        { "token modify", "token set", VERB_EXACT },
+        { "token delete", "token remove", VERB_EXACT },
+        { "group modify", "group set", VERB_EXACT },
+        { "group delete", "group remove", VERB_EXACT },
+        { "role modify", "role set", VERB_EXACT },
+        { "role delete", "role remove", VERB_EXACT },
+        { "pool modify", "pool set", VERB_EXACT },
+        { "pool delete", "pool remove", VERB_EXACT },
+        { "realm modify", "realm set", VERB_EXACT },
+        { "realm delete", "realm remove", VERB_EXACT },
+        { "acl modify", "acl add", VERB_EXACT },
+        { "acl delete", "acl remove", VERB_EXACT },
+        { "user tfa delete", "user tfa remove", VERB_EXACT },
+        { "user token list", "token list", VERB_EXACT },
+        { "user token show", "token show", VERB_EXACT },
+        { "user token add", "token add", VERB_EXACT },
+        { "user token set", "token set", VERB_EXACT },
+        { "user token modify", "token set", VERB_EXACT },
+        { "user token remove", "token remove", VERB_EXACT },
+        { "user token delete", "token remove", VERB_EXACT },
+        { "user token permissions", "token permissions", VERB_EXACT },
+        { 0 },
+};
+
+const Alias pveum_only_aliases[] = {
+        { "useradd", "user add", VERB_EXACT },    { "usermod", "user set", VERB_EXACT },
+        { "userdel", "user remove", VERB_EXACT }, { "groupadd", "group add", VERB_EXACT },
+        { "groupmod", "group set", VERB_EXACT },  { "groupdel", "group remove", VERB_EXACT },
+        { "roleadd", "role add", VERB_EXACT },    { "rolemod", "role set", VERB_EXACT },
+        { "roledel", "role remove", VERB_EXACT }, { "aclmod", "acl add", VERB_EXACT },
+        { "acldel", "acl remove", VERB_EXACT },   { 0 },
+};

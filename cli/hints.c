@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The error itself stays as scripts know it. If the daemon can't be asked, a hint is left out. */
+#include "cli/hints.h"
+
+#include <string.h>
+
+#include "wire/json-rows.h"
+#include "wire/message-codes.h"
+
+void hint_missing_arguments(const Cli *c)
+{
+        (void) fputs("missing:", stderr);
+        for (const Param *p = c->verb->params; p->name; p++)
+                if (args_is_missing(&c->args, p))
+                        (void) fprintf(stderr, p->flags & PARAM_POSITIONAL ? " <%s>" : " --%s", p->name);
+        (void) fputc('\n', stderr);
+}
+
+void hint_missing_options(const Cli *c)
+{
+        for (const Param *p = c->verb->params; p->name; p++)
+                if (args_is_missing(&c->args, p))
+                        (void) fprintf(stderr, "%s: " ARGS_MISSING "\n", p->name);
+}
+
+static void offer(Nearest *n, const char *name)
+{
+        if (name)
+                (void) nearest_offer(n, name, strlen(name));
+}
+
+/* `types` (may be NULL): the storage types of the schema, whose properties are options, too. */
+static void suggest(const Cli *c, const char *typed, json_object *types)
+{
+        const char *wanted = args_get(&c->args, "type");
+        Nearest n = { .word = typed };
+
+        for (const Param *p = c->verb->params; p->name; p++)
+                if (!(p->flags & (PARAM_POSITIONAL | PARAM_PROPERTY)))
+                        offer(&n, p->name);
+        offer(&n, "output-format");
+        JSON_EACH (type, types) {
+                if (wanted && !str_eq(json_get_string(type, "type"), wanted))
+                        continue;
+                JSON_EACH (property, json_get(type, "properties"))
+                        offer(&n, json_get_string(property, "name"));
+        }
+        if (!n.name || n.distance == 0) /* 0: a property of another type */
+                return;
+        (void) fputs("did you mean '--", stderr);
+        output_text(stderr, n.name);
+        (void) fputs("'?\n", stderr);
+}
+
+void hint_option(const Cli *c, const char *typed)
+{
+        suggest(c, typed, NULL);
+}
+
+static bool has_code(json_object *sentence, const char *code)
+{
+        AUTO_JSON *found = message_code_find(json_object_get_string(sentence));
+
+        return str_eq(json_get_string(found, "code"), code);
+}
+
+static void suggest_property(Cli *c, const char *typed)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+
+        if (cli_try_call(c, &(Request) { .method = "GET", .path = "/schema" }, &a, &err) >= 0)
+                suggest(c, typed, json_get(a.data, "types"));
+}
+
+/* A dry run reports all wrong properties at once, and tries nothing while there is one. */
+static void print_other_errors(Cli *c, json_object *known)
+{
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, params = STRBUF_INIT;
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        char buf[OUTPUT_CELL_SIZE];
+
+        if (args_set(&c->args, "dry-run", "1", NULL) < 0 || cli_build(c, &path, &params) != 0 ||
+            cli_try_call(c, &(Request) { .method = "POST", .path = path.data, .params = &params }, &a, &err) < 0 ||
+            !json_object_is_type(json_get(a.data, "errors"), json_type_object))
+                return;
+        json_object_object_foreach (json_get(a.data, "errors"), name, text) {
+                if (json_get(known, name))
+                        continue;
+                output_text(stderr, name);
+                (void) fputs(": ", stderr);
+                output_text(stderr, output_scalar(text, buf));
+                (void) fputc('\n', stderr);
+        }
+}
+
+void hint_properties(Cli *c, json_object *errors)
+{
+        if (!c->verb || !(c->verb->flags & VERB_OPEN))
+                return;
+        json_object_object_foreach (errors, name, text) {
+                if (has_code(text, "PROPERTY_UNKNOWN"))
+                        suggest_property(c, name);
+                else if (has_code(text, "PROPERTY_MISSING") && str_eq(c->verb->name, "add"))
+                        print_other_errors(c, errors);
+        }
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Lines on stderr that follow the error of a wrong command line, so that one more try is enough. */
+#include "cli/cli.h"
+
+/* Names all arguments and required options that are missing, in one line. */
+void hint_missing_arguments(const Cli *c);
+/* Prints an error for each required option that is missing. */
+void hint_missing_options(const Cli *c);
+/* Suggests the command's option that is nearest to an unknown one. */
+void hint_option(const Cli *c, const char *typed);
+/* After the daemon's `errors` about a storage's properties: suggests names, and adds the other missing ones. */
+void hint_properties(Cli *c, json_object *errors);
