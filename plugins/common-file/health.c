@@ -52,7 +52,7 @@ static int tell_upload(void *userdata, const struct storaged_partial *p)
         (void) snprintf(summary, sizeof(summary), "the unfinished upload of %s by %s takes %llu bytes",
                         p->volname ? p->volname : "a file", p->user ? p->user : "an unknown user",
                         (unsigned long long) p->bytes);
-        (void) snprintf(action, sizeof(action), "resume it, or run `pvesm discard-upload %s %s`", c->fs->storage,
+        (void) snprintf(action, sizeof(action), "resume it, or run `pvesm transfer remove %s %s`", c->fs->storage,
                         p->key);
         return c->fn(c->userdata, &(struct storaged_finding) {
                                           .size = sizeof(struct storaged_finding),

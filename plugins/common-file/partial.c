@@ -226,12 +226,12 @@ int partial_check_room(FileStore *fs, STORAGED_VOL, const char *own, uint64_t by
         avail = space.f_blocks > 0 ? (uint64_t) space.f_bavail * space.f_frsize : INT64_MAX; /* some don't tell */
         room = avail - MIN(avail, w.claimed);
         if (bytes > room)
-                return error_set_param(err, -ENOSPC, "size",
-                                       "No space for %s on storage '%s', which is %" PRIu64
-                                       " MiB short: the file needs %" PRIu64 " bytes, %" PRIu64 " are free%s",
-                                       vol->volname, fs->storage, ((bytes - room - 1) >> 20) + 1, bytes, avail,
-                                       w.claimed > 0 ? ", and unfinished uploads need some of them; see `pvesm uploads`"
-                                                     : "");
+                return error_set_param(
+                        err, -ENOSPC, "size",
+                        "No space for %s on storage '%s', which is %" PRIu64 " MiB short: the file needs %" PRIu64
+                        " bytes, %" PRIu64 " are free%s",
+                        vol->volname, fs->storage, ((bytes - room - 1) >> 20) + 1, bytes, avail,
+                        w.claimed > 0 ? ", and unfinished uploads need some of them; see `pvesm transfer list`" : "");
         if (ret_room)
                 *ret_room = room;
         return 0;
@@ -351,7 +351,7 @@ int filestore_remove_partial(void *self, const char *key, struct storaged_error 
         r = walk(&(Walk) { .fs = fs, .tree = fs->data, .visit = remove_own, .own = key });
         if (r == 0)
                 return error_set_param(err, -ENOENT, "id",
-                                       "storage '%s' has no unfinished upload '%s': see `pvesm uploads`", fs->storage,
-                                       key);
+                                       "storage '%s' has no unfinished upload '%s': see `pvesm transfer list`",
+                                       fs->storage, key);
         return r < 0 ? store_fail(fs, err, r, "remove an upload from", "") : 0;
 }

@@ -248,7 +248,7 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                                 (unsigned long long) (l->state.mda_size >> 10));
                 f.code = "VG_METADATA_FULL";
                 f.severity = "warning";
-                f.action = "remove volumes; create new volume groups with `pvesm lun create-vg`, which reserves more "
+                f.action = "remove volumes; create new volume groups with `pvesm vg add`, which reserves more "
                            "space for metadata";
                 r = fn(userdata, &f);
         }

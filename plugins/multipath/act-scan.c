@@ -243,8 +243,8 @@ static int find_places(Act *a, int sys, ScanList *list)
         if (r < 0 && r != -ENOENT)
                 return r;
         if (list->n == 0)
-                return error_set_param(a->err, -ENOENT, "target", "node %s sees no target '%s'; see pvesm lun ports",
-                                       a->host->node, f.target);
+                return error_set_param(a->err, -ENOENT, "target",
+                                       "node %s sees no target '%s'; see pvesm lun port list", a->host->node, f.target);
         return 0;
 }
 

@@ -59,7 +59,7 @@ int pool_delete(Admin *a, const char *pool, STORAGED_ERR);
 int pool_enable_application(Admin *a, const char *pool, bool is_erasure, const char *application, STORAGED_ERR);
 
 /*
- * --- admin-pool-intent.c: a note about what `ceph pool create` is going to create, so that its leftovers can be
+ * --- admin-pool-intent.c: a note about what `ceph pool add` is going to create, so that its leftovers can be
  * removed if it is killed
  */
 

@@ -172,7 +172,7 @@ static int run_forget(Job *j, void *request, json_object **ret, struct storaged_
         (void) ret;
         if (n < 0)
                 return error_set(err, n,
-                                 "storage '%s' was removed, but its ACLs remain; remove them with pvesm acl delete: %s",
+                                 "storage '%s' was removed, but its ACLs remain; remove them with pvesm acl remove: %s",
                                  request_get(request, "storage"), why.text);
         return 0;
 }

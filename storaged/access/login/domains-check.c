@@ -106,7 +106,7 @@ static int check_pair(const Check *c, const Section *s, const SectionPair *p)
                                    str_show(p->key, strcspn(p->key, ":=") + (strpbrk(p->key, ":=") != NULL), shown,
                                             sizeof(shown)));
         if (str_eq(p->key, "password"))
-                return ignored_add(c->ignored, p->line, "the password is not read from here: use pvesm realm modify");
+                return ignored_add(c->ignored, p->line, "the password is not read from here: use pvesm realm set");
         for (const SectionPair *earlier = s->pairs; earlier < p; earlier++)
                 if (str_eq(earlier->key, p->key))
                         return ignored_add(c->ignored, p->line, "'%s' is already set in line %u; this line is ignored",

@@ -452,7 +452,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 return error_set(err, -EINVAL, "node '%s' is this node: run this on another one", c->node);
         if (!strlist_has(&roster.nodes, f->node) && !removed_find(&roster.removed, f->node) &&
             !json_get(roster.fenced, f->node))
-                return error_set(err, -ENOENT, "no such node '%s': `pvesm fence-status` lists the nodes", f->node);
+                return error_set(err, -ENOENT, "no such node '%s': `pvesm fencing list` lists the nodes", f->node);
         if (!is_needed(c, &roster, f)) {
                 job_log(j, "node %s no longer needs to be fenced", f->node);
                 return 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What `pvesm fence-status`, the doctor and the alarms say about fencing. */
+/* What `pvesm fencing list`, the doctor and the alarms say about fencing. */
 #include "core/problem/problem.h"
 
 /* The reply of GET /cluster/fence. */

@@ -59,7 +59,7 @@ static const char *check_option(const char *key, const char *value)
         if (!str_eq(key, "fencing") && !str_eq(key, "fence-delay") && !str_eq(key, "watchdog") &&
             !str_eq(key, "watchdog-timeout"))
                 return "the keys are fencing, fence-delay, watchdog and watchdog-timeout";
-        return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fence-status" : NULL;
+        return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fencing list" : NULL;
 }
 
 /* An indented line stays without effect: nodes of 0.2.0 skip it, and all nodes must agree. */

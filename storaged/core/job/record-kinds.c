@@ -82,7 +82,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                           .version = 1,
                           .required = KEYS("id", "state"),
                           .is_valid = is_move,
-                          .remedy = "its volumes stay marked, see `pvesm moves`",
+                          .remedy = "its volumes stay marked, see `pvesm move list`",
                           WORK("move", work_of_move) },
         [RECORD_MARK] = { .path = OURS "marks/*.json", MARK, WORK("move", work_of_mark) },
         [RECORD_LOCAL_MARK] = { .place = RECORD_ON_NODE, .path = "marks/*.json", MARK, WORK("move", work_of_mark) },

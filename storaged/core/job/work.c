@@ -222,7 +222,7 @@ int work_of_new_pool(json_object *record, Work w, WorkList *list)
 {
         (void) record;
         w.step = "creating";
-        w.resume = "pvesm ceph pool create {name}";
+        w.resume = "pvesm ceph pool add {name}";
         return work_list_add(list, &w);
 }
 

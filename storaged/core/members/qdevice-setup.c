@@ -68,9 +68,10 @@ static int check_cluster(Job *j, json_object *args, json_object **ret_conf, stru
                                  "to accept that");
         for (size_t i = 0; (node = coroconf_get_node(*ret_conf, i)); i++)
                 if (coroconf_get_votes(node) != 1)
-                        return error_set(err, -EPERM,
-                                         "a quorum device needs one vote for each node: run pvesm cluster votes %s 1",
-                                         coroconf_get_name(node));
+                        return error_set(
+                                err, -EPERM,
+                                "a quorum device needs one vote for each node: run pvesm cluster node set %s 1",
+                                coroconf_get_name(node));
         r = conf_check_online(job_get_core(j), *ret_conf, err);
         return r < 0 ? r : job_qdevice_control(j, "installed", err);
 }

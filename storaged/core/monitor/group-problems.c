@@ -197,7 +197,7 @@ static void check_open_twice(Problems *list, const StorageConfig *s, const Watch
                 return;
         }
         p.remedy = "unless its guest is being migrated, stop one of the two, then check the data; for a disk that is "
-                   "shared on purpose, run `pvesm share`";
+                   "shared on purpose, run `pvesm shared-volume add`";
         for (size_t i = 0; (row = json_get_row(w->open_twice, i)); i++) {
                 p.object = json_get_string(row, "volume");
                 problem_add(list, &p,

@@ -188,7 +188,7 @@ static int run_one(Job *j, void *data, struct storaged_error *err)
                 settled = move_settle(j, *m, &why);
         if (settled >= 0)
                 return judge(j, *m, r, err);
-        job_log(j, "cleaning up continues in the background, see `pvesm moves`: %s", why.text);
+        job_log(j, "cleaning up continues in the background, see `pvesm move list`: %s", why.text);
         move_settle_later(job_get_core(j), TAKE(*m));
         return r < 0 ? r : error_set(err, settled, "the move is not finished: %s", why.text);
 }

@@ -316,5 +316,5 @@ void move_settle_later(Core *c, Move *m)
         m->meter = NULL;
         m->limit = limit_free(m->limit);
         if (duty_add(c, &move_settle_duty, m->disks[0]->from, m) == -ENOMEM)
-                log_error("out of memory: an unfinished move waits for the next start, see `pvesm moves`");
+                log_error("out of memory: an unfinished move waits for the next start, see `pvesm move list`");
 }

@@ -45,10 +45,11 @@ enum ticket_state claim_decide(const Ticket *t, const Lease *l, bool is_on_sourc
 int claim_check_release(const ReleaseFacts *f, const char *volid, const char *here, struct storaged_error *err)
 {
         if (f->user)
-                return error_set(err, -EBUSY,
-                                 HELD "where guest %s is running on it: stop that guest, or use `pvesm share` if "
-                                      "the guests are meant to share the disk",
-                                 volid, here, f->user);
+                return error_set(
+                        err, -EBUSY,
+                        HELD "where guest %s is running on it: stop that guest, or use `pvesm shared-volume add` if "
+                             "the guests are meant to share the disk",
+                        volid, here, f->user);
         if (f->is_migrating || f->is_moving)
                 return error_set(err, -EBUSY, HELD "and is being %s: wait for that to end", volid, here,
                                  f->is_moving ? "moved" : "migrated");
@@ -58,7 +59,7 @@ int claim_check_release(const ReleaseFacts *f, const char *volid, const char *he
         if (f->configured)
                 return error_set(err, -EBUSY,
                                  HELD "where the configuration of guest %s names it: deactivate it there, or use "
-                                      "`pvesm share` if the guests are meant to share the disk",
+                                      "`pvesm shared-volume add` if the guests are meant to share the disk",
                                  volid, here, f->configured);
         return 0;
 }

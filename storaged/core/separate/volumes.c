@@ -159,7 +159,7 @@ static int settle(Job *j, Separation *s, struct storaged_error *err)
                 if (r < 0 || !busy)
                         return r < 0 ? r : separation_save(j, s, err);
                 if (n == 0)
-                        job_log(j, "  waiting for the move of %s on node %s; see pvesm moves there", busy, s->node);
+                        job_log(j, "  waiting for the move of %s on node %s; see pvesm move list there", busy, s->node);
                 r = job_sleep(j, 300 * USEC_PER_MSEC, err);
                 if (r < 0)
                         return r;

@@ -165,7 +165,7 @@ static int give_lease(Core *c, Adoption *a, size_t node, const char *lv, struct 
                         if (other > node)
                                 warn(a->defining,
                                      "volume '%s' is open on nodes '%s' and '%s', so it gets no lease; if that is "
-                                     "intended, run `pvesm share %s`",
+                                     "intended, run `pvesm shared-volume add %s`",
                                      volid, name, a->first.items[other].node, volid);
                         return 0;
                 }

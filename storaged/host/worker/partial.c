@@ -100,7 +100,7 @@ int partial_remove(Call *c, const char *key)
         int r;
 
         if (!key || strspn(key, "0123456789abcdef") != sizeof(p.key) - 1 || key[sizeof(p.key) - 1])
-                return error_set_param(c->err, -EINVAL, "id", "invalid id of an upload: see `pvesm uploads`");
+                return error_set_param(c->err, -EINVAL, "id", "invalid id of an upload: see `pvesm transfer list`");
         p.call = c;
         p.spec.filename = key;
         (void) memcpy(p.key, key, sizeof(p.key));

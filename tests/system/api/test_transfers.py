@@ -156,7 +156,7 @@ class ResumableUpload(Transfer):
         self.assertEqual([(f["code"], f["severity"]) for f in self.d.pvesm("health", "st", "--output-format", "json").json],
                          [("UPLOAD_UNFINISHED", "info")])
         os.utime(*self.partials(), (0, time.time() - 2 * 3600))
-        self.assertIn(f"pvesm discard-upload st {row['id']}", self.d.pvesm("doctor", check=False).out)
+        self.assertIn(f"pvesm transfer remove st {row['id']}", self.d.pvesm("doctor", check=False).out)
         self.fails(bob.request("DELETE", self.d.at("st", f"/uploads/{row['id']}")), 403)
         self.d.pvesm("discard-upload", "st", row["id"])
         self.assertEqual(os.listdir(self.isos), [])

@@ -222,7 +222,7 @@ static void each_kind_of_work_is_described(void **state)
                 "drain z (null) (null) damaged (null) (null)",
                 "setup s n2 vg stopped pvesm lun resume-setup s pvesm lun undo-setup s",
                 "lun-removal w n2 unmap waiting pvesm lun remove w (null)",
-                "pool-creation p (null) creating pending pvesm ceph pool create p (null)",
+                "pool-creation p (null) creating pending pvesm ceph pool add p (null)",
                 "separation n3 n1 isolate stopped pvesm separate isolate n3 (null)",
                 "fence n4 n1 incomplete pending pvesm fence n4 pvesm unfence n4",
                 "node-removal n6 (null) leaving pending (null) (null)",

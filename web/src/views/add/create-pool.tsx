@@ -28,7 +28,7 @@ export function CreatePool({ node, onCreated }: { node: string; onCreated: (pool
           verb={t('createPool')}
           run={create}
           onClose={() => setOpen(false)}
-          command={['pvesm', 'ceph', 'pool', 'create', name]}
+          command={['pvesm', 'ceph', 'pool', 'add', name]}
         >
           <TextField name="name" label={word('name')} value={name} onChange={setName} isRequired />
         </Dialog>

@@ -49,7 +49,7 @@ function CreatePool({ storage, onClose }: Props) {
       title={t('create')}
       verb={t('create')}
       onClose={onClose}
-      command={command('create', name, params)}
+      command={command('add', name, params)}
       run={() => finished(request('POST', `${CEPH}/pool`, { name, ...params }))}
     >
       <TextField name="name" label={word('name')} value={name} onChange={setName} isRequired />
@@ -131,7 +131,7 @@ export function RemovePool({ pool: { pool_name: name, objects }, storage, onClos
       verb={title}
       typeToConfirm={name}
       onClose={onClose}
-      command={command('destroy', name, { storage })}
+      command={command('remove', name, { storage })}
       run={() => finished(request('DELETE', poolRoute(name), { storage }))}
     >
       <p>{t('removeHelp', { n: objects })}</p>

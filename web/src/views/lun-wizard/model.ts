@@ -95,7 +95,7 @@ export function commandsOf(draft: Draft): string[][] {
   const { wwid, vgname, storage, content, 'wipe-signature': signature } = paramsOf(draft);
   const erase = signature ? ['--force', '1', '--wipe-signature', signature] : [];
   return [
-    ['pvesm', 'lun', 'create-vg', wwid, '--vgname', vgname, ...erase],
+    ['pvesm', 'vg', 'add', wwid, '--vgname', vgname, ...erase],
     ['pvesm', 'add', 'lvm', storage, '--vgname', vgname, '--shared', '1', '--content', content],
   ];
 }

@@ -15,7 +15,7 @@ export function TakeSnapshot(props: DialogProps) {
   return (
     <Dialog
       {...volumeTask(props, t('snapshot'), 'POST', 'snapshot', { snapname })}
-      command={command(props.site, 'snapshot', props.volume.volid, snapname)}
+      command={command(props.site, 'snapshot', 'add', props.volume.volid, snapname)}
     >
       <TextField name="snapname" label={word('name')} value={snapname} onChange={setSnapname} isRequired />
     </Dialog>
@@ -26,7 +26,7 @@ export const RollBack = ({ snapshot: { name, ctime }, ...props }: Props) => (
   <Dialog
     {...volumeTask(props, t('rollBackTo', { name }), 'POST', 'rollback', { snapname: name })}
     danger
-    command={command(props.site, 'rollback', props.volume.volid, name)}
+    command={command(props.site, 'snapshot', 'rollback', props.volume.volid, name)}
   >
     <p>{t('rollBackWarning', { since: ctime ? dateTime(ctime) : name })}</p>
   </Dialog>
@@ -36,7 +36,7 @@ export const RemoveSnapshot = ({ snapshot: { name }, ...props }: Props) => (
   <Dialog
     {...volumeTask(props, t('removeSnapshot', { name }), 'DELETE', 'snapshot', { snapname: name })}
     danger
-    command={command(props.site, 'delsnapshot', props.volume.volid, name)}
+    command={command(props.site, 'snapshot', 'remove', props.volume.volid, name)}
   >
     <p>{t('removeSnapshotWarning')}</p>
   </Dialog>
