@@ -127,9 +127,8 @@ int backup_check_archive(Tar *t, struct storaged_error *err)
 
         for (size_t i = 0; i < t->members.n; i++) {
                 char *name = t->members.items[i].name;
-                const char *inner = str_skip(name, "./") ?: name;
+                const char *inner = str_skip(name, "./etc/pve/") ?: str_skip(name, "etc/pve/") ?: str_skip(name, "./") ?: name;
 
-                inner = str_skip(inner, "etc/pve/") ?: inner;
                 if (!is_inside(inner))
                         return error_set(err, -EBADMSG, "the archive has the invalid path '%s': nothing was restored",
                                          str_show(name, strlen(name), shown, sizeof(shown)));

@@ -116,7 +116,8 @@ class Restore(RecordTest):
         self.lose_everything()
         done = self.restore()
         self.assertEqual(done[OURS + "drains/old.json"], "skip")
-        self.assertEqual(sorted(name for name, action in done.items() if action != "skip"), [OURS + "changes/new", OURS + "changes/old", "storage.cfg"])
+        self.assertEqual(sorted(name for name, action in done.items() if action != "skip"),
+                         [OURS + "changes/new", OURS + "changes/old", "storage.cfg"])
         self.d.stop()
         self.start_daemon()
         self.assertEqual(self.d.get(self.d.at("old", "/drain"))["state"], "open")
@@ -241,7 +242,8 @@ class Work(RecordTest):
         damaged = [OURS + name for name in ("leases/old/x", "drains/old.json", "resume.json", "host-ids")]
         for name in damaged + [OURS + "changes/old", OURS + "leases/old/x.tmp.n2"]:
             self.put(name, "{}" if "leases" in name else "{")
-        self.assertEqual(self.findings("/cluster/doctor", "RECORDS", "RECORD_DAMAGED"), [("RECORD_DAMAGED", f"{self.pve}/{name}") for name in damaged])
+        self.assertEqual(self.findings("/cluster/doctor", "RECORDS", "RECORD_DAMAGED"),
+                         [("RECORD_DAMAGED", f"{self.pve}/{name}") for name in damaged])
         self.assertEqual([(w["object"], w["state"]) for w in self.d.get("/cluster/work")], [("old", "damaged")])
 
 
