@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/macro.h"
 #include "wire/json-rows.h"
 #include "wire/message-codes.h"
 
@@ -95,9 +96,30 @@ static void print_other_errors(Cli *c, json_object *known)
         }
 }
 
+/* The daemon names only the first of the options that a type of realm or notification target needs. */
+static void print_missing_of_type(const Cli *c, json_object *errors)
+{
+        static const struct {
+                const char *verb, *type, *needs[4];
+        } rows[] = {
+                { "realm add", "ad", { "server1", "domain" } },
+                { "realm add", "ldap", { "server1", "base_dn", "user_attr" } },
+                { "notify add", "smtp", { "server", "from-address", "mailto" } },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                if (!str_eq(c->verb->name, rows[i].verb) || !str_eq(args_get(&c->args, "type"), rows[i].type))
+                        continue;
+                for (const char *const *name = rows[i].needs; *name; name++)
+                        if (!args_get(&c->args, *name) && !json_get(errors, *name))
+                                (void) fprintf(stderr, "%s: " ARGS_MISSING "\n", *name);
+        }
+}
+
 void hint_properties(Cli *c, json_object *errors)
 {
-        if (!c->verb || !(c->verb->flags & VERB_OPEN))
+        print_missing_of_type(c, errors);
+        if (!(c->verb->flags & VERB_OPEN))
                 return;
         json_object_object_foreach (errors, name, text) {
                 if (has_code(text, "PROPERTY_UNKNOWN"))

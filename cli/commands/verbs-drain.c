@@ -63,6 +63,20 @@ static bool is_idle(json_object *plan)
                json_count_rows(json_get(plan, "moves")) == 0 && json_count_rows(json_get(plan, "old")) == 0;
 }
 
+/* False if that is unknown. */
+static bool has_no_volumes(Cli *c, const char *storage)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+
+        cli_add_node(c, &path);
+        strbuf_addf(&path, "/storage/%s/content", storage);
+        return strbuf_error(&path) == 0 &&
+               cli_try_call(c, &(Request) { .method = "GET", .path = path.data }, &a, &err) >= 0 && a.status == 200 &&
+               json_count_rows(a.data) == 0;
+}
+
 /* Instead of a plan that has nothing but its state. */
 static int explain_idle(Cli *c)
 {
@@ -70,6 +84,9 @@ static int explain_idle(Cli *c)
 
         if (args_get(&c->args, "to"))
                 (void) printf("Storage '%s' has no volumes to move. A drain would only disable it.\n", storage);
+        else if (has_no_volumes(c, storage))
+                (void) printf("Storage '%s' has no volumes on this node. Add --to STORAGE to check all nodes.\n",
+                              storage);
         else
                 (void) printf("Storage '%s' is not being drained. Add --to STORAGE to see what a drain would move.\n",
                               storage);

@@ -307,6 +307,7 @@ const Verb volume_verbs[] = {
           .method = "POST",
           .path = STORAGE "/repair",
           .show = show_findings,
-          .run = run_task },
+          .run = run_task,
+          .empty = "There is nothing to repair." },
         { 0 },
 };

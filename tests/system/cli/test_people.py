@@ -85,6 +85,13 @@ class People(DaemonTest):
         before = self.d.config_text()
         self.assertEqual(sorted(line.split(":")[0] for line in self.refused_with("add nfs filer")[1:-1]), ["export", "server"])
         self.assertEqual(self.d.config_text(), before)
+        values = {"server1": "127.0.0.1", "base_dn": "dc=example", "user_attr": "uid", "domain": "example.org", "server": "127.0.0.1",
+                  "from-address": "a@example.org", "mailto": "b@example.org"}
+        for line in ("realm add one --type ldap", "realm add two --type ad", "notify add smtp mail --disable"):
+            options = [f"--{name}={values[name]}" for name in (error.split(":")[0] for error in self.refused_with(line)[1:-1])]
+            for left_out in options:
+                self.refused_with(" ".join([line, *(option for option in options if option != left_out)]))
+            self.d.pvesm(*line.split(), *options)
 
     def test_a_mistyped_option_gets_a_suggestion(self):
         for line in ("list st --contnet iso", "add dir new --path /nowhere --contnet iso", "set st --contnet iso"):
@@ -93,7 +100,8 @@ class People(DaemonTest):
 
     def test_a_sentence_instead_of_an_empty_table(self):
         for line, sentence, title in (("health st", "The storage has no problems.", "Severity"), ("alarm list", "No alarm is open.", "Alarm"),
-                                      ("task list", "No tasks were found.", "Start"), ("list st", "No volumes were found.", "Volid")):
+                                      ("task list", "No tasks were found.", "Start"), ("list st", "No volumes were found.", "Volid"),
+                                      ("repair st", "There is nothing to repair.", "Severity")):
             self.assertEqual(self.terminal(*line.split()), [sentence])
             self.assertEqual([row.split()[0] for row in self.d.pvesm(*line.split()).lines], [title])
         self.assertEqual(self.terminal("alarm", "list", "--output-format", "json"), ["[]"])
@@ -102,7 +110,9 @@ class People(DaemonTest):
         self.d.add_dir("other", content="images")
         self.d.settled("other", "active")
         self.assertIn("has no volumes to move", *self.terminal("drain", "st", "--dry-run", "--to", "other"))
-        self.assertIn("Add --to STORAGE", *self.terminal("drain", "st", "--dry-run"))
+        self.assertIn("has no volumes on this node", *self.terminal("drain", "st", "--dry-run"))
+        self.d.pvesm("alloc", "st", "100", "", "1M")
+        self.assertIn("is not being drained. Add --to STORAGE", *self.terminal("drain", "st", "--dry-run"))
         self.assertEqual(self.d.pvesm("drain", "st", "--dry-run").out, "state: open\n")
 
     def test_task_list_fits_and_its_ids_work(self):
