@@ -110,7 +110,7 @@ class Restore(RecordTest):
         self.d.pvesm("activate", self.d.alloc("new", 300))
         upid = self.begin_drain()
         self.put(OURS + "of-a-newer-release", "")
-        run("sh", "-c", f"cd {self.pve} && find * -type f | tar -czf {self.file} -T -")
+        run("sh", "-c", f"cd {self.pve} && find * -type f | tar -czf {self.file} -T -", check=False)  # temporary files may vanish meanwhile
         self.d.pvesm("undrain", "old")
         self.d.wait_task(upid)
         self.lose_everything()
