@@ -108,7 +108,7 @@ StrBuf *section_edit_replace(SectionEdit *e, const Section *s)
 {
         section_edit_drop(e, s->line);
         for (unsigned i = s->line + 1; i <= last_line(s); i++)
-                if (strspn(e->text.lines[i - 1].s, BLANKS) > 0)
+                if (!(e->flags & SECTION_EDIT_KEEP_COMMENTS) || strspn(e->text.lines[i - 1].s, BLANKS) > 0)
                         section_edit_drop(e, i);
         return section_edit_after(e, s->line);
 }
@@ -165,11 +165,11 @@ static void copy_line(const SectionEdit *e, const TextLine *line, Output *out)
         while (len > 0 && (s[len - 1] == '\n' || s[len - 1] == '\r'))
                 len--;
         if (!(e->flags & SECTION_EDIT_KEEP_NEWLINES)) {
-                put_line(out, s, len);
+                put_line(out, s, e->flags & SECTION_EDIT_KEEP_CR ? size - (size > 0 && s[size - 1] == '\n') : len);
                 return;
         }
         strbuf_add(&out->text, s, size);
-        out->is_line_open = len == size;
+        out->is_line_open = size == 0 || s[size - 1] != out->newline[strlen(out->newline) - 1];
         out->was_empty = len == 0;
 }
 
@@ -197,8 +197,9 @@ int section_edit_finish(const SectionEdit *e, StrBuf *ret)
                 strbuf_add(&out.text, e->bytes, e->text.lines[0].offset);
         for (unsigned i = 0; i <= n + 1; i++) {
                 const EditedLine *line = &e->lines[i];
+                bool is_apart = e->flags & SECTION_EDIT_TIGHT ? n == 0 : out.was_empty;
 
-                if (line->begins_section && (!line->is_dropped || line->after.len > 0) && !out.was_empty)
+                if (line->begins_section && (!line->is_dropped || line->after.len > 0) && !is_apart)
                         put_line(&out, "", 0);
                 if (i >= 1 && i <= n && !line->is_dropped)
                         copy_line(e, &e->text.lines[i - 1], &out);

@@ -13,8 +13,12 @@ enum {
         SECTION_EDIT_KEEP_NEWLINES = 1 << 0,
         /* Adds the empty line before a section where it is missing: without it, those tools ignore the section. */
         SECTION_EDIT_SEPARATE = 1 << 1,
-        /* Empty lines stand only between sections. By default one also follows the last, as Proxmox VE writes it. */
+        /* The empty line before a section comes and goes with it. By default one follows it, as in Proxmox VE. */
         SECTION_EDIT_TIGHT = 1 << 2,
+        /* Lines end in LF as by default, but keep a CR before that. */
+        SECTION_EDIT_KEEP_CR = 1 << 3,
+        /* When a section is replaced or removed, what stands in column 0 between its lines stays. */
+        SECTION_EDIT_KEEP_COMMENTS = 1 << 4,
 };
 
 typedef struct SectionEdit {
@@ -46,5 +50,5 @@ void section_edit_unset(SectionEdit *e, const Section *s, const char *key);
 StrBuf *section_edit_extend(SectionEdit *e, const Section *s, const char *type, const char *id);
 /* Drops all its lines, and takes those that replace them. */
 StrBuf *section_edit_replace(SectionEdit *e, const Section *s);
-/* Drops all its lines, and the empty line that it needed. Comments in column 0 stay. */
+/* Drops all its lines, and the empty line that it needed. */
 void section_edit_remove(SectionEdit *e, const Section *s);

@@ -131,7 +131,7 @@ static void write_pairs(const StorageConfig *s, StrBuf *b)
 
 static int begin(SectionEdit *e, const Config *c)
 {
-        return section_edit_begin(e, c->text, strlen(c->text), SECTION_EDIT_SEPARATE);
+        return section_edit_begin(e, c->text, strlen(c->text), SECTION_EDIT_SEPARATE | SECTION_EDIT_KEEP_COMMENTS);
 }
 
 /* The section that a storage was read from; it always exists. */

@@ -75,7 +75,7 @@ int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrB
         bool is_settings = edit->op == NOTIFY_SETTINGS;
         const Section *s;
         const char *type;
-        int r = section_edit_begin(&e, text, len, SECTION_EDIT_KEEP_NEWLINES | SECTION_EDIT_TIGHT);
+        int r = section_edit_begin(&e, text, len, SECTION_EDIT_KEEP_CR | SECTION_EDIT_TIGHT);
 
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));

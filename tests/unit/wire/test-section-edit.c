@@ -56,12 +56,33 @@ static void a_new_section_follows_one_empty_line(void **state)
 
 static void a_removed_section_leaves_comments_and_one_empty_line(void **state)
 {
-        SectionEdit e = begin("a: x\n\nb: y\n\tk 1\n\nc: z\n\tk 1\n# mine\n\tl 2\n", 0);
+        SectionEdit e = begin("a: x\n\nb: y\n\tk 1\n\nc: z\n\tk 1\n# mine\n\tl 2\n", SECTION_EDIT_KEEP_COMMENTS);
 
         (void) state;
         section_edit_remove(&e, &e.file.sections[1]);
         section_edit_remove(&e, &e.file.sections[2]);
         expect(&e, "a: x\n\n# mine\n");
+}
+
+static void comments_within_a_section_go_with_it_by_default(void **state)
+{
+        SectionEdit e = begin("a: x\n# mine\n\tk 1\n\nb: y\n", 0);
+
+        (void) state;
+        section_edit_remove(&e, &e.file.sections[0]);
+        expect(&e, "b: y\n");
+}
+
+static void a_tight_section_has_its_own_empty_line(void **state)
+{
+        SectionEdit e = begin("a: x\r\n\n", SECTION_EDIT_TIGHT | SECTION_EDIT_KEEP_CR);
+
+        (void) state;
+        (void) section_edit_extend(&e, NULL, "b", "y");
+        expect(&e, "a: x\r\n\n\nb: y\n");
+        e = begin("a: x\r\n\n\nb: y\n", SECTION_EDIT_TIGHT | SECTION_EDIT_KEEP_CR);
+        section_edit_remove(&e, &e.file.sections[1]);
+        expect(&e, "a: x\r\n\n");
 }
 
 static void line_endings_are_kept_on_request(void **state)
@@ -73,6 +94,9 @@ static void line_endings_are_kept_on_request(void **state)
         expect(&e, "\xef\xbb\xbf# x\r\na: x\r\n\tk 1\r\n");
         e = begin("a: x\r\tk 1", SECTION_EDIT_KEEP_NEWLINES);
         expect(&e, "a: x\r\tk 1");
+        e = begin("a: x\n# y\r", SECTION_EDIT_KEEP_NEWLINES); /* that CR ends no line */
+        strbuf_adds(section_edit_after(&e, 2), "b: z\n");
+        expect(&e, "a: x\n# y\r\nb: z\n");
 }
 
 static void sections_are_separated_on_request(void **state)
@@ -100,6 +124,8 @@ int main(void)
                 cmocka_unit_test(a_value_is_replaced_and_other_bytes_stay),
                 cmocka_unit_test(a_new_section_follows_one_empty_line),
                 cmocka_unit_test(a_removed_section_leaves_comments_and_one_empty_line),
+                cmocka_unit_test(comments_within_a_section_go_with_it_by_default),
+                cmocka_unit_test(a_tight_section_has_its_own_empty_line),
                 cmocka_unit_test(line_endings_are_kept_on_request),
                 cmocka_unit_test(sections_are_separated_on_request),
                 cmocka_unit_test(the_result_is_never_taken_for_utf16),
