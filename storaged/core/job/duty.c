@@ -12,6 +12,8 @@
 #include "base/log.h"
 #include "base/timer.h"
 
+#define REFUSED_USEC USEC_PER_SEC
+
 typedef struct DutyState {
         LIST_ENTRY(DutyState) entry;
         Core *core;
@@ -22,6 +24,7 @@ typedef struct DutyState {
         uint64_t pause_usec;
         char *logged; /* the reason in the last warning */
         bool is_running;
+        bool is_refused;    /* its job has not begun: the node is at its limit of jobs */
         bool is_wanted;     /* it became due during this run */
         bool is_unfinished; /* this run has returned DUTY_E_AGAIN */
 } DutyState;
@@ -96,9 +99,11 @@ static void run_after(DutyState *s, uint64_t usec)
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         DutyState *s = data;
-        int r = job_check_stop(j, err) ?: s->duty->run(j, s->data, err);
+        int r;
 
         (void) ret;
+        s->is_refused = false;
+        r = job_check_stop(j, err) ?: s->duty->run(j, s->data, err);
         s->is_unfinished = r == DUTY_E_AGAIN;
         return r;
 }
@@ -124,8 +129,11 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
         (void) reply;
         s->is_running = false;
         log_result(s, err);
-        s->pause_usec = is_done ? 0 : MAX(d->retry_first_usec, MIN(2 * s->pause_usec, d->retry_max_usec));
-        if (s->is_wanted)
+        if (!s->is_refused)
+                s->pause_usec = is_done ? 0 : MAX(d->retry_first_usec, MIN(2 * s->pause_usec, d->retry_max_usec));
+        if (s->is_refused) /* its event won't come again, and the watchdog can't wait for a long pause */
+                run_after(s, REFUSED_USEC);
+        else if (s->is_wanted)
                 run_after(s, 0);
         else if (s->pause_usec > 0)
                 run_after(s, s->pause_usec);
@@ -143,7 +151,7 @@ static void begin(DutyState *s)
         s->is_wanted = s->is_running;
         if (s->is_running)
                 return;
-        s->is_running = true;
+        s->is_running = s->is_refused = true;
         job_begin(s->core, &(JobSpec) { .name = s->duty->name, .id = state_get_id(s), .run = run, .data = s }, on_ended,
                   s);
 }

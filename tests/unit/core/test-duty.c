@@ -266,13 +266,21 @@ static void pauses_double_until_a_run_succeeds(void **state)
 
 static void a_job_that_is_refused_is_retried(void **state)
 {
+        static const Duty without_pauses = { "try", .run = run };
+        const Duty *const both[] = { &duty, &without_pauses };
+
         (void) state;
-        play->core.n_jobs = JOBS_MAX;
-        duty_want(&play->core, &duty, 0);
-        assert_int_equal(hours_until_due(), 1);
-        play->core.n_jobs = 0;
-        let_time_pass();
-        assert_int_equal(seen.n_runs, 1);
+        for (unsigned i = 0; i < ELEMENTSOF(both); i++) {
+                play->core.n_jobs = JOBS_MAX;
+                duty_want(&play->core, both[i], 0);
+                assert_int_equal(hours_until_due(), 0);
+                let_time_pass();
+                assert_int_equal(hours_until_due(), 0);
+                assert_int_equal(seen.n_runs, i);
+                play->core.n_jobs = 0;
+                let_time_pass();
+                assert_int_equal(seen.n_runs, i + 1);
+        }
 }
 
 static void a_reason_is_logged_once_while_it_lasts(void **state)
