@@ -81,6 +81,8 @@ static bool is_volume_device(const char *path)
 {
         char entry[sizeof("/sys/class/block") + NAME_MAX + 1];
 
+        if (!path_is_device(path)) /* the source of a mount may be any word */
+                return false;
         (void) snprintf(entry, sizeof(entry), "/sys/class/block%s", strrchr(path, '/'));
         return str_skip(path, "/dev/dm-") || str_skip(path, "/dev/mapper/") || str_skip(path, "/dev/rbd") ||
                access(entry, F_OK) == 0;
