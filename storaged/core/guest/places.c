@@ -105,6 +105,9 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
 static int add_storage(const Core *c, Places *places, const StorageConfig *s)
 {
         bool is_subject = volid_is_on(places->volid, s->id), may_hang = places->volid && !is_subject;
+        bool is_tree = storage_has_trait(s, STORAGED_TRAIT_CONTENT_DIRS);
+        /* If its type declares nothing, `path` may have either layout. */
+        bool may_be_tree = is_tree || (s->type && !s->type->traits && !storage_get_volume_group(s));
         AUTO(freep) char *location = NULL, *top = NULL;
         int r;
 
@@ -115,11 +118,9 @@ static int add_storage(const Core *c, Places *places, const StorageConfig *s)
                 return 0;
         if (r >= 0)
                 r = paths_of_storage(&c->paths, location, &top);
-        if (r >= 0 && !storage_has_trait(s, STORAGED_TRAIT_CONTENT_DIRS))
-                return add_place(places, s, top, NULL, may_hang);
-        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(content_dirs); i++)
+        for (size_t i = 0; r >= 0 && may_be_tree && i < ELEMENTSOF(content_dirs); i++)
                 r = add_place(places, s, top, &content_dirs[i], may_hang);
-        return r;
+        return r < 0 || is_tree ? r : add_place(places, s, top, NULL, may_hang);
 }
 
 int places_collect(const Core *c, const char *volid, Places *ret)
@@ -133,6 +134,7 @@ int places_collect(const Core *c, const char *volid, Places *ret)
 
 int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct storaged_error *err)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         const char *colon = strchr(subject, ':');
         char id[STORAGE_ID_MAX];
         VolumeCall call = { .op = VOLUME_PATH, .storage = id, .volname = colon ? colon + 1 : "vm-100-disk-0" };
@@ -146,9 +148,10 @@ int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct st
         s = core_find_usable(job_get_core(j), id, NULL);
         if (!s || s->type->traits || storage_get_traits(s)->location)
                 return 0;
-        r = job_volume(j, &call, &answer, err);
+        r = job_volume(j, &call, &answer, &why);
+        /* `path` may fail for a volume that is missing or inactive. That must not block its removal. */
         if (r < 0)
-                return r == -EINVAL ? 0 : r; /* its volumes have other names */
+                return r == -ENOMEM || r == -ETIMEDOUT ? error_set(err, r, "%s", why.text) : job_check_stop(j, err);
         if (str_set(&dir, json_get_string(answer, "path") ?: "") < 0)
                 return error_oom(err);
         name = strrchr(dir, '/');

@@ -74,15 +74,35 @@ class Example(Moving, DaemonTest):
 
 
 class WithoutTraits(DaemonTest):
-    def test_the_plugin_is_asked_where_its_volumes_are(self):
+    def add_storage(self, old="", new="", **properties):
+        """Of a plugin of the first contract, in whose source `old` is replaced."""
         plugins = shutil.copytree(f"{BUILD}/plugins", f"{self.tmp}/plugins")
-        run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", f"-I{REPO}/tests/abi/v1", "-o", f"{plugins}/old.so", f"{REPO}/tests/abi/old-plugin.c")
+        source = pathlib.Path(REPO, "tests/abi/old-plugin.c").read_text()
+        self.assertIn(old, source)
+        pathlib.Path(self.tmp, "old.c").write_text(source.replace(old, new))
+        run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", f"-I{REPO}/tests/abi/v1", "-o", f"{plugins}/old.so", f"{self.tmp}/old.c")
         self.d.stop()
         self.start_daemon(args=["--plugin-dir", plugins])
-        self.d.post("/storage", type="old", storage="old")
+        self.d.post("/storage", type="old", storage="old", **properties)
+
+    def users(self):
+        return [[guest["id"] for guest in self.d.get("/nodes/localhost/guests", volume=f"old:vm-100-disk-{n}")] for n in (0, 1)]
+
+    def test_the_plugin_is_asked_where_its_volumes_are(self):
+        self.add_storage()
         write_conf(self.d, 200, "scsi0: /dev/old/vm-100-disk-0\n")
-        users = [self.d.get("/nodes/localhost/guests", volume=f"old:vm-100-disk-{n}") for n in (0, 1)]
-        self.assertEqual([[guest["id"] for guest in guests] for guests in users], [["200"], []])
+        self.assertEqual(self.users(), [["200"], []])
+
+    def test_a_volume_that_has_no_path_yet_blocks_nothing(self):
+        self.add_storage("(void) snap;", "return -ENODEV;")
+        write_conf(self.d, 200, "scsi0: old:vm-100-disk-0\n")
+        self.assertEqual(self.users(), [["200"], []])
+
+    def test_its_directory_may_have_either_layout(self):
+        self.add_storage('{ .name = "content" }', '{ .name = "content" }, { .name = "path" }', path=f"{self.tmp}/old")
+        write_conf(self.d, 200, f"scsi0: {self.tmp}/old/images/vm-100-disk-0\n")
+        write_conf(self.d, 201, f"scsi0: {self.tmp}/old/vm-100-disk-1\n")
+        self.assertEqual(self.users(), [["200"], ["201"]])
 
 
 if __name__ == "__main__":
