@@ -162,6 +162,7 @@ static void our_plugins_agree_with_the_table(void **state)
                 text = strchr(result.out, '\n') ?: ""; /* after the plugin's path */
                 assert_int_equal(json_parse(text, strlen(text), &declared), 0);
                 known.size = sizeof(known);
+                known.flags |= STORAGED_TRAIT_HOST_STREAMS; /* of the code: an older plugin must not inherit it */
                 traits_write(&known, &b);
                 assert_int_equal(json_parse(b.data, b.len, &expected), 0);
                 assert_string_equal(json_text(json_get(declared, "traits")), json_text(expected));
