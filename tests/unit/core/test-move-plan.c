@@ -78,20 +78,17 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
 /* `members` describe the volume; see source_read(). */
 static void read_source(const char *members)
 {
-        static const JsonField fields[] = {
-                JSON_STRING(Source, volid, "volid"),
-                JSON_STRING(Source, problem, "problem"),
-                JSON_STRING(Source, holder, "holder"),
-                JSON_STRING(Source, overlay, "overlay"),
-                JSON_STRINGS(Source, snapshots, "snapshots"),
-                JSON_BOOL(Source, has_vmstate, "has_vmstate"),
-                JSON_STRING(Source, base, "base"),
-                JSON_UINT(Source, base_used, "base_used"),
-                { 0 },
-        };
         AUTO_JSON *o = play_json("{'volid':'from:100/vm-100-disk-0','name':{'vtype':'images','vmid':100},%s}", members);
 
-        assert_int_equal(json_struct_read(fields, o, &source, NULL), 0);
+        source.has_vmstate = json_get(o, "has_vmstate");
+        source.base_used = json_get_uint(o, "base_used", 0);
+        assert_int_equal(str_set(&source.volid, json_get_string(o, "volid")), 0);
+        assert_int_equal(str_set(&source.problem, json_get_string(o, "problem")), 0);
+        assert_int_equal(str_set(&source.holder, json_get_string(o, "holder")), 0);
+        assert_int_equal(str_set(&source.overlay, json_get_string(o, "overlay")), 0);
+        assert_int_equal(str_set(&source.base, json_get_string(o, "base")), 0);
+        JSON_EACH (name, json_get(o, "snapshots"))
+                assert_int_equal(strlist_adds(&source.snapshots, json_object_get_string(name)), 0);
         volume_name_read(json_get(o, "name"), &source.name);
         volume_stat_read(json_get(o, "row"), &source.stat);
         assert_int_equal(guest_use_read(json_get(o, "use"), &source.use), 0);
