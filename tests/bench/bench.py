@@ -335,6 +335,10 @@ class Bench:
         import move_figures  # pylint: disable=import-outside-toplevel
         move_figures.figures(self, record)
 
+    def mirror(self):
+        import mirror_figures  # pylint: disable=import-outside-toplevel
+        mirror_figures.figures(self, record)
+
     def rbd(self):
         import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.figures(self, record)
@@ -364,7 +368,7 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd", "move"]
+             "login", "lvm", "rbd", "move", "mirror"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))

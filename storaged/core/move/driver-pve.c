@@ -11,6 +11,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
 #include "core/move/driver.h"
+#include "core/move/graph.h"
 #include "core/move/outcome.h"
 #include "core/move/parts.h"
 #include "wire/guestconf.h"
@@ -287,11 +288,11 @@ static int check_result(Job *j, MoveDisk *d, json_object *status, struct storage
         return 0;
 }
 
-static int poll_disk(Job *j, MoveDisk *d, uint64_t *done, struct storaged_error *err)
+/* Its job's length replaces the disk's size in the total, because it grows with what the guest writes. */
+static int poll_disk(Job *j, MoveDisk *d, MirrorProgress *p, struct storaged_error *err)
 {
-        AUTO_JSON *status = NULL, *job = NULL;
+        AUTO_JSON *status = NULL, *job = NULL, *devices = NULL;
         int r = call_qm(j, d, "qm-status", NULL, &status, err);
-        uint64_t left;
 
         if (r >= 0 && !json_get_bool(status, "running", false))
                 return check_result(j, d, status, err);
@@ -299,8 +300,13 @@ static int poll_disk(Job *j, MoveDisk *d, uint64_t *done, struct storaged_error 
                 r = find_job(j, NULL, d, &job, err);
         if (!job)
                 return r == -ETIMEDOUT ? 0 : r; /* Proxmox VE's own tools use the same monitor */
-        left = json_get_uint(job, "len", 0) - json_get_uint(job, "offset", 0);
-        *done += json_get_uint(job, "len", 0) > 0 && left < d->plan.size ? d->plan.size - left : 0;
+        if (json_get_uint(job, "len", 0) > 0) {
+                p->done += json_get_uint(job, "offset", 0);
+                p->total = p->total - d->plan.size + json_get_uint(job, "len", 0);
+        }
+        /* Without these figures, the mirror only keeps its speed. */
+        if (job_qmp(j, NULL, &d->source.use.guest, "query-blockstats", NULL, &devices, err) >= 0)
+                graph_count_writes(devices, p);
         if (json_get_uint(job, "speed", 0) == d->notes.speed)
                 return 0;
         return try_command(j, NULL, d, "block-job-set-speed",
@@ -315,9 +321,9 @@ static int poll_disks(Job *j, Move *m, MirrorProgress *ret, struct storaged_erro
 
         *ret = (MirrorProgress) { .is_ready = true };
         MOVE_EACH_DISK_WHILE (d, m, r >= 0) {
-                if (ret->is_ready && !d->notes.is_ended)
-                        r = d->notes.has_before ? poll_disk(j, d, &ret->done, err) : start_disk(j, m, d, err);
                 ret->total += d->plan.size;
+                if (ret->is_ready && !d->notes.is_ended)
+                        r = d->notes.has_before ? poll_disk(j, d, ret, err) : start_disk(j, m, d, err);
                 if (d->notes.is_ended)
                         ret->done += d->plan.size;
                 else

@@ -26,7 +26,9 @@
 #include "core/move/parts.h"
 
 #define NAME_SIZE 32
-#define BUFFER_BYTES (4u << 20) /* in flight: the guest's requests queue behind them */
+/* In flight. The guest's requests queue behind them, but with fewer than QEMU's default the copy is slower. */
+#define BUFFER_BYTES (16u << 20)
+#define GENTLE_BUFFER_BYTES (4u << 20)
 #define PROBE_BYTES (1u << 20)
 #define CLOSE_BYTES (32u << 20)        /* so little is left that the guest may be paused for it */
 #define CLOSE_USEC (10 * USEC_PER_SEC) /* if it stays like this, the guest writes too much for "ready" */
@@ -221,7 +223,8 @@ static const char *choose_sync(const MoveDisk *d, const DiskGraph *source)
         return d->skips_first_pass ? "none" : move_disk_keeps_snapshots(d) && source->is_chain ? "top" : "full";
 }
 
-static int start_disk(Session *s, MoveDisk *d, const char *driver, const DiskGraph *source, uint64_t speed)
+static int start_disk(Session *s, MoveDisk *d, const char *driver, const DiskGraph *source, uint64_t speed,
+                      uint64_t buffer)
 {
         bool is_layered = move_disk_keeps_snapshots(d) && str_eq(d->plan.format, "qcow2");
         AUTO_JSON *target = graph_describe_target(d, driver, source);
@@ -238,7 +241,7 @@ static int start_disk(Session *s, MoveDisk *d, const char *driver, const DiskGra
                      "target", name ?: NAME(d), "node-name", name ? NAME(d) : NULL, "format",
                      json_get_string(target, "driver"), "mode", name ? "existing" : NULL);
         args = move_with(args, "speed", json_object_new_uint64(d->skips_first_pass ? 0 : speed));
-        args = move_with(args, "buf-size", json_object_new_uint64(BUFFER_BYTES));
+        args = move_with(args, "buf-size", json_object_new_uint64(buffer));
         args = move_with(args, "auto-finalize", json_object_new_boolean(false));
         args = move_with(args, "auto-dismiss", json_object_new_boolean(false));
         r = execute(s, is_layered ? "blockdev-mirror" : "drive-mirror", args, NULL);
@@ -259,10 +262,12 @@ static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err
         AUTO_JSON *nodes = NULL, *stats = NULL;
         DiskGraph graphs[MOVE_DISKS_MAX] = { 0 };
         const char *drivers[MOVE_DISKS_MAX] = { 0 };
+        MirrorProgress guest = { 0 };
         int r = read_nodes(&s, &nodes);
 
         if (r >= 0)
                 r = query(&s, "query-blockstats", &stats);
+        graph_count_writes(stats, &guest);
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++) {
                 MoveDisk *d = m->disks[i];
                 json_object *row = json_find_row(stats, "node-name", d->source.use.disk.node_name);
@@ -280,7 +285,8 @@ static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err
         if (r >= 0)
                 r = save(&s);
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                r = start_disk(&s, m->disks[i], drivers[i], &graphs[i], speed);
+                r = start_disk(&s, m->disks[i], drivers[i], &graphs[i], speed,
+                               guest.is_idle || !mirror_yields(m) ? BUFFER_BYTES : GENTLE_BUFFER_BYTES);
         return r;
 }
 
@@ -302,29 +308,17 @@ static int count_jobs(Session *s, const char *wanted)
         return r < 0 ? r : n;
 }
 
-static int count_writes(Session *s, MirrorProgress *p)
-{
-        AUTO_JSON *devices = NULL;
-        int r = query(s, "query-blockstats", &devices);
-
-        for (size_t i = 0; i < json_count_rows(devices); i++) {
-                json_object *stats = json_get(json_get_row(devices, i), "stats");
-
-                p->n_writes += json_get_uint(stats, "wr_operations", 0);
-                p->write_ns += json_get_uint(stats, "wr_total_time_ns", 0);
-        }
-        return r;
-}
-
 static int qmp_poll(Job *j, Move *m, MirrorProgress *ret, struct storaged_error *err)
 {
         SESSION(s, false);
+        AUTO_JSON *devices = NULL;
         MirrorProgress p = { 0 };
         DriverNotes *notes = s.notes;
-        int n = count_jobs(&s, "ready"), r = n < 0 ? n : count_writes(&s, &p);
+        int n = count_jobs(&s, "ready"), r = n < 0 ? n : query(&s, "query-blockstats", &devices);
 
         if (r < 0)
                 return r;
+        graph_count_writes(devices, &p);
         MOVE_EACH_DISK (d, m) {
                 json_object *job = json_find_row(s.jobs, "id", NAME(d));
 

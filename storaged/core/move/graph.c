@@ -9,6 +9,8 @@
 #include "core/move/parts.h"
 #include "wire/traits.h"
 
+#define IDLE_NS UINT64_C(2000000000)
+
 static bool is_one_of(const char *driver, const char *const *drivers)
 {
         while (*drivers && !str_eq(*drivers, driver))
@@ -44,6 +46,18 @@ int graph_list_nodes(json_object *stats, StrList *names)
                         if (json_get_string(node, "node-name"))
                                 r = strlist_adds(names, json_get_string(node, "node-name"));
         return r;
+}
+
+void graph_count_writes(json_object *devices, MirrorProgress *p)
+{
+        p->is_idle = true;
+        JSON_EACH (device, devices) {
+                json_object *stats = json_get(device, "stats");
+
+                p->n_writes += json_get_uint(stats, "wr_operations", 0);
+                p->write_ns += json_get_uint(stats, "wr_total_time_ns", 0);
+                p->is_idle &= json_get_uint(stats, "idle_time_ns", IDLE_NS) >= IDLE_NS;
+        }
 }
 
 static json_object *find_node(json_object *nodes, json_object *stats)

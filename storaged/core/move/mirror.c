@@ -22,12 +22,17 @@ const MirrorDriver *mirror_find_driver(enum guest_owner owner)
         return drivers[owner];
 }
 
-/* A limit is only an upper bound. Whoever lifts it explicitly wants full speed, whatever that costs the guest. */
+bool mirror_yields(const Move *m)
+{
+        return limit_get_requested(m->limit) != 0;
+}
+
+/* A limit is only an upper bound. */
 static uint64_t get_speed(const Move *m, const Pace *pace)
 {
         uint64_t rate = limit_get_rate(m->limit);
 
-        if (limit_get_requested(m->limit) != 0 && pace->speed > 0 && (rate == 0 || pace->speed < rate))
+        if (mirror_yields(m) && pace->speed > 0 && (rate == 0 || pace->speed < rate))
                 rate = pace->speed;
         return rate / m->n_disks;
 }
@@ -123,11 +128,12 @@ static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, struct 
                         gained_usec = now_usec();
                 }
                 pace_update(&pace, &p, now_usec());
-                r = job_sleep(j, POLL_USEC, err);
-                if (r >= 0 && driver->set_speed && speed != get_speed(m, &pace)) {
+                if (driver->set_speed && speed != get_speed(m, &pace)) {
                         speed = get_speed(m, &pace);
                         r = driver->set_speed(j, m, speed, err);
                 }
+                if (r >= 0)
+                        r = job_sleep(j, POLL_USEC, err);
         }
         return r;
 }

@@ -9,7 +9,9 @@
 typedef struct Pace {
         MirrorProgress last;
         uint64_t last_usec, tolerated_ns;
-        uint64_t speed; /* bytes a second; 0: unlimited */
+        uint64_t speed;  /* bytes a second; 0: unlimited */
+        bool is_probing; /* the guest has not been slowed down yet */
 } Pace;
 
+/* Call it after each look at the mirror; `usec` is the time. */
 void pace_update(Pace *p, const MirrorProgress *now, uint64_t usec);

@@ -24,7 +24,7 @@ static uint64_t step(Pace *p, uint64_t copied, uint64_t dirtied, uint64_t write_
 
 static void yields_and_recovers(void **state)
 {
-        Pace p = { 0 };
+        Pace p = { .last.is_idle = true };
 
         (void) state;
         assert_int_equal(step(&p, 0, 10000, 2000), 0);
@@ -38,17 +38,45 @@ static void yields_and_recovers(void **state)
 
 static void ignores_short_latencies(void **state)
 {
-        Pace p = { 0 };
+        Pace p = { .last.is_idle = true };
 
         (void) state;
         (void) step(&p, 0, 10000, 50);
         assert_int_equal(step(&p, 2000, 0, 500), 0);
 }
 
+static void begins_slowly_beside_a_busy_guest(void **state)
+{
+        Pace p = { 0 };
+
+        (void) state;
+        assert_int_equal(step(&p, 0, 10000, 2000), PACE_MIN >> 20);
+        assert_int_equal(step(&p, 32, 0, 2000), 64);
+        assert_int_equal(step(&p, 64, 0, 2000), 128);
+        assert_int_equal(step(&p, 128, 0, 9000), 64);
+        assert_int_equal(step(&p, 64, 0, 2000), 77);
+}
+
+static void does_not_wait_for_a_guest_that_writes_nothing(void **state)
+{
+        MirrorProgress now = { .total = 1 << 30, .n_writes = 10, .write_ns = 10000000 };
+        Pace p = { 0 };
+
+        (void) state;
+        pace_update(&p, &now, 0);
+        now.done = PACE_MIN;
+        pace_update(&p, &now, 1000000);
+        assert_int_equal(p.speed, 0);
+}
+
 int main(void)
 {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(yields_and_recovers),
-                                            cmocka_unit_test(ignores_short_latencies) };
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(yields_and_recovers),
+                cmocka_unit_test(ignores_short_latencies),
+                cmocka_unit_test(begins_slowly_beside_a_busy_guest),
+                cmocka_unit_test(does_not_wait_for_a_guest_that_writes_nothing),
+        };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
