@@ -126,15 +126,20 @@ static int forget_node(Job *j, const char *node, struct storaged_error *err)
         return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
 }
 
+static int list_marks(Core *c, void *names, struct storaged_error *err)
+{
+        return record_list_names(&c->paths, RECORD_MARK, names, err);
+}
+
 /* Leases, and the marks of moves: they would apply to a new storage with that name. */
 static int drop_records_of(Job *j, const char *storage, struct storaged_error *err)
 {
-        AUTO(record_list_deinit) RecordList marks = { 0 };
-        int r = job_record_list(j, RECORD_MARK, &marks, err);
+        AUTO(strlist_deinit) StrList marks = STRLIST_INIT;
+        int r = job_aside(j, list_marks, &marks, err);
 
         for (size_t i = 0; r >= 0 && i < marks.n; i++)
-                if (str_skip(str_skip(marks.items[i].name, storage) ?: "", "%3A"))
-                        r = remove_records(j, RECORD_MARK, marks.items[i].name, err);
+                if (str_skip(str_skip(marks.items[i], storage) ?: "", "%3A"))
+                        r = remove_records(j, RECORD_MARK, marks.items[i], err);
         return r < 0 ? r : remove_records(j, RECORD_LEASE, storage, err);
 }
 
@@ -183,7 +188,7 @@ static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, own_locks = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = 0;
+        int r = remove_records(j, RECORD_LOCAL_ISOLATION, NULL, err); /* first: without it, the node can't rejoin */
 
         for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
                 if (record_kinds[kind].flags & RECORD_CLUSTER_ONLY)

@@ -3,8 +3,7 @@
 /* What the steps share. */
 #include "core/job/job.h"
 
-#define DIR_UNDO_CLUSTER "/etc/pve/priv/storaged/isolate" /* NODE/STEP: corosync.conf before that step */
-#define DIR_UNDO_NODE "/var/lib/storaged/isolate"         /* corosync.conf and authkey, for rejoining */
+#define DIR_UNDO_NODE "/var/lib/storaged/isolate" /* corosync.conf and authkey, for rejoining */
 
 /* Archives the cluster directory on this node. */
 int job_isolate_backup(Job *j, const char *node, struct storaged_error *err);

@@ -387,11 +387,14 @@ static int add_record(const Paths *p, enum record_kind kind, const char *name, R
 static int add_records(const Paths *p, enum record_kind kind, const StrList *names, RecordList *ret,
                        struct storaged_error *err)
 {
-        int r = 0;
+        int first = 0;
 
-        for (size_t i = 0; r >= 0 && i < names->n; i++)
-                r = add_record(p, kind, names->items[i], ret, err);
-        return r;
+        for (size_t i = 0; i < names->n; i++) {
+                int r = add_record(p, kind, names->items[i], ret, first < 0 ? NULL : err);
+
+                first = first ?: r;
+        }
+        return first;
 }
 
 int record_list_below(const Paths *p, enum record_kind kind, const char *directory, RecordList *ret,

@@ -150,7 +150,10 @@ int job_record_write(Job *j, enum record_kind kind, const char *name, json_objec
 /* The same; a missing record is no failure. */
 int job_record_remove(Job *j, enum record_kind kind, const char *name, const ClusterLock *lock,
                       struct storaged_error *err);
-/* Appends all of that kind, sorted by name. Damaged ones are included, unless they are disposable. */
+/*
+ * Appends all of that kind, sorted by name. Damaged ones are included, unless they are disposable. One that can't be
+ * read is an error, but the others are still appended.
+ */
 int job_record_list(Job *j, enum record_kind kind, RecordList *ret, struct storaged_error *err);
 /* For opaque kinds. The caller frees *ret, which is NULL if there is no such record. */
 int job_record_read_text(Job *j, enum record_kind kind, const char *name, char **ret, struct storaged_error *err);

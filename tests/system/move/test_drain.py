@@ -443,6 +443,17 @@ class OneNode(DaemonTest):
             self.d.pvesm(verb, "old")
             self.assertFalse(record.exists())
 
+    def test_an_unreadable_record_does_not_hold_up_the_other_drains(self):
+        fill(self.d, 100, 8192)
+        drain(self.d, bwlimit=4)
+        self.wait_limits(4)
+        self.d.kill()
+        os.mkdir(os.path.join(self.root, "etc/pve/priv/storaged/drains/first.json"))
+        self.start_daemon()
+        wait_until(lambda: running(self.d, "drain"), "the drain continues")
+        wait_until(lambda: "first.json" in self.d.log, "the record is reported")
+        self.d.pvesm("undrain", "old")
+
     def test_failing_moves_end_the_drain(self):
         fill(self.d, 100)
         sums = checksums(self.old)
