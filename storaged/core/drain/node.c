@@ -48,16 +48,17 @@ static int read_volume(Core *c, json_object *row, const char *node, DrainVolume 
 
 int drain_list(Job *j, const Drain *d, const char *node, DrainVolumes *ret, struct storaged_error *err)
 {
-        const NodeCall call = { .node = node, .method = "GET", .path = { "storage", d->storage, "content" } };
+        const NodeCall call = {
+                .node = node, .method = "GET", .path = { "storage", d->storage, "content" }, .row_key = "volid"
+        };
         AUTO_JSON *rows = NULL;
         int r = call_node(j, &call, &rows, err); /* as root, who sees all volumes */
 
         if (r < 0)
                 return r;
         JSON_EACH (row, rows)
-                if (json_get_string(row, "volid") &&
-                    (VEC_PUSH(ret, (DrainVolume) { 0 }) < 0 ||
-                     read_volume(job_get_core(j), row, node, &ret->items[ret->n - 1]) < 0))
+                if (VEC_PUSH(ret, (DrainVolume) { 0 }) < 0 ||
+                    read_volume(job_get_core(j), row, node, &ret->items[ret->n - 1]) < 0)
                         return error_oom(err);
         return 0;
 }

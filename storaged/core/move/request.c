@@ -109,7 +109,7 @@ static int survey_plan(Job *j, const MoveSpec *spec, json_object **ret, struct s
 typedef struct MoveRequest {
         MoveSpec spec;
         StrList volumes;
-        char *storage, *format, *user, *round; /* the spec borrows these */
+        json_object *texts; /* owns the other strings of the spec */
 } MoveRequest;
 
 static void request_free(void *data)
@@ -119,10 +119,7 @@ static void request_free(void *data)
         if (!q)
                 return;
         strlist_deinit(&q->volumes);
-        free(q->storage);
-        free(q->format);
-        free(q->user);
-        free(q->round);
+        json_object_put(q->texts);
         free(q);
 }
 
@@ -131,16 +128,14 @@ static int request_init(MoveRequest *q, const MoveSpec *spec)
         for (size_t i = 0; spec->volumes[i]; i++)
                 if (strlist_adds(&q->volumes, spec->volumes[i]) < 0)
                         return -ENOMEM;
-        if (str_set(&q->storage, spec->storage) < 0 || str_set(&q->format, spec->format) < 0 ||
-            str_set(&q->user, spec->user) < 0 || str_set(&q->round, spec->round) < 0)
-                return -ENOMEM;
+        q->texts = TEXTS("storage", spec->storage, "format", spec->format, "user", spec->user, "round", spec->round);
         q->spec = *spec;
         q->spec.volumes = (const char *const *) q->volumes.items;
-        q->spec.storage = q->storage;
-        q->spec.format = q->format;
-        q->spec.user = q->user;
-        q->spec.round = q->round;
-        return 0;
+        q->spec.storage = json_get_string(q->texts, "storage");
+        q->spec.format = json_get_string(q->texts, "format");
+        q->spec.user = json_get_string(q->texts, "user");
+        q->spec.round = json_get_string(q->texts, "round");
+        return q->texts ? 0 : -ENOMEM;
 }
 
 static int request_run(Job *j, void *data, json_object **ret, struct storaged_error *err)

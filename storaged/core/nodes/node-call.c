@@ -39,6 +39,14 @@ static int make_path(const NodeCall *call, StrBuf *path)
         return strbuf_error(&query) < 0 ? -ENOMEM : strbuf_error(path);
 }
 
+static bool is_list(json_object *rows, const char *row_key)
+{
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                if (!json_get_string(json_get_row(rows, i), row_key))
+                        return false;
+        return json_object_is_type(rows, json_type_array);
+}
+
 int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, form = STRBUF_INIT;
@@ -59,6 +67,8 @@ int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storag
         if (r < 0)
                 return r;
         assert(answers.n == 1);
+        if (call->row_key && !is_list(answers.items[0].data, call->row_key))
+                return error_set(err, -EPROTO, "node '%s' sent an invalid list for %s", call->node, path.data);
         if (ret)
                 *ret = TAKE(answers.items[0].data);
         return 0;

@@ -13,6 +13,8 @@ typedef struct NodeCall {
         const char *path[6];                    /* the segments after /nodes/{node}, not encoded */
         struct storaged_pair query[6], form[8]; /* not encoded; a pair whose value is NULL is left out */
         const char *user;                       /* NULL: root@pam */
+        /* For a list: the text member that each row has. Any other answer is -EPROTO, and so is not taken as empty. */
+        const char *row_key;
 } NodeCall;
 
 /*

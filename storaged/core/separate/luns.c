@@ -91,6 +91,9 @@ static int count(Job *j, const char *node, const SeparateStorage *row, bool is_u
                 &(JobAction) { LUN_PLUGIN, "inventory", node, .is_question = true, .args = { { "changed", "all" } } },
                 &inventory, err);
 
+        /* A count of 0 is the proof that they are unmapped. */
+        if (n >= 0 && !json_object_is_type(json_get(inventory, "luns"), json_type_array))
+                return error_set(err, -EPROTO, "node '%s' sent an invalid list of its LUNs", node);
         for (size_t i = 0; n >= 0 && i < row->wwids.n; i++) {
                 json_object *lun = luns_find_in(inventory, row->wwids.items[i]);
 

@@ -211,7 +211,9 @@ static int set_group(Job *j, const Separation *s, bool is_wanted, struct storage
 
 static int list_content(Job *j, const Separation *s, json_object **ret, struct storaged_error *err)
 {
-        return job_node_call(j, &(NodeCall) { s->node, "GET", { "storage", s->target.storage, "content" } }, ret, err);
+        const NodeCall call = { s->node, "GET", { "storage", s->target.storage, "content" }, .row_key = "volid" };
+
+        return job_node_call(j, &call, ret, err);
 }
 
 int target_define(Job *j, void *separation, struct storaged_error *err)

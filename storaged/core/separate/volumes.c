@@ -141,15 +141,18 @@ static int note_moves(Separation *s, json_object *moves, const char **ret_busy)
 /* A move continues when the node that began it crashes. Its task exists before its journal does. */
 static int settle(Job *j, Separation *s, struct storaged_error *err)
 {
+        const NodeCall list_tasks = {
+                s->node, "GET", { "tasks" }, .query = { { "source", "active" }, { "limit", "0" } }, .row_key = "type"
+        };
+        const NodeCall list_moves = { s->node, "GET", { "moves" }, .row_key = "volume" };
+
         for (unsigned n = 0;; n++) {
                 AUTO_JSON *moves = NULL, *tasks = NULL;
                 const char *busy = NULL;
-                int r = job_node_call(j,
-                                      &(NodeCall) { s->node, "GET", { "tasks" }, .query = { { "source", "active" } } },
-                                      &tasks, err);
+                int r = job_node_call(j, &list_tasks, &tasks, err);
 
                 if (r >= 0)
-                        r = job_node_call(j, &(NodeCall) { s->node, "GET", { "moves" } }, &moves, err);
+                        r = job_node_call(j, &list_moves, &moves, err);
                 JSON_EACH (task, tasks)
                         if (str_eq(json_get_string(task, "type"), "imgmove") ||
                             str_eq(json_get_string(task, "type"), "imgcopy"))

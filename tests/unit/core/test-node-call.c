@@ -7,8 +7,10 @@
 #include <cmocka.h>
 #include <errno.h>
 
+#include "core/drain/parts.h"
 #include "core/nodes/links.h"
 #include "core/nodes/node-call.h"
+#include "core/separate/parts.h"
 #include "tests/unit/core/play.h"
 #include "wire/json-rows.h"
 
@@ -152,6 +154,46 @@ static void start_needs_a_upid(void **state)
         call = (NodeCall) { .node = "n2", .method = "POST", .path = { "x" } };
         (void) play_job(run_start);
         assert_string_equal(play->text, "node 'n2' did not start a task");
+}
+
+static int run_drain_list(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(drain_volumes_deinit) DrainVolumes volumes = { 0 };
+
+        (void) data, (void) ret;
+        return drain_list(j, &(Drain) { .storage = "old" }, "n2", &volumes, err);
+}
+
+static void invalid_list_does_not_count_as_empty(void **state)
+{
+        static const char *const answers[] = { "null", "{}", "'UPID'", "[null]", "[{'volid':'old:a'},{'size':1}]" };
+
+        (void) state;
+        for (size_t i = 0; i < ELEMENTSOF(answers); i++) {
+                SCRIPT(answers[i]);
+                (void) play_job(run_drain_list);
+                assert_string_equal(play->text, "node 'n2' sent an invalid list for /storage/old/content");
+        }
+        SCRIPT("[]");
+        (void) play_job(run_drain_list);
+        assert_int_equal(play->code, 0);
+}
+
+static int run_rescan(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return luns_rescan(j, "n2", &(SeparateStorage) { 0 }, err);
+}
+
+static void invalid_inventory_does_not_count_as_unmapped(void **state)
+{
+        (void) state;
+        SCRIPT("{}", "{}");
+        (void) play_job(run_rescan);
+        assert_string_equal(play->text, "node 'n2' sent an invalid list of its LUNs");
+        SCRIPT("{}", "{'luns':[]}");
+        (void) play_job(run_rescan);
+        assert_int_equal(play->code, 0);
 }
 
 static void progress_and_result_are_handed_on(void **state)
@@ -320,6 +362,8 @@ int main(void)
                 TEST(path_query_and_form_are_encoded),
                 TEST(call_whose_answer_is_lost_is_not_repeated),
                 TEST(start_needs_a_upid),
+                TEST(invalid_list_does_not_count_as_empty),
+                TEST(invalid_inventory_does_not_count_as_unmapped),
                 TEST(progress_and_result_are_handed_on),
                 TEST(share_is_scaled_and_never_shrinks),
                 TEST(log_is_copied_without_its_last_line),
