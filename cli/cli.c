@@ -378,10 +378,14 @@ static int run_words(Cli *c, char **words, int n)
         size_t used = 0;
         int r = verb_find(typed, (size_t) n, &c->verb, &used, &names);
 
-        if (r == VERB_FOUND)
-                return run_verb(c, words + used, n - (int) used);
-        help_refuse(r, typed, (size_t) n, used, &names);
-        return CLI_FAILED;
+        if (r != VERB_FOUND) {
+                help_refuse(r, typed, (size_t) n, used, &names);
+                return CLI_FAILED;
+        }
+        r = run_verb(c, words + used, n - (int) used);
+        if (r == CLI_USAGE && used < (size_t) n && strbuf_error(&names) == 0)
+                help_hint_action(names.data, words[used]);
+        return r;
 }
 
 /* For the Makefile. */

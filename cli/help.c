@@ -22,7 +22,7 @@ typedef struct Subject {
 
 /* The overview. Commands and self-explanatory groups stand under a subject, which is only a word for `pvesm help`. */
 static const Subject subjects[] = {
-        { "Storages", "status, add, set, remove, health, repair, manage, unmanage" },
+        { "Storages", "status, show, add, set, remove, health, repair, manage, unmanage" },
         { "Volumes", "list, info, path, alloc, free, resize, rename" },
         { "Copies", "snapshot, copy, clone, template" },
         { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
@@ -368,6 +368,20 @@ void help_refuse(int answer, const char *const *words, size_t n_words, size_t n_
                 (void) fprintf(stderr, "ERROR: unknown command '%s'; see `%s help%s%s`\n", typed.data, verb_program(),
                                *group ? " " : "", group);
         }
+}
+
+void help_hint_action(const char *name, const char *word)
+{
+        size_t len = 0;
+        const char *nearest;
+
+        if (!group_has_commands(name) || word[0] == '-' || strchr(word, ':')) /* an option or a volume */
+                return;
+        nearest = verb_suggest(name, word, &len);
+        if (nearest)
+                (void) fprintf(stderr, "did you mean '%s %.*s'?\n", verb_program(), (int) len, nearest);
+        else
+                (void) fprintf(stderr, "see `%s help %s`\n", verb_program(), name);
 }
 
 static void explain_all(void)

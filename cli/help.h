@@ -18,3 +18,5 @@ int help_find(char **words, int n, char *ret[static HELP_WORDS_MAX]);
 int help_run(Cli *c);
 /* Explains on stderr why verb_find() did not find a command; the arguments are what it took and returned. */
 void help_refuse(int answer, const char *const *words, size_t n_words, size_t n_used, const StrBuf *names);
+/* After a usage error of a command that is also a noun, as `snapshot`: its argument `word` may be a wrong action. */
+void help_hint_action(const char *name, const char *word);

@@ -196,10 +196,20 @@ bool nearest_offer(Nearest *n, const char *name, size_t len)
         return true;
 }
 
+/* Our word for an action that other programs call `word`. */
+static const char *standard_action(const char *word)
+{
+        if (str_eq(word, "create"))
+                return "add";
+        if (str_eq(word, "delete") || str_eq(word, "destroy"))
+                return "remove";
+        return str_eq(word, "modify") ? "set" : word;
+}
+
 const char *verb_suggest(const char *group, const char *word, size_t *ret_len)
 {
         size_t skip = *group ? strlen(group) + 1 : 0;
-        Nearest n = { .word = word };
+        Nearest n = { .word = skip > 0 ? standard_action(word) : word };
 
         VERB_EACH (v)
                 if (skip == 0 || verb_is_in_group(v->name, group))

@@ -8,6 +8,7 @@
 const Alias storage_aliases[] = {
         /* The rule's spelling of commands that keep a word of their own. */
         { "storage list", "status", VERB_EXACT | VERB_LISTED },
+        { "storage show", "show", VERB_EXACT | VERB_LISTED },
         { "storage add", "add", VERB_EXACT | VERB_LISTED },
         { "storage set", "set", VERB_EXACT | VERB_LISTED },
         { "storage remove", "remove", VERB_EXACT | VERB_LISTED },

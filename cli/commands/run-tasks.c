@@ -125,7 +125,7 @@ static int expand_short_id(Cli *c, const char *id)
                 upid = json_get_string(row, "upid");
         }
         if (!upid)
-                return cli_param_error(c, "upid", "no such task '%s': see task list, and use the same --node", id);
+                return cli_error("no such task: '%s'; see task list, and use the same --node", id);
         return args_set(&c->args, "upid", upid, NULL) < 0 ? cli_oom() : 0;
 }
 

@@ -98,8 +98,26 @@ class People(DaemonTest):
             self.assertIn("did you mean '--content'?", self.refused_with(line))
         self.assertNotIn("did you mean", str(self.refused_with("set st --server a")))
 
+    def test_a_wrong_action_gets_a_suggestion(self):
+        for line, hint in ((f"snapshot lst {DISK}", "did you mean 'pvesm snapshot list'?"),
+                           (f"snapshot delete {DISK} one", "did you mean 'pvesm snapshot remove'?"),
+                           (f"snapshot show {DISK}", "see `pvesm help snapshot`"),
+                           (f"snapshot {DISK}", "pvesm snapshot add <volume> <snapname> [OPTIONS]")):
+            self.assertEqual(self.refused_with(line)[-1], hint)
+        self.assertIn("did you mean 'pvesm vg add'?", self.d.pvesm("vg", "create", check=False).err)
+
+    def test_no_holder_does_not_mean_unused(self):
+        self.d.pvesm("alloc", "st", "100", "", "1M")
+        with open(f"{self.path}/images/100/vm-100-disk-0.raw", "r+b"):
+            self.assertIn("may still have the volume open", *self.terminal("holders", "st:100/vm-100-disk-0.raw"))
+
+    def test_storage_show(self):
+        shown = dict(line.replace(" ", "").split(":", 1) for line in self.d.pvesm("storage", "show", "st").lines)
+        self.assertEqual((shown["type"], shown["path"]), ("dir", self.path))
+
     def test_a_sentence_instead_of_an_empty_table(self):
-        for line, sentence, title in (("health st", "The storage has no problems.", "Severity"), ("alarm list", "No alarm is open.", "Alarm"),
+        for line, sentence, title in (("health st", "The storage has no problems.", "Severity"),
+                                      ("alarm list", "No alarm is open. Alarms are raised only while monitoring is active.", "Alarm"),
                                       ("task list", "No tasks were found.", "Start"), ("list st", "No volumes were found.", "Volid"),
                                       ("repair st", "There is nothing to repair.", "Severity")):
             self.assertEqual(self.terminal(*line.split()), [sentence])
@@ -126,7 +144,8 @@ class People(DaemonTest):
         upid = re.search(r"UPID:\S+", self.d.pvesm("task", "list").lines[1])[0]
         self.assertIn(upid, self.d.pvesm("task", "show", lines[1].split()[0]).out)
         self.assertIn(upid, self.terminal("task", "list", "--full")[1])
-        self.assertIn("no such task '00000000'", self.refused_with("task stop 00000000")[1])
+        r = self.d.pvesm("task", "stop", "00000000", check=False)
+        self.assertEqual((r.rc, r.err.split(";")[0]), (255, "no such task: '00000000'"), "as for an unknown UPID")
 
     def test_columns_survive_wide_and_combining_characters(self):
         os.makedirs(f"{self.path}/snippets", exist_ok=True)
