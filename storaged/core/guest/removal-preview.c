@@ -140,9 +140,11 @@ void removal_preview_query_guests(Core *c, const char *storage, reply_fn fn, voi
 
 void removal_preview_query(Core *c, const char *storage, reply_fn fn, void *userdata)
 {
-        JobSpec spec = {
-                .name = "remains", .id = storage, .run = removal_preview_run, .data = strdup(storage), .free_data = free
-        };
+        JobSpec spec = { .name = "removal-preview",
+                         .id = storage,
+                         .run = removal_preview_run,
+                         .data = strdup(storage),
+                         .free_data = free };
 
         job_begin(c, &spec, fn, userdata);
 }

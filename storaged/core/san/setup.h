@@ -25,7 +25,7 @@ int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
 
 /* --- setup-check.c */
 
-/* The dry run. Reply: a verdict (storage/verdict.h) with "locking". */
+/* The dry run. Reply: a verdict (storage/dry-run-result.h) with "locking". */
 void setup_check(Core *c, json_object *plan, reply_fn fn, void *userdata);
 /* The properties of the storage. 0 or -ENOMEM. */
 int setup_get_pairs(json_object *plan, Pairs *ret);

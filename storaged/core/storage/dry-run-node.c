@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * This node's part of a trial. That the storage fails is an answer, not an error: an error would reach the asking node
- * without its field and its cause.
+ * This node's part of a dry run. That the storage fails is an answer, not an error: an error would reach the asking
+ * node without its field and its cause.
  */
 #include <errno.h>
 

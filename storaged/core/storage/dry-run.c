@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A trial takes no lock and writes nothing to the cluster directory:
+ * A dry run takes no lock and writes nothing to the cluster directory:
  *
  *   check all fields → all nodes try it → the first that could writes a mark → the others look → it removes the mark
  *
@@ -157,7 +157,7 @@ static int take_secrets(DryRun *t, const Type *type, const DefinitionChange *cha
         return r;
 }
 
-/* An error about a field belongs in the verdict; any other ends the trial. */
+/* An error about a field belongs in the verdict; any other ends the dry run. */
 static int take_error(const DryRun *t, int r, const struct storaged_error *err)
 {
         if (r >= 0 || !err->param[0])
@@ -326,7 +326,7 @@ static int prove(Job *j, const DryRun *t, const StrList *nodes, struct storaged_
         return r;
 }
 
-/* `disable` does not count: whoever asks for a trial wants to know whether the storage works. */
+/* `disable` does not count: whoever asks for a dry run wants to know whether the storage works. */
 static int choose_nodes(const Core *c, const DryRun *t, StrList *ret)
 {
         size_t n = 0;
