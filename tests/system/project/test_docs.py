@@ -58,6 +58,8 @@ class Docs(unittest.TestCase):
             for path in re.findall(rf"`((?:{TREES})/[\w./*-]+)`", read(page)):
                 if not any(exists(top + re.sub("NAME|ROOM|TYPE", "*", path)) for top in ("", "storaged/", "tests/")):
                     absent.append(f"{page}: {path}")
+        for room, files in re.findall(r"^\| `(core/\w+)` \|.*\|(.*)\|$", read("docs/architecture.md"), re.M):
+            absent += [f"{room}: {name}" for name in re.findall(r"`([\w-]+\.[ch])`", files) if not exists(f"storaged/{room}/{name}")]
         self.assertEqual(absent, [])
 
     def test_every_page_is_in_the_readme(self):
