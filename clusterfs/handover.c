@@ -2,43 +2,13 @@
 /* Copies Corosync's configuration out of the tree. See the header. */
 #include "clusterfs/handover.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
-#include "base/parse.h"
 #include "wire/coroconf.h"
-
-uint64_t handover_config_version(const char *text, size_t len)
-{
-        static const char key[] = "config_version";
-        const char *end = text + len;
-
-        for (const char *p = text; p < end;) {
-                const char *eol = memchr(p, '\n', (size_t) (end - p));
-                const char *stop = eol ? eol : end;
-
-                while (p < stop && isblank((unsigned char) *p))
-                        p++;
-                if ((size_t) (stop - p) > sizeof(key) && memcmp(p, key, sizeof(key) - 1) == 0) {
-                        AUTO(freep) char *value = NULL;
-                        uint64_t v;
-
-                        p += sizeof(key) - 1;
-                        while (p < stop && (isblank((unsigned char) *p) || *p == ':'))
-                                p++;
-                        while (stop > p && isspace((unsigned char) stop[-1]))
-                                stop--;
-                        value = strndup(p, (size_t) (stop - p));
-                        return value && parse_u64(value, &v) == 0 ? v : 0;
-                }
-                p = eol ? eol + 1 : end;
-        }
-        return 0;
-}
 
 static int on_timer(sd_event_source *s, uint64_t usec, void *userdata)
 {
@@ -87,10 +57,10 @@ void handover_check(Handover *h, const Tree *t, bool is_writer)
 
         if (!conf)
                 return;
-        version = handover_config_version((const char *) conf->data, conf->size);
+        version = coroconf_scan_version((const char *) conf->data, conf->size);
         r = fs_read_file(h->path, OP_FILE_MAX, &own, &len);
         if (r == 0) {
-                own_version = handover_config_version(own, len);
+                own_version = coroconf_scan_version(own, len);
                 if (len == conf->size && memcmp(own, conf->data, len) == 0)
                         return;
         }

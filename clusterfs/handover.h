@@ -26,5 +26,3 @@ void handover_deinit(Handover *h);
 bool handover_has_cluster(const Tree *t);
 /* The tree may have a new corosync.conf. `is_writer`: it was changed on this node. */
 void handover_check(Handover *h, const Tree *t, bool is_writer);
-/* config_version of the text; 0: it has none. */
-uint64_t handover_config_version(const char *text, size_t len);

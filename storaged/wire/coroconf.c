@@ -155,6 +155,20 @@ bool coroconf_is_alone(const char *text)
         return n_addresses > 0 && n_nodes <= 1;
 }
 
+uint64_t coroconf_scan_version(const char *text, size_t len)
+{
+        AUTO(freep) char *copy = strndup(text, len);
+
+        for (char *rest = copy; rest;) {
+                const char *key = NULL, *value = NULL;
+                uint64_t version;
+
+                if (next_line(&rest, &key, &value) == LINE_VALUE && str_eq(key, "config_version"))
+                        return parse_u64(value, &version) >= 0 ? version : 0;
+        }
+        return 0;
+}
+
 /* --- writing */
 
 static const char *sort_key(json_object *o)

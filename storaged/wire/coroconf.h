@@ -18,6 +18,8 @@ int coroconf_parse(const char *text, json_object **ret, struct storaged_error *e
  * count, so a mistake elsewhere does not change the answer.
  */
 bool coroconf_is_alone(const char *text);
+/* The first config_version of a text, which may have mistakes elsewhere and need not end with NUL; 0: it has none. */
+uint64_t coroconf_scan_version(const char *text, size_t len);
 /* The text as Proxmox VE writes it: sorted, without comments. The caller frees it; NULL: out of memory. */
 char *coroconf_format(json_object *conf);
 /* -EINVAL if nodes, links and votes do not fit together. */

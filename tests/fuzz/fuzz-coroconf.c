@@ -24,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (coroconf_parse_link("link0", text, &link, NULL) == 0)
                 assert(!strpbrk(link.address, "{} \n"));
         (void) coroconf_is_alone(text);
+        (void) coroconf_scan_version((const char *) data, size);
         if (coroconf_parse(text, &conf, NULL) < 0)
                 return 0;
         (void) coroconf_verify(conf, NULL);

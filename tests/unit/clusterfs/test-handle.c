@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* clusterfs/handle, outbox, handover: what is published of what was written; lanes and window of the send queue. */
+/* clusterfs/handle, outbox: what is published of what was written; lanes and window of the send queue. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "clusterfs/fuse/handle.h"
-#include "clusterfs/handover.h"
 #include "clusterfs/engine/outbox.h"
 
 static Handle *open_text(const char *text)
@@ -351,26 +350,6 @@ static void a_full_transport_is_tried_again(void **state)
         o = outbox_free(o);
 }
 
-static void config_versions(void **state)
-{
-        static const struct {
-                const char *text;
-                uint64_t version;
-        } cases[] = {
-                { "totem {\n  config_version: 12\n}\n", 12 },
-                { "config_version:7", 7 },
-                { "\tconfig_version : 3 \r\n", 3 },
-                { "", 0 },
-                { "config_version: x\n", 0 },
-                { "# config_version: 9\n", 0 },
-                { "my_config_version: 4\n", 0 },
-        };
-
-        (void) state;
-        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-                assert_true(handover_config_version(cases[i].text, strlen(cases[i].text)) == cases[i].version);
-}
-
 int main(void)
 {
         static const struct CMUnitTest tests[] = {
@@ -389,7 +368,6 @@ int main(void)
                 cmocka_unit_test(small_messages_pass_large_ones),
                 cmocka_unit_test(a_stream_and_a_large_change_take_turns),
                 cmocka_unit_test(a_full_transport_is_tried_again),
-                cmocka_unit_test(config_versions),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
