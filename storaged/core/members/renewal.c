@@ -122,7 +122,7 @@ int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clea
 
 static bool has_left(const Core *c, const char *name)
 {
-        return !strstr(name, ".tmp.") && membership_is_settled(c->members) && !membership_find(c->members, name);
+        return membership_is_settled(c->members) && !membership_find(c->members, name);
 }
 
 static int check_gone(Job *j, void *line, struct storaged_error *err)
@@ -197,6 +197,12 @@ int job_renewal_run(Job *j, struct storaged_error *err)
         return r < 0 ? RENEWAL_E_PENDING : 0;
 }
 
+/* What job_record_list() leaves out is no work, because renew() would never remove it. */
+static bool is_record(const char *file)
+{
+        return file[0] != '.' && !strstr(file, ".tmp.");
+}
+
 /* 1, 0, or the error of the cluster directory. */
 static int has_work(const Core *c, bool is_patient)
 {
@@ -214,7 +220,7 @@ static int has_work(const Core *c, bool is_patient)
         if (r >= 0)
                 r = (is_patient ? fs_list_dir : fs_glance_dir)(dir, &leaving);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
-                if (has_left(c, leaving.items[i]))
+                if (is_record(leaving.items[i]) && has_left(c, leaving.items[i]))
                         return 1;
         if (r >= 0 || r == -ENOENT)
                 r = (is_patient ? fs_exists : fs_glance_exists)(next);

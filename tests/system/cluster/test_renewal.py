@@ -49,6 +49,13 @@ class Removal(LeavingTest):
         self.refused(n1.d.request("POST", "/nodes/n1/keys", {"action": "install", "key": "abc"}), 400, "key")
         self.check_comeback(n3, kept, [n1, n2])
 
+    def test_stray_file_is_no_unfinished_renewal(self):
+        n1, _, _ = self.form_cluster()
+        n1.path(OURS + "leaving").mkdir()
+        for name in ".n4.swp", "n4.tmp.17":
+            n1.path(OURS + "leaving/" + name).touch()
+        self.assertNotIn("KEYS_NOT_RENEWED", [row["code"] for row in n1.d.get("/nodes/n1/doctor")])
+
 
 class Interrupted(LeavingTest):
     def begin(self):
