@@ -25,6 +25,7 @@
 #include "base/str.h"
 #include "cli/follow.h"
 #include "tests/unit/scratch.h"
+#include "wire/frame.h"
 
 #define NODE "/api2/json/nodes/localhost"
 #define UPID "UPID:n1:00000001:00000002:00000003:imgcopy:st:root@pam:"
@@ -689,15 +690,31 @@ static void interrupt_stops_the_task(void **state)
 
 static pthread_t worker;
 
-static int connect_to(const char *request)
+static int connect_as(const char *request, int type)
 {
         struct sockaddr_un a = { .sun_family = AF_UNIX };
         const char *path = strstr(request, "unix:///") + 7;
-        int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+        AUTO(closep) int fd = socket(AF_UNIX, type, 0);
 
         (void) snprintf(a.sun_path, sizeof(a.sun_path), "%.*s", (int) strcspn(path, "& "), path);
-        assert_int_equal(connect(fd, (struct sockaddr *) &a, sizeof(a)), 0);
-        return fd;
+        return connect(fd, (struct sockaddr *) &a, sizeof(a)) < 0 ? -errno : TAKE_FD(fd);
+}
+
+/* For root, pvesm offers to hand a regular file over. This worker asks for a stream instead. */
+static int connect_to(const char *request)
+{
+        AUTO(closep) int peer = connect_as(request, SOCK_STREAM);
+        int fds[2];
+
+        if (peer >= 0)
+                return TAKE_FD(peer);
+        assert_int_equal(peer, -EPROTOTYPE);
+        peer = connect_as(request, SOCK_SEQPACKET);
+        assert_true(peer >= 0);
+        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+        assert_true(frame_send(peer, FRAME_ASK, 0, NULL, 0, fds[1]) >= 0);
+        (void) close(fds[1]);
+        return fds[0];
 }
 
 static void *send_stream(void *userdata)
