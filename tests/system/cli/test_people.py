@@ -187,7 +187,8 @@ class People(DaemonTest):
         self.assertNotIn("other", self.d.pvesm("pool", "show", "p").out)
         self.assertEqual(self.d.pvesm("role", "show", "r").out, "Sys.Audit\n")
         code = totp(time.time(), "A" * 32)
-        self.d.pvesm("user", "tfa", "add", "ann@pve", "--type", "totp", "--description", "old", "--totp", f"otpauth://totp/a?secret={'A' * 32}", "--value", code)
+        self.d.pvesm("user", "tfa", "add", "ann@pve", "--type", "totp", "--description", "old",
+                     "--totp", f"otpauth://totp/a?secret={'A' * 32}", "--value", code)
         factor = self.d.get("/access/tfa/ann@pve")[0]["id"]
         self.d.pvesm("user", "tfa", "set", "ann@pve", "--id", factor, "--description", "phone")
         self.assertIn("phone", self.d.pvesm("user", "tfa", "show", "ann@pve", "--id", factor).out)
