@@ -29,7 +29,7 @@ def named_steps():
         found |= {"dir." + name for name in re.findall(r'\bstore_fault\([a-z_>-]+, "([^"]+)"', text)}
     elsewhere = ("lease.", "ticket.", "takeover.", "lun.", "ceph.")  # test_migrate, test_takeover, lab_lun, test_ceph_admin
     elsewhere += ("move.", "drain.", "guest.", "member.", "join.", "rotate.", "isolate.", "separate.", "cutoff.")
-    elsewhere += ("dir.chain.", "manage.")  # test_chain_live, test_manage
+    elsewhere += ("dir.chain.", "manage.", "backup.")  # test_chain_live, test_manage, test_restore
     return sorted(s for s in found if not s.startswith(elsewhere))
 
 

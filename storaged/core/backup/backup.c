@@ -5,11 +5,14 @@
 
 #include <time.h>
 
+#include "base/fault.h"
+#include "base/log.h"
 #include "core/backup/rules.h"
 #include "core/job/thread.h"
 #include "wire/tar.h"
 
 #define LIST_TIMEOUT_S 60
+#define ROUNDS_MAX 5
 
 typedef struct Reading {
         const char *file;
@@ -67,11 +70,13 @@ int job_backup_list(Job *j, StrList *ret, struct storaged_error *err)
 
 typedef struct Packing {
         StrBuf plain, *packed;
+        json_object *guests; /* those that it has: {"/100.conf": 1} */
 } Packing;
 
 static void packing_deinit(Packing *p)
 {
         strbuf_deinit(&p->plain);
+        json_object_put(p->guests);
 }
 
 static int compress_all(void *data, atomic_bool *is_ending, struct storaged_error *err)
@@ -89,22 +94,54 @@ static int refuse_size(Job *j, struct storaged_error *err)
                          job_get_core(j)->paths.cluster, BACKUP_PLAIN_MAX >> 20, BACKUP_PACKED_MAX >> 20);
 }
 
-int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err)
+static int add_file(Job *j, Packing *p, const char *file, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        char shown[128];
+        size_t len = 0;
+        int r;
+
+        if (!backup_is_valid_path(file)) {
+                log_warning("the backup leaves out '%s', because a restore would refuse that name",
+                            str_show(file, strlen(file), shown, sizeof(shown)));
+                return 0;
+        }
+        r = job_backup_read(j, file, &text, &len, err);
+        if (!text)
+                return r;
+        tar_add(&p->plain, file, text, len, backup_get_mode(file), (uint64_t) time(NULL));
+        return backup_get_rule(file).is_guest && json_add_int(p->guests, strrchr(file, '/'), 1) < 0 ? error_oom(err)
+                                                                                                    : 0;
+}
+
+/* Adds all files, or only the guests that the backup still lacks. Returns 1 if there were any, else 0 or an error. */
+static int add_files(Job *j, Packing *p, bool is_first, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        AUTO(packing_deinit) Packing p = { .packed = ret };
         int r = job_backup_list(j, &files, err);
+        bool has_found = false;
 
-        for (size_t i = 0; r >= 0 && i < files.n && p.plain.len < BACKUP_PLAIN_MAX; i++) {
-                AUTO(freep) char *text = NULL;
-                size_t len = 0;
+        (void) fault_point("backup.listed");
+        for (size_t i = 0; r >= 0 && i < files.n && p->plain.len < BACKUP_PLAIN_MAX; i++) {
+                const char *file = files.items[i];
+                const BackupRule rule = backup_get_rule(file);
 
-                if (backup_get_rule(files.items[i]).is_saved)
-                        r = job_backup_read(j, files.items[i], &text, &len, err);
-                if (text)
-                        tar_add(&p.plain, files.items[i], text, len, backup_get_mode(files.items[i]),
-                                (uint64_t) time(NULL));
+                if (is_first ? rule.is_saved : rule.is_guest && !json_get(p->guests, strrchr(file, '/'))) {
+                        has_found = true;
+                        r = add_file(j, p, file, err);
+                }
         }
+        return r < 0 ? r : has_found;
+}
+
+int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err)
+{
+        AUTO(packing_deinit) Packing p = { .packed = ret, .guests = json_object_new_object() };
+        int r = 1;
+
+        /* The file of a guest that migrates meanwhile is no longer where it was listed. */
+        for (unsigned round = 0; r > 0 && round < ROUNDS_MAX; round++)
+                r = add_files(j, &p, round == 0, err);
         if (r >= 0)
                 r = job_thread(j, "compressing the backup", compress_all, &p, err);
         return r >= 0 && (p.plain.len > BACKUP_PLAIN_MAX || ret->len > BACKUP_PACKED_MAX) ? refuse_size(j, err) : r;

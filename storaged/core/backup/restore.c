@@ -12,6 +12,7 @@
 #include "core/backup/rules.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
+#include "core/guest/inventory.h"
 #include "core/job/thread.h"
 #include "core/nodes/removed.h"
 #include "core/volume/lease.h"
@@ -155,45 +156,80 @@ static int survey(Job *j, Restore *x, struct storaged_error *err)
 
 /* --- storage.cfg */
 
-/* Of the storages that would be lost or become something else. */
+/* The storages that the backup lacks, or defines as something else. */
+typedef struct Losses {
+        StrList ids;
+        StrList keys; /* the property that differs; "": the backup lacks the storage */
+} Losses;
+
+static void losses_deinit(Losses *lost)
+{
+        strlist_deinit(&lost->ids);
+        strlist_deinit(&lost->keys);
+}
+
+static int refuse_loss(const Losses *lost, size_t i, const char *guest, struct storaged_error *err)
+{
+        const char *key = lost->keys.items[i];
+
+        return error_set(err, -EBUSY,
+                         "storage '%s' is in use%s%s, but the backup %s%s: leave storage.cfg out with --only, or "
+                         "remove the storage first",
+                         lost->ids.items[i], guest ? " by guest " : "", guest ?: "",
+                         *key ? "gives it another " : "lacks it", key);
+}
+
 static int check_unused(Core *c, void *data, struct storaged_error *err)
 {
-        const StrList *lost = data;
+        const Losses *lost = data;
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < lost->n; i++) {
+        for (size_t i = 0; r >= 0 && i < lost->ids.n; i++) {
                 AUTO(record_list_deinit) RecordList leases = { 0 };
-                const char *id = lost->items[i];
+                const char *id = lost->ids.items[i];
 
                 r = lease_list(&c->paths, id, false, &leases, err) ?: lease_list(&c->paths, id, true, &leases, err);
                 if (r >= 0 && (leases.n > 0 || record_exists(&c->paths, RECORD_DRAIN, id) != 0))
-                        r = error_set(
-                                err, -EBUSY,
-                                "storage '%s' is in use, but the backup lacks it or gives it another type: remove "
-                                "the storage first, or leave storage.cfg out with --only",
-                                id);
+                        r = refuse_loss(lost, i, NULL, err);
         }
         return r;
 }
 
-/* The old definitions would give the node its shared storages back. */
+/* A guest has no lease while it is stopped, or on a storage that Proxmox VE activates by itself. */
+static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *err)
+{
+        const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .trusts_configs = true };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = lost->ids.n > 0 ? job_inventory(j, &query, &guests, err) : 0;
+
+        for (size_t i = 0; r >= 0 && i < lost->ids.n; i++)
+                INVENTORY_EACH (g, &guests)
+                        GUEST_EACH_NEED (n, g)
+                                if (volid_is_on(n->volid, lost->ids.items[i]))
+                                        return refuse_loss(lost, i, g->id, err);
+        return r;
+}
+
+/* The old definitions would give the node its shared storages back. Once it has left, it has only its own journal. */
 static int check_no_separation(Job *j, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList journals = { 0 };
-        int r = job_record_list(j, RECORD_SEPARATION, &journals, err);
+        int r = job_record_list(j, RECORD_SEPARATION, &journals, err)
+                        ?: job_record_list(j, RECORD_SEPARATION_COPY, &journals, err);
 
         for (size_t i = 0; r >= 0 && i < journals.n; i++)
                 if (!str_eq(json_get_string(journals.items[i].data, "state"), "done"))
                         r = error_set(
                                 err, -EBUSY,
                                 "node '%s' is being separated: finish or abort that before you restore storage.cfg",
-                                journals.items[i].name);
+                                journals.items[i].name ?: job_get_core(j)->node);
         return r;
 }
 
-static int check_storages(Job *j, const StrBuf *text, struct storaged_error *err)
+/* Guests count only before the restore has added its own. */
+static int check_storages(Job *j, const StrBuf *text, bool with_guests, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList lost = STRLIST_INIT;
+        AUTO(losses_deinit) Losses lost = { STRLIST_INIT, STRLIST_INIT };
         AUTO(config_freep) Config *old = NULL;
         const Core *c = job_get_core(j);
         int r = job_read_config(j, err);
@@ -206,11 +242,13 @@ static int check_storages(Job *j, const StrBuf *text, struct storaged_error *err
                 return error_set(err, -EBADMSG, "storage.cfg of the backup is damaged: %s", old->foreign);
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *now = c->config->storages[i], *then = config_find(old, now->id);
+                const char *key = then ? restore_find_difference(now, then) : "";
 
-                if ((!then || !str_eq(then->type_name, now->type_name)) && strlist_adds(&lost, now->id) < 0)
+                if (key && (strlist_adds(&lost.ids, now->id) < 0 || strlist_adds(&lost.keys, key) < 0))
                         return error_oom(err);
         }
-        return job_aside(j, check_unused, &lost, err) ?: check_no_separation(j, err);
+        r = job_aside(j, check_unused, &lost, err) ?: check_no_separation(j, err);
+        return r < 0 || !with_guests ? r : check_no_guests(j, &lost, err);
 }
 
 /* --- one file */
@@ -287,7 +325,7 @@ static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLoc
         if (rule.is_guest && json_add_int(x->guests, base, 1) < 0)
                 return error_oom(err);
         if (str_eq(m->name, BACKUP_STORAGES))
-                r = check_storages(j, &content, err);
+                r = check_storages(j, &content, !lock, err);
         if (r >= 0 && lock)
                 r = job_write(j, m->name, &content, lock, err);
         if (r >= 0 && lock)

@@ -19,7 +19,8 @@ static const struct {
           LEFT_OUT("this release does not know what it would start or block") },
         { "priv/storage/* priv/ceph/*", SECRET },
         { "nodes/*/qemu-server/*.conf nodes/*/lxc/*.conf nodes/*/openvz/*.conf", GUEST },
-        { ".* *.tmp.* *.new ha/manager_status ha/crm_commands nodes/*/lrm_status", LEFT_OUT(TRANSIENT) },
+        { ".* *.tmp.* *.new authkey.pub.old ha/manager_status ha/crm_commands nodes/*/lrm_status",
+          LEFT_OUT(TRANSIENT) },
         { "local local/* qemu-server qemu-server/* lxc lxc/* openvz openvz/*",
           LEFT_OUT("it is a link of the file system") },
         { "corosync.conf",
@@ -28,7 +29,7 @@ static const struct {
             .reason = "the members of the cluster change only with pvecm" } },
         { "ha/*",
           { .restore = RESTORE_NAMED, .is_saved = true, .reason = "it would start guests: name it with --only" } },
-        { "authkey.pub* pve-root-ca.pem pve-www.key priv/authkey.key priv/pve-root-ca.* priv/authorized_keys "
+        { "authkey.pub pve-root-ca.pem pve-www.key priv/authkey.key priv/pve-root-ca.* priv/authorized_keys "
           "priv/known_hosts priv/*.keyring ceph.conf nodes/*/*.pem nodes/*/*.key nodes/*/ssh_known_hosts",
           KEY },
 };
@@ -95,10 +96,35 @@ static int compare_members(const void *a, const void *b)
         return str_eq(x, BACKUP_STORAGES) - str_eq(y, BACKUP_STORAGES) ?: strcmp(x, y);
 }
 
-static bool is_inside(const char *name)
+bool backup_is_valid_path(const char *file)
 {
-        return *name && !str_has_control(name) && json_is_utf8(name, strlen(name)) &&
-               !matches("/* *//* . ./* */. */./* .. ../* */.. */../*", name);
+        return *file && !str_has_control(file) && !matches("/* *//* . ./* */. */./* .. ../* */.. */../*", file);
+}
+
+/* NULL unless the name begins with the cluster directory, as it does in an archive that was made from the root. */
+static const char *skip_cluster_directory(const char *name)
+{
+        return str_skip(str_skip(name, "./") ?: str_skip(name, "/") ?: name, "etc/pve/");
+}
+
+static int make_relative(Tar *t, struct storaged_error *err)
+{
+        bool is_from_root = false;
+        char shown[128];
+
+        VEC_EACH (m, &t->members)
+                is_from_root |= skip_cluster_directory(m->name) != NULL;
+        VEC_EACH (m, &t->members) {
+                const char *inner = is_from_root ? skip_cluster_directory(m->name) : str_skip(m->name, "./") ?: m->name;
+
+                if (!inner || !backup_is_valid_path(inner))
+                        return error_set(err, -EBADMSG,
+                                         "the archive has the invalid path '%s', so nothing was restored: make one of "
+                                         "/etc/pve alone, without that file",
+                                         str_show(m->name, strlen(m->name), shown, sizeof(shown)));
+                (void) memmove(m->name, inner, strlen(inner) + 1);
+        }
+        return 0;
 }
 
 /* Whether it is there twice, or one of its directories is a file. */
@@ -124,19 +150,14 @@ int backup_check_archive(Tar *t, struct storaged_error *err)
 {
         bool is_ours = false;
         char shown[128];
+        int r = make_relative(t, err);
 
-        for (size_t i = 0; i < t->members.n; i++) {
-                char *name = t->members.items[i].name;
-                const char *inner = str_skip(name, "./etc/pve/") ?: str_skip(name, "etc/pve/") ?: str_skip(name, "./") ?: name;
-
-                if (!is_inside(inner))
-                        return error_set(err, -EBADMSG, "the archive has the invalid path '%s': nothing was restored",
-                                         str_show(name, strlen(name), shown, sizeof(shown)));
-                (void) memmove(name, inner, strlen(inner) + 1);
+        if (r < 0)
+                return r;
+        VEC_EACH (m, &t->members)
                 is_ours |= matches(BACKUP_STORAGES
                                    " user.cfg datacenter.cfg corosync.conf priv/storaged/* nodes/*/*/*.conf",
-                                   name);
-        }
+                                   m->name);
         if (!is_ours)
                 return error_set(
                         err, -EBADMSG,
@@ -185,6 +206,20 @@ enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *f
         *ret_reason =
                 rule->is_guest ? "the guest's disks may have changed since" : "an older version would be wrong now";
         return RESTORE_KEEP;
+}
+
+const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then)
+{
+        if (!str_eq(now->type_name, then->type_name))
+                return "type";
+        for (size_t i = 0; now->type && !now->broken && i < now->type->n_properties; i++) {
+                const Property *p = &now->type->properties[i];
+
+                if ((p->flags & STORAGED_PROPERTY_FIXED) &&
+                    !str_eq(storage_config_get(now, p->name) ?: "0", storage_config_get(then, p->name) ?: "0"))
+                        return p->name;
+        }
+        return NULL;
 }
 
 void restore_unlock_guest(const char *text, size_t len, StrBuf *ret)

@@ -4,6 +4,7 @@
  * What a backup and a restore do with a file of the cluster directory. For storaged's own records their table says so
  * (core/job/record.h); the other files belong to Proxmox VE or to the administrator. Pure.
  */
+#include "core/config/config.h"
 #include "core/job/record.h"
 #include "wire/tar.h"
 
@@ -26,6 +27,8 @@ unsigned backup_get_mode(const char *file);
 /* The cluster lock under which others change the file; false if there is none. */
 bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX]);
 
+/* False if it leads out of the cluster directory, or has a control character. */
+bool backup_is_valid_path(const char *file);
 /*
  * Makes the names relative to the cluster directory and sorts them, storage.cfg last. -EBADMSG: one leads out of that
  * directory, two collide, or it is an archive of something else.
@@ -46,5 +49,10 @@ typedef struct RestoreFacts {
 
 /* *ret_reason is set for RESTORE_KEEP and RESTORE_SKIP. */
 enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *facts, const char **ret_reason);
+/*
+ * "type", or a property that can't be changed, if it makes another storage of `now`; else NULL. A definition that is
+ * broken may get any properties. The name belongs to the schema.
+ */
+const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then);
 /* Appends a guest's configuration without the lock of a migration or a backup, which has ended long ago. */
 void restore_unlock_guest(const char *text, size_t len, StrBuf *ret);

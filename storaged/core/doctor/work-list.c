@@ -35,7 +35,8 @@ static bool is_online(const Core *c, const char *node)
         return str_eq(node, c->node) || (m && m->is_online);
 }
 
-/* A record still says "running" after its task was killed. */
+/* A record still says "running" after its task was killed. A task that has succeeded did so after the record was read.
+ */
 static void check_task(Job *j, Work *w)
 {
         AUTO(task_status_deinit) TaskStatus status = { 0 };
@@ -46,7 +47,7 @@ static void check_task(Job *j, Work *w)
                 return;
         if (is_online(job_get_core(j), w->node))
                 r = job_task_status(j, &(NodeTask) { w->node, w->upid }, &status, &why);
-        if (r < 0 || status.state != TASK_RUNNING)
+        if (r < 0 || status.state == TASK_FAILED)
                 w->state = r >= 0 || r == -ENOENT ? WORK_STOPPED : WORK_UNKNOWN;
 }
 
@@ -69,8 +70,10 @@ static int list_all(Job *j, WorkList *list, struct storaged_error *err)
         doctor_ask_nodes(j, "/work", &answers);
         for (size_t i = 0; r >= 0 && i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
+                const char *reason =
+                        a->err.code == -ENOENT ? "its release can't list its own journals: upgrade it" : a->err.text;
 
-                r = a->data ? work_list_parse(list, a->data) : add_node(list, a->node, a->err.text);
+                r = a->data ? work_list_parse(list, a->data) : add_node(list, a->node, reason);
         }
         members = membership_get_members(job_get_core(j)->members, &n);
         for (size_t i = 0; r >= 0 && i < n; i++)
@@ -158,7 +161,7 @@ void check_records(Doctor *d)
 
         if (r >= 0)
                 r = job_aside(d->job, load_shared, &list, &err);
-        for (size_t i = 0; r >= 0 && i < list.n && i < DOCTOR_ROWS_MAX; i++) {
+        for (size_t i = 0; r >= 0 && i < list.n && n < (int) DOCTOR_ROWS_MAX; i++) {
                 Work *w = &list.items[i];
 
                 if (!str_eq(w->node, d->node))
@@ -190,11 +193,13 @@ void check_work_before_upgrade(Doctor *d)
         d->check = "work";
         if (list_all(d->job, &list, &err) < 0)
                 doctor_row(d, "info", "CHECK_FAILED", NULL, NULL, "can't list the unfinished work: %s", err.text);
-        for (size_t i = 0; i < list.n && i < DOCTOR_ROWS_MAX; i++) {
+        for (size_t i = 0, n = 0; i < list.n && n < DOCTOR_ROWS_MAX; i++) {
                 const Work *w = &list.items[i];
 
                 if (w->state != WORK_RUNNING && !str_eq(w->kind, "node") &&
-                    !str_eq(w->kind, record_kinds[RECORD_TICKET].work))
+                    !str_eq(w->kind, record_kinds[RECORD_TICKET].work)) {
                         report(d, "info", "WORK_UNFINISHED", w, "is unfinished");
+                        n++;
+                }
         }
 }

@@ -62,6 +62,13 @@ class Objects(AccessTest):
         self.denied(admin, "PUT", "/access/users/root@pam", {"keys": "GEZDGNBVGY3TQOJQ"}, "only root@pam")
         admin.put("/access/users/root@pam", keys="x", comment="as a form sends it")
 
+    def test_only_root_backs_up_and_restores(self):
+        for client in self.account("admin", "/ Administrator"), self.token("root@pam", "all", privsep=0):
+            for method in "GET", "POST":
+                self.assertEqual(client.request(method, "/cluster/config-backup").status, 403)
+        self.assertEqual(self.account("ann", "/ PVEAuditor").get("/cluster/work"), [])
+        self.denied(self.account("bob", "/storage Administrator"), "GET", "/cluster/work")
+
     def test_answers_have_the_types_that_clients_expect(self):
         self.populate()
         os.makedirs(os.path.join(self.root, "etc/pve/nodes/n1/lxc"))

@@ -8,7 +8,7 @@ import sys
 import tarfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, needs_root, run, tmpfs, wait_until  # noqa: E402
+from harness import NODE, DaemonTest, main, needs_root, run, tmpfs, wait_until  # noqa: E402
 
 OURS = "priv/storaged/"
 
@@ -160,6 +160,52 @@ class Restore(RecordTest):
         os.unlink(f"{self.pve}/{OURS}separate/n2.json")
         self.assertEqual(self.restore(), {"storage.cfg": "replace"})
 
+    def test_a_stopped_guest_keeps_the_storage_that_it_has_moved_to(self):
+        guest = f"nodes/{NODE}/qemu-server/100.conf"
+        disk = self.d.alloc("old", 100)
+        self.put(guest, f"scsi0: {disk}\n")
+        self.back_up()
+        self.d.add_dir("later", shared=1, content="images")
+        self.d.pvesm("move", disk, "later", "--delete")
+        self.assertIn("later:", self.text(guest))
+        self.restore_refused("storage 'later' is in use by guest 100, but the backup lacks it", "--dry-run")
+        self.restore_refused("storage 'later' is in use by guest 100, but the backup lacks it")
+
+    def test_a_storage_in_use_stays_where_it_is(self):
+        self.back_up()
+        self.d.delete("/storage/old")
+        self.d.add_dir("old", path=self.tmp + "/elsewhere", shared=1, content="images")
+        disk = self.d.alloc("old", 100)
+        self.d.pvesm("activate", disk)
+        self.restore_refused("storage 'old' is in use, but the backup gives it another path")
+        self.put("storage.cfg", self.text("storage.cfg").replace(f"path {self.tmp}/elsewhere", "paht /typo"))
+        self.assertEqual(self.restore()["storage.cfg"], "replace", "a broken definition may be repaired")
+
+    def test_a_node_that_is_leaving_gets_no_storages_back(self):
+        self.back_up()
+        self.d.delete("/storage/old")
+        with open(self.root + "/var/lib/storaged/separate.json", "w", encoding="utf-8") as f:
+            f.write(f'{{"version":1,"node":"{NODE}","storage":"new","state":"failed"}}')
+        self.restore_refused(f"node '{NODE}' is being separated")
+
+    def test_odd_names_do_not_spoil_a_backup(self):
+        latin1 = os.fsdecode(b"Gr\xfc\xdfe.txt")
+        for name in (latin1, "storage.cfg\r", "authkey.pub.old"):
+            self.put(name, "x")
+        self.back_up()
+        self.assertIn("the backup leaves out 'storage.cfg", self.d.log)
+        self.lose_everything()
+        self.assertEqual(set(self.restore().values()), {"add"})
+        self.assertEqual(self.text(latin1), "x")
+        self.assertFalse(self.has("authkey.pub.old"), "a key that was replaced")
+
+    def test_an_archive_of_the_host_stays_out(self):
+        for root in ("", "./", "/"):
+            self.pack((root + "etc/hosts", b"x"), (root + "etc/pve/user.cfg", b""))
+            self.restore_refused(f"invalid path '{root}etc/hosts'")
+            self.pack((root + "etc/pve/user.cfg", b""))
+            self.assertEqual(self.restore("--dry-run"), {"user.cfg": "add"})
+
     def test_a_bad_archive_changes_nothing(self):
         good = ("user.cfg", b"user:ann@pve:1:0::::::\n")
         for name in ("../escaped", self.tmp + "/escaped", "a/../../escaped", "a//b", "a\nb", "x" * 200 + "/../../escaped"):
@@ -228,6 +274,13 @@ class Work(RecordTest):
         self.assertEqual((work["state"], work["since"]), ("stopped", 1))
         self.d.pvesm(*work["undo"].split()[1:], "--keep")
         self.assertEqual(self.d.get("/cluster/work"), [])
+
+    def test_work_that_has_just_succeeded_has_not_stopped(self):
+        upid = self.d.delete(self.d.at("old", "/content/" + self.d.alloc("old", 100)))
+        self.d.done(upid)
+        self.put(OURS + "drains/old.json", f'{{"version":1,"storage":"old","to":["new"],"user":"root@pam","node":"{NODE}",'
+                 f'"upid":"{upid}","state":"running"}}')  # as it was read a moment before the end
+        self.assertEqual(self.findings("/cluster/doctor", "WORK_STOPPED"), [])
 
     def test_a_join_without_progress_is_stuck(self):
         journal = os.path.join(self.root, "var/lib/storaged/join.json")
