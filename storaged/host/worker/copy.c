@@ -330,7 +330,8 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
                 return fail(e, -EFBIG, NULL, true, offset);
         if (e->copy->content == COPY_TO_EARLIER && !k->is_target_zero)
                 r = d->ops->read(d, t->old, part, offset);
-        if (r >= 0 && d->is_in_order)
+        /* The end comes last, so that a growing file does not look complete before it is. */
+        if (r >= 0 && (d->is_sequential || offset + n >= d->size))
                 r = wait_for_turn(t);
         for (size_t at = 0, end; r >= 0 && at < part; at = end + grain) {
                 for (end = at; end < part && grain_differs(t, k, MIN(grain, part - end), end);)

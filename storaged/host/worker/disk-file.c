@@ -53,9 +53,17 @@ static int file_read(Disk *d, void *buf, size_t n, uint64_t offset)
         return transfer(d, buf, n, offset, false);
 }
 
+/* The kernel lets only one thread write to a file's pages, and the others would spin. */
 static int file_write(Disk *d, const void *buf, size_t n, uint64_t offset)
 {
-        return transfer(d, (char *) buf, n, offset, true);
+        int r;
+
+        if (d->is_direct || d->is_device)
+                return transfer(d, (char *) buf, n, offset, true);
+        (void) pthread_mutex_lock(&d->write_mutex);
+        r = transfer(d, (char *) buf, n, offset, true);
+        (void) pthread_mutex_unlock(&d->write_mutex);
+        return r;
 }
 
 static int file_zero(Disk *d, size_t n, uint64_t offset)
@@ -75,7 +83,9 @@ static int file_find_run(Disk *d, uint64_t offset, DiskRun *run)
         off_t at = (off_t) (d->base + offset), next;
         struct stat st;
 
-        if (d->is_device)
+        /* tmpfs looks at every page to find a hole. */
+        if (d->is_device ||
+            (d->is_in_memory && fstat(d->fd, &st) == 0 && st.st_size > at && st.st_blocks * 512 >= st.st_size))
                 return 0;
         next = lseek(d->fd, at, SEEK_DATA);
         /* The end of a file that was truncated meanwhile is no hole: reading it fails. */
@@ -147,8 +157,6 @@ static int describe(Disk *d, struct storaged_error *err)
         if (!d->is_in_memory && d->base % DISK_ALIGNMENT == 0)
                 d->direct_fd = open(again, (fcntl(d->fd, F_GETFL) & O_ACCMODE) | O_DIRECT | O_CLOEXEC);
         d->is_direct = d->direct_fd >= 0;
-        /* The kernel lets only one thread write to a file's pages, and the others would spin. */
-        d->is_in_order = d->is_file && !d->is_direct;
         return 0;
 }
 

@@ -19,6 +19,8 @@
 
 #define EXTENT_MAX (1ull << 31)
 #define EVICT_EVERY (16u << 20)
+/* qemu-nbd allocates a buffer for each request. By default, getting fresh pages for it takes half of its time. */
+#define KEEP_BUFFERS "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=4194304:glibc.malloc.trim_threshold=16777216"
 
 static int nbd_result(int r)
 {
@@ -110,6 +112,7 @@ static int add_connection(Disk *d, const char **argv, const char *socket, struct
                         nbd.close(h);
                 return -EIO;
         }
+        (void) setsockopt(nbd.aio_get_fd(h), SOL_SOCKET, SO_SNDBUF, &(int) { DISK_CHUNK }, sizeof(int)); /* for speed */
         d->ops = &ops;
         d->size = (uint64_t) size;
         d->handles[d->n_handles++] = h;
@@ -169,9 +172,10 @@ static bool can_bypass_cache(Disk *d, bool drops_cache)
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err)
 {
-        const char *argv[12] = { "qemu-nbd", "--shared=8", is_writable ? "--discard=unmap" : "--read-only" };
+        const char *argv[14] = { "env", KEEP_BUFFERS, "qemu-nbd", "--shared=8",
+                                 is_writable ? "--discard=unmap" : "--read-only" };
         char load[256];
-        size_t n = 3;
+        size_t n = 5;
         int r = libnbd_load(err);
 
         _Static_assert(2 * DISK_CONNECTIONS <= 8, "two workers may be connected");

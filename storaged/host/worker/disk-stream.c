@@ -139,5 +139,5 @@ void disk_open_stream(Disk *d, int fd, uint64_t size, bool is_sparse)
         d->name = "the stream";
         d->stream_fd = fd;
         d->size = size;
-        d->is_sequential = d->is_in_order = true;
+        d->is_sequential = true;
 }

@@ -4,6 +4,7 @@
  * What the copy engine reads and writes: a file or device, an image behind qemu-nbd, a plugin's functions, or a stream.
  * Several threads may read and write a disk at once, unless it says otherwise.
  */
+#include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -45,7 +46,6 @@ struct Disk {
         uint64_t size;
         bool is_shared;     /* set before it is opened: QEMU may write to it meanwhile */
         bool is_sequential; /* it takes one read or write at a time, with growing offsets */
-        bool is_in_order;   /* the same for writes only */
         bool is_device, is_file;
         bool has_metadata; /* which is cached until it is closed */
 
@@ -54,6 +54,7 @@ struct Disk {
         uint64_t base; /* where the data begins in the file */
         bool is_in_memory;
         _Atomic bool is_direct;
+        pthread_mutex_t write_mutex;
 
         /* disk-nbd.c */
         struct nbd_handle *handles[DISK_CONNECTIONS];
@@ -67,7 +68,7 @@ struct Disk {
         const struct storaged_disk *plugin;
 };
 
-#define DISK_INIT { .fd = -1, .direct_fd = -1, .stream_fd = -1 }
+#define DISK_INIT { .fd = -1, .direct_fd = -1, .write_mutex = PTHREAD_MUTEX_INITIALIZER, .stream_fd = -1 }
 
 /* `path` is borrowed. The header of an image is trusted, so any format but raw must have been created by us. */
 int disk_open(Disk *d, const char *path, const char *format, bool is_writable, struct storaged_error *err);

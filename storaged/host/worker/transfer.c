@@ -143,7 +143,7 @@ static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *
         return r < 0 ? fail_send(s, r, 0, err) : answer;
 }
 
-/* A file gets its size last, and its data in order: one that was interrupted must not look complete. */
+/* A file gets its size last: one that was interrupted must not look complete. */
 static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, bool is_sparse, struct storaged_error *err)
 {
         AUTO(disk_close) Disk target = DISK_INIT;
@@ -161,7 +161,6 @@ static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, bool 
         if (r < 0)
                 return r;
         target.size = source->size;
-        target.is_in_order = true;
         (void) setsockopt(s->fd, SOL_SOCKET, SO_SNDBUF, &(int) { SOCKET_BUFFER }, sizeof(int)); /* only for speed */
         r = transfer_run(t, &c, err);
         if (r == -ECANCELED)

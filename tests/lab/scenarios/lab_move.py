@@ -18,7 +18,7 @@ from harness import main, wait_until
 from labcase import LabCase
 from labguest import GUEST
 from lablvm import LvmWords
-from labkit import ceph, nfs, node, san
+from labkit import ceph, cluster, nfs, node, san
 
 PIECE, BLOCK = 100 << 10, 512
 RBD = "--monhost 10.77.1.250 --keyring /share/ceph/keyring"
@@ -191,6 +191,46 @@ class Moves(Tasks, LabCase):
 
     def test_ring_stopped(self):
         self.travel_stopped(RING[::-1])
+
+    def test_copies_and_imports_leave_no_old_data(self):
+        """The volume ends within an extent of LVM."""
+        disk = Disk(self, "lv", 5)
+        for storage in "lv", "thin", "nfs", "librbd":
+            copy = self.pvesm(f"copy {disk.volume} {storage}")
+            disk.run(f"pvesm export {copy} raw+size /run/copy; pvesm free {copy};"
+                     f"cat /share/{disk.stream.name} /dev/zero | cmp -i 8 -n {8 << 20} /run/copy -; rm /run/copy")
+        disk.remove()
+        self.assert_nothing_is_left()
+
+    def test_damaged_copy_is_detected(self):
+        disk = Disk(self, "file", 4)
+        cluster.restart_storaged(self.lab, 1, faults="move.copied=stop")
+        self.addCleanup(cluster.restart_storaged, self.lab, 1)
+        for storage, name in ("lv", "vm-{0}-disk-0"), ("thin", "vm-{0}-disk-0"), ("nfs", "{0}/vm-{0}-disk-0.raw"), ("krbd", "vm-{0}-disk-0"):
+            self.wait_active(storage)
+            said = disk.run(f"copy=$(pvesm path {storage}:{name.format(disk.vmid)}); daemon=$(cat /run/storaged.pid);"
+                            f"{disk.command(storage)} > /run/said 2>&1 & "
+                            "until grep -q '^State:.T' /proc/$daemon/status; do sleep 0.2; done;"
+                            "printf x | dd of=$copy bs=1 seek=1000000 conv=notrunc,fsync status=none; kill -CONT $daemon; wait; cat /run/said")
+            self.assertIn("has checksum", said)
+        disk.remove()
+        self.assert_nothing_is_left()
+
+    def test_nfs_server_copies_itself(self):
+        """The kernel's server can. The lab's other one can't, and then the log must not claim it."""
+        self.script(1, """set -e; mkdir -p /mnt/files/served; modprobe nfsd; mountpoint -q /proc/fs/nfsd || mount -t nfsd nfsd /proc/fs/nfsd
+            pidof rpcbind || rpcbind -w; exportfs -i -o rw,no_root_squash,fsid=0,no_subtree_check,insecure 10.77.0.1:/mnt/files/served
+            rpc.mountd; rpc.nfsd --no-udp --grace-time 10 --lease-time 10 4
+            pvesm add nfs served --server 10.77.0.1 --export / --options vers=4.2 --content images""", PATIENCE)
+        disk = Disk(self, "file", 4)
+        for storage, is_offloaded in ("served", True), ("nfs", False):
+            first = self.pvesm(f"copy {disk.volume} {storage}")
+            said = disk.run(f"pvesm copy {first} {storage}:{disk.vmid}/second.raw")
+            self.assertEqual("the storage has copied" in said, is_offloaded, said)
+            disk.run(f"cmp $(pvesm path {disk.volume}) $(pvesm path {storage}:{disk.vmid}/second.raw);"
+                     f"pvesm free {first}; pvesm free {storage}:{disk.vmid}/second.raw")
+        disk.run("pvesm remove served")
+        disk.remove()
 
     def test_every_pair_running(self):
         route = every_pair(STORAGES)

@@ -195,7 +195,7 @@ static void damage_is_found_before_and_after_the_end_of_writing(void **state)
                 Copy c = { &from.disk, &to.disk, COPY_TO_ZEROES, .wants_read_back = true };
 
                 memory_init(&to, 90 * MIB, 90 * MIB);
-                to.disk.is_in_order = true; /* so that the first chunk is among those that are flushed */
+                to.disk.is_sequential = true; /* so that the first chunk is among those that are flushed */
                 to.damage_at = places[i];
                 to.waits_at = 90 * MIB - 1;
                 assert_int_equal(run(&c), 0);
@@ -216,7 +216,7 @@ static void failures_end_all_threads(void **state)
         (void) state;
         memory_init(&from, 40 * MIB, 40 * MIB);
         memory_init(&to, 40 * MIB, 0);
-        to.disk.is_in_order = true;
+        to.disk.is_sequential = true;
         from.fails_at = 5 * MIB;
         assert_int_equal(run(&c), -EIO);
         assert_string_equal(err.text, "can't read memory at byte 4194304: Input/output error");
