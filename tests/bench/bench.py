@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
-    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm rbd move
+    bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm rbd
+                                     copy copylab mirror
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
@@ -43,7 +44,7 @@ def record(name, unit, values, target=None, at_least=False, digits=2):
     sign = ("≥" if at_least else "≤") if target is not None else ""
     shown = f"{sign} {target:g} {unit}" if target is not None else ""
     verdict = {True: "met", False: "MISSED", None: ""}[met]
-    print(f"{name:<54} {shown:>14} {median:>10.{digits}f} {p(values, 0.99):>10.{digits}f} {len(values):>6}  {verdict}", flush=True)
+    print(f"{name:<60} {shown:>14} {median:>10.{digits}f} {p(values, 0.99):>10.{digits}f} {len(values):>6}  {verdict}", flush=True)
 
 
 class Bench:
@@ -331,13 +332,17 @@ class Bench:
         import login_figures  # pylint: disable=import-outside-toplevel
         login_figures.figures(self, record)
 
-    def move(self):
-        import move_figures  # pylint: disable=import-outside-toplevel
-        move_figures.figures(self, record)
-
     def mirror(self):
         import mirror_figures  # pylint: disable=import-outside-toplevel
         mirror_figures.figures(self, record)
+
+    def copy(self):
+        import copy_figures  # pylint: disable=import-outside-toplevel
+        copy_figures.figures(self, record)
+
+    def copylab(self):
+        import copy_lab_figures  # pylint: disable=import-outside-toplevel
+        copy_lab_figures.figures(self, record)
 
     def rbd(self):
         import ceph_figures  # pylint: disable=import-outside-toplevel
@@ -368,12 +373,12 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd", "move", "mirror"]
+             "login", "lvm", "rbd", "copy", "copylab", "mirror"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))
     args = a.parse_args()
-    print(f"{'':<54} {'target':>14} {'p50':>10} {'p99':>10} {'runs':>6}")
+    print(f"{'':<60} {'target':>14} {'p50':>10} {'p99':>10} {'runs':>6}")
     with Bench(args.quick) as b:
         for name in args.names or names:
             getattr(b, name)()
