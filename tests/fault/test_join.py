@@ -68,6 +68,7 @@ class Killed(MachinesTest):
         self.grow_with_new_node_killed(lambda n: n.d.kill(), Machine.start)
 
     def test_new_node_loses_power_at_every_step(self):
+        # Takes 10 to 20 minutes: each cluster lock that the node held when it lost power has to expire, in 120 s.
         self.grow_with_new_node_killed(Machine.power_off, Machine.boot)
 
     def grow_with_member_killed(self, member):
