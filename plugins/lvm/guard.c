@@ -357,8 +357,7 @@ static int act_doctor(const struct storaged_host *host, json_object *rows, struc
                 return r;
         n_bad += check_seen(&all, rows);
         if (all.n > 0 && !has_rules(host))
-                row(rows, "warning", "LVM_UDEV_RULES", NULL,
-                    "reinstall the package storaged, which has the udev rules",
+                row(rows, "warning", "LVM_UDEV_RULES", NULL, "reinstall the package storaged, which has the udev rules",
                     "udev scans guests' disks, because 57-storaged-dm.rules is missing");
         if (n_bad > 0)
                 return 0;

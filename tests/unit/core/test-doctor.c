@@ -207,7 +207,8 @@ static void expect(const char *expected)
                 const char *object = json_get_string(row, "object");
 
                 assert_non_null(json_get_string(row, "summary"));
-                object = strstr(object ?: "", "priv/") ?: object; /* a path, without the temporary root */
+                if (object && strstr(object, "priv/")) /* a path, without the temporary root */
+                        object = strstr(object, "priv/");
                 if (!str_eq(json_get_string(row, "severity"), "ok"))
                         strbuf_addf(&lines, "%s %s %s %s %s\n", json_get_string(row, "node"),
                                     json_get_string(row, "check"), json_get_string(row, "severity"),
