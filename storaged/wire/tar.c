@@ -108,6 +108,7 @@ static int add_member(Tar *t, const Header *h, const char *data, size_t len, cha
         bool has_prefix = memcmp(h->magic, "ustar", 6) == 0 && h->prefix[0];
         bool is_regular = h->type == '0' || h->type == '\0';
         AUTO(freep) char *name = TAKE(*long_name);
+        uint64_t mtime;
 
         if (!name &&
             str_printf(&name, "%.*s%s%.100s", has_prefix ? 155 : 0, h->prefix, has_prefix ? "/" : "", h->name) < 0)
@@ -116,7 +117,9 @@ static int add_member(Tar *t, const Header *h, const char *data, size_t len, cha
                 return 0;
         if (t->members.n >= TAR_MEMBERS_MAX)
                 return -EFBIG;
-        if (VEC_PUSH(&t->members, ((TarMember) { name, data, is_regular ? len : 0, is_regular })) < 0)
+        if (!parse_octal(h->mtime, sizeof(h->mtime), &mtime))
+                mtime = 0;
+        if (VEC_PUSH(&t->members, ((TarMember) { name, data, is_regular ? len : 0, is_regular, mtime })) < 0)
                 return -ENOMEM;
         name = NULL;
         return 0;

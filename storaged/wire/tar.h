@@ -15,6 +15,7 @@ typedef struct TarMember {
         const char *data; /* borrowed from the archive */
         size_t len;
         bool is_regular; /* else a link or a special file, without data */
+        uint64_t mtime;  /* 0: unknown */
 } TarMember;
 
 typedef struct Tar {

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "cluster/membership.h"
+#include "core/backup/guests.h"
 #include "core/backup/rules.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
@@ -30,6 +31,9 @@ typedef struct Restore {
         RemovedNodes removed;
         json_object *guests; /* the configurations that exist: {"/100.conf": 1} */
         bool has_storages;   /* storage.cfg exists */
+        PresentGuests present;
+        char separating[NODE_NAME_MAX]; /* a node that is being separated; or "" */
+        char separated[NODE_NAME_MAX];  /* one that was separated since the backup; or "" */
         json_object *rows;
         unsigned n[RESTORE_SKIP + 1]; /* files by their action */
 } Restore;
@@ -41,6 +45,7 @@ static void restore_free(void *data)
         tar_deinit(&x->tar);
         strlist_deinit(&x->only);
         removed_deinit(&x->removed);
+        present_guests_deinit(&x->present);
         json_object_put(x->guests);
         json_object_put(x->rows);
         free(x);
@@ -135,11 +140,35 @@ static int load_removed(Core *c, void *removed, struct storaged_error *err)
         return removed_load(&c->paths, removed, err);
 }
 
+/* Once the node has left, it has only its own journal. A backup is at least as new as its newest file. */
+static int find_separations(Job *j, Restore *x, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+        uint64_t made = 0;
+        int r = job_record_list(j, RECORD_SEPARATION, &journals, err)
+                        ?: job_record_list(j, RECORD_SEPARATION_COPY, &journals, err);
+
+        x->separating[0] = x->separated[0] = '\0';
+        VEC_EACH (m, &x->tar.members)
+                made = m->mtime > made ? m->mtime : made;
+        VEC_EACH (journal, &journals) {
+                const char *node = journal->name ?: job_get_core(j)->node;
+                json_object *leave = json_get(json_get(journal->data, "steps"), "leave");
+
+                if (!str_eq(json_get_string(journal->data, "state"), "done"))
+                        (void) snprintf(x->separating, sizeof(x->separating), "%s", node);
+                else if (made < json_get_uint(leave, "time", json_get_uint(journal->data, "time", UINT64_MAX)))
+                        (void) snprintf(x->separated, sizeof(x->separated), "%s", node);
+        }
+        return r;
+}
+
 static int survey(Job *j, Restore *x, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
         int r = job_backup_list(j, &files, err) ?: job_read_config(j, err);
 
+        present_guests_deinit(&x->present);
         json_object_put(x->guests);
         json_object_put(x->rows);
         removed_deinit(&x->removed);
@@ -210,24 +239,25 @@ static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *er
         return r;
 }
 
-/* The old definitions would give the node its shared storages back. Once it has left, it has only its own journal. */
-static int check_no_separation(Job *j, struct storaged_error *err)
+/* The old definitions would give each side the storages of the other. */
+static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
 {
-        AUTO(record_list_deinit) RecordList journals = { 0 };
-        int r = job_record_list(j, RECORD_SEPARATION, &journals, err)
-                        ?: job_record_list(j, RECORD_SEPARATION_COPY, &journals, err);
+        int r = find_separations(j, x, err);
 
-        for (size_t i = 0; r >= 0 && i < journals.n; i++)
-                if (!str_eq(json_get_string(journals.items[i].data, "state"), "done"))
-                        r = error_set(
-                                err, -EBUSY,
-                                "node '%s' is being separated: finish or abort that before you restore storage.cfg",
-                                journals.items[i].name ?: job_get_core(j)->node);
+        if (r >= 0 && *x->separating)
+                return error_set(err, -EBUSY,
+                                 "node '%s' is being separated: finish or abort that before you restore storage.cfg",
+                                 x->separating);
+        if (r >= 0 && *x->separated)
+                return error_set(err, -EBUSY,
+                                 "the backup is from before node '%s' was separated, and would give this side the "
+                                 "other's storages: take a later one, or leave storage.cfg out with --only",
+                                 x->separated);
         return r;
 }
 
 /* Guests count only before the restore has added its own. */
-static int check_storages(Job *j, const StrBuf *text, bool with_guests, struct storaged_error *err)
+static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_guests, struct storaged_error *err)
 {
         AUTO(losses_deinit) Losses lost = { STRLIST_INIT, STRLIST_INIT };
         AUTO(config_freep) Config *old = NULL;
@@ -247,7 +277,7 @@ static int check_storages(Job *j, const StrBuf *text, bool with_guests, struct s
                 if (key && (strlist_adds(&lost.ids, now->id) < 0 || strlist_adds(&lost.keys, key) < 0))
                         return error_oom(err);
         }
-        r = job_aside(j, check_unused, &lost, err) ?: check_no_separation(j, err);
+        r = job_aside(j, check_unused, &lost, err) ?: check_no_separation(j, x, err);
         return r < 0 || !with_guests ? r : check_no_guests(j, &lost, err);
 }
 
@@ -295,12 +325,38 @@ static int note(Restore *x, const char *file, enum restore_action action, const 
         return 0;
 }
 
+/*
+ * Appends why a guest is left out after all. Against evidence the user has to name the very file; where there is none
+ * to be had, its directory will do.
+ */
+static int doubt_guest(Job *j, Restore *x, const TarMember *m, StrBuf *ret, struct storaged_error *err)
+{
+        int r;
+
+        if (strlist_has(&x->only, m->name))
+                return 0;
+        r = x->present.is_read ? 0 : find_separations(j, x, err);
+        if (r >= 0)
+                r = job_find_outdated(j, &x->present, &x->tar, m, ret, err);
+        if (r < 0)
+                return r;
+        if (ret->len == 0 && (*x->separated || *x->separating))
+                strbuf_addf(ret, "the separation of node '%s' may have moved it",
+                            *x->separated ? x->separated : x->separating);
+        if (ret->len > 0)
+                strbuf_adds(ret, ": name this file with --only, then correct it");
+        else if (*x->present.unknown && !is_named(x, m->name))
+                strbuf_addf(ret, "it may be running elsewhere (%s): repeat the restore, or use --only nodes",
+                            x->present.unknown);
+        return strbuf_error(ret) < 0 ? error_oom(err) : 0;
+}
+
 /* Writes only with a lock. */
 static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLock *lock, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         const BackupRule rule = backup_get_rule(m->name);
-        AUTO(strbuf_deinit) StrBuf content = STRBUF_INIT;
+        AUTO(strbuf_deinit) StrBuf content = STRBUF_INIT, doubt = STRBUF_INIT;
         AUTO(freep) char *now = NULL;
         const char *reason, *base = strrchr(m->name, '/');
         enum restore_action action;
@@ -322,10 +378,14 @@ static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLoc
                                 &reason);
         if (action != RESTORE_ADD && action != RESTORE_REPLACE)
                 return note(x, m->name, action, reason, err);
+        if (rule.is_guest && (r = doubt_guest(j, x, m, &doubt, err)) < 0)
+                return r;
+        if (doubt.len > 0)
+                return note(x, m->name, RESTORE_SKIP, doubt.data, err);
         if (rule.is_guest && json_add_int(x->guests, base, 1) < 0)
                 return error_oom(err);
         if (str_eq(m->name, BACKUP_STORAGES))
-                r = check_storages(j, &content, !lock, err);
+                r = check_storages(j, x, &content, !lock, err);
         if (r >= 0 && lock)
                 r = job_write(j, m->name, &content, lock, err);
         if (r >= 0 && lock)

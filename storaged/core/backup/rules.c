@@ -55,7 +55,7 @@ BackupRule backup_get_rule(const char *file)
 
         if (kind < RECORD_KIND_MAX) {
                 rule.restore = record_kinds[kind].restore;
-                rule.is_saved = rule.restore != RESTORE_NEVER;
+                rule.is_saved = rule.restore != RESTORE_NEVER || kind == RECORD_MARK; /* as evidence */
                 rule.is_of_storage = rule.restore == RESTORE_WITH_STORAGE;
                 rule.reason = TRANSIENT;
         }
@@ -107,6 +107,12 @@ static const char *skip_cluster_directory(const char *name)
         return str_skip(str_skip(name, "./") ?: str_skip(name, "/") ?: name, "etc/pve/");
 }
 
+const TarMember *backup_find(const Tar *t, const char *file)
+{
+        return bsearch(&(TarMember) { .name = (char *) file }, t->members.items, t->members.n, sizeof(TarMember),
+                       compare_members);
+}
+
 static int make_relative(Tar *t, struct storaged_error *err)
 {
         bool is_from_root = false;
@@ -139,8 +145,7 @@ static bool collides(const Tar *t, size_t i)
                 return true;
         for (char *slash; (slash = strrchr(dir, '/'));) {
                 *slash = '\0';
-                if (bsearch(&(TarMember) { .name = dir }, t->members.items, t->members.n, sizeof(TarMember),
-                            compare_members))
+                if (backup_find(t, dir))
                         return true;
         }
         return false;
@@ -220,6 +225,68 @@ const char *restore_find_difference(const StorageConfig *now, const StorageConfi
                         return p->name;
         }
         return NULL;
+}
+
+/* What is deleted with its guest. */
+static bool is_private(const Need *n)
+{
+        return n->volid && need_is_own(n) && !n->is_cdrom && !n->is_shareable;
+}
+
+/* Proxmox VE names the monitor after the VMID. Any other QEMU is known only by its disks. */
+static bool is_process_of(const Guest *g, const Guest *then)
+{
+        const char *monitor = str_skip(strstr(g->qmp ?: "", "/run/qemu-server/") ?: "", "/run/qemu-server/");
+        uint64_t vmid = strtoull(monitor ?: "", NULL, 10);
+
+        if (!g->is_running || g->vmid != 0 || g->owner == GUEST_LIBVIRT)
+                return false;
+        GUEST_EACH_NEED (n, then) {
+                const Need *live = vmid == 0 && is_private(n) ? guest_find_need(g, n->volid) : NULL;
+
+                if (live && is_private(live))
+                        return true;
+        }
+        return vmid != 0 && vmid == then->vmid;
+}
+
+static const Guest *find_other_owner(const Inventory *now, const char *volid)
+{
+        INVENTORY_EACH (g, now) {
+                const Need *n = guest_find_need(g, volid);
+
+                if (n && need_is_own(n))
+                        return g;
+        }
+        return NULL;
+}
+
+bool restore_find_conflict(const Guest *then, const Inventory *now, StrBuf *ret)
+{
+        const Guest *process = NULL, *other;
+
+        INVENTORY_EACH (g, now) {
+                if (!is_process_of(g, then))
+                        continue;
+                if (!str_eq(g->node, then->node)) {
+                        strbuf_addf(ret, "it runs on node '%s' now", g->node ?: "?");
+                        return true;
+                }
+                process = g;
+        }
+        GUEST_EACH_NEED (n, then) {
+                if (!is_private(n) || (process && guest_find_need(process, n->volid)))
+                        continue;
+                if (process && n->role == NEED_DISK && need_is_current(n)) {
+                        strbuf_addf(ret, "it runs, but not with volume '%s'", n->volid);
+                        return true;
+                }
+                if ((other = find_other_owner(now, n->volid))) {
+                        strbuf_addf(ret, "guest %s has its volume '%s' now", other->id, n->volid);
+                        return true;
+                }
+        }
+        return false;
 }
 
 void restore_unlock_guest(const char *text, size_t len, StrBuf *ret)

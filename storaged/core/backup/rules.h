@@ -5,6 +5,7 @@
  * (core/job/record.h); the other files belong to Proxmox VE or to the administrator. Pure.
  */
 #include "core/config/config.h"
+#include "core/guest/inventory.h"
 #include "core/job/record.h"
 #include "wire/tar.h"
 
@@ -34,6 +35,8 @@ bool backup_is_valid_path(const char *file);
  * directory, two collide, or it is an archive of something else.
  */
 int backup_check_archive(Tar *t, struct storaged_error *err);
+/* In an archive that has passed that check. Borrowed, or NULL. */
+const TarMember *backup_find(const Tar *t, const char *file);
 
 enum restore_action { RESTORE_SAME, RESTORE_ADD, RESTORE_REPLACE, RESTORE_KEEP, RESTORE_SKIP };
 
@@ -54,5 +57,10 @@ enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *f
  * broken may get any properties. The name belongs to the schema.
  */
 const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then);
+/*
+ * Whether a guest of the backup, which has no configuration now, runs on another node or with other disks, or another
+ * guest has one of its disks. If so, it appends the reason.
+ */
+bool restore_find_conflict(const Guest *then, const Inventory *now, StrBuf *ret);
 /* Appends a guest's configuration without the lock of a migration or a backup, which has ended long ago. */
 void restore_unlock_guest(const char *text, size_t len, StrBuf *ret);

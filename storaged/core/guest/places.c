@@ -102,17 +102,15 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
         return list_servers(s, &p->hints);
 }
 
-static int add_storage(const Core *c, Places *places, const StorageConfig *s)
+static int add_places(const Core *c, Places *places, const StorageConfig *s)
 {
-        bool is_subject = volid_is_on(places->volid, s->id), may_hang = places->volid && !is_subject;
+        bool may_hang = places->volid && !volid_is_on(places->volid, s->id);
         bool is_tree = storage_has_trait(s, STORAGED_TRAIT_CONTENT_DIRS);
         /* If its type declares nothing, `path` may have either layout. */
         bool may_be_tree = is_tree || (s->type && !s->type->traits && !storage_get_volume_group(s));
         AUTO(freep) char *location = NULL, *top = NULL;
         int r;
 
-        if (s->nodes.n > 0 && !strlist_has(&s->nodes, c->node) && !is_subject)
-                return 0;
         r = storage_expand(s, storage_get_traits(s)->location, &location);
         if (r == -ENOENT)
                 return 0;
@@ -121,6 +119,22 @@ static int add_storage(const Core *c, Places *places, const StorageConfig *s)
         for (size_t i = 0; r >= 0 && may_be_tree && i < ELEMENTSOF(content_dirs); i++)
                 r = add_place(places, s, top, &content_dirs[i], may_hang);
         return r < 0 || is_tree ? r : add_place(places, s, top, NULL, may_hang);
+}
+
+static int add_storage(const Core *c, Places *places, const StorageConfig *s)
+{
+        bool is_here = s->nodes.n == 0 || strlist_has(&s->nodes, c->node);
+
+        return is_here || volid_is_on(places->volid, s->id) ? add_places(c, places, s) : 0;
+}
+
+int places_collect_all(const Core *c, const Config *config, Places *ret)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < config->n_storages; i++)
+                r = add_places(c, ret, config->storages[i]);
+        return r;
 }
 
 int places_collect(const Core *c, const char *volid, Places *ret)

@@ -21,6 +21,8 @@ typedef struct Places {
 void places_deinit(Places *p);
 /* Those of this node. With `volid`, the directories of other storages are not touched. 0 or -ENOMEM. */
 int places_collect(const Core *c, const char *volid, Places *ret);
+/* Those of all nodes, as `config` defines them. 0 or -ENOMEM. */
+int places_collect_all(const Core *c, const struct Config *config, Places *ret);
 /*
  * Adds the place of a storage whose plugin declares no traits, if its properties don't show one. That plugin is asked
  * for the path of a volume. `subject` is the storage or one of its volumes.

@@ -6,6 +6,7 @@ import os
 import shutil
 import sys
 import tarfile
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import NODE, DaemonTest, main, needs_root, run, tmpfs, wait_until  # noqa: E402
@@ -145,7 +146,8 @@ class Restore(RecordTest):
         self.assertEqual([h["what"] for h in self.d.get(self.d.at("new", "/holders"), volume=disk)], ["lease"])
         self.assertEqual(self.d.get(self.d.task(upid) + "/status")["status"], "running")
         self.file = result["previous"]
-        self.assertEqual(self.restore(), {"storage.cfg": "replace"})
+        self.assertEqual({name: action for name, action in self.restore().items() if (action, "/marks/" in name) != ("skip", True)},
+                         {"storage.cfg": "replace"})
         self.assertIn("iso", self.d.get("/storage/new")["content"])
 
     def test_a_storage_in_use_is_not_lost(self):
@@ -187,6 +189,48 @@ class Restore(RecordTest):
         with open(self.root + "/var/lib/storaged/separate.json", "w", encoding="utf-8") as f:
             f.write(f'{{"version":1,"node":"{NODE}","storage":"new","state":"failed"}}')
         self.restore_refused(f"node '{NODE}' is being separated")
+
+    def test_a_backup_from_before_a_separation_is_refused(self):
+        guest = f"nodes/{NODE}/qemu-server/100.conf"
+        self.put(guest, "memory: 1\n")
+        self.back_up()
+        self.d.delete("/storage/old")
+        os.unlink(f"{self.pve}/{guest}")
+        now = int(time.time())
+        for path, node in ((self.root + "/var/lib/storaged/separate.json", NODE), (f"{self.pve}/{OURS}separate/n2.json", "n2")):
+            os.makedirs(os.path.dirname(path), exist_ok=True)
+            for left in (now + 1, now - 600):
+                with open(path, "w", encoding="utf-8") as f:
+                    f.write(f'{{"version":1,"node":"{node}","storage":"x","state":"done","time":{now + 9},'
+                            f'"steps":{{"leave":{{"state":"done","time":{left}}}}}}}')
+                if left > now:
+                    self.restore_refused(f"from before node '{node}' was separated")
+                    self.assertEqual(self.restore("--only", "nodes"), {guest: "skip"})
+            self.assertEqual(self.restore("--dry-run")["storage.cfg"], "replace")
+
+    def test_a_guest_with_an_outdated_disk_stays_out(self):
+        guest = f"nodes/{NODE}/qemu-server/100.conf"
+        disk = self.d.alloc("old", 100)
+        self.put(guest, f"scsi0: {disk}\n")
+        self.back_up()
+        self.d.pvesm("move", disk, "new")
+        os.unlink(f"{self.pve}/{guest}")
+        self.assertEqual(self.restore()[guest], "skip")
+        self.assertEqual(self.restore("--only", guest), {guest: "add"})
+        self.back_up()  # the old disk and its mark, as during a move
+        self.lose_everything()
+        self.assertEqual(self.restore()[guest], "skip")
+        self.assertFalse(self.has(OURS + "marks"))
+
+    def test_a_destroyed_guest_gets_no_disk_of_another_guest(self):
+        disk, folder = self.d.alloc("old", 100), f"nodes/{NODE}/qemu-server/"
+        image = "ide2: old:iso/a.iso,media=cdrom\n"
+        self.put(folder + "100.conf", f"unused0: {disk}\n")
+        self.put(folder + "101.conf", image)
+        self.back_up()
+        shutil.rmtree(self.pve + "/nodes")
+        self.put(folder + "200.conf", f"{image}scsi0: {disk}\n")
+        self.assertEqual(self.restore("--only", "nodes"), {folder + "100.conf": "skip", folder + "101.conf": "add"})
 
     def test_odd_names_do_not_spoil_a_backup(self):
         latin1 = os.fsdecode(b"Gr\xfc\xdfe.txt")

@@ -11,6 +11,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible  # noqa: E402
 from harness import REPO, main, run, wait_until  # noqa: E402
+from qemuguest import QemuGuest  # noqa: E402
 
 PAGE = "docs/operate.md"
 # A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.
@@ -78,6 +79,47 @@ class Backup(ClusterfsTest):
         line = re.search(rf"^pvesm (config {pattern}.*)$", read(PAGE), re.M).group(1).partition("#")[0]
         node.d.pvesm(*line.replace("/root/", self.tmp + "/").replace("$(date +%F)", "2026-12-20").split())
 
+    def lose_all_databases(self):
+        for n in self.nodes:
+            n.d.stop()
+            n.stop_fs()
+            shutil.rmtree(os.path.join(n.root, "var/lib/clusterfs"))
+        for n in self.nodes:
+            n.start_fs()
+        wait_until(self.nodes[0].is_writable, "clusterfs is quorate", 60)
+        self.assertFalse(os.path.exists(os.path.join(self.nodes[1].pve, "storage.cfg")))
+        for n in self.nodes:
+            n.start()
+
+    def test_restore_with_running_guests(self):
+        n1, n2 = self.start_all()
+        file, folder = self.tmp + "/backup.tar.gz", f"nodes/{n1.name}/qemu-server"
+        for storage in ("pool", "other"):
+            n1.d.add_dir(storage, os.path.join(self.tmp, storage), shared=1)
+        os.makedirs(f"{n1.pve}/{folder}", exist_ok=True)
+        disks = {vmid: n1.d.alloc("pool", vmid) for vmid in (100, 101, 102, 103)}
+        for vmid, disk in disks.items():
+            with open(f"{n1.pve}/{folder}/{vmid}.conf", "w", encoding="utf-8") as f:
+                f.write(f"virtio0: {disk}\n")
+        n1.d.pvesm("config", "backup", file)
+        # 100 is as it was, 101 has migrated, the disk of 102 has moved, and 103 is stopped.
+        guests = [QemuGuest(self, node.d, vmid, [n1.d.path(disk)], more=["-S"])
+                  for node, vmid, disk in ((n1, 100, disks[100]), (n2, 101, disks[101]), (n1, 102, n1.d.alloc("other", 102)))]
+        self.lose_all_databases()
+        wait_until(lambda: n1.d.get("/cluster/work") == [] == n2.d.get("/cluster/work"), "the nodes answer each other", 60)
+        for args in (["--dry-run"], []):
+            rows = n2.d.pvesm("config", "restore", file, *args, "--output-format", "json").json["files"]
+            self.assertEqual([row.get("reason", "").split(": ")[0] for row in rows if row["path"].startswith(folder)],
+                             ["", f"it runs on node '{n2.name}' now", f"it runs, but not with volume '{disks[102]}'", ""])
+        self.assertEqual(sorted(os.listdir(f"{n1.pve}/{folder}")), ["100.conf", "103.conf"])
+        self.assertEqual([guest.state() for guest in guests], ["prelaunch"] * 3)
+        os.unlink(f"{n1.pve}/{folder}/103.conf")
+        n2.d.stop()
+        self.assertIn("may be running elsewhere", n1.d.pvesm("config", "restore", file).out)
+        self.assertEqual(os.listdir(f"{n1.pve}/{folder}"), ["100.conf"])
+        n1.d.pvesm("config", "restore", file, "--only", f"{folder}/")
+        self.assertIn("103.conf", os.listdir(f"{n1.pve}/{folder}"))
+
     def test_restore_after_all_databases_are_lost(self):
         n1, n2 = self.start_all()
         n1.d.add_dir("pool", os.path.join(self.tmp, "pool"), shared=1)
@@ -89,16 +131,7 @@ class Backup(ClusterfsTest):
         n1.d.post(n1.d.at("pool", "/drain"), to="other", bwlimit=1)
         wait_until(lambda: glob.glob(n2.pve + "/priv/storaged/drains/*"), "the drain has begun", 60)
         self.as_printed("backup", n2)
-        for n in self.nodes:
-            n.d.stop()
-            n.stop_fs()
-            shutil.rmtree(os.path.join(n.root, "var/lib/clusterfs"))
-        for n in self.nodes:
-            n.start_fs()
-        wait_until(n1.is_writable, "clusterfs is quorate", 60)
-        self.assertFalse(os.path.exists(os.path.join(n2.pve, "storage.cfg")))
-        for n in self.nodes:
-            n.start()
+        self.lose_all_databases()
         self.as_printed(r"restore \S+ --dry-run", n1)
         self.assertFalse(os.path.exists(os.path.join(n1.pve, "storage.cfg")))
         self.as_printed(r"restore \S+$", n1)
