@@ -136,9 +136,9 @@ const char *rbd_disk_get_origin(RbdDisk *d, const char *snap, char buf[static OR
 
 static bool open_origin(RbdStore *s, const char *origin, rados_ioctx_t *ret_io, rbd_image_t *ret)
 {
-        AUTO(freep) char *text = strdup(origin);
-        char *rest = text, *lines[5], fsid[FSID_SIZE];
+        char text[ORIGIN_MAX], *rest = text, *lines[5], fsid[FSID_SIZE];
 
+        (void) snprintf(text, sizeof(text), "%s", origin);
         for (size_t i = 0; i < 5; i++)
                 if (!(lines[i] = strsep(&rest, "\n")))
                         return false;

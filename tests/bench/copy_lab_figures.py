@@ -80,6 +80,6 @@ def figures(b: Any, record: Record) -> None:
     try:
         node = Node()
         node.prepare()
-        node.measure(record, *((128 * MiB, 1) if b.quick else (256 * MiB, 3)))
+        node.measure(record, 512 * MiB, 1 if b.quick else 3)
     finally:
         Node.tearDownClass()

@@ -446,7 +446,7 @@ static void *thread_run(void *userdata)
         Disk *target = p->target;
 
         for (int r = 0; r >= 0;) {
-                Piece k;
+                Piece k = { 0 };
 
                 (void) pthread_mutex_lock(&p->take_mutex);
                 r = take_piece(t, &k);

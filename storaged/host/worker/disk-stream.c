@@ -69,7 +69,7 @@ static int receive_all(const Disk *d, void *buf, size_t n)
 /* Afterwards the next data is from d->position to d->record_end. */
 static int next_record(Disk *d)
 {
-        Record record;
+        Record record = { 0 };
         int r;
 
         if (d->position < d->record_end)
@@ -99,7 +99,7 @@ static int sparse_read(Disk *d, void *buf, size_t n, uint64_t offset)
 {
         for (uint64_t at = offset, end = offset + n; at < end;) {
                 char *to = (char *) buf + (at - offset);
-                DiskRun run;
+                DiskRun run = { 0 };
                 int r = sparse_find_run(d, at, &run);
                 size_t k = (size_t) (MIN(run.end, end) - at);
 
