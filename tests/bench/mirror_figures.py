@@ -114,10 +114,10 @@ def one_round(disk: Disk, small: Disk) -> dict[str, Sample]:
 
 
 def figures(b: Any, record: Callable[..., None]) -> None:
-    size = GiB // 4 if b.quick else GiB
+    size = GiB // 4 if b.quick else 3 * GiB // 2
     d = b.daemon("".join(f"dir: {name}\n\tpath %ROOT%/{name}\n\tcontent images\n\n" for name in ("aa", "bb")))
     try:
-        disks = Disk(d, 100, size), Disk(d, 101, size // 2)
+        disks = Disk(d, 100, size), Disk(d, 101, size // 4)
         rounds = [one_round(*disks) for _ in range(ROUNDS)]
     finally:
         d.stop()
