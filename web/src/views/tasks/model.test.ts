@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { originOf, outcomeOf, secondsLeft, sortTasks, titleOf } from './model';
+import { originOf, outcomeOf, phaseOf, secondsLeft, sortTasks, titleOf } from './model';
 import type { TaskRow } from './types';
 
 const task = (more: Partial<TaskRow>): TaskRow => ({
@@ -42,6 +42,21 @@ test('time left is not guessed from the first moments', () => {
   const quarter = task({ status: 'RUNNING', progress: { done: 1, total: 4 } });
   expect(secondsLeft(quarter, 101)).toBeUndefined();
   expect(secondsLeft(quarter, 160)).toBe(180);
+});
+
+const inPhase = (phase: string) => task({ status: 'RUNNING', progress: { done: 1, total: 4, phase } });
+
+test('the phase is named, also one of a newer daemon', () => {
+  expect([inPhase('copying'), inPhase('trimming'), task({})].map(phaseOf)).toEqual([
+    'Copying',
+    'trimming',
+    undefined,
+  ]);
+});
+
+test('time left is not guessed while a copy is verified', () => {
+  expect(secondsLeft(inPhase('copying'), 160)).toBe(180);
+  expect(secondsLeft(inPhase('verifying'), 160)).toBeUndefined();
 });
 
 test("a plugin's own task keeps its name and leads to its storage", () => {

@@ -1,5 +1,5 @@
 import { path } from '../../api/client';
-import { taskName } from './names';
+import { phaseName, taskName } from './names';
 import type { Task } from './types';
 
 export type Outcome = 'running' | 'ok' | 'failed' | 'off';
@@ -39,8 +39,15 @@ export function fractionDone(task: Task): number | undefined {
   return isRunning(task) && total > 0 ? Math.min(done / total, 1) : undefined;
 }
 
+export function phaseOf(task: Task): string | undefined {
+  const phase = task.progress?.phase;
+  return phase !== undefined && phaseName.has(phase) ? phaseName(phase) : phase;
+}
+
 /** At the average speed so far; unknown while that is a guess from too little. */
 export function secondsLeft(task: Task, now: number): number | undefined {
+  // Verifying takes the bar back, so the time so far says nothing about it.
+  if (task.progress?.phase === 'verifying') return undefined;
   const done = fractionDone(task) ?? 0;
   const elapsed = now - task.starttime;
   return done >= 0.01 && elapsed >= 3 ? (elapsed * (1 - done)) / done : undefined;

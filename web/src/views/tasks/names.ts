@@ -17,6 +17,15 @@ export const taskWord = catalogue({
   ],
 });
 
+/** By the phase of the task's progress. */
+export const phaseName = catalogue({
+  preparing: ['Preparing', 'Vorbereiten', '准备中', 'Підготовка'],
+  copying: ['Copying', 'Kopieren', '复制中', 'Копіювання'],
+  verifying: ['Verifying', 'Prüfen', '校验中', 'Перевірка'],
+  switching: ['Switching', 'Umschalten', '切换中', 'Перемикання'],
+  finishing: ['Finishing', 'Abschließen', '收尾中', 'Завершення'],
+});
+
 /** By the type of the task. */
 export const taskName = catalogue({
   imgdel: ['Remove volume', 'Volume entfernen', '移除卷', 'Вилучення тому'],
