@@ -210,7 +210,7 @@ static int clone_base(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
                 r = name_clone(j, m, d, json_object_get_string(volid), err);
         if (r >= 0)
                 r = move_stat(j, d->to, &stat, err);
-        if (r < 0 || stat.size >= d->plan.size)
+        if (r < 0 || (stat.has_size && stat.size >= d->plan.size))
                 return r;
         return move_call(j, VOLUME_RESIZE, d->to, with_size(json_object_new_object(), d), NULL, err);
 }
