@@ -104,7 +104,7 @@ static uint64_t get_share(const Move *m)
 
 static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, struct storaged_error *err)
 {
-        Pace pace = { 0 };
+        Pace pace = { .n_disks = m->n_disks };
         uint64_t speed = get_speed(m, &pace), least = UINT64_MAX, gained_usec = now_usec();
         int r = start(j, m, driver, speed, err);
 
