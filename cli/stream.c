@@ -27,6 +27,7 @@
 
 #include "base/parse.h"
 #include "base/str.h"
+#include "wire/file-offer.h"
 #include "wire/frame.h"
 
 #define PIECE (1u << 20)
@@ -36,11 +37,16 @@
 #define PORT_FIRST 60000
 #define PORT_LAST 60049
 
+typedef struct Listener {
+        char *path;
+        int fd;
+} Listener;
+
 struct Stream {
-        char *path, *url;
-        int listen_fd, fd;
+        char *url;
+        Listener plain, offer; /* the latter only for a file: see wire/file-offer.h */
+        int fd;
         bool is_export;
-        bool offers_file; /* the socket is one for packets: see take_file() in host/worker/call-stream.c */
         pthread_t thread;
         bool has_thread;
         /* Events for the thread: no new connection will come; stop at once; on_failure is set. */
@@ -235,24 +241,28 @@ static int copy(const Stream *s, int in, int out, bool *ret_out_failed)
 }
 
 /* The worker's connection, or -ECANCELED. late_fd does not cancel a connection that is already there. */
-static int accept_worker(const Stream *s)
+static int accept_worker(const Stream *s, bool *ret_takes_offer)
 {
         struct pollfd p[] = {
-                { .fd = s->listen_fd, .events = POLLIN },
+                { .fd = s->plain.fd, .events = POLLIN },
+                { .fd = s->offer.fd, .events = POLLIN },
                 { .fd = s->late_fd, .events = POLLIN },
                 { .fd = s->stop_fd, .events = POLLIN },
         };
 
         for (;;) {
+                bool is_there;
                 int fd;
 
-                if (poll(p, 3, -1) < 0 && errno != EINTR)
+                if (poll(p, 4, -1) < 0 && errno != EINTR)
                         return -errno;
-                if (p[2].revents || (p[1].revents && !p[0].revents))
+                is_there = p[0].revents || p[1].revents;
+                if (p[3].revents || (p[2].revents && !is_there))
                         return -ECANCELED;
-                if (!p[0].revents)
+                if (!is_there)
                         continue;
-                fd = accept4(s->listen_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+                *ret_takes_offer = !p[0].revents;
+                fd = accept4(*ret_takes_offer ? s->offer.fd : s->plain.fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
                 if (fd >= 0 || (errno != EINTR && errno != ECONNABORTED))
                         return fd >= 0 ? fd : -errno;
         }
@@ -280,11 +290,11 @@ static int offer_file(const Stream *s, int connection)
 static void *stream_thread(void *userdata)
 {
         Stream *s = userdata;
-        AUTO(closep) int peer = accept_worker(s);
-        bool out_failed = false;
+        bool takes_offer = false, out_failed = false;
+        AUTO(closep) int peer = accept_worker(s, &takes_offer);
         int r;
 
-        if (peer >= 0 && s->offers_file)
+        if (peer >= 0 && takes_offer)
                 peer = offer_file(s, TAKE_FD(peer));
         if (peer < 0)
                 return NULL;
@@ -299,14 +309,43 @@ static void *stream_thread(void *userdata)
 
 /* --- creation and end */
 
-static int stream_listen(Stream *s, const char *dir)
+static void listener_close(Listener *l)
+{
+        if (l->path)
+                (void) unlink(l->path);
+        free(TAKE(l->path));
+        closep(&l->fd);
+}
+
+static int listener_open(Listener *l, int type, const char *path, const char *suffix)
 {
         struct sockaddr_un address = { .sun_family = AF_UNIX };
-        unsigned char random[12];
-        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
         mode_t old;
         int r;
 
+        if (snprintf(address.sun_path, sizeof(address.sun_path), "%s%s", path, suffix) >=
+            (int) sizeof(address.sun_path))
+                return -ENAMETOOLONG;
+        l->fd = socket(AF_UNIX, type | SOCK_CLOEXEC, 0);
+        if (l->fd < 0)
+                return -errno;
+        old = umask(0177);
+        r = bind(l->fd, (struct sockaddr *) &address, sizeof(address)) < 0 ? -errno : 0;
+        (void) umask(old);
+        if (r < 0)
+                return r;
+        l->path = strdup(address.sun_path);
+        return !l->path ? -ENOMEM : listen(l->fd, 1) < 0 ? -errno : 0;
+}
+
+static int stream_listen(Stream *s, const char *dir, bool offers_file)
+{
+        unsigned char random[12];
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        int r;
+
+        listener_close(&s->plain);
+        listener_close(&s->offer);
         if (getrandom(random, sizeof(random), 0) != (ssize_t) sizeof(random))
                 return -EIO;
         strbuf_addf(&path, "%s/pvesm-", dir);
@@ -314,18 +353,10 @@ static int stream_listen(Stream *s, const char *dir)
                 strbuf_addf(&path, "%02x", random[i]);
         if (strbuf_error(&path) < 0)
                 return -ENOMEM;
-        if (path.len >= sizeof(address.sun_path))
-                return -ENAMETOOLONG;
-        memcpy(address.sun_path, path.data, path.len + 1);
-        old = umask(0177);
-        r = bind(s->listen_fd, (struct sockaddr *) &address, sizeof(address)) < 0 ? -errno : 0;
-        (void) umask(old);
-        if (r < 0)
-                return r;
-        s->path = strbuf_take(&path);
-        if (listen(s->listen_fd, 1) < 0)
-                return -errno;
-        return str_printf(&s->url, "unix://%s", s->path);
+        r = offers_file ? listener_open(&s->offer, SOCK_SEQPACKET, path.data, "") : 0;
+        if (r >= 0)
+                r = listener_open(&s->plain, SOCK_STREAM, path.data, offers_file ? FILE_OFFER_SUFFIX : "");
+        return r < 0 ? r : str_printf(&s->url, "unix://%s", s->plain.path);
 }
 
 /* Blocks all signals in the new thread: the one that follows the task handles them. */
@@ -353,6 +384,8 @@ int stream_new(Stream **ret, const Paths *paths, int fd, bool is_export, bool is
 {
         const char *tmp = getenv("TMPDIR");
         AUTO(stream_freep) Stream *s = calloc(1, sizeof(*s));
+        /* The worker would write with root's quota. */
+        bool offers_file = is_local && geteuid() == 0 && (is_export ? can_have_holes(fd) : has_content(fd));
         int r;
 
         if (!s) {
@@ -360,18 +393,16 @@ int stream_new(Stream **ret, const Paths *paths, int fd, bool is_export, bool is
                 return error_set(err, -ENOMEM, "out of memory");
         }
         s->fd = fd;
+        s->plain.fd = s->offer.fd = -EBADF;
         s->is_export = is_export;
         s->late_fd = eventfd(0, EFD_CLOEXEC);
         s->stop_fd = eventfd(0, EFD_CLOEXEC);
         s->ready_fd = eventfd(0, EFD_CLOEXEC);
-        /* The worker would write with root's quota. */
-        s->offers_file = is_local && geteuid() == 0 && (is_export ? can_have_holes(fd) : has_content(fd));
-        s->listen_fd = socket(AF_UNIX, (s->offers_file ? SOCK_SEQPACKET : SOCK_STREAM) | SOCK_CLOEXEC, 0);
-        if (s->listen_fd < 0 || s->late_fd < 0 || s->stop_fd < 0 || s->ready_fd < 0)
+        if (s->late_fd < 0 || s->stop_fd < 0 || s->ready_fd < 0)
                 return error_set(err, -errno, "can't create a socket: %s", strerror(errno));
-        r = stream_listen(s, paths->run);
+        r = stream_listen(s, paths->run, offers_file);
         if (r < 0 && r != -ENOMEM)
-                r = stream_listen(s, tmp && tmp[0] == '/' ? tmp : "/tmp");
+                r = stream_listen(s, tmp && tmp[0] == '/' ? tmp : "/tmp", offers_file);
         if (r < 0)
                 return error_set(err, r, "can't create a socket for the stream in %s: %s", paths->run, strerror(-r));
         r = start_thread(s);
@@ -402,14 +433,12 @@ Stream *stream_free(Stream *s)
         if (s->has_thread)
                 raise_event(s->stop_fd);
         stream_join(s);
-        if (s->path)
-                (void) unlink(s->path);
-        closep(&s->listen_fd);
+        listener_close(&s->plain);
+        listener_close(&s->offer);
         closep(&s->fd);
         closep(&s->late_fd);
         closep(&s->stop_fd);
         closep(&s->ready_fd);
-        free(s->path);
         free(s->url);
         free(s);
         return NULL;

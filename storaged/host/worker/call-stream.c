@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
+#include "base/macro.h"
+#include "wire/file-offer.h"
 #include "wire/frame.h"
 #include "wire/volname.h"
 
@@ -45,16 +47,16 @@ static bool is_copied_by_host(const Call *c, const char *format)
                !str_eq(format, "rbd+size");
 }
 
-/*
- * pvesm listens for packets if the stream is a file (cli/stream.c). It answers an empty one with that file. If the
- * packet brings a socket instead, it copies between the two.
- */
-static int take_file(Call *c, const char *key, const char *format)
+/* Takes the offer of pvesm, as wire/file-offer.h describes it. */
+static int take_file(Call *c, const char *key, const char *path, const char *format)
 {
+        AUTO(freep) char *offer = strndup(path, strlen(path) - strlen(FILE_OFFER_SUFFIX));
         AUTO(closep) int theirs = -EBADF;
         FrameHeader header;
-        int fds[2], r;
+        int fds[2], r = offer ? connect_unix(key, offer, SOCK_SEQPACKET, &c->peer, c->err) : error_oom(c->err);
 
+        if (r < 0)
+                return r;
         if (!is_copied_by_host(c, format)) {
                 if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
                         return error_set(c->err, -errno, "can't create a socket pair: %m");
@@ -86,13 +88,8 @@ static int call_stream(Call *c, const char *key, const char *format, int *ret)
         if (!path)
                 return error_set_param(c->err, -EINVAL, key,
                                        "%s must be a unix:// address if no descriptor comes with the call", key);
-        r = connect_unix(key, path, SOCK_STREAM, &c->opened, c->err);
-        if (r == -EPROTOTYPE) {
-                *c->err = (struct storaged_error) STORAGED_ERROR_INIT;
-                r = connect_unix(key, path, SOCK_SEQPACKET, &c->peer, c->err);
-                if (r >= 0)
-                        r = take_file(c, key, format);
-        }
+        r = str_ends_with(path, FILE_OFFER_SUFFIX) ? take_file(c, key, path, format)
+                                                   : connect_unix(key, path, SOCK_STREAM, &c->opened, c->err);
         if (r < 0)
                 return r;
         *ret = c->opened;

@@ -25,7 +25,6 @@
 #include "base/str.h"
 #include "cli/follow.h"
 #include "tests/unit/scratch.h"
-#include "wire/frame.h"
 
 #define NODE "/api2/json/nodes/localhost"
 #define UPID "UPID:n1:00000001:00000002:00000003:imgcopy:st:root@pam:"
@@ -690,31 +689,16 @@ static void interrupt_stops_the_task(void **state)
 
 static pthread_t worker;
 
-static int connect_as(const char *request, int type)
+/* Like a worker of 0.2.0, this one does not know that pvesm offers root's regular files. */
+static int connect_to(const char *request)
 {
         struct sockaddr_un a = { .sun_family = AF_UNIX };
         const char *path = strstr(request, "unix:///") + 7;
-        AUTO(closep) int fd = socket(AF_UNIX, type, 0);
+        AUTO(closep) int fd = socket(AF_UNIX, SOCK_STREAM, 0);
 
         (void) snprintf(a.sun_path, sizeof(a.sun_path), "%.*s", (int) strcspn(path, "& "), path);
-        return connect(fd, (struct sockaddr *) &a, sizeof(a)) < 0 ? -errno : TAKE_FD(fd);
-}
-
-/* For root, pvesm offers to hand a regular file over. This worker asks for a stream instead. */
-static int connect_to(const char *request)
-{
-        AUTO(closep) int peer = connect_as(request, SOCK_STREAM);
-        int fds[2];
-
-        if (peer >= 0)
-                return TAKE_FD(peer);
-        assert_int_equal(peer, -EPROTOTYPE);
-        peer = connect_as(request, SOCK_SEQPACKET);
-        assert_true(peer >= 0);
-        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-        assert_true(frame_send(peer, FRAME_ASK, 0, NULL, 0, fds[1]) >= 0);
-        (void) close(fds[1]);
-        return fds[0];
+        assert_int_equal(connect(fd, (struct sockaddr *) &a, sizeof(a)), 0);
+        return TAKE_FD(fd);
 }
 
 static void *send_stream(void *userdata)
