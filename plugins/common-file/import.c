@@ -150,7 +150,7 @@ int import_check_image(FileStore *fs, Tree *tree, const char *rel, uint32_t form
         return 0;
 }
 
-/* Checks, without privileges, that the tables of a temporary image are consistent and within the file. */
+/* Checks, without privileges, that the tables of a temporary image are consistent and within the file: or -EUCLEAN. */
 static int check_tables(FileStore *fs, const char *rel, const char *format, struct storaged_error *err)
 {
         const char *const argv[] = { "qemu-img", "check", "-q", "-f", format, UNTRUSTED_PATH, NULL };
@@ -163,7 +163,7 @@ static int check_tables(FileStore *fs, const char *rel, const char *format, stru
                 return r;
         if (result.status == 0 || result.status == QEMU_IMG_LEAKS)
                 return 0;
-        return error_set(err, -EIO, "%s storage \"%s\": the %s image is damaged or truncated: %s", fs->kind->type,
+        return error_set(err, -EUCLEAN, "%s storage \"%s\": the %s image is damaged or truncated: %s", fs->kind->type,
                          fs->storage, format, result.last_error);
 }
 

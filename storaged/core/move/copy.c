@@ -319,6 +319,7 @@ static int import_whole(Job *j, Move *m, MoveDisk *d, Pass *p, struct storaged_e
                 return r;
         p->args = move_with(stream_args(p, is_image ? d->temporary : file), "read-back",
                             json_object_new_boolean(!m->spec->skip_verify));
+        p->args = move_with(p->args, "lock-source", json_object_new_boolean(true));
         move_reach(j, m, PHASE_COPY, d->share);
         r = pass_run(j, p, err);
         if (r < 0)
@@ -366,11 +367,25 @@ static int verify_whole(Job *j, Move *m, const MoveDisk *d, const Pass *import, 
         return r;
 }
 
+/*
+ * An import refuses a qcow2 file with wrong reference counts, which a crash can leave behind. QEMU does not need them
+ * to read the data.
+ */
+static int rebuild(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        job_log(j, "warning: '%s' can't be copied as it is, so its data goes into a new image: %s", d->from, err->text);
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        free(TAKE(d->plan.stream));
+        return copy_blocks(j, m, d, err);
+}
+
 static int copy_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass import = { 0 };
         int r = import_whole(j, m, d, &import, err);
 
+        if (r == -EUCLEAN && !d->to && str_eq(d->plan.stream, "qcow2+size") && !move_disk_keeps_snapshots(d))
+                return rebuild(j, m, d, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.copied"), err);
         if (r >= 0 && !m->spec->skip_verify)

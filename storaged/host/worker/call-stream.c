@@ -198,6 +198,7 @@ int call_import(Call *c)
         spec.allow_rename = json_get_bool(c->args, "allow_rename", false);
         spec.with_snapshots = json_get_bool(c->args, "with_snapshots", false);
         c->target->transfer->wants_read_back = json_get_bool(c->args, "read-back", false);
+        c->target->transfer->locks_source = json_get_bool(c->args, "lock-source", false);
         r = c->ops->import_stream(c->self, &spec, &vol, fd, made, c->err);
         (void) pace_relay_end(&relay, false);
         if (r >= 0 && unwanted)

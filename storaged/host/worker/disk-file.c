@@ -168,22 +168,26 @@ int disk_open_fd(Disk *d, const char *name, int fd, uint64_t base, struct storag
         return describe(d, err);
 }
 
-int disk_open_file(Disk *d, const char *path, bool is_writable, struct storaged_error *err)
+int disk_lock_out_writers(const Disk *d, struct storaged_error *err)
 {
         struct flock lock = { .l_type = F_RDLCK, .l_start = QEMU_LOCK_NO_WRITERS, .l_len = 1 };
         struct flock writer = { .l_type = F_WRLCK, .l_start = QEMU_LOCK_WRITER, .l_len = 1 };
+
+        (void) fcntl(d->fd, F_OFD_SETLK, &lock); /* not every file system has locks */
+        if (fcntl(d->fd, F_OFD_GETLK, &writer) == 0 && writer.l_type != F_UNLCK)
+                return error_set(err, -EBUSY, "another process, such as qemu-nbd, has %s open for writing: stop it",
+                                 d->name);
+        return 0;
+}
+
+int disk_open_file(Disk *d, const char *path, bool is_writable, struct storaged_error *err)
+{
         int r;
 
         d->name = path;
         d->fd = open(path, (is_writable ? O_RDWR : O_RDONLY) | O_CLOEXEC | (str_skip(path, "/dev/") ? 0 : O_NOFOLLOW));
         r = describe(d, err);
-        if (r < 0 || d->is_shared)
-                return r;
-        (void) fcntl(d->fd, F_OFD_SETLK, &lock); /* not every file system has locks */
-        if (fcntl(d->fd, F_OFD_GETLK, &writer) == 0 && writer.l_type != F_UNLCK)
-                return error_set(err, -EBUSY, "another process, such as qemu-nbd, has %s open for writing: stop it",
-                                 path);
-        return 0;
+        return r < 0 || d->is_shared ? r : disk_lock_out_writers(d, err);
 }
 
 /* --- copies by the storage */

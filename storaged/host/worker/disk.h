@@ -83,6 +83,8 @@ void disk_close(Disk *d);
 int disk_open_file(Disk *d, const char *path, bool is_writable, struct storaged_error *err);
 /* The part of a file or device from `base` on. `fd` is borrowed; its position may change. */
 int disk_open_fd(Disk *d, const char *name, int fd, uint64_t base, struct storaged_error *err);
+/* Takes QEMU's lock against writers, which NFS also shows to other hosts. -EBUSY if there is one already. */
+int disk_lock_out_writers(const Disk *d, struct storaged_error *err);
 /* Makes the next read of the range come from the storage; n 0: to the end. */
 void disk_drop_cache(Disk *d, uint64_t n, uint64_t offset);
 

@@ -258,7 +258,7 @@ static int open_source(Transfer *t, const struct storaged_stream *s, Disk *d, st
         r = fd >= 0 ? disk_open_fd(d, t->offer.name, fd, 0, err)
                     : disk_open_socket(d, t->offer.name, t->offer.socket, err);
         d->size = MIN(d->size, t->offer.length);
-        return r;
+        return r >= 0 && fd >= 0 && t->locks_source ? disk_lock_out_writers(d, err) : r;
 }
 
 /* A file that is as long as the stream gets its size first if that is known: writes that extend it are slow. */

@@ -17,7 +17,8 @@ typedef struct Transfer {
         /* set by the call */
         bool is_local; /* the other end is a worker, and the importer understands offers */
         bool wants_read_back;
-        int peer; /* borrowed; the transfer stops if this connection ends. -1: none */
+        bool locks_source; /* an offered file must have no writer */
+        int peer;          /* borrowed; the transfer stops if this connection ends. -1: none */
 
         bool has_offer;
         Offer offer;

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What move, copy, export and import have in common: holes, reflinks, the page cache, verification, and failing storages."""
 import concurrent.futures
+import fcntl
 import mmap
 import os
 import pathlib
@@ -117,6 +118,30 @@ class Data(Case):
     def test_a_stream_from_outside_cannot_make_an_offer(self):
         pathlib.Path(self.stream).write_bytes(b"\xff" * 8 + bytes(4096))
         self.cli_refused(self.d.pvesm("import", "bb:100/vm-100-disk-0.raw", "raw+size", self.stream, check=False), text="announces a size")
+
+    def test_qcow2_with_wrong_reference_counts_is_rebuilt(self):
+        volume = self.d.alloc("aa", size="12M", format="qcow2")
+        path = self.d.path(volume)
+        run("qemu-img", "create", "-f", "qcow2", "-o", "lazy_refcounts=on", path, "12M")
+        run("qemu-io", "-c", "write -P 7 0 1M", "-c", "flush", "-c", "sigraise 9", path, check=False)
+        self.assertEqual(run("qemu-img", "check", path, check=False).rc, 2)
+        copy = self.move(volume, "bb")
+        self.same(self.read(copy), b"\7" * MiB)
+        run("qemu-img", "check", self.d.path(copy))
+        self.assertEqual(os.listdir(os.path.dirname(self.d.path(copy))), [os.path.basename(path)])
+
+    def test_move_heeds_the_locks_of_qemu(self):
+        """Nothing else shows a writer on an NFS client outside the cluster."""
+        for fmt in "raw", "qcow2":
+            volume = self.disk("aa", fmt)
+            with open(self.d.path(volume), "rb") as f:
+                fcntl.fcntl(f, fcntl.F_OFD_SETLK, struct.pack("hhqqi4x", fcntl.F_RDLCK, os.SEEK_SET, 101, 1, 0))
+                self.cli_refused(self.d.pvesm("move", volume, "bb", check=False), text="open for writing")
+            self.wait_settled()
+            upid = self.begin_slowly(volume, "bb")
+            self.assertIn("lock", run("qemu-io", "-f", fmt, "-c", "quit", self.d.path(volume), check=False).err)
+            self.release(upid)
+            self.d.done(upid)
 
     def test_source_that_ends_meanwhile(self):
         for begin in (lambda v: self.begin(v, "bb", bwlimit=1),

@@ -150,7 +150,7 @@ static void short_streams_leave_nothing(void **state)
         must(try_export("101/vm-101-disk-0.qcow2", "qcow2+size", NULL, true, "stream"));
         assert_int_equal(stat(file_at("stream"), &st), 0);
         assert_int_equal(truncate(file_at("stream"), st.st_size - 200000), 0);
-        assert_int_equal(try_import("200/b.qcow2", "qcow2+size", false, "stream"), -EIO);
+        assert_int_equal(try_import("200/b.qcow2", "qcow2+size", false, "stream"), -EUCLEAN);
         for (uint64_t cut = 300 * KIB; cut > 8; cut /= 2) {
                 assert_int_equal(truncate(file_at("stream"), (off_t) cut), 0);
                 assert_int_not_equal(try_import("200/b.qcow2", "qcow2+size", false, "stream"), 0);
@@ -159,7 +159,7 @@ static void short_streams_leave_nothing(void **state)
         must(try_export("102/vm-102-disk-0.vmdk", "vmdk+size", NULL, true, "stream"));
         assert_int_equal(stat(file_at("stream"), &st), 0);
         assert_int_equal(truncate(file_at("stream"), st.st_size - 70000), 0);
-        assert_int_equal(try_import("200/c.vmdk", "vmdk+size", false, "stream"), -EIO);
+        assert_int_equal(try_import("200/c.vmdk", "vmdk+size", false, "stream"), -EUCLEAN);
         put_file("stream", "\xff\xff\xff\xff\xff\xff\xff\xff", 8);
         assert_int_equal(try_import("200/a.raw", "raw+size", false, "stream"), -EINVAL);
         assert_int_equal(list_all().n, 3);
