@@ -331,24 +331,27 @@ static int note(Restore *x, const char *file, enum restore_action action, const 
  */
 static int doubt_guest(Job *j, Restore *x, const TarMember *m, StrBuf *ret, struct storaged_error *err)
 {
+        AUTO(guest_doubts_deinit) GuestDoubts doubts = { STRBUF_INIT, STRBUF_INIT };
         int r;
 
         if (strlist_has(&x->only, m->name))
                 return 0;
         r = x->present.is_read ? 0 : find_separations(j, x, err);
         if (r >= 0)
-                r = job_find_outdated(j, &x->present, &x->tar, m, ret, err);
+                r = job_find_outdated(j, &x->present, &x->tar, m, &doubts, err);
         if (r < 0)
                 return r;
-        if (ret->len == 0 && (*x->separated || *x->separating))
+        if (doubts.evidence.len > 0)
+                strbuf_adds(ret, doubts.evidence.data);
+        else if (*x->separated || *x->separating)
                 strbuf_addf(ret, "the separation of node '%s' may have moved it",
                             *x->separated ? x->separated : x->separating);
         if (ret->len > 0)
                 strbuf_adds(ret, ": name this file with --only, then correct it");
-        else if (*x->present.unknown && !is_named(x, m->name))
-                strbuf_addf(ret, "it may be running elsewhere (%s): repeat the restore, or use --only nodes",
-                            x->present.unknown);
-        return strbuf_error(ret) < 0 ? error_oom(err) : 0;
+        else if (doubts.unknown.len > 0 && !is_named(x, m->name))
+                strbuf_adds(ret, doubts.unknown.data);
+        r = strbuf_error(ret) ?: strbuf_error(&doubts.evidence) ?: strbuf_error(&doubts.unknown);
+        return r < 0 ? error_oom(err) : 0;
 }
 
 /* Writes only with a lock. */

@@ -224,7 +224,13 @@ const char *restore_find_difference(const StorageConfig *now, const StorageConfi
                     !str_eq(storage_config_get(now, p->name) ?: "0", storage_config_get(then, p->name) ?: "0"))
                         return p->name;
         }
-        return NULL;
+        return !now->broken && now->is_shared && !then->is_shared ? "value of 'shared'" : NULL;
+}
+
+void guest_doubts_deinit(GuestDoubts *d)
+{
+        strbuf_deinit(&d->evidence);
+        strbuf_deinit(&d->unknown);
 }
 
 /* What is deleted with its guest. */
@@ -261,7 +267,19 @@ static const Guest *find_other_owner(const Inventory *now, const char *volid)
         return NULL;
 }
 
-bool restore_find_conflict(const Guest *then, const Inventory *now, StrBuf *ret)
+/* On a storage without a place, such as a ZFS pool, a path does not tell which volume it is. */
+static bool may_have(const Guest *process, const Places *places, const char *volid)
+{
+        VEC_EACH (place, &places->all)
+                if (volid_is_on(volid, place->storage))
+                        return false;
+        GUEST_EACH_NEED (n, process)
+                if (!n->volid && need_is_own(n) && !n->is_cdrom)
+                        return true;
+        return false;
+}
+
+bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestDoubts *ret)
 {
         const Guest *process = NULL, *other;
 
@@ -269,7 +287,7 @@ bool restore_find_conflict(const Guest *then, const Inventory *now, StrBuf *ret)
                 if (!is_process_of(g, then))
                         continue;
                 if (!str_eq(g->node, then->node)) {
-                        strbuf_addf(ret, "it runs on node '%s' now", g->node ?: "?");
+                        strbuf_addf(&ret->evidence, "it runs on node '%s' now", g->node ?: "?");
                         return true;
                 }
                 process = g;
@@ -278,11 +296,18 @@ bool restore_find_conflict(const Guest *then, const Inventory *now, StrBuf *ret)
                 if (!is_private(n) || (process && guest_find_need(process, n->volid)))
                         continue;
                 if (process && n->role == NEED_DISK && need_is_current(n)) {
-                        strbuf_addf(ret, "it runs, but not with volume '%s'", n->volid);
-                        return true;
+                        if (!may_have(process, places, n->volid)) {
+                                strbuf_addf(&ret->evidence, "it runs, but not with volume '%s'", n->volid);
+                                return true;
+                        }
+                        if (ret->unknown.len == 0)
+                                strbuf_addf(&ret->unknown,
+                                            "storaged can't tell whether it still runs with volume '%s': if its disks "
+                                            "have not moved, use --only nodes",
+                                            n->volid);
                 }
                 if ((other = find_other_owner(now, n->volid))) {
-                        strbuf_addf(ret, "guest %s has its volume '%s' now", other->id, n->volid);
+                        strbuf_addf(&ret->evidence, "guest %s has its volume '%s' now", other->id, n->volid);
                         return true;
                 }
         }

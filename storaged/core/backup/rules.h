@@ -6,6 +6,7 @@
  */
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
+#include "core/guest/places.h"
 #include "core/job/record.h"
 #include "wire/tar.h"
 
@@ -53,14 +54,21 @@ typedef struct RestoreFacts {
 /* *ret_reason is set for RESTORE_KEEP and RESTORE_SKIP. */
 enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *facts, const char **ret_reason);
 /*
- * "type", or a property that can't be changed, if it makes another storage of `now`; else NULL. A definition that is
- * broken may get any properties. The name belongs to the schema.
+ * What makes another storage of `now`, or would hide its leases: the type, a property that can't be changed, or
+ * `shared`; else NULL. A definition that is broken may get any properties. The text is borrowed.
  */
 const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then);
+
+typedef struct GuestDoubts {
+        StrBuf evidence; /* that its file is outdated */
+        StrBuf unknown;  /* what could not be checked, and what to do */
+} GuestDoubts;
+
+void guest_doubts_deinit(GuestDoubts *d);
 /*
  * Whether a guest of the backup, which has no configuration now, runs on another node or with other disks, or another
- * guest has one of its disks. If so, it appends the reason.
+ * guest has one of its disks. If so, it appends the evidence. `places` are those of the backup's storages.
  */
-bool restore_find_conflict(const Guest *then, const Inventory *now, StrBuf *ret);
+bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestDoubts *ret);
 /* Appends a guest's configuration without the lock of a migration or a backup, which has ended long ago. */
 void restore_unlock_guest(const char *text, size_t len, StrBuf *ret);

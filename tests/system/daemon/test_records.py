@@ -232,6 +232,31 @@ class Restore(RecordTest):
         self.put(folder + "200.conf", f"{image}scsi0: {disk}\n")
         self.assertEqual(self.restore("--only", "nodes"), {folder + "100.conf": "skip", folder + "101.conf": "add"})
 
+    def test_a_disk_that_guests_share_keeps_none_of_them_out(self):
+        disk, folder = self.d.alloc("old", 100), f"nodes/{NODE}/qemu-server/"
+        self.d.pvesm("share", disk)
+        for vmid in (100, 101):
+            self.put(f"{folder}{vmid}.conf", f"scsi1: {disk}\n")
+        self.back_up()
+        os.unlink(f"{self.pve}/{folder}101.conf")
+        self.assertEqual(self.restore(), {folder + "101.conf": "add"})
+
+    def test_a_clone_comes_back_although_its_template_has_moved(self):
+        base, guest = "old:100/base-100-disk-0.raw", f"nodes/{NODE}/qemu-server/101.conf"
+        self.put(guest, f"scsi0: {base}/101/vm-101-disk-0.qcow2\n")
+        self.put(OURS + "marks/old%3A100%2Fbase-100-disk-0.raw.json",
+                 f'{{"volume":"{base}","state":"moved","from":"{base}","node":"{NODE}","id":"x"}}')
+        self.back_up()
+        os.unlink(f"{self.pve}/{guest}")
+        self.assertEqual(self.restore()[guest], "add")
+
+    def test_a_storage_in_use_stays_shared(self):
+        self.d.put("/storage/old", shared=0)
+        self.back_up()
+        self.d.put("/storage/old", shared=1)
+        self.d.pvesm("activate", self.d.alloc("old", 100))
+        self.restore_refused("storage 'old' is in use, but the backup gives it another value of 'shared'")
+
     def test_odd_names_do_not_spoil_a_backup(self):
         latin1 = os.fsdecode(b"Gr\xfc\xdfe.txt")
         for name in (latin1, "storage.cfg\r", "authkey.pub.old"):

@@ -11,7 +11,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible  # noqa: E402
 from harness import REPO, main, run, wait_until  # noqa: E402
-from qemuguest import QemuGuest  # noqa: E402
+from qemuguest import QemuGuest, write_conf  # noqa: E402
 
 PAGE = "docs/operate.md"
 # A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.
@@ -119,6 +119,36 @@ class Backup(ClusterfsTest):
         self.assertEqual(os.listdir(f"{n1.pve}/{folder}"), ["100.conf"])
         n1.d.pvesm("config", "restore", file, "--only", f"{folder}/")
         self.assertIn("103.conf", os.listdir(f"{n1.pve}/{folder}"))
+
+    def test_restore_of_local_disks_and_running_guests(self):
+        n1, n2 = self.start_all()
+        file = self.tmp + "/backup.tar.gz"
+        for storage in ("old", "new"):
+            n1.d.add_dir(storage, os.path.join(self.tmp, storage))
+        with open(n1.pve + "/storage.cfg", "a", encoding="utf-8") as f:
+            f.write("\nzfspool: zfs\n\tpool tank\n")
+        wait_until(lambda: "zfs" in [s["storage"] for s in n2.d.get("/storage")], "the other node has the storages")
+        moved, live = n2.d.alloc("old", 100), n1.d.alloc("old", 101)
+        confs = [write_conf(n.pve, vmid, f"virtio0: {disk}\n", n.name)
+                 for n, vmid, disk in ((n1, 101, live), (n1, 102, "zfs:vm-102-disk-0"), (n2, 100, moved))]
+        n2.d.pvesm("config", "backup", file)
+        n2.d.pvesm("move", moved, "new")
+        run("truncate", "-s", "1M", self.tmp + "/zvol")
+        QemuGuest(self, n1.d, 101, [n1.d.path(live)], more=["-S"])
+        QemuGuest(self, n1.d, 102, [self.tmp + "/zvol"], more=["-S"])
+        for conf in confs:
+            os.unlink(conf.replace(n2.pve, n1.pve))
+
+        def left_out(*args):
+            rows = n1.d.pvesm("config", "restore", file, "--dry-run", *args, "--output-format", "json").json["files"]
+            return {os.path.basename(row["path"]): row["reason"] for row in rows if "qemu-server" in row["path"] and "reason" in row}
+
+        self.assertRegex(left_out().get("100.conf", ""), "has moved", "only its own node has the mark")
+        self.assertRegex(left_out()["102.conf"], "can't tell .* --only nodes")
+        self.assertEqual(list(left_out("--only", "nodes")), ["100.conf"])
+        os.unlink(n1.pve + "/storage.cfg")
+        n2.d.stop()
+        self.assertNotIn("101.conf", left_out("--only", "nodes"), "what the other nodes say still counts")
 
     def test_restore_after_all_databases_are_lost(self):
         n1, n2 = self.start_all()
