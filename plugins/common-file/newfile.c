@@ -189,6 +189,7 @@ static int make_with_qemu(FileStore *fs, NewFile *f, uint64_t bytes, struct stor
                 [PREALLOCATION_FALLOC] = "preallocation=falloc",
                 [PREALLOCATION_FULL] = "preallocation=full",
         };
+        bool skips_tables = f->is_mostly_empty && fs->preallocation == PREALLOCATION_METADATA;
         char path[TREE_PATH_MAX], size[24];
         const char *argv[10] = { "qemu-img", "create", "-q", "-f", layout_format_name(f->format) };
         size_t n = 5;
@@ -199,7 +200,7 @@ static int make_with_qemu(FileStore *fs, NewFile *f, uint64_t bytes, struct stor
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
         if (f->format == STORAGED_FORMAT_QCOW2) {
                 argv[n++] = "-o";
-                argv[n++] = options[fs->preallocation];
+                argv[n++] = options[skips_tables ? PREALLOCATION_OFF : fs->preallocation];
         }
         argv[n++] = path;
         argv[n++] = size;

@@ -9,6 +9,7 @@ typedef struct NewFile {
         uint32_t format;          /* one bit */
         bool is_picked;           /* chosen by us, not by the caller */
         bool has_made_dir;        /* the guest had no directory before */
+        bool is_mostly_empty;     /* it gets no tables for its holes */
         char file[TREE_NAME_MAX]; /* vm-100-disk-0.raw */
         char rel[TREE_PATH_MAX];  /* images/100/vm-100-disk-0.raw */
         StoreTmp tmp;

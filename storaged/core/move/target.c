@@ -13,6 +13,7 @@
 #include "wire/guest.h"
 
 #define NAME_ATTEMPTS 8
+#define LARGE_BYTES (UINT64_C(8) << 30) /* up to this size, the tables of a qcow2 image cost next to nothing */
 
 static uint32_t get_vmid(const MoveDisk *d)
 {
@@ -180,6 +181,8 @@ static int allocate(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         if (r < 0)
                 return r;
         args = TEXTS("filename", volid_get_file_name(d->temporary), "format", d->plan.format);
+        if (d->plan.size > LARGE_BYTES && d->plan.needed < d->plan.size / 2)
+                args = move_with(args, "mostly-empty", json_object_new_boolean(true));
         r = move_call(j, VOLUME_ALLOC, d->plan.storage, with_size(with_vmid(args, d), d), NULL, err);
         return r < 0 ? r : target_name(j, m, d, err);
 }

@@ -17,6 +17,7 @@ int call_alloc(Call *c)
         char made[STORAGED_VOLNAME_MAX] = "";
         int r;
 
+        spec.is_mostly_empty = json_get_bool(c->args, "mostly-empty", false);
         spec.format = format ? format_from_string(format) : c->ops->default_format;
         if (!(spec.format & c->ops->formats))
                 return error_set_param(c->err, -EINVAL, "format", "type %s has no format '%.32s'", c->ops->name,

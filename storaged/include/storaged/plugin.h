@@ -178,6 +178,8 @@ struct storaged_alloc_spec {
         uint32_t format;  /* enum storaged_format, one bit */
         uint64_t bytes;   /* multiple of 1024 (see STORAGED_TRAIT_SECTOR_SIZES); 0 only for subvol */
         const char *name; /* requested file or LV name; NULL: pick one */
+        /* A hint, if `size` includes it: the volume is for the copy of a large disk that is mostly holes. */
+        bool is_mostly_empty;
 };
 
 struct storaged_import_spec {

@@ -98,6 +98,15 @@ class Data(Case):
             self.d.pvesm("unmark", volume)
             check(self.move(volume, "bb", format="raw" if fmt == "qcow2" else "qcow2"))
 
+    def test_only_a_large_and_mostly_empty_disk_gets_no_tables_for_its_holes(self):
+        self.add_dirs("cc")
+        for size, has_tables in ("1024G", False), ("1G", True):
+            volume = self.d.alloc("aa", size=size)
+            self.write(volume, 700 * MiB, MiB)
+            copy = self.d.path(self.move(volume, "cc", format="qcow2"))
+            run("qemu-img", "compare", self.d.path(volume), copy)
+            self.assertEqual(os.path.getsize(copy) > GiB, has_tables, size)
+
     def test_odd_sizes_and_the_stream_is_the_same_in_a_file_and_a_pipe(self):
         for size in 1, 4097, 2 * MiB - 8, 5 * MiB + 513:
             volume, data = f"aa:iso/{size}.iso", random.Random(size).randbytes(size // 2 + 1).ljust(size, b"\0")
