@@ -164,6 +164,8 @@ static int set_options(CephCluster *c, rados_t rados)
                 if (r < 0)
                         return r;
         }
+        /* Our buffers don't change while they are written. It is only for speed, so librbd may lack the option. */
+        (void) rados_conf_set(rados, "rbd_disable_zero_copy_writes", "false");
         return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "base/str.h"
 
 #define PART (UINT64_C(4) << 20) /* the usual size of an object */
+#define WINDOW (64 * PART)       /* of the map of an image that is written */
 #define FSID_SIZE 37
 
 /* --- requests, from several threads */
@@ -35,24 +36,41 @@ static int disk_read(void *self, void *buf, size_t n, uint64_t offset)
         return end_request(d, rbd_read2(d->image, offset, n, buf, LIBRADOS_OP_FLAG_FADVISE_NOCACHE), n);
 }
 
+/* rbd_write() copies the data into fresh pages, which costs more than sending it. */
 static int disk_write(void *self, const void *buf, size_t n, uint64_t offset)
 {
         RbdDisk *d = self;
+        rbd_completion_t c;
+        ssize_t r = rbd_aio_create_completion(NULL, NULL, &c);
 
+        if (r < 0)
+                return (int) r;
         begin_request(d);
-        return end_request(d, rbd_write(d->image, offset, n, buf), n);
+        r = rbd_aio_write(d->image, offset, n, buf, c);
+        if (r >= 0) {
+                (void) rbd_aio_wait_for_complete(c); /* always 0 */
+                r = rbd_aio_get_return_value(c);
+        }
+        rbd_aio_release(c);
+        return end_request(d, r, 0); /* a write is complete, or fails */
 }
 
-static bool disk_is_hole(void *self, uint64_t offset, uint64_t *ret_end)
+static bool find_run(const RbdDisk *d, uint64_t offset, uint64_t limit, uint64_t *ret_end)
 {
-        const RbdDisk *d = self;
-        uint64_t i = offset / PART, n = howmany(d->disk.bytes, PART);
+        uint64_t i = offset / PART, n = howmany(limit, PART);
         bool is_hole = isclr(d->map, i);
 
         while (i < n && isclr(d->map, i) == is_hole)
                 i++;
         *ret_end = i * PART;
         return is_hole;
+}
+
+static bool disk_is_hole(void *self, uint64_t offset, uint64_t *ret_end)
+{
+        const RbdDisk *d = self;
+
+        return find_run(d, offset, d->disk.bytes, ret_end);
 }
 
 static int explain(void *self, int code, bool is_write, uint64_t offset, STORAGED_ERR)
@@ -97,16 +115,83 @@ static int on_extent(uint64_t offset, size_t n, int exists, void *userdata)
         return 0;
 }
 
+static int make_map(RbdDisk *d, STORAGED_ERR)
+{
+        d->map = calloc(d->disk.bytes / PART / NBBY + 1, 1);
+        return d->map ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
 int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR)
 {
-        int r;
+        int r = make_map(d, err);
 
-        d->map = calloc(d->disk.bytes / PART / NBBY + 1, 1);
-        if (!d->map)
-                return error_set(err, -ENOMEM, "out of memory");
+        if (r < 0)
+                return r;
         d->disk.is_hole = disk_is_hole;
         r = rbd_diff_iterate2(d->image, NULL, 0, d->disk.bytes, 1, 1, on_extent, d);
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
+}
+
+/* --- the target of a move. One thread at a time flushes it or asks for its holes, at growing offsets. */
+
+static int target_flush(void *self)
+{
+        RbdDisk *d = self;
+
+        d->mapped_end = 0;
+        begin_request(d);
+        return end_request(d, rbd_flush(d->image), 0);
+}
+
+/* Without an object map, Ceph is asked for each object, so only the next few are looked at. */
+static bool target_is_hole(void *self, uint64_t offset, uint64_t *ret_end)
+{
+        RbdDisk *d = self;
+        uint64_t begin = offset - offset % PART, end = MIN(begin + WINDOW, d->disk.bytes);
+
+        if (offset >= d->mapped_end) {
+                begin_request(d);
+                if (end_request(d, rbd_diff_iterate2(d->image, NULL, begin, end - begin, 1, 1, on_extent, d), 0) < 0) {
+                        *ret_end = end;
+                        return false;
+                }
+                d->mapped_end = end;
+        }
+        return find_run(d, offset, d->mapped_end, ret_end);
+}
+
+int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata, STORAGED_ERR)
+{
+        RbdStore *s = self;
+        AUTO(image_closep) rbd_image_t image = NULL;
+        AUTO(rbd_disk_deinit) RbdDisk d = { 0 };
+        uint64_t bytes = 0;
+        int r;
+
+        CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "%s '%s'", is_writable ? "write" : "read", vol->name);
+        ceph_cluster_set_streaming(&s->cluster);
+        r = store_open(s, err);
+        if (r >= 0)
+                r = image_open_whole(s, vol->name, NULL, is_writable ? IMAGE_WRITE : IMAGE_READ, &image, err);
+        if (r < 0)
+                return r;
+        r = rbd_get_size(image, &bytes);
+        if (r < 0)
+                return image_fail(s, r, "open", vol->name, err);
+        rbd_disk_init(&d, s, image, vol->name, bytes);
+        if (is_writable) {
+                d.disk.flush = target_flush;
+                d.disk.is_hole = target_is_hole;
+        }
+        r = is_writable ? make_map(&d, err) : rbd_disk_read_map(&d, err);
+        if (r < 0)
+                return r;
+        ceph_watch_pause(&s->cluster.watch);
+        r = fn(userdata, &d.disk);
+        ceph_watch_resume(&s->cluster.watch);
+        image_closep(&image); /* while the watch runs */
+        image = NULL;
+        return r;
 }
 
 /* --- Ceph's own copy. An origin has five lines: cluster, pool, namespace, image and snapshot. */

@@ -12,6 +12,7 @@ typedef struct RbdDisk {
         rbd_image_t image; /* borrowed */
         uint8_t *map;      /* a bit for each part that may have data; NULL: not read */
         uint64_t data_bytes;
+        uint64_t mapped_end; /* of an image that is written: how far the map was read since the last flush */
         pthread_mutex_t mutex;
         unsigned n_requests; /* the watch runs while there are some */
 } RbdDisk;

@@ -476,6 +476,7 @@ static struct storaged_plugin rbd_plugin = {
         .get_client = rbdstore_get_client,
         .fence = rbdstore_fence,
         .export_difference = rbdstore_export_difference,
+        .use_disk = rbdstore_use_disk,
         .identify = rbdstore_identify,
         .snapshot = rbdstore_snapshot,
         .rollback = rbdstore_rollback,

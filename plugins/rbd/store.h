@@ -104,6 +104,7 @@ int rbdstore_export_stream(void *self, STORAGED_VOL, const char *stream_format, 
                            int fd, STORAGED_ERR);
 int rbdstore_import_stream(void *self, const struct storaged_import_spec *spec, STORAGED_VOL, int fd,
                            char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR);
+int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata, STORAGED_ERR);
 int rbdstore_export_difference(void *self, STORAGED_VOL, const struct storaged_difference_spec *spec, int fd,
                                STORAGED_ERR);
 int import_clean(RbdStore *s, STORAGED_ERR);  /* removes leftovers of interrupted imports of this node */

@@ -207,6 +207,15 @@ static json_object *describe_target(const Job *j, const MoveDisk *d, bool is_fir
         return TEXTS("path", d->to_path, "format", format, "contains", contains);
 }
 
+/* Spares a QEMU between the worker and the storage's library. But only QEMU frees what has become zero. */
+static void offer_volume(const MoveDisk *d, Pass *p, bool is_written)
+{
+        const char *contains = json_get_string(json_get(p->args, "target"), "contains");
+
+        if (!path_is_local(d->to_path) && str_eq(d->plan.format, "raw") && (!is_written || str_eq(contains, "zeroes")))
+                p->args = move_with(p->args, "volume", json_object_new_string(strchr(d->to, ':') + 1));
+}
+
 static int copy_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass write = { .move = m, .op = "copy", .snapshot = get_state_name(d, state) };
@@ -216,6 +225,8 @@ static int copy_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct s
         write.args = move_with(json_object_new_object(), "target", describe_target(j, d, state == 0));
         write.args = move_with(write.args, "read-back", json_object_new_boolean(!m->spec->skip_verify));
         read.args = move_with(json_object_new_object(), "source", describe_target(j, d, state == 0));
+        offer_volume(d, &write, true);
+        offer_volume(d, &read, false);
         /* A raw file or device has no header that its plugin would have to check. */
         if (!write.snapshot && path_is_local(d->from_path) && source_needs_lease(&d->source) &&
             str_eq(d->source.stat.format, "raw"))

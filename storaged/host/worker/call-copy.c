@@ -2,7 +2,8 @@
 /*
  * The call "copy" reads a disk, from a raw+size stream or by its path, and replies with its checksum. If it has a
  * target, it gives that the same content. With "read-back" it also begins to verify the target, and replies how far it
- * got; a second call without a target takes that as "resume", and replies with the checksum of the whole.
+ * got; a second call without a target takes that as "resume", and replies with the checksum of the whole. With
+ * "volume", the plugin opens the target, or else the source, if it can.
  */
 #include "host/worker/call.h"
 
@@ -24,20 +25,24 @@ void call_add_sums(StrBuf *b, const CopySum *sum, const CopySum *read_back)
         jsonw_object_end(b);
 }
 
-static int open_side(Call *c, json_object *side, bool is_writable, Disk *ret)
+/* `own` is that side as its plugin has opened it, or NULL. */
+static int open_side(Call *c, json_object *side, const struct storaged_disk *own, bool is_writable, Disk *ret)
 {
         const char *path = NULL, *format = NULL;
-        int r = args_string(side, "path", &path, c->err);
+        int r;
 
+        if (own)
+                return disk_open_spec(ret, own, is_writable, c->err);
+        r = args_string(side, "path", &path, c->err);
         if (r >= 0)
                 r = args_string(side, "format", &format, c->err);
         return r < 0 ? r : disk_open(ret, path, format, is_writable, c->err);
 }
 
-static int open_target(Call *c, json_object *side, Copy *copy)
+static int open_target(Call *c, json_object *side, const struct storaged_disk *own, Copy *copy)
 {
         const char *contains = json_get_string(side, "contains");
-        int r = open_side(c, side, true, copy->target);
+        int r = open_side(c, side, own, true, copy->target);
 
         copy->content = str_eq(contains, "zeroes")    ? COPY_TO_ZEROES
                         : str_eq(contains, "earlier") ? COPY_TO_EARLIER
@@ -63,8 +68,10 @@ static int copy_stream(Call *c, struct storaged_stream *stream, Copy *copy)
         return r >= 0 && stream->received < stream->bytes ? error_set(c->err, -EPIPE, "the stream ended too early") : r;
 }
 
-int call_copy(Call *c)
+/* `own` is the target, or else the source; or NULL. */
+static int run_copy(void *userdata, const struct storaged_disk *own)
 {
+        Call *c = userdata;
         json_object *from = json_get(c->args, "source"), *to = json_get(c->args, "target");
         json_object *resume = json_get(c->args, "resume");
         AUTO(disk_close) Disk source = DISK_INIT, target = DISK_INIT;
@@ -81,11 +88,11 @@ int call_copy(Call *c)
         int r;
 
         source.is_shared = target.is_shared = live_size > 0;
-        r = from ? open_side(c, from, false, &source) : open_stream(c, &stream);
+        r = from ? open_side(c, from, to ? NULL : own, false, &source) : open_stream(c, &stream);
         if (live_size > 0)
                 source.size = MIN(source.size, live_size);
         if (r >= 0 && to)
-                r = open_target(c, to, &copy);
+                r = open_target(c, to, own, &copy);
         if (r >= 0)
                 r = from ? transfer_run(c->target->transfer, &copy, c->err) : copy_stream(c, &stream, &copy);
         if (r < 0)
@@ -94,6 +101,17 @@ int call_copy(Call *c)
         call_add_sums(c->reply, &copy.sum, &copy.read_back);
         jsonw_object_end(c->reply);
         return 0;
+}
+
+int call_copy(Call *c)
+{
+        struct storaged_volname vol;
+        int r;
+
+        if (!c->ops->use_disk || !json_get(c->args, "volume"))
+                return run_copy(c, NULL);
+        r = call_volume(c, &vol);
+        return r < 0 ? r : c->ops->use_disk(c->self, &vol, json_get(c->args, "target") != NULL, run_copy, c, c->err);
 }
 
 int call_clear(Call *c)
@@ -105,7 +123,7 @@ int call_clear(Call *c)
                       .grain = COPY_BLOCK,
                       .control = { c->target->transfer->control.report, c->target->transfer->control.handle },
                       .sum.offset = json_get_uint(c->args, "offset", UINT64_MAX) };
-        int r = open_side(c, c->args, true, &disk);
+        int r = open_side(c, c->args, NULL, true, &disk);
 
         return r < 0 ? r : copy_run(&copy, c->err);
 }

@@ -172,7 +172,8 @@ static bool can_bypass_cache(Disk *d, bool drops_cache)
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err)
 {
-        const char *argv[14] = { "env", KEEP_BUFFERS, "qemu-nbd", "--shared=8",
+        /* With those of a library such as librbd, it would keep more than 64 MiB. */
+        const char *argv[14] = { "env", d->name[0] == '/' ? KEEP_BUFFERS : "--", "qemu-nbd", "--shared=8",
                                  is_writable ? "--discard=unmap" : "--read-only" };
         char load[256];
         size_t n = 5;

@@ -30,9 +30,17 @@ static int plugin_find_run(Disk *d, uint64_t offset, DiskRun *run)
         return 0;
 }
 
+static int plugin_flush(Disk *d)
+{
+        return d->plugin->flush(d->plugin->self);
+}
+
 int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, struct storaged_error *err)
 {
         static const DiskOps ops = { .read = plugin_read, .write = plugin_write, .find_run = plugin_find_run };
+        static const DiskOps flushing = {
+                .read = plugin_read, .write = plugin_write, .flush = plugin_flush, .find_run = plugin_find_run
+        };
 
         d->plugin = spec;
         d->name = spec->name;
@@ -40,7 +48,7 @@ int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, 
                 return disk_open_image(d, spec->image, spec->format, spec->snapshot, is_writable, err);
         if (is_writable ? !spec->write : !spec->read)
                 return disk_open_fd(d, spec->name, spec->fd, 0, err);
-        d->ops = &ops;
+        d->ops = spec->size > offsetof(struct storaged_disk, flush) && spec->flush ? &flushing : &ops;
         d->size = spec->bytes;
         return 0;
 }

@@ -65,6 +65,7 @@ const PluginOperation plugin_operations[] = {
         { OP(list_partials), false, false },
         { OP(remove_partial), false, false },
         { OP(open_appliance), false, false },
+        { OP(use_disk), false, false },
         { 0 },
 };
 

@@ -78,7 +78,14 @@ struct storaged_disk {
         bool (*is_hole)(void *self, uint64_t offset, uint64_t *ret_end);
         /* For any kind of disk: makes the error for a failed read or write, and returns its code; or NULL. */
         int (*explain)(void *self, int code, bool is_write, uint64_t offset, struct storaged_error *err);
+        /*
+         * Makes what was written durable; or NULL. The host may then verify it while it writes on, so `read` and
+         * `is_hole` must ask the storage, not a cache.
+         */
+        int (*flush)(void *self);
 };
+
+typedef int (*storaged_disk_fn)(void *userdata, const struct storaged_disk *disk);
 
 /* The stream of export_stream or import_stream. */
 struct storaged_stream {
@@ -577,6 +584,11 @@ struct storaged_plugin {
         int (*open_appliance)(void *self, STORAGED_VOL, int *ret_fd, STORAGED_ERR);
         /* NULL: only the standard properties `vgname` and `path` say where the volumes are. */
         const struct storaged_traits *traits;
+        /*
+         * Opens an active raw volume whose `path` is not a local file, and returns what `fn` returns. A move writes and
+         * verifies a new volume in this way; without this operation it does so through qemu-nbd.
+         */
+        int (*use_disk)(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata, STORAGED_ERR);
         /* append only */
 };
 

@@ -9,7 +9,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from ceph import CephTest
-from harness import MiB, main, wait_until
+from harness import MiB, main, run, wait_until
 from moving import SIZE, Moving
 from qemuguest import PATIENCE
 
@@ -51,6 +51,19 @@ class Pools(Moving, CephTest):
         self.write(volume, 700 * 1024 * MiB + 512, MiB)
         moved = self.move(self.move(self.move(volume, "one"), "two", delete=1, verify=0), "files", delete=1)
         self.qemu("qemu-img", "compare", self.d.path(volume), self.d.path(moved))
+
+    def test_a_copy_with_holes_is_read_back_while_it_is_written_and_needs_no_qemu(self):
+        volume = self.d.alloc("files", 800, size="1G")
+        for offset in 512, 301 * MiB, 900 * MiB:
+            self.write(volume, offset, 45 * MiB, offset)
+        task = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.move, volume, "one", bwlimit=100 * 1024)
+        children = set()
+        while not concurrent.futures.wait([task], 0.05).done:
+            children.update(run("ps", "-o", "comm=", "--ppid", ",".join(map(str, self.d.workers())), check=False).out.split())
+        self.assertNotIn("qemu-nbd", children)
+        self.qemu("qemu-img", "compare", self.d.path(volume), self.d.path(task.result()))
+        self.assertLess(self.d.get(self.d.at("one", "/content/" + task.result()))["used"], 160 * MiB)
+        self.d.pvesm("free", task.result())
 
     def test_damaged_copy_is_detected(self):
         volume = self.disk("files", vmid=700)
