@@ -116,6 +116,7 @@ static void show_restore(Cli *c, json_object *result)
                       args_get_bool(&c->args, "dry-run") ? "would be restored" : "restored", n_all - n_left_out,
                       (unsigned long long) json_get_uint(result, "unchanged", 0), n_left_out);
         print_line("the previous configuration is in ", json_get_string(result, "previous"));
+        print_line("warning: ", json_get_string(result, "warning"));
 }
 
 static int run_restore(Cli *c)

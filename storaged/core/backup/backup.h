@@ -17,7 +17,7 @@ typedef struct RestoreSpec {
         bool is_dry_run;
 } RestoreSpec;
 
-/* Reply: {"files": [{"path", "action", "reason"?}], "unchanged", "previous"?}. */
+/* Reply: {"files": [{"path", "action", "reason"?}], "unchanged", "previous"?, "warning"?}. */
 void backup_restore(Core *c, const RestoreSpec *spec, reply_fn fn, void *userdata);
 
 /* --- within this room */

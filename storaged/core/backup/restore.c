@@ -19,6 +19,10 @@
 #include "core/volume/lease.h"
 
 #define LOCK_WAIT_USEC UINT64_C(20000000)
+#define GUESTS_WARNING                                                                                            \
+        "guests come back as they were during the backup. If one has migrated or its disks have moved since, "    \
+        "storaged can't always tell: check each guest's node and disks before it starts, or it may run twice or " \
+        "from an outdated copy"
 
 static const char *const actions[] = {
         [RESTORE_ADD] = "add", [RESTORE_REPLACE] = "replace", [RESTORE_KEEP] = "keep", [RESTORE_SKIP] = "skip"
@@ -35,6 +39,7 @@ typedef struct Restore {
         char separating[NODE_NAME_MAX]; /* a node that is being separated; or "" */
         char separated[NODE_NAME_MAX];  /* one that was separated since the backup; or "" */
         json_object *rows;
+        bool adds_guests;
         unsigned n[RESTORE_SKIP + 1]; /* files by their action */
 } Restore;
 
@@ -173,6 +178,7 @@ static int survey(Job *j, Restore *x, struct storaged_error *err)
         json_object_put(x->rows);
         removed_deinit(&x->removed);
         (void) memset(x->n, 0, sizeof(x->n));
+        x->adds_guests = false;
         x->guests = json_object_new_object();
         x->rows = json_object_new_array();
         x->has_storages = strlist_has(&files, BACKUP_STORAGES);
@@ -185,43 +191,75 @@ static int survey(Job *j, Restore *x, struct storaged_error *err)
 
 /* --- storage.cfg */
 
-/* The storages that the backup lacks, or defines as something else. */
-typedef struct Losses {
-        StrList ids;
-        StrList keys; /* the property that differs; "": the backup lacks the storage */
-} Losses;
+/* What the backup would take from a storage's users. */
+typedef struct Loss {
+        char id[STORAGE_ID_MAX];
+        char what[128];    /* continues "the backup ..." */
+        uint32_t contents; /* whose users it harms */
+} Loss;
+
+typedef VEC(Loss) Losses;
 
 static void losses_deinit(Losses *lost)
 {
-        strlist_deinit(&lost->ids);
-        strlist_deinit(&lost->keys);
+        VEC_DEINIT(lost);
 }
 
-static int refuse_loss(const Losses *lost, size_t i, const char *guest, struct storaged_error *err)
+static bool has_other_base(const Config *present, const Config *old, const StorageConfig *s)
 {
-        const char *key = lost->keys.items[i];
+        const char *base = storage_config_get(s, "base");
 
+        for (size_t i = 0; base && i < present->n_storages; i++) {
+                const StorageConfig *now = present->storages[i], *then = config_find(old, now->id);
+
+                if (volid_is_on(base, now->id))
+                        return !then || restore_find_difference(now, then);
+        }
+        return false;
+}
+
+static Loss find_loss(const Config *present, const Config *old, const StorageConfig *now)
+{
+        const StorageConfig *then = config_find(old, now->id);
+        Loss loss = { .what = "lacks it", .contents = UINT32_MAX };
+        const char *key;
+
+        (void) snprintf(loss.id, sizeof(loss.id), "%s", now->id);
+        if (!then)
+                return loss;
+        key = restore_find_difference(now, then) ?: has_other_base(present, old, now) ? "base" : NULL;
+        if (!key)
+                loss.contents = now->contents & ~then->contents;
+        (void) snprintf(loss.what, sizeof(loss.what), "gives it another value of '%.80s'", key ?: "content");
+        return loss;
+}
+
+static int refuse_loss(const Loss *loss, const char *guest, struct storaged_error *err)
+{
         return error_set(err, -EBUSY,
-                         "storage '%s' is in use%s%s, but the backup %s%s: leave storage.cfg out with --only, or "
-                         "remove the storage first",
-                         lost->ids.items[i], guest ? " by guest " : "", guest ?: "",
-                         *key ? "gives it another " : "lacks it", key);
+                         "storage '%s' is in use%s%s, but the backup %s: leave storage.cfg out with --only, or "
+                         "first change or remove the storage yourself",
+                         loss->id, guest ? " by guest " : "", guest ?: "", loss->what);
 }
 
 static int check_unused(Core *c, void *data, struct storaged_error *err)
 {
         const Losses *lost = data;
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < lost->ids.n; i++) {
+        VEC_EACH (loss, lost) {
                 AUTO(record_list_deinit) RecordList leases = { 0 };
-                const char *id = lost->ids.items[i];
+                int r;
 
-                r = lease_list(&c->paths, id, false, &leases, err) ?: lease_list(&c->paths, id, true, &leases, err);
-                if (r >= 0 && (leases.n > 0 || record_exists(&c->paths, RECORD_DRAIN, id) != 0))
-                        r = refuse_loss(lost, i, NULL, err);
+                if (!(loss->contents & STORAGED_CONTENT_IMAGES))
+                        continue;
+                r = lease_list(&c->paths, loss->id, false, &leases, err)
+                            ?: lease_list(&c->paths, loss->id, true, &leases, err);
+                if (r < 0)
+                        return r;
+                if (leases.n > 0 || record_exists(&c->paths, RECORD_DRAIN, loss->id) != 0)
+                        return refuse_loss(loss, NULL, err);
         }
-        return r;
+        return 0;
 }
 
 /* A guest has no lease while it is stopped, or on a storage that Proxmox VE activates by itself. */
@@ -229,14 +267,17 @@ static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *er
 {
         const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .trusts_configs = true };
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        int r = lost->ids.n > 0 ? job_inventory(j, &query, &guests, err) : 0;
+        int r = lost->n > 0 ? job_inventory(j, &query, &guests, err) : 0;
 
-        for (size_t i = 0; r >= 0 && i < lost->ids.n; i++)
+        if (r < 0)
+                return r;
+        VEC_EACH (loss, lost)
                 INVENTORY_EACH (g, &guests)
                         GUEST_EACH_NEED (n, g)
-                                if (volid_is_on(n->volid, lost->ids.items[i]))
-                                        return refuse_loss(lost, i, g->id, err);
-        return r;
+                                if (volid_is_on(n->volid, loss->id) &&
+                                    (loss->contents & restore_get_needed_content(g, n)))
+                                        return refuse_loss(loss, g->id, err);
+        return 0;
 }
 
 /* The old definitions would give each side the storages of the other. */
@@ -259,7 +300,7 @@ static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
 /* Guests count only before the restore has added its own. */
 static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_guests, struct storaged_error *err)
 {
-        AUTO(losses_deinit) Losses lost = { STRLIST_INIT, STRLIST_INIT };
+        AUTO(losses_deinit) Losses lost = { 0 };
         AUTO(config_freep) Config *old = NULL;
         const Core *c = job_get_core(j);
         int r = job_read_config(j, err);
@@ -271,10 +312,12 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
         if (old->foreign)
                 return error_set(err, -EBADMSG, "storage.cfg of the backup is damaged: %s", old->foreign);
         for (size_t i = 0; i < c->config->n_storages; i++) {
-                const StorageConfig *now = c->config->storages[i], *then = config_find(old, now->id);
-                const char *key = then ? restore_find_difference(now, then) : "";
+                const StorageConfig *now = c->config->storages[i];
+                Loss loss = find_loss(c->config, old, now);
 
-                if (key && (strlist_adds(&lost.ids, now->id) < 0 || strlist_adds(&lost.keys, key) < 0))
+                if (now->is_implied && !x->has_storages) /* nobody has chosen that definition */
+                        continue;
+                if (loss.contents && VEC_PUSH(&lost, loss) < 0)
                         return error_oom(err);
         }
         r = job_aside(j, check_unused, &lost, err) ?: check_no_separation(j, x, err);
@@ -387,6 +430,7 @@ static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLoc
                 return note(x, m->name, RESTORE_SKIP, doubt.data, err);
         if (rule.is_guest && json_add_int(x->guests, base, 1) < 0)
                 return error_oom(err);
+        x->adds_guests |= rule.is_guest;
         if (str_eq(m->name, BACKUP_STORAGES))
                 r = check_storages(j, x, &content, !lock, err);
         if (r >= 0 && lock)
@@ -486,8 +530,9 @@ static int apply(Job *j, Restore *x, json_object *result, struct storaged_error 
         job_undo(j);
         r = restore_all(j, x, true, &why);
         if (r < 0)
-                return error_set(err, r, "%s. %u of %u files were restored: repeat the restore for the others",
-                                 why.text, x->n[RESTORE_ADD] + x->n[RESTORE_REPLACE], n_wanted);
+                return error_set(err, r, "%s. %u of %u files were restored: repeat the restore for the others%s",
+                                 why.text, x->n[RESTORE_ADD] + x->n[RESTORE_REPLACE], n_wanted,
+                                 x->adds_guests ? ". Warning: " GUESTS_WARNING : "");
         return job_read_config(j, err);
 }
 
@@ -502,6 +547,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         if (r < 0)
                 return r;
         if (json_add_new(result, "files", TAKE(x->rows)) < 0 ||
+            json_add_string(result, "warning", x->adds_guests ? GUESTS_WARNING : NULL) < 0 ||
             json_add_uint(result, "unchanged", x->n[RESTORE_SAME]) < 0)
                 return error_oom(err);
         *ret = TAKE(result);

@@ -5,6 +5,8 @@
 #include <fnmatch.h>
 
 #define TRANSIENT "it describes what was going on during the backup, or is made anew"
+/* Properties that matter only for new volumes, transfers and backups. */
+#define HARMLESS "bwlimit format preallocation prune-backups max-protected-backups"
 #define LEFT_OUT(why) { .restore = RESTORE_NEVER, .reason = (why) }
 #define SECRET { .restore = RESTORE_MISSING, .is_saved = true, .is_of_storage = true }
 #define GUEST { .restore = RESTORE_MISSING, .is_saved = true, .is_guest = true }
@@ -213,18 +215,43 @@ enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *f
         return RESTORE_KEEP;
 }
 
+/* Ignored lines count too: Proxmox VE or another release may know them. */
+static const char *get_value(const StorageConfig *s, const char *key)
+{
+        const Property *p = s->type ? type_find_property(s->type, key) : NULL;
+
+        for (size_t i = 0; i < s->n_pairs; i++)
+                if (str_eq(s->pairs[i].key, key))
+                        return s->pairs[i].value;
+        return !p ? NULL : p->dflt ?: p->type == STORAGED_PROPERTY_BOOLEAN ? "0" : NULL;
+}
+
+static bool is_harmless(const StorageConfig *now, const StorageConfig *then, const char *key)
+{
+        return matches(HARMLESS, key) || (now->type && str_eq(key, "content")) ||
+               (now->broken && !storage_config_get(now, key)) || str_eq(get_value(now, key), get_value(then, key));
+}
+
 const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then)
 {
         if (!str_eq(now->type_name, then->type_name))
                 return "type";
-        for (size_t i = 0; now->type && !now->broken && i < now->type->n_properties; i++) {
-                const Property *p = &now->type->properties[i];
+        for (size_t i = 0; i < now->n_pairs + then->n_pairs; i++) {
+                const char *key = i < now->n_pairs ? now->pairs[i].key : then->pairs[i - now->n_pairs].key;
 
-                if ((p->flags & STORAGED_PROPERTY_FIXED) &&
-                    !str_eq(storage_config_get(now, p->name) ?: "0", storage_config_get(then, p->name) ?: "0"))
-                        return p->name;
+                if (!is_harmless(now, then, key))
+                        return key;
         }
-        return !now->broken && now->is_shared && !then->is_shared ? "value of 'shared'" : NULL;
+        return NULL;
+}
+
+uint32_t restore_get_needed_content(const Guest *g, const Need *n)
+{
+        if (n->role == NEED_MEDIUM)
+                return STORAGED_CONTENT_ISO;
+        if (n->role == NEED_HOOK || n->role == NEED_SNIPPET)
+                return STORAGED_CONTENT_SNIPPETS;
+        return g->is_container ? STORAGED_CONTENT_ROOTDIR : STORAGED_CONTENT_IMAGES;
 }
 
 void guest_doubts_deinit(GuestDoubts *d)
@@ -279,9 +306,25 @@ static bool may_have(const Guest *process, const Places *places, const char *vol
         return false;
 }
 
+/* A volume that the process writes to, and that the old file does not know. */
+static const char *find_new_volume(const Guest *process, const Guest *then)
+{
+        GUEST_EACH_NEED (live, process) {
+                bool is_new = is_private(live);
+
+                GUEST_EACH_NEED (n, then)
+                        if (n->volid ? need_has_id(live, n->volid) : n->path && str_eq(n->path, live->path))
+                                is_new = false;
+                if (is_new)
+                        return live->volid;
+        }
+        return NULL;
+}
+
 bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestDoubts *ret)
 {
         const Guest *process = NULL, *other;
+        const char *added;
 
         INVENTORY_EACH (g, now) {
                 if (!is_process_of(g, then))
@@ -311,7 +354,10 @@ bool restore_find_conflict(const Guest *then, const Inventory *now, const Places
                         return true;
                 }
         }
-        return false;
+        added = process ? find_new_volume(process, then) : NULL;
+        if (added)
+                strbuf_addf(&ret->evidence, "it runs with volume '%s', which this file lacks", added);
+        return added;
 }
 
 void restore_unlock_guest(const char *text, size_t len, StrBuf *ret)

@@ -54,10 +54,12 @@ typedef struct RestoreFacts {
 /* *ret_reason is set for RESTORE_KEEP and RESTORE_SKIP. */
 enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *facts, const char **ret_reason);
 /*
- * What makes another storage of `now`, or would hide its leases: the type, a property that can't be changed, or
- * `shared`; else NULL. A definition that is broken may get any properties. The text is borrowed.
+ * "type", or a property that differs and is not known to be harmless for a storage in use; else NULL. `content` is left
+ * to the caller. A definition that is broken may get those that it lacks. The text is borrowed.
  */
 const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then);
+/* The content type that a storage must allow for the guest to start. */
+uint32_t restore_get_needed_content(const Guest *g, const Need *n);
 
 typedef struct GuestDoubts {
         StrBuf evidence; /* that its file is outdated */

@@ -179,8 +179,12 @@ class Restore(RecordTest):
         self.d.add_dir("old", path=self.tmp + "/elsewhere", shared=1, content="images")
         disk = self.d.alloc("old", 100)
         self.d.pvesm("activate", disk)
-        self.restore_refused("storage 'old' is in use, but the backup gives it another path")
+        self.restore_refused("storage 'old' is in use, but the backup gives it another value of 'path'")
         self.put("storage.cfg", self.text("storage.cfg").replace(f"path {self.tmp}/elsewhere", "paht /typo"))
+        broken = self.text("storage.cfg")
+        self.put("storage.cfg", broken.replace("paht /typo", f"paht /typo\n\tnodes {NODE}"))
+        self.restore_refused("another value of 'nodes'")
+        self.put("storage.cfg", broken)
         self.assertEqual(self.restore()["storage.cfg"], "replace", "a broken definition may be repaired")
 
     def test_a_node_that_is_leaving_gets_no_storages_back(self):
@@ -256,6 +260,33 @@ class Restore(RecordTest):
         self.d.put("/storage/old", shared=1)
         self.d.pvesm("activate", self.d.alloc("old", 100))
         self.restore_refused("storage 'old' is in use, but the backup gives it another value of 'shared'")
+
+    def test_a_storage_in_use_gets_only_harmless_changes(self):
+        now = ("rbd: ceph\n\tpool b\n\tnodes n8,n9\n\tcontent images,rootdir\n\niscsi: san\n\tportal 127.0.0.1\n\ttarget iqn.b\n\tnodes n9\n\n"
+               "lvm: vg\n\tvgname g1\n\tbase san:0.0.0.scsi-1\n\tnodes n9\n\nunheard: odd\n\tplace b\n")
+        self.put("storage.cfg", now)
+        self.put("nodes/n9/qemu-server/100.conf", "scsi0: ceph:vm-100-disk-0\nscsi1: vg:vm-100-disk-0\nscsi2: odd:vm-100-disk-0\n"
+                 "ide2: local:iso/a.iso,media=cdrom\n")
+        local = "dir: local\n\tpath /var/lib/vz\n\tshared 0\n\tcontent %s\n\nrbd:"
+        for key, a, b in (("pool", "pool b", "pool a"), ("namespace", "pool b", "pool b\n\tnamespace a"), ("nodes", "n8,n9", "n8"),
+                          ("disable", "pool b", "pool b\n\tdisable"), ("content", "images,", ""), ("base", "iqn.b", "iqn.a"),
+                          ("place", "place b", "place a"), ("shared", "vgname g1", "vgname g1\n\tshared 1"), ("content", "rbd:", local % "backup")):
+            with self.subTest(b):
+                self.pack(("storage.cfg", now.replace(a, b).encode()))
+                self.restore_refused(f"in use by guest 100, but the backup gives it another value of '{key}'", "--dry-run")
+        for a, b in (("pool b", "pool b\n\tbwlimit default=1\n\tkrbd 0"), (",rootdir", ""), ("n8,n9", "n9,n8"), ("rbd:", local % "iso")):
+            self.pack(("storage.cfg", now.replace(a, b).encode()))
+            self.assertEqual(self.restore("--dry-run"), {"storage.cfg": "replace"})
+        os.unlink(self.pve + "/storage.cfg")
+        self.pack(("storage.cfg", now.replace("rbd:", local % "backup").encode()))
+        self.assertEqual(self.restore("--dry-run"), {"storage.cfg": "add"})
+
+    def test_a_guest_comes_back_with_a_warning(self):
+        guest = f"nodes/{NODE}/qemu-server/100.conf"
+        self.pack((guest, b"memory: 1\n"))
+        for args in (["--dry-run"], ["--dry-run", "--only", guest], []):
+            self.assertRegex(self.d.pvesm("config", "restore", self.file, *args).out, "warning: .* outdated copy")
+        self.assertNotIn("warning", self.d.pvesm("config", "restore", self.file).out)
 
     def test_odd_names_do_not_spoil_a_backup(self):
         latin1 = os.fsdecode(b"Gr\xfc\xdfe.txt")

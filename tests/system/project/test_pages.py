@@ -128,14 +128,15 @@ class Backup(ClusterfsTest):
         with open(n1.pve + "/storage.cfg", "a", encoding="utf-8") as f:
             f.write("\nzfspool: zfs\n\tpool tank\n")
         wait_until(lambda: "zfs" in [s["storage"] for s in n2.d.get("/storage")], "the other node has the storages")
-        moved, live = n2.d.alloc("old", 100), n1.d.alloc("old", 101)
+        moved, live, grown = n2.d.alloc("old", 100), n1.d.alloc("old", 101), n1.d.alloc("old", 103)
         confs = [write_conf(n.pve, vmid, f"virtio0: {disk}\n", n.name)
-                 for n, vmid, disk in ((n1, 101, live), (n1, 102, "zfs:vm-102-disk-0"), (n2, 100, moved))]
+                 for n, vmid, disk in ((n1, 101, live), (n1, 102, "zfs:vm-102-disk-0"), (n1, 103, grown), (n2, 100, moved))]
         n2.d.pvesm("config", "backup", file)
         n2.d.pvesm("move", moved, "new")
         run("truncate", "-s", "1M", self.tmp + "/zvol")
         QemuGuest(self, n1.d, 101, [n1.d.path(live)], more=["-S"])
         QemuGuest(self, n1.d, 102, [self.tmp + "/zvol"], more=["-S"])
+        QemuGuest(self, n1.d, 103, [n1.d.path(grown), n1.d.path(n1.d.alloc("new", 103))], more=["-S"])
         for conf in confs:
             os.unlink(conf.replace(n2.pve, n1.pve))
 
@@ -145,7 +146,8 @@ class Backup(ClusterfsTest):
 
         self.assertRegex(left_out().get("100.conf", ""), "has moved", "only its own node has the mark")
         self.assertRegex(left_out()["102.conf"], "can't tell .* --only nodes")
-        self.assertEqual(list(left_out("--only", "nodes")), ["100.conf"])
+        self.assertEqual(list(left_out("--only", "nodes")), ["103.conf", "100.conf"])
+        self.assertRegex(left_out()["103.conf"], "runs with volume 'new:.* lacks")
         os.unlink(n1.pve + "/storage.cfg")
         n2.d.stop()
         self.assertNotIn("101.conf", left_out("--only", "nodes"), "what the other nodes say still counts")
