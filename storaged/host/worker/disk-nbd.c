@@ -21,6 +21,8 @@
 #define EVICT_EVERY (16u << 20)
 /* qemu-nbd allocates a buffer for each request. By default, getting fresh pages for it takes half of its time. */
 #define KEEP_BUFFERS "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=4194304:glibc.malloc.trim_threshold=16777216"
+/* But with librbd's buffers, which fragment its heap, it would keep over 80 MiB. */
+#define FREE_BUFFERS "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=262144"
 
 static int nbd_result(int r)
 {
@@ -172,8 +174,7 @@ static bool can_bypass_cache(Disk *d, bool drops_cache)
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err)
 {
-        /* With those of a library such as librbd, it would keep more than 64 MiB. */
-        const char *argv[14] = { "env", d->name[0] == '/' ? KEEP_BUFFERS : "--", "qemu-nbd", "--shared=8",
+        const char *argv[14] = { "env", d->name[0] == '/' ? KEEP_BUFFERS : FREE_BUFFERS, "qemu-nbd", "--shared=8",
                                  is_writable ? "--discard=unmap" : "--read-only" };
         char load[256];
         size_t n = 5;

@@ -52,7 +52,7 @@ class Pools(Moving, CephTest):
         moved = self.move(self.move(self.move(volume, "one"), "two", delete=1, verify=0), "files", delete=1)
         self.qemu("qemu-img", "compare", self.d.path(volume), self.d.path(moved))
 
-    def test_a_copy_with_holes_is_read_back_while_it_is_written_and_needs_no_qemu(self):
+    def test_a_large_copy_with_holes_is_verified_without_qemu(self):
         volume = self.d.alloc("files", 800, size="1G")
         for offset in 512, 301 * MiB, 900 * MiB:
             self.write(volume, offset, 45 * MiB, offset)
