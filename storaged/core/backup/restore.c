@@ -40,6 +40,8 @@ typedef struct Restore {
         char separated[NODE_NAME_MAX];  /* one that was separated since the backup; or "" */
         json_object *rows;
         bool adds_guests;
+        StrList redefined;            /* storages that come back, or get another definition */
+        StrList pruned;               /* others that get another rule for deleting backups */
         unsigned n[RESTORE_SKIP + 1]; /* files by their action */
 } Restore;
 
@@ -49,6 +51,8 @@ static void restore_free(void *data)
 
         tar_deinit(&x->tar);
         strlist_deinit(&x->only);
+        strlist_deinit(&x->redefined);
+        strlist_deinit(&x->pruned);
         removed_deinit(&x->removed);
         present_guests_deinit(&x->present);
         json_object_put(x->guests);
@@ -179,6 +183,8 @@ static int survey(Job *j, Restore *x, struct storaged_error *err)
         removed_deinit(&x->removed);
         (void) memset(x->n, 0, sizeof(x->n));
         x->adds_guests = false;
+        strlist_deinit(&x->redefined);
+        strlist_deinit(&x->pruned);
         x->guests = json_object_new_object();
         x->rows = json_object_new_array();
         x->has_storages = strlist_has(&files, BACKUP_STORAGES);
@@ -227,7 +233,11 @@ static Loss find_loss(const Config *present, const Config *old, const StorageCon
         (void) snprintf(loss.id, sizeof(loss.id), "%s", now->id);
         if (!then)
                 return loss;
-        key = restore_find_difference(now, then) ?: has_other_base(present, old, now) ? "base" : NULL;
+        key = restore_find_difference(now, then);
+        if (!key && has_other_base(present, old, now)) {
+                (void) snprintf(loss.what, sizeof(loss.what), "lacks or changes the storage of its 'base'");
+                return loss;
+        }
         if (!key)
                 loss.contents = now->contents & ~then->contents;
         (void) snprintf(loss.what, sizeof(loss.what), "gives it another value of '%.80s'", key ?: "content");
@@ -297,6 +307,22 @@ static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
         return r;
 }
 
+/* A definition that is gone or damaged can't be compared, so only the user knows whether the old one is right. */
+static int note_storages(Restore *x, const Config *present, const Config *old)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < old->n_storages; i++) {
+                const StorageConfig *then = old->storages[i], *now = config_find(present, then->id);
+
+                if (!now || (now->broken && !then->broken) || restore_find_difference(now, then))
+                        r = strlist_adds(&x->redefined, then->id);
+                else if (restore_changes_retention(now, then))
+                        r = strlist_adds(&x->pruned, then->id);
+        }
+        return r;
+}
+
 /* Guests count only before the restore has added its own. */
 static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_guests, struct storaged_error *err)
 {
@@ -307,7 +333,7 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
 
         if (r < 0)
                 return r;
-        if (config_parse(c->schema, text->data, text->len, &old) < 0)
+        if (config_parse(c->schema, text->data, text->len, &old) < 0 || note_storages(x, c->config, old) < 0)
                 return error_oom(err);
         if (old->foreign)
                 return error_set(err, -EBADMSG, "storage.cfg of the backup is damaged: %s", old->foreign);
@@ -536,6 +562,30 @@ static int apply(Job *j, Restore *x, json_object *result, struct storaged_error 
         return job_read_config(j, err);
 }
 
+static void warn_of_storages(const StrList *ids, const char *text, StrBuf *ret)
+{
+        if (ids->n > 0)
+                strbuf_addf(ret, "%s%s", ret->len > 0 ? ". Also, " : "", text);
+        for (size_t i = 0; i < ids->n; i++)
+                strbuf_addf(ret, "%s '%s'", i > 0 ? "," : ":", ids->items[i]);
+}
+
+static int add_warning(const Restore *x, json_object *result)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+
+        strbuf_adds(&text, x->adds_guests ? GUESTS_WARNING : "");
+        warn_of_storages(&x->redefined,
+                         "these storages get their old definition, so check that their data is still there and "
+                         "current before a guest or a backup job starts",
+                         &text);
+        warn_of_storages(&x->pruned,
+                         "these storages get their old prune-backups, so check it before the next backup job deletes "
+                         "backups by it",
+                         &text);
+        return strbuf_error(&text) ?: json_add_string(result, "warning", text.len > 0 ? text.data : NULL);
+}
+
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *result = json_object_new_object();
@@ -546,8 +596,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 r = apply(j, x, result, err);
         if (r < 0)
                 return r;
-        if (json_add_new(result, "files", TAKE(x->rows)) < 0 ||
-            json_add_string(result, "warning", x->adds_guests ? GUESTS_WARNING : NULL) < 0 ||
+        if (json_add_new(result, "files", TAKE(x->rows)) < 0 || add_warning(x, result) < 0 ||
             json_add_uint(result, "unchanged", x->n[RESTORE_SAME]) < 0)
                 return error_oom(err);
         *ret = TAKE(result);

@@ -4,6 +4,8 @@
 
 #include <fnmatch.h>
 
+#include "base/parse.h"
+
 #define TRANSIENT "it describes what was going on during the backup, or is made anew"
 /* Properties that matter only for new volumes, transfers and backups. */
 #define HARMLESS "bwlimit format preallocation prune-backups max-protected-backups"
@@ -219,11 +221,14 @@ enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *f
 static const char *get_value(const StorageConfig *s, const char *key)
 {
         const Property *p = s->type ? type_find_property(s->type, key) : NULL;
+        bool is_on = false;
 
         for (size_t i = 0; i < s->n_pairs; i++)
                 if (str_eq(s->pairs[i].key, key))
                         return s->pairs[i].value;
-        return !p ? NULL : p->dflt ?: p->type == STORAGED_PROPERTY_BOOLEAN ? "0" : NULL;
+        if (!p || p->type != STORAGED_PROPERTY_BOOLEAN)
+                return p ? p->dflt : NULL;
+        return p->dflt && parse_bool(p->dflt, &is_on) >= 0 && is_on ? "1" : "0"; /* a default may be "yes" */
 }
 
 static bool is_harmless(const StorageConfig *now, const StorageConfig *then, const char *key)
@@ -243,6 +248,13 @@ const char *restore_find_difference(const StorageConfig *now, const StorageConfi
                         return key;
         }
         return NULL;
+}
+
+bool restore_changes_retention(const StorageConfig *now, const StorageConfig *then)
+{
+        const char *rule = get_value(then, "prune-backups");
+
+        return rule && !str_eq(rule, "keep-all=1") && !str_eq(rule, get_value(now, "prune-backups"));
 }
 
 uint32_t restore_get_needed_content(const Guest *g, const Need *n)

@@ -58,6 +58,8 @@ enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *f
  * to the caller. A definition that is broken may get those that it lacks. The text is borrowed.
  */
 const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then);
+/* Whether the backup's definition has another rule for deleting backups, other than to keep all. */
+bool restore_changes_retention(const StorageConfig *now, const StorageConfig *then);
 /* The content type that a storage must allow for the guest to start. */
 uint32_t restore_get_needed_content(const Guest *g, const Need *n);
 

@@ -269,17 +269,43 @@ class Restore(RecordTest):
                  "ide2: local:iso/a.iso,media=cdrom\n")
         local = "dir: local\n\tpath /var/lib/vz\n\tshared 0\n\tcontent %s\n\nrbd:"
         for key, a, b in (("pool", "pool b", "pool a"), ("namespace", "pool b", "pool b\n\tnamespace a"), ("nodes", "n8,n9", "n8"),
-                          ("disable", "pool b", "pool b\n\tdisable"), ("content", "images,", ""), ("base", "iqn.b", "iqn.a"),
+                          ("disable", "pool b", "pool b\n\tdisable"), ("content", "images,", ""),
                           ("place", "place b", "place a"), ("shared", "vgname g1", "vgname g1\n\tshared 1"), ("content", "rbd:", local % "backup")):
             with self.subTest(b):
                 self.pack(("storage.cfg", now.replace(a, b).encode()))
                 self.restore_refused(f"in use by guest 100, but the backup gives it another value of '{key}'", "--dry-run")
+        self.pack(("storage.cfg", now.replace("iqn.b", "iqn.a").encode()))
+        self.restore_refused("'vg' is in use by guest 100, but the backup lacks or changes the storage of its 'base'", "--dry-run")
         for a, b in (("pool b", "pool b\n\tbwlimit default=1\n\tkrbd 0"), (",rootdir", ""), ("n8,n9", "n9,n8"), ("rbd:", local % "iso")):
             self.pack(("storage.cfg", now.replace(a, b).encode()))
             self.assertEqual(self.restore("--dry-run"), {"storage.cfg": "replace"})
         os.unlink(self.pve + "/storage.cfg")
         self.pack(("storage.cfg", now.replace("rbd:", local % "backup").encode()))
         self.assertEqual(self.restore("--dry-run"), {"storage.cfg": "add"})
+
+    def test_a_default_that_is_spelled_out_is_no_change(self):
+        self.d.pvesm("activate", self.d.alloc("old", 100))
+        now = self.text("storage.cfg")
+        self.pack(("storage.cfg", now.replace("dir: old\n", "dir: old\n\tcreate-subdirs 1\n").encode()))
+        self.assertEqual(self.restore("--dry-run"), {"storage.cfg": "replace"})
+        self.pack(("storage.cfg", now.replace("dir: old\n", "dir: old\n\tcreate-subdirs 0\n").encode()))
+        self.restore_refused("another value of 'create-subdirs'")
+
+    def test_old_definitions_come_back_with_a_warning(self):
+        def warning(*args):
+            return self.d.pvesm("config", "restore", self.file, *args, "--output-format", "json").json.get("warning")
+
+        self.d.pvesm("set", "new", "--prune-backups", "keep-last=3")
+        self.back_up()
+        self.d.pvesm("set", "old", "--prune-backups", "keep-last=1")
+        self.assertIsNone(warning("--dry-run"), "the backup keeps all")
+        self.d.pvesm("set", "new", "--prune-backups", "keep-last=30")
+        self.assertRegex(warning("--dry-run"), "^these storages get their old prune-backups[^']*: 'new'$")
+        self.d.delete("/storage/old")
+        self.assertRegex(warning(), "old definition[^']*: 'old'. Also, .* prune-backups[^']*: 'new'$")
+        self.assertIsNone(warning())
+        os.unlink(self.pve + "/storage.cfg")
+        self.assertRegex(warning(), "old definition[^']*: 'old', 'new'$")
 
     def test_a_guest_comes_back_with_a_warning(self):
         guest = f"nodes/{NODE}/qemu-server/100.conf"
