@@ -160,6 +160,27 @@ static bool target_is_hole(void *self, uint64_t offset, uint64_t *ret_end)
         return find_run(d, offset, d->mapped_end, ret_end);
 }
 
+/*
+ * The settings of a pool override ours, and ceph.conf may enable a persistent cache. What was written could then be
+ * read back from this node.
+ */
+static bool may_have_cache(rbd_image_t image)
+{
+        AUTO(freep) rbd_config_option_t *options = NULL;
+        bool has_cache = false;
+        int n = 0;
+
+        if (rbd_config_image_list(image, NULL, &n) != -ERANGE || !(options = calloc((size_t) n, sizeof(*options))) ||
+            rbd_config_image_list(image, options, &n) < 0)
+                return true;
+        for (const rbd_config_option_t *o = options; o < options + n; o++)
+                if ((str_eq(o->name, "rbd_cache") && !str_eq(o->value, "false")) ||
+                    (str_eq(o->name, "rbd_persistent_cache_mode") && !str_eq(o->value, "disabled")))
+                        has_cache = true;
+        rbd_config_image_list_cleanup(options, n);
+        return has_cache;
+}
+
 int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata, STORAGED_ERR)
 {
         RbdStore *s = self;
@@ -179,7 +200,7 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
         if (r < 0)
                 return image_fail(s, r, "open", vol->name, err);
         rbd_disk_init(&d, s, image, vol->name, bytes);
-        if (is_writable) {
+        if (is_writable && !may_have_cache(image)) {
                 d.disk.flush = target_flush;
                 d.disk.is_hole = target_is_hole;
         }
@@ -189,6 +210,8 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
         ceph_watch_pause(&s->cluster.watch);
         r = fn(userdata, &d.disk);
         ceph_watch_resume(&s->cluster.watch);
+        if (r >= 0 && is_writable && !d.disk.flush && (r = rbd_flush(image)) < 0)
+                r = image_fail(s, r, "write", vol->name, err);
         image_closep(&image); /* while the watch runs */
         image = NULL;
         return r;

@@ -65,12 +65,12 @@ class Pools(Moving, CephTest):
         self.assertLess(self.d.get(self.d.at("one", "/content/" + task.result()))["used"], 160 * MiB)
         self.d.pvesm("free", task.result())
 
-    def test_damaged_copy_is_detected(self):
-        volume = self.disk("files", vmid=700)
+    def detects_damage(self, volume, target, *options):
         self.d.stop()
         self.start_daemon(env={"STORAGED_FAULTS": "move.copied=stop"})
-        copy = self.d.path("one:vm-700-disk-0")
-        cli = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.d.pvesm, "move", volume, "one", check=False)
+        copy = self.d.path(target)
+        threads = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        cli = threads.submit(self.d.pvesm, "move", volume, target.split(":")[0], *options, check=False)
         wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), "the copy is written", PATIENCE)
         try:
             self.qemu("qemu-io", "-f", "raw", "-c", "write -P 1 5 1", copy)
@@ -78,10 +78,22 @@ class Pools(Moving, CephTest):
             os.kill(self.d.pid, signal.SIGCONT)
         self.cli_refused(cli.result(), text="has checksum")
 
+    def test_damaged_copy_is_detected(self):
+        self.detects_damage(self.disk("files", vmid=700), "one:vm-700-disk-0")
+
+    def test_a_pool_that_turns_the_cache_on_is_verified_afterwards(self):
+        pool = self.add_rbd("cached")
+        for key, value in ("cache", "true"), ("cache_policy", "writeback"):
+            self.python(f"rbd.RBD().pool_metadata_set(io('{pool}'), 'conf_rbd_{key}', '{value}')")
+        volume = self.d.alloc("files", 900, size="100M")
+        self.write(volume, 0, 100 * MiB)
+        self.detects_damage(volume, "cached:vm-900-disk-0", "--bwlimit", str(30 * 1024))
+
     def test_clone_stays_linked(self):
         base = self.d.pvesm("template", self.disk("files", vmid=300)).out.strip()
         clone = self.d.done(self.d.post(self.d.at("files", "/clone"), volume=base, vmid=301))
         self.write(clone, 0, 4096)
+        self.qemu("qemu-io", "-c", "write -z -u 4M 4M", self.d.path(clone))  # the template's data must not show there
         data = self.read(clone)
         for storage in "one", "files":
             base, clone = self.move_all(base, storage, delete=1, **{"with": clone})
