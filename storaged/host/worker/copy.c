@@ -6,7 +6,8 @@
  * A second pass reads the target back behind the first. It flushes the target from time to time, and reads only what
  * was written before the last flush. It ends with the first pass; the caller reads the rest.
  *
- * The buffers take 16 MiB, twice that for a target with earlier content, and 8 MiB for reading back.
+ * The buffers take 16 MiB, and 8 MiB for reading back. A thread needs two for a target with earlier content, so there
+ * are half as many threads then.
  */
 #include "host/worker/copy.h"
 
@@ -525,7 +526,7 @@ static void engine_run(Engine *e)
 {
         Copy *c = e->copy;
 
-        pass_start(&e->write, THREADS);
+        pass_start(&e->write, c->content == COPY_TO_EARLIER ? THREADS / 2 : THREADS);
         if (e->write.n_threads == 0)
                 (void) fail(e, -ENOMEM, NULL, false, 0);
         /* QEMU would answer from the tables in its memory, and not from those on the storage. */
