@@ -217,7 +217,7 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
         return r;
 }
 
-/* --- Ceph's own copy. An origin has five lines: cluster, pool, namespace, image and snapshot. */
+/* --- Ceph's own copy. An origin has four lines: cluster, pool, namespace and image. */
 
 /* rbd_copy() asks for every object, and also copies the image's metadata, such as its own limits. */
 static bool suits_copy(const RbdDisk *d)
@@ -229,32 +229,31 @@ static bool suits_copy(const RbdDisk *d)
                rbd_metadata_list(d->image, "", 1, keys, &n_keys, values, &n_values) >= 0 && n_keys == 0;
 }
 
-const char *rbd_disk_get_origin(RbdDisk *d, const char *snap, char buf[static ORIGIN_MAX])
+const char *rbd_disk_get_origin(RbdDisk *d, char buf[static ORIGIN_MAX])
 {
         const RbdStore *s = d->store;
         char fsid[FSID_SIZE];
 
         if (!suits_copy(d) || rados_cluster_fsid(s->cluster.rados, fsid, sizeof(fsid)) < 0)
                 return NULL;
-        return snprintf(buf, ORIGIN_MAX, "%s\n%s\n%s\n%s\n%s", fsid, s->pool, s->namespace ?: "", d->disk.name,
-                        snap ?: "") < ORIGIN_MAX
+        return snprintf(buf, ORIGIN_MAX, "%s\n%s\n%s\n%s", fsid, s->pool, s->namespace ?: "", d->disk.name) < ORIGIN_MAX
                        ? buf
                        : NULL;
 }
 
 static bool open_origin(RbdStore *s, const char *origin, rados_ioctx_t *ret_io, rbd_image_t *ret)
 {
-        char text[ORIGIN_MAX], *rest = text, *lines[5], fsid[FSID_SIZE];
+        char text[ORIGIN_MAX], *rest = text, *lines[4], fsid[FSID_SIZE];
 
         (void) snprintf(text, sizeof(text), "%s", origin);
-        for (size_t i = 0; i < 5; i++)
+        for (size_t i = 0; i < 4; i++)
                 if (!(lines[i] = strsep(&rest, "\n")))
                         return false;
         if (rest || rados_cluster_fsid(s->cluster.rados, fsid, sizeof(fsid)) < 0 || !str_eq(fsid, lines[0]) ||
             rados_ioctx_create(s->cluster.rados, lines[1], ret_io) < 0)
                 return false;
         rados_ioctx_set_namespace(*ret_io, lines[2]);
-        return rbd_open_read_only(*ret_io, lines[3], ret, lines[4][0] ? lines[4] : NULL) >= 0;
+        return rbd_open_read_only(*ret_io, lines[3], ret, NULL) >= 0;
 }
 
 typedef struct OwnCopy {

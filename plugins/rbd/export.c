@@ -94,7 +94,7 @@ static int send_state(Export *e, const char *snap, bool is_raw, bool has_one_sta
                 r = rbd_disk_read_map(&d, e->err);
         if (r < 0)
                 return r;
-        stream.origin = has_one_state ? rbd_disk_get_origin(&d, snap, origin) : NULL;
+        stream.origin = has_one_state && !snap ? rbd_disk_get_origin(&d, origin) : NULL;
         ceph_watch_pause(&s->cluster.watch);
         r = s->cluster.host->stream_send(s->cluster.host->handle, &stream, is_raw ? &d.disk : NULL, e->err);
         ceph_watch_resume(&s->cluster.watch);
