@@ -124,13 +124,17 @@ static int example_identify(void *self, const struct storaged_identify_spec *spe
         return 0;
 }
 
-/* The same for a storage that is not activated on this node: a separation uses it to prove who reaches the directory.
- */
+/* The same without an activation: for a dry run, and for a separation, which proves who reaches the directory. */
 static int example_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
                                struct storaged_identity *ret_identity, STORAGED_ERR)
 {
+        int r = example_identify(self, spec, ret_identity, err);
+
         (void) ret;
-        return example_identify(self, spec, ret_identity, err);
+        if (r != -ENOENT)
+                return r;
+        ret_identity->mark = STORAGED_MARK_NONE; /* a trial must not create the directory, so it leaves no mark */
+        return 0;
 }
 
 /* --- listing */
