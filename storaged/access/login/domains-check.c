@@ -171,7 +171,7 @@ static bool lacks_protection(json_object *realm, const char *line)
 /* A line belongs to the last realm above it, also after an empty line. */
 static int find_unprotected(const Check *c)
 {
-        const Section *s = c->file.sections, *end = s + c->file.n_sections;
+        const Section *s = c->file.sections, *end = s ? s + c->file.n_sections : NULL;
         const char *realm = NULL;
         int r = 0;
 
