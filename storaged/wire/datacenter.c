@@ -7,6 +7,7 @@
 #include "base/parse.h"
 #include "base/textfile.h"
 #include "wire/bwlimit.h"
+#include "wire/ha-config.h"
 
 /* Values of the form "a=1,b=2". */
 static bool is_object(const char *key)
@@ -131,7 +132,10 @@ static const char *check_datacenter(const char *key, const char *value)
                                             "max_workers",
                                             "migration_unsecure",
                                             "registered-tags" };
+        enum ha_shutdown_policy policy;
 
+        if (str_eq(key, "ha") && ha_shutdown_policy_parse(value, &policy) < 0)
+                return "use shutdown_policy= with conditional, freeze, failover or migrate";
         if (str_eq(key, "bwlimit") && !bwlimit_is_valid(value))
                 return "use a list like default=10240,move=5120, of clone, default, migration, move and restore";
         if (str_eq(key, "fencing") && (str_eq(value, "auto") || str_eq(value, "manual")))
