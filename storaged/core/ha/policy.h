@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The configuration in the form that placement needs: names are indexes, groups and node rules are one thing, and
+ * resources to keep together are bundles. A rule that conflicts with earlier ones is left out and reported. Pure.
+ */
+#include <stdint.h>
+
+#include "wire/ha-config.h"
+
+#define HA_NODES_MAX 64
+#define HA_NONE (-1) /* in place of an index */
+
+typedef uint64_t HaNodeSet;
+
+/* The set of one node; empty for HA_NONE. */
+static inline HaNodeSet ha_node_bit(int node)
+{
+        return node < 0 ? 0 : UINT64_C(1) << node;
+}
+
+/* The lowest index in the set, or HA_NONE. */
+static inline int ha_first_node(HaNodeSet set)
+{
+        return set ? __builtin_ctzll(set) : HA_NONE;
+}
+
+/* Declares `node`, each index in the set in turn. */
+#define HA_EACH_NODE(node, set) \
+        for (int node = ha_first_node(set); node >= 0; node = ha_first_node((set) & ~UINT64_C(1) << node))
+
+/* A group or a node-affinity rule. */
+typedef struct HaNodeRule {
+        const HaSection *section;
+        HaNodeSet allowed;
+        uint16_t ranks[HA_NODES_MAX]; /* 1 + the priority; 0: the node is not named */
+} HaNodeRule;
+
+/* Resources that run on one node. Most bundles have one member. */
+typedef struct HaBundle {
+        VEC(int) members;       /* empty if it was merged into another */
+        VEC(int) apart;         /* the resources that must run elsewhere than it; each stands for its bundle */
+        const HaNodeRule *rule; /* of any member, for all; or NULL */
+} HaBundle;
+
+typedef struct HaResource {
+        const HaSection *section;
+        HaBundle *bundle;
+        bool has_failback; /* with the nofailback of its group */
+} HaResource;
+
+typedef struct HaPolicy {
+        const char *const *nodes;
+        int n_nodes;
+        HaResource *resources; /* in the order of the configuration: by id */
+        int n_resources;
+        HaBundle *bundles;
+        HaNodeRule *rules;
+        IgnoredLines ignored[HA_FILE_MAX]; /* in addition to those of the configuration */
+} HaPolicy;
+
+/* Borrows `config` and `nodes`. `p` needs ha_policy_deinit() even after a failure. -E2BIG: too many nodes. */
+int ha_policy_init(HaPolicy *p, const HaConfig *config, const char *const *nodes, size_t n_nodes,
+                   struct storaged_error *err);
+/* Frees what it owns; a zeroed one is fine. */
+void ha_policy_deinit(HaPolicy *p);
+/* The index of the node with this name, or HA_NONE. */
+int ha_policy_find_node(const HaPolicy *p, const char *name);
+/* The index of the resource with this id, or HA_NONE. */
+int ha_policy_find_resource(const HaPolicy *p, const char *id);
+/* For adding or changing a section: -EINVAL if `after` ignores something that `before` does not. */
+int ha_policy_check_change(const HaPolicy *before, const HaPolicy *after, struct storaged_error *err);
