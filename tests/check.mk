@@ -53,6 +53,7 @@ bench: all ## run the benchmarks; results also go to build/bench*.json
 soak: all ## mixed requests for SECONDS=60 (memory, descriptors), then all tests at their full counts (hours)
 	$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/bench/soak.py $(SECONDS)
 	$(Q)$(MAKE) --no-print-directory soak-tests
+	$(Q)$(MAKE) --no-print-directory soak-ha
 	$(Q)$(MAKE) --no-print-directory soak-asan
 	$(Q)$(MAKE) --no-print-directory soak-lab
 	$(Q)$(MAKE) --no-print-directory soak-other-debian

@@ -1,0 +1,383 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A node's guard and agent, and the guests that they act on. */
+#include "world.h"
+
+#define WORK_USEC SECONDS(1)
+#define RESUME_PATIENCE_USEC SECONDS(5)
+#define LEAVE_PATIENCE_USEC SECONDS(12)
+
+enum migration_phase {
+        PHASE_CONNECT,
+        PHASE_COPY,
+        PHASE_RESUME,
+};
+
+int world_find_running(const World *w, const WorldGuest *g)
+{
+        for (int i = 0; i < w->n_nodes; i++)
+                if (g->copies[i].state == HA_COPY_RUNNING && !g->copies[i].is_paused)
+                        return i;
+        return HA_NONE;
+}
+
+static void kill_copy(Copy *c)
+{
+        c->state = HA_COPY_NONE;
+        c->is_paused = c->may_resume = false;
+}
+
+static void run_copy(World *w, WorldGuest *g, int node)
+{
+        Copy *c = &g->copies[node];
+
+        world_check_entry(w, g, node);
+        c->state = HA_COPY_RUNNING;
+        c->is_defined = true;
+        c->may_resume = false;
+        c->started_usec = w->now;
+        world_note(w, "%s runs on %s", g->id, w->names[node]);
+}
+
+/* --- the guard */
+
+static void thaw(World *w, int node)
+{
+        VEC_EACH (g, &w->guests) {
+                Copy *c = &g->copies[node];
+
+                if (c->is_paused && c->state == HA_COPY_RUNNING)
+                        world_check_entry(w, g, node);
+                c->is_paused = false;
+        }
+        world_note(w, "%s may run guests", w->names[node]);
+}
+
+static HaGuardFacts get_guard_facts(const World *w, int node)
+{
+        HaGuardFacts f = { .now_usec = w->now, .are_guests_paused = true, .can_be_fenced = true };
+
+        VEC_EACH (g, &w->guests) {
+                const Copy *c = &g->copies[node];
+
+                if (c->state == HA_COPY_NONE)
+                        continue;
+                f.are_guests_paused &= c->is_paused || !c->is_guarded || w->mutant == MUTANT_NO_PAUSE;
+                for (size_t i = 0; i < g->facts.n_storages && w->mutant != MUTANT_NO_RESET; i++)
+                        f.can_be_fenced &= (w->storages[g->storages[i]].can_fence & ha_node_bit(node)) != 0;
+        }
+        return f;
+}
+
+void world_run_guard(World *w, int node)
+{
+        WorldNode *n = &w->nodes[node];
+        HaGuardFacts facts;
+        HaGuardVerdict verdict;
+
+        if (world_has_fault(w, node, FAULT_GUARD_STALLS))
+                return;
+        if (n->is_called_quorate && ((n->is_whole && n->whole_usec < w->now) || w->mutant == MUTANT_CACHED_QUORUM))
+                ha_guard_note_pulse(&n->guard, w->now - TICK);
+        if (w->mutant == MUTANT_THAW_UNASKED && n->guard.is_paused && ha_guard_resume(&n->guard, w->now, w->now))
+                thaw(w, node);
+        facts = get_guard_facts(w, node);
+        verdict = ha_guard_judge(&n->guard, &facts);
+        if (verdict.may_feed)
+                n->fed_usec = w->now;
+        if (!verdict.must_kill && (!verdict.must_pause || world_has_fault(w, node, FAULT_PAUSE_FAILS)))
+                return;
+        VEC_EACH (g, &w->guests) {
+                Copy *c = &g->copies[node];
+
+                if (c->is_guarded && c->state != HA_COPY_NONE && !c->is_paused)
+                        world_note(w, "%s is %s on %s", g->id, verdict.must_kill ? "killed" : "paused", n->name);
+                c->is_paused |= c->is_guarded && c->state != HA_COPY_NONE;
+                if (verdict.must_kill && c->is_guarded)
+                        kill_copy(c);
+        }
+}
+
+/* --- starts, stops and migrations */
+
+static bool passes_gate(World *w, WorldGuest *g, int node, enum ha_entry entry)
+{
+        const WorldNode *n = &w->nodes[node];
+        bool is_managed = g->record.state != HA_STATE_NEW && !g->record.is_released;
+
+        if (!world_has_files(w, node) || n->stopping_usec || !ha_gate_admits(&g->record, &n->record, node, entry))
+                return false;
+        if (is_managed &&
+            (world_has_fault(w, node, FAULT_GUARD_STALLS) || !ha_guard_consents(&n->guard, w->now, w->now)))
+                return false;
+        g->copies[node].is_guarded = is_managed;
+        return true;
+}
+
+static void answer(World *w, WorldGuest *g, int node, enum ha_outcome outcome)
+{
+        static const char *const names[] = { "", "running", "stopped", "ended", "failed", "blocked", "moved" };
+        Copy *c = &g->copies[node];
+
+        c->work = HA_STEP_WAIT;
+        c->report = (HaReport) { c->work_order, outcome, w->now, w->now - c->started_usec };
+        world_note(w, "%s reports %s as %s", w->names[node], g->id, names[outcome]);
+}
+
+static bool fails(const WorldGuest *g, Failing *f, int node)
+{
+        if (g->fails_on != HA_NONE && g->fails_on != node)
+                return false;
+        f->count = f->count < f->times ? f->count + 1 : 0;
+        return f->count > 0;
+}
+
+static void finish_start(World *w, WorldGuest *g, int node)
+{
+        Copy *c = &g->copies[node];
+        enum ha_outcome outcome = HA_OUTCOME_RUNNING;
+
+        if (g->blocked_starts > 0) {
+                g->blocked_starts--;
+                outcome = HA_OUTCOME_BLOCKED;
+        } else if (c->state == HA_COPY_NONE || fails(g, &g->starts, node)) {
+                outcome = HA_OUTCOME_FAILED;
+        }
+        if (outcome == HA_OUTCOME_RUNNING)
+                g->last_start_usec = w->now;
+        else
+                kill_copy(c);
+        answer(w, g, node, outcome);
+}
+
+static void finish_stop(World *w, WorldGuest *g, int node)
+{
+        Copy *c = &g->copies[node];
+
+        if (!g->is_unstoppable && (c->work_target == HA_NONE || !fails(g, &g->moves, node)))
+                kill_copy(c);
+        answer(w, g, node, c->state == HA_COPY_NONE ? HA_OUTCOME_STOPPED : HA_OUTCOME_FAILED);
+}
+
+/* The source kills its copy before it tells the target to resume. That word may be lost, or be late. */
+static void continue_migration(World *w, WorldGuest *g, int node)
+{
+        Copy *c = &g->copies[node], *to = &g->copies[c->work_target];
+        bool is_connected = world_answers(w, c->work_target, node) && w->nodes[node].is_whole;
+        bool is_heard = is_connected && !world_has_fault(w, c->work_target, FAULT_ANSWERS_LOST);
+
+        if (c->work_phase == PHASE_RESUME) {
+                if (is_heard && to->state == HA_COPY_RUNNING)
+                        answer(w, g, node, HA_OUTCOME_MOVED);
+                else if (w->now >= c->work_due + RESUME_PATIENCE_USEC)
+                        answer(w, g, node, HA_OUTCOME_STOPPED);
+        } else if (c->state == HA_COPY_NONE) {
+                answer(w, g, node, HA_OUTCOME_STOPPED);
+        } else if (c->work_phase == PHASE_CONNECT && is_connected && to->state != HA_COPY_RUNNING &&
+                   passes_gate(w, g, c->work_target, HA_ENTRY_INCOMING)) {
+                kill_copy(to);
+                to->state = HA_COPY_INCOMING;
+                c->work_phase = PHASE_COPY;
+                c->work_due = w->now + 2 * WORK_USEC;
+        } else if (c->work_phase == PHASE_COPY && is_connected && to->state == HA_COPY_INCOMING && !to->is_paused &&
+                   !fails(g, &g->moves, node)) {
+                kill_copy(c);
+                c->is_defined = false;
+                to->is_defined = true;
+                to->may_resume = !world_has_fault(w, node, FAULT_ANSWERS_LOST);
+                c->work_phase = PHASE_RESUME;
+                world_note(w, "%s has handed %s over", w->names[node], g->id);
+        } else {
+                answer(w, g, node, HA_OUTCOME_FAILED);
+        }
+}
+
+static void continue_work(World *w, WorldGuest *g, int node)
+{
+        const Copy *c = &g->copies[node];
+
+        if (c->work == HA_STEP_WAIT || c->is_paused || w->now < c->work_due)
+                return;
+        if (c->work == HA_STEP_START)
+                finish_start(w, g, node);
+        else if (c->work == HA_STEP_STOP)
+                finish_stop(w, g, node);
+        else
+                continue_migration(w, g, node);
+}
+
+static bool is_being_sent(const World *w, const WorldGuest *g, int node)
+{
+        for (int i = 0; i < w->n_nodes; i++)
+                if (g->copies[i].work == HA_STEP_MIGRATE && g->copies[i].work_target == node)
+                        return true;
+        return false;
+}
+
+static void take_step(World *w, WorldGuest *g, int node)
+{
+        Copy *c = &g->copies[node];
+        const HaLocal local = { c->state, c->is_defined, c->work != HA_STEP_WAIT, c->report.order };
+        enum ha_step step = ha_agent_next(&g->record, &w->nodes[node].record, node, &local);
+
+        if (step == HA_STEP_WAIT)
+                return;
+        c->is_guarded = step != HA_STEP_RELEASE;
+        if (step == HA_STEP_RELEASE && (c->state != HA_COPY_INCOMING || is_being_sent(w, g, node)))
+                return;
+        if (step == HA_STEP_RELEASE || step == HA_STEP_DISCARD || step == HA_STEP_EVICT) {
+                kill_copy(c);
+                c->is_defined &= step != HA_STEP_EVICT;
+                world_note(w, "%s drops %s", w->names[node], g->id);
+                return;
+        }
+        if (step == HA_STEP_START && !passes_gate(w, g, node, HA_ENTRY_START))
+                return;
+        c->is_defined |= g->record.state != HA_STATE_MIGRATE;
+        c->work = step;
+        c->work_order = g->record.order;
+        c->work_target = g->record.target;
+        c->work_phase = PHASE_CONNECT;
+        c->work_due = w->now + WORK_USEC;
+        if (step == HA_STEP_START)
+                run_copy(w, g, node);
+        else if (step == HA_STEP_REPORT)
+                answer(w, g, node, c->state == HA_COPY_RUNNING ? HA_OUTCOME_RUNNING : HA_OUTCOME_STOPPED);
+}
+
+void world_crash_guest(World *w, WorldGuest *g)
+{
+        int node = world_find_running(w, g);
+
+        if (node == HA_NONE)
+                return;
+        kill_copy(&g->copies[node]);
+        world_note(w, "%s has crashed", g->id);
+        if (g->copies[node].work == HA_STEP_WAIT && g->copies[node].report.outcome == HA_OUTCOME_RUNNING)
+                answer(w, g, node, HA_OUTCOME_ENDED);
+}
+
+bool world_move_by_hand(World *w, WorldGuest *g, int node)
+{
+        int from = HA_NONE;
+
+        for (int i = 0; i < w->n_nodes; i++) {
+                const Copy *c = &g->copies[i];
+
+                if (c->work != HA_STEP_WAIT || c->is_paused || c->state == HA_COPY_INCOMING ||
+                    (c->is_defined && from != HA_NONE))
+                        return false;
+                from = c->is_defined ? i : from;
+        }
+        if (from == HA_NONE || from == node || !world_answers(w, from, node) || !world_answers(w, node, from) ||
+            (g->record.state != HA_STATE_NEW && !g->record.is_released) || !passes_gate(w, g, node, HA_ENTRY_INCOMING))
+                return false;
+        g->copies[node].is_defined = true;
+        if (g->copies[from].state == HA_COPY_RUNNING)
+                run_copy(w, g, node);
+        kill_copy(&g->copies[from]);
+        g->copies[from].is_defined = false;
+        world_note(w, "%s was moved to %s by hand", g->id, w->names[node]);
+        return true;
+}
+
+/* --- the node */
+
+static bool has_paused_guests(const World *w, int node)
+{
+        VEC_EACH (g, &w->guests)
+                if (g->copies[node].is_paused)
+                        return true;
+        return false;
+}
+
+/* False: it is not in a state to run guests. */
+static bool join(World *w, int node)
+{
+        WorldNode *n = &w->nodes[node];
+        unsigned watchdog_s = w->mode == HA_ARMED ? w->watchdog_s : 0;
+        uint64_t number = n->record.number;
+        char boot_id[16];
+        enum ha_join result;
+
+        if (n->has_joined && !n->guard.is_paused && n->record.state == HA_NODE_UP && n->record.watchdog_s == watchdog_s)
+                return true;
+        if (n->guard.timeout_s < watchdog_s) {
+                n->guard.timeout_s = watchdog_s;
+                n->fed_usec = w->now;
+        }
+        (void) snprintf(boot_id, sizeof(boot_id), "%u", n->boots);
+        result = ha_node_join(&n->record, boot_id, watchdog_s);
+        n->has_joined = true;
+        if (n->record.number != number)
+                world_note(w, "%s has joined", n->name);
+        if (result == HA_JOIN_RESUME) {
+                n->guard.timeout_s = watchdog_s;
+                n->asked_usec = w->now;
+                if (n->stalls_after_join && has_paused_guests(w, node)) {
+                        n->stalls_after_join = false;
+                        world_set_fault(w, node, FAULT_ISOLATED, w->now + SECONDS(45));
+                        world_set_fault(w, node, FAULT_STORAGED_STALLS, w->now + SECONDS(50));
+                }
+        } else if (result == HA_JOIN_REBOOT) {
+                n->guard.is_condemned = true;
+                world_shut_down(w, node, !w->stay_off);
+        }
+        return false;
+}
+
+/* True: it has stopped its guests, and does nothing else any more. */
+static bool shut_down(World *w, int node)
+{
+        WorldNode *n = &w->nodes[node];
+        bool has_files = world_has_files(w, node), reboots = n->reboots;
+
+        if (has_files && n->has_joined && n->record.shutdown == HA_SHUTDOWN_NONE && n->record.state == HA_NODE_UP) {
+                ha_node_begin_shutdown(&n->record, w->shutdown_policy, reboots);
+                world_note(w, "%s has announced its shutdown", n->name);
+        }
+        if (!n->stopping_usec && n->is_called_quorate && n->record.state == HA_NODE_UP &&
+            !ha_node_is_stopping(&n->record))
+                return false;
+        if (!n->stopping_usec) {
+                n->stopping_usec = w->now;
+                world_note(w, "%s stops its guests", n->name);
+        }
+        if (w->now < n->stopping_usec + WORK_USEC)
+                return true;
+        VEC_EACH (g, &w->guests)
+                kill_copy(&g->copies[node]);
+        if (has_files && n->has_joined)
+                ha_node_leave(&n->record);
+        else if (w->now < n->stopping_usec + LEAVE_PATIENCE_USEC)
+                return true;
+        world_power_off(w, node);
+        if (reboots)
+                world_power_on(w, node);
+        return true;
+}
+
+void world_run_agent(World *w, int node)
+{
+        WorldNode *n = &w->nodes[node];
+        uint64_t asked_usec = w->mutant == MUTANT_STALE_THAW ? w->now : n->asked_usec;
+
+        if (world_has_fault(w, node, FAULT_STORAGED_DEAD))
+                n->asked_usec = 0;
+        if (world_has_fault(w, node, FAULT_STORAGED_DEAD) || world_has_fault(w, node, FAULT_STORAGED_STALLS) ||
+            (n->shuts_down && shut_down(w, node)))
+                return;
+        VEC_EACH (g, &w->guests)
+                continue_work(w, g, node);
+        if (world_has_fault(w, node, FAULT_GUARD_STALLS))
+                return;
+        if (n->asked_usec > 0 && ha_guard_resume(&n->guard, asked_usec, w->now))
+                thaw(w, node);
+        n->asked_usec = 0;
+        if (!world_has_files(w, node) || !join(w, node))
+                return;
+        VEC_EACH (g, &w->guests) {
+                if (g->copies[node].may_resume && passes_gate(w, g, node, HA_ENTRY_INCOMING))
+                        run_copy(w, g, node);
+                take_step(w, g, node);
+        }
+}
