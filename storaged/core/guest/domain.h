@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Defines, starts and stops the libvirt domains of this node, by name. -ESRCH: there is no such domain; -ECONNREFUSED:
+ * libvirt does not answer.
+ */
+#include "core/job/job.h"
+
+enum domain_action {
+        DOMAIN_START,    /* fine if it is active */
+        DOMAIN_SHUTDOWN, /* asks the guest, and does not wait; fine if it is not active */
+        DOMAIN_KILL,     /* fine if it is not active, or does not exist */
+        DOMAIN_RESUME,   /* fine if it runs. It leaves a guest with an I/O error paused */
+        DOMAIN_UNDEFINE, /* keeps its NVRAM and TPM state; fine if it does not exist */
+        DOMAIN_AUTOSTART_ON,
+        DOMAIN_AUTOSTART_OFF,
+};
+
+/* Why it is not active. libvirt forgets that when it restarts. */
+enum domain_end {
+        DOMAIN_END_UNKNOWN,
+        DOMAIN_END_SHUTDOWN,
+        DOMAIN_END_DESTROYED,
+        DOMAIN_END_CRASHED,
+        DOMAIN_END_MIGRATED,
+        DOMAIN_END_SAVED,
+};
+
+typedef struct Domain {
+        char *uuid;
+        char *xml; /* the inactive definition, with its passwords; only from job_domain_read() */
+        bool is_active, is_running; /* a paused one is only active */
+        bool is_persistent, has_autostart;
+        enum domain_end end;
+        uint64_t memory; /* bytes */
+} Domain;
+
+void domain_deinit(Domain *d);
+
+/* These replace *ret, which is zeroed or an earlier result. */
+int job_domain_get(Job *j, const char *name, Domain *ret, struct storaged_error *err);
+int job_domain_read(Job *j, const char *name, Domain *ret, struct storaged_error *err);
+
+int job_domain_do(Job *j, const char *name, enum domain_action action, struct storaged_error *err);
+/* Also gives libvirt the keys of the guest's disks on RBD storages. */
+int job_domain_define(Job *j, const char *xml, struct storaged_error *err);
