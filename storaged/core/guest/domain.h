@@ -28,7 +28,7 @@ enum domain_end {
 
 typedef struct Domain {
         char *uuid;
-        char *xml; /* the inactive definition, with its passwords; only from job_domain_read() */
+        char *xml;                  /* the inactive definition, with its passwords; only from job_domain_read() */
         bool is_active, is_running; /* a paused one is only active */
         bool is_persistent, has_autostart;
         enum domain_end end;
@@ -44,3 +44,6 @@ int job_domain_read(Job *j, const char *name, Domain *ret, struct storaged_error
 int job_domain_do(Job *j, const char *name, enum domain_action action, struct storaged_error *err);
 /* Also gives libvirt the keys of the guest's disks on RBD storages. */
 int job_domain_define(Job *j, const char *xml, struct storaged_error *err);
+/* Any operation of storaged-libvirt that takes a name. It adds to `args`. `name`, `args` and `ret` may be NULL. */
+int job_domain_call(Job *j, const char *op, const char *name, json_object *args, json_object **ret,
+                    struct storaged_error *err);

@@ -16,14 +16,17 @@ int domain_fail(const char *action, struct storaged_error *err)
                          action, virGetLastErrorMessage());
 }
 
+int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err)
+{
+        *ret = xmlReadDoc(BAD_CAST xml, NULL, "UTF-8", XML_PARSE_NONET);
+        return *ret ? 0 : error_set(err, -EBADMSG, "libvirt's definition is not valid XML");
+}
+
 static int read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = virDomainGetXMLDesc(domain, flags);
 
-        if (!text)
-                return domain_fail("read the definition", err);
-        *ret = xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET);
-        return *ret ? 0 : error_set(err, -EBADMSG, "libvirt's definition is not valid XML");
+        return text ? domain_parse(text, ret, err) : domain_fail("read the definition", err);
 }
 
 static const xmlNode *get_slice(const xmlNode *disk)

@@ -7,6 +7,8 @@ DEFINE_CLEANUP(virDomain *, virDomainFree)
 
 /* Reports libvirt's last error. -ESRCH: there is no such domain. */
 int domain_fail(const char *action, struct storaged_error *err);
+/* The caller frees *ret. */
+int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err);
 /*
  * The domain as a guest (wire/guest.h), with "persistent". Its disks also have "configured": the persistent
  * definition has it, and "mirror"?: {"volume"?, "aliases"?, "ready"?: "yes", "pivot" or "abort"}.

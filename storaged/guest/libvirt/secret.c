@@ -6,9 +6,11 @@
 #include <nettle/base64.h>
 
 #include "base/fs.h"
+#include "guest/libvirt/disk-xml.h"
 
 #define KEYRING_MAX 65536
 #define KEY_MAX 256
+#define ID_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
 DEFINE_CLEANUP(virSecret *, virSecretFree)
 
@@ -48,5 +50,63 @@ int secret_store_ceph_key(virConnect *connection, const char *usage, const char 
                 secret = virSecretDefineXML(connection, xml, 0);
         if (!secret || virSecretSetValue(secret, key, len, 0) < 0)
                 return error_set(err, -EIO, "libvirt can't store the secret '%s': %s", usage, virGetLastErrorMessage());
+        return 0;
+}
+
+/* The next <secret> in document order, or NULL. */
+static xmlNode *next_secret(xmlNode *node)
+{
+        while (node) {
+                xmlNode *next = xmlFirstElementChild(node);
+
+                for (; !next && node; node = node->parent)
+                        next = xmlNextElementSibling(node);
+                node = next;
+                if (node && !node->ns && str_eq((const char *) node->name, "secret"))
+                        break;
+        }
+        return node;
+}
+
+#define SECRET_EACH(s, doc) for (xmlNode *s = next_secret(xmlDocGetRootElement(doc)); s; s = next_secret(s))
+
+int secrets_store_ours(virConnect *connection, xmlDoc *domain, const char *keyrings, struct storaged_error *err)
+{
+        SECRET_EACH(node, domain)
+        {
+                const char *usage = xml_get(node, "usage"), *storage = str_skip(usage ?: "", "storaged-");
+                AUTO(freep) char *keyring = NULL;
+                int r;
+
+                if (!storage || !str_eq(xml_get(node, "type"), "ceph") || storage[strspn(storage, ID_CHARACTERS)])
+                        continue;
+                if (str_printf(&keyring, "%s/%s.keyring", keyrings, storage) < 0)
+                        return -ENOMEM;
+                r = secret_store_ceph_key(connection, usage, keyring, xml_get(node->parent, "username"), err);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error *err)
+{
+        SECRET_EACH(node, domain)
+        {
+                const char *uuid = xml_get(node, "uuid"), *usage = xml_get(node, "usage"),
+                           *type = xml_get(node, "type");
+                AUTO(virSecretFreep) virSecret *secret = NULL;
+                int kind = str_eq(type, "ceph")    ? VIR_SECRET_USAGE_TYPE_CEPH
+                           : str_eq(type, "iscsi") ? VIR_SECRET_USAGE_TYPE_ISCSI
+                                                   : VIR_SECRET_USAGE_TYPE_VOLUME;
+
+                if (!uuid && !usage)
+                        continue;
+                secret = uuid ? virSecretLookupByUUIDString(connection, uuid)
+                              : virSecretLookupByUsage(connection, kind, usage);
+                if (!secret)
+                        return error_set(err, -ENOKEY, "libvirt has no secret '%s': add it with virsh secret-define",
+                                         uuid ?: usage);
+        }
         return 0;
 }

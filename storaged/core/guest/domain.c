@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The other side of these calls is guest/libvirt/lifecycle.c. */
+#include "core/guest/domain.h"
+
+#include "core/guest/agent.h"
+#include "wire/json-struct.h"
+
+static const char *const ends[] = {
+        [DOMAIN_END_SHUTDOWN] = "shutdown", [DOMAIN_END_DESTROYED] = "destroyed", [DOMAIN_END_CRASHED] = "crashed",
+        [DOMAIN_END_MIGRATED] = "migrated", [DOMAIN_END_SAVED] = "saved",
+};
+
+static const JsonField domain_fields[] = {
+        JSON_STRING(Domain, uuid, "uuid", JSON_REQUIRED),
+        JSON_STRING(Domain, xml, "xml"),
+        JSON_BOOL(Domain, is_active, "active", JSON_REQUIRED),
+        JSON_BOOL(Domain, is_running, "running"),
+        JSON_BOOL(Domain, is_persistent, "persistent"),
+        JSON_BOOL(Domain, has_autostart, "autostart"),
+        JSON_ENUM(Domain, end, "end", ends),
+        JSON_UINT(Domain, memory, "memory"),
+        { 0 },
+};
+
+void domain_deinit(Domain *d)
+{
+        json_struct_deinit(domain_fields, d);
+}
+
+int job_domain_call(Job *j, const char *op, const char *name, json_object *args, json_object **ret,
+                    struct storaged_error *err)
+{
+        AUTO_JSON *all = args ? json_object_get(args) : json_object_new_object();
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *keyrings = NULL;
+        int r;
+
+        if (str_printf(&keyrings, "%s/priv/ceph", job_get_core(j)->paths.cluster) < 0 ||
+            json_add_string(all, "keyrings", keyrings) < 0 || json_add_string(all, "name", name) < 0)
+                return error_oom(err);
+        r = job_agent(j, AGENT_LIBVIRT, op, NULL, all, ret, name ? &why : err);
+        return r < 0 && name ? error_set(err, r, "guest %s: %s", name, why.text) : r;
+}
+
+static int fetch(Job *j, const char *op, const char *name, Domain *ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = job_domain_call(j, op, name, NULL, &answer, err);
+
+        domain_deinit(ret);
+        return r < 0 ? r : json_struct_read(domain_fields, answer, ret, err);
+}
+
+int job_domain_get(Job *j, const char *name, Domain *ret, struct storaged_error *err)
+{
+        return fetch(j, "domain-get", name, ret, err);
+}
+
+int job_domain_read(Job *j, const char *name, Domain *ret, struct storaged_error *err)
+{
+        return fetch(j, "domain-read", name, ret, err);
+}
+
+int job_domain_do(Job *j, const char *name, enum domain_action action, struct storaged_error *err)
+{
+        static const char *const ops[] = {
+                [DOMAIN_START] = "domain-start",
+                [DOMAIN_SHUTDOWN] = "domain-shutdown",
+                [DOMAIN_KILL] = "domain-kill",
+                [DOMAIN_RESUME] = "domain-resume",
+                [DOMAIN_UNDEFINE] = "domain-undefine",
+                [DOMAIN_AUTOSTART_ON] = "domain-autostart-on",
+                [DOMAIN_AUTOSTART_OFF] = "domain-autostart-off",
+        };
+
+        return job_domain_call(j, ops[action], name, NULL, NULL, err);
+}
+
+int job_domain_define(Job *j, const char *xml, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        if (json_add_string(args, "xml", xml) < 0)
+                return error_oom(err);
+        return job_domain_call(j, "domain-define", NULL, args, NULL, err);
+}
