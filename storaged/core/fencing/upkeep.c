@@ -22,6 +22,7 @@
 #include "core/fencing/watchdog.h"
 #include "core/job/record.h"
 #include "host/uevents.h"
+#include "wire/guard-protocol.h"
 #include "wire/json-rows.h"
 
 #define RETRY_USEC (5 * USEC_PER_SEC)
@@ -40,6 +41,8 @@ typedef struct Fencing {
         uint64_t dlm_pause_usec;
         FencingOptions options;
         Watchdog *watchdog;
+        bool is_guarded; /* storaged-guard is in charge of the watchdog */
+        bool is_guard_armed;
         bool is_recorded;     /* the cluster has this node's present record */
         json_object *fenced;  /* as it was read last */
         json_object *dropped; /* its entries that this node made without a majority, and that have vanished; or NULL */
@@ -282,7 +285,7 @@ static void plan_retries(Fencing *f, const Roster *roster)
 
 static void look(Core *c)
 {
-        bool is_needed = c->fencing->watchdog;
+        bool is_needed = c->fencing->watchdog || c->fencing->is_guarded;
 
         for (size_t i = 0; !is_needed && i < c->config->n_storages; i++)
                 is_needed =
@@ -376,6 +379,21 @@ static int keep_in_step(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
+/* The watchdog has one owner. If the guard's state can't be read, that stays who it was. */
+static int follow_guard(Fencing *f, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState s = { 0 };
+        int r = guard_state_read(f->core->paths.root, &s, err);
+
+        if (r < 0)
+                return r;
+        f->is_guarded = s.is_in_charge;
+        f->is_guard_armed = s.timeout_s > 0;
+        if (f->is_guarded)
+                f->watchdog = watchdog_leave(f->watchdog);
+        return 0;
+}
+
 /*
  * It is first armed in a majority, so that a node that boots alone is not reset again and again. A storaged that
  * restarts without quorum arms it all the same if the node's record says so, because the others rely on that record.
@@ -387,14 +405,15 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
         bool is_wanted = o->is_automatic && roster->is_cluster;
         bool is_promised = roster_has_watchdog(roster, f->core->node) &&
                            str_eq(roster_get_text(roster, f->core->node, "boot"), boot);
-        int r = 0;
+        int r = follow_guard(f, err);
 
         if (o->error[0] && !str_eq(o->error, f->options.error))
                 log_error("%s; nodes are not fenced automatically", o->error);
         if (!is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s)
                 f->watchdog = watchdog_free(f->watchdog);
         f->options = *o;
-        if (is_wanted && !f->watchdog && (is_promised || membership_is_majority(f->core->members))) {
+        if (r >= 0 && is_wanted && !f->watchdog && !f->is_guarded &&
+            (is_promised || membership_is_majority(f->core->members))) {
                 r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
                 duty_want(f->core, &probe_duty, 0);
         }
@@ -420,7 +439,7 @@ static int update_record(Job *j, Fencing *f, const Roster *roster, struct storag
                 duty_want(f->core, &losses_duty, 0);
         plan_retries(f, roster);
         r = follow_fences(f, roster, err);
-        if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog) < 0)
+        if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog || f->is_guard_armed) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
         if (r >= 0 && is_member && is_quorate && !json_object_equal(record, json_get(roster->records, c->node))) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
@@ -517,6 +536,19 @@ bool fencing_is_automatic(const Core *c)
         return c->fencing && c->fencing->options.is_automatic;
 }
 
+int fencing_get_watchdog_fd(const Core *c)
+{
+        return c->fencing && c->fencing->watchdog ? watchdog_get_fd(c->fencing->watchdog) : -EBADF;
+}
+
+void fencing_follow_guard(Core *c)
+{
+        if (!c->fencing || c->is_stopping)
+                return;
+        (void) follow_guard(c->fencing, NULL); /* the duty reports it */
+        duty_want(c, &fencing_duty, 0);
+}
+
 int fencing_open(Core *c)
 {
         c->fencing = calloc(1, sizeof(*c->fencing));
@@ -533,8 +565,10 @@ void fencing_close(Core *c)
 
         if (!f)
                 return;
-        if (f->watchdog && (roster_make_record(false, &record) < 0 ||
-                            record_store(&c->paths, RECORD_FENCE_NODE, c->node, record, FENCE_NONE, NULL) < 0))
+        (void) follow_guard(f, NULL);
+        if ((f->watchdog || (f->is_guarded && !f->is_guard_armed)) &&
+            (roster_make_record(false, &record) < 0 ||
+             record_store(&c->paths, RECORD_FENCE_NODE, c->node, record, FENCE_NONE, NULL) < 0))
                 log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
         (void) watchdog_free(f->watchdog);
         (void) sd_event_source_disable_unref(f->addresses);

@@ -12,3 +12,7 @@ int fencing_open(Core *c);
 void fencing_close(Core *c);
 /* Whether cluster.cfg has `fencing: auto`. */
 bool fencing_is_automatic(const Core *c);
+/* The watchdog, if storaged has it open; else -EBADF. Borrowed. */
+int fencing_get_watchdog_fd(const Core *c);
+/* storaged-guard may have taken the watchdog, or given it back. */
+void fencing_follow_guard(Core *c);

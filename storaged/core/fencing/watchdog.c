@@ -95,6 +95,18 @@ Watchdog *watchdog_free(Watchdog *w)
         return NULL;
 }
 
+int watchdog_get_fd(const Watchdog *w)
+{
+        return w->fd;
+}
+
+Watchdog *watchdog_leave(Watchdog *w)
+{
+        if (w)
+                closep(&w->fd);
+        return watchdog_free(w);
+}
+
 void watchdog_set_fenced(Watchdog *w, bool is_fenced)
 {
         w->is_fenced = is_fenced;

@@ -9,6 +9,10 @@ typedef struct Watchdog Watchdog;
 int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s, struct storaged_error *err);
 /* Disarms it, unless this node is fenced. */
 Watchdog *watchdog_free(Watchdog *w);
+/* Its descriptor, borrowed, to be passed to storaged-guard. */
+int watchdog_get_fd(const Watchdog *w);
+/* Frees it, but leaves it armed: storaged-guard has the descriptor. */
+Watchdog *watchdog_leave(Watchdog *w);
 /* While this node is fenced, the watchdog is not fed. */
 void watchdog_set_fenced(Watchdog *w, bool is_fenced);
 /* The cluster file system has just answered, and has quorum. */
