@@ -103,6 +103,9 @@ struct Core {
         struct GuestCache *guests;           /* core/guest/inventory.h; NULL until the first call */
         uint64_t resume_looked_usec;         /* core/guest/resume.h */
         struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
+        struct HaPresence *ha;               /* core/failover/presence.h; NULL: passive */
+        struct HaAgent *ha_agent;            /* core/failover/agent.h */
+        bool is_ha_used;                     /* core/ha-store/store.h */
         Gather *gather;                      /* core/nodes/gather.h */
         json_object *first_seen;             /* wire/first-seen.h */
         json_object *pve_state;              /* core/pve/host.c */

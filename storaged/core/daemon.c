@@ -38,6 +38,7 @@
 #include "core/guest/guard.h"
 #include "core/guest/resume.h"
 #include "core/job/aside.h"
+#include "core/ha-store/store.h"
 #include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
@@ -79,6 +80,7 @@ static const Duty *const duties[] = {
         &monitor_duty,          /* core/monitor/monitor.c */
         &fencing_duty,          /* core/fencing/upkeep.c */
         &fencing_options_duty,  /* core/fencing/roster.c */
+        &ha_use_duty,           /* core/ha-store/store.c */
         &claim_ha_duty,         /* core/pve/claim-ha.c */
         &move_settle_duty,      /* core/move/settle.c */
         &recovery_duty,         /* core/volume/migrate.c */

@@ -60,6 +60,9 @@ static bool is_fenced(json_object *file)
         .damage = "the journal {path} is damaged, or of a newer release", \
         .remedy = "restore it from the other side's copy"
 
+/* Its one writer replaces it if it is damaged. */
+#define HA_NOTE .flags = (RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_HAS_MESSAGES | RECORD_CLUSTER_ONLY)
+
 const RecordKind record_kinds[RECORD_KIND_MAX] = {
         /* --- volumes and storages */
         [RECORD_LEASE] = { .path = OURS "leases/*", LEASE },
@@ -162,6 +165,24 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
         [RECORD_FENCE_NODE] = { .path = OURS "fencing/node-*.json",
                                 .flags = RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_CLUSTER_ONLY },
         [RECORD_RESERVATION_KEY] = { .place = RECORD_IN_RUN, .path = "reservation-key", .flags = RECORD_OPAQUE },
+
+        /* --- high availability */
+        [RECORD_HA_GUEST] = { .path = OURS "ha/guests/*.json",
+                              .flags = RECORD_NEWLINE | RECORD_CLUSTER_ONLY,
+                              .version = 1,
+                              .remedy = "remove it, and HA looks for the guest again" },
+        [RECORD_HA_DEFINITION] = { .path = OURS "ha/guests/*.xml", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
+        [RECORD_HA_PROFILE] = { .path = OURS "ha/profiles/*.json", HA_NOTE },
+        [RECORD_HA_NODE] = { .path = OURS "ha/nodes/*.json",
+                             .flags = RECORD_NEWLINE | RECORD_CLUSTER_ONLY,
+                             .version = 1,
+                             .remedy = "power node '{name}' off, then remove it" },
+        [RECORD_HA_REPORT] = { .path = OURS "ha/reports/*.json", HA_NOTE },
+        [RECORD_HA_BEAT] = { .path = OURS "ha/beats/*.json", HA_NOTE },
+        [RECORD_HA_MODE] = { .path = OURS "ha/mode.json",
+                             .flags = RECORD_NEWLINE | RECORD_CLUSTER_ONLY,
+                             .version = 1,
+                             .remedy = "remove it, which arms HA" },
 
         /* --- members and their keys */
         [RECORD_JOIN] = { .place = RECORD_ON_NODE,
