@@ -127,6 +127,10 @@ all: $(B)/storaged-fetch
 $(B)/storaged-fetch: $(B)/obj/storaged/fetch/main.o $(B)/libstoraged.a
 	$(link) $^ -lcurl-gnutls -lsystemd $(LIBS_COMMON)
 
+all: $(B)/storaged-guard
+$(B)/storaged-guard: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guard/*.c)) $(B)/libstoraged.a
+	$(link) $^ -lsystemd $(LIBS_COROSYNC) $(LIBS_COMMON)
+
 all: $(B)/storaged-ovf
 $(B)/obj/storaged/ovf/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
 $(B)/storaged-ovf: $(B)/obj/storaged/ovf/main.o $(B)/libstoraged.a

@@ -16,7 +16,7 @@ MAN8 = $(wildcard docs/man/*.8)
 MAN5 = $(wildcard docs/man/*.5)
 
 install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
-	install -D -m 0755 -t $(DESTDIR)$(prefix)/sbin $(B)/storaged
+	install -D -m 0755 -t $(DESTDIR)$(prefix)/sbin $(B)/storaged $(B)/storaged-guard
 	install -m 0755 $(B)/pvesm $(DESTDIR)$(prefix)/sbin/storagectl
 	$(if $(HAVE_CLUSTERFS),install -D -m 0755 -t $(DESTDIR)$(prefix)/sbin $(B)/clusterfs)
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $(B)/storaged-worker
@@ -29,7 +29,7 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	test -e $(DESTDIR)$(sysconfdir)/pam.d/storaged || install -D -m 0644 dist/storaged.pam $(DESTDIR)$(sysconfdir)/pam.d/storaged
 	install -D -m 0644 dist/fail2ban.conf $(DESTDIR)$(sysconfdir)/fail2ban/filter.d/storaged.conf
 	install -d $(DESTDIR)$(unitdir)
-	for u in storaged $(if $(HAVE_CLUSTERFS),clusterfs); do \
+	for u in storaged storaged-guard $(if $(HAVE_CLUSTERFS),clusterfs); do \
 	   sed 's|@sbindir@|$(prefix)/sbin|' dist/$$u.service > $(DESTDIR)$(unitdir)/$$u.service && \
 	   chmod 0644 $(DESTDIR)$(unitdir)/$$u.service || exit 1; done
 	install -m 0644 dist/storaged.socket $(DESTDIR)$(unitdir)

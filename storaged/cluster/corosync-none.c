@@ -25,9 +25,9 @@ void member_source_reread(MemberSource *s)
         (void) s;
 }
 
-int pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata)
+int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn, void *userdata)
 {
-        (void) ret, (void) event, (void) silence_usec, (void) fn, (void) userdata;
+        (void) ret, (void) event, (void) interval_usec, (void) silence_usec, (void) fn, (void) userdata;
         return -EOPNOTSUPP;
 }
 

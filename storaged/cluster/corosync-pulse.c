@@ -20,7 +20,6 @@
 
 #include "base/clock.h"
 
-#define INTERVAL_MS 1000
 #define BUSY_MS 100
 #define LAST_CALL_USEC (2 * USEC_PER_SEC)
 #define THREAD_STACK (2u << 20) /* cpg_dispatch() has a buffer of 1 MiB */
@@ -35,6 +34,7 @@ struct Pulse {
 
 typedef struct Sender {
         int fd, cpg_fd;
+        uint64_t interval_usec;
         cpg_handle_t cpg;
         votequorum_handle_t votequorum;
         bool is_delivered;
@@ -96,6 +96,17 @@ static bool beat(Sender *s)
         return true;
 }
 
+/* A beat that Corosync has held up is old when it arrives, so the next one follows at once. */
+static bool beat_and_rest(Sender *s)
+{
+        uint64_t now, next = now_usec() + s->interval_usec;
+
+        if (!beat(s))
+                return false;
+        now = now_usec();
+        return rest(s, next > now ? (int) ((next - now) / USEC_PER_MSEC) : 0);
+}
+
 static bool join(Sender *s)
 {
         struct cpg_name group = { 0 };
@@ -115,7 +126,7 @@ static void keep_beating(Sender *s)
                 return;
         if (votequorum_initialize(&s->votequorum, NULL) == CS_OK) {
                 for (bool is_up = join(s); is_up;)
-                        is_up = beat(s) && rest(s, INTERVAL_MS);
+                        is_up = beat_and_rest(s);
                 (void) votequorum_finalize(s->votequorum);
         }
         (void) cpg_finalize(s->cpg);
@@ -135,7 +146,7 @@ static void *sender_run(void *userdata)
 /* --- on the event loop */
 
 /* Takes the descriptor if it succeeds. */
-static int sender_start(int *fd)
+static int sender_start(int *fd, uint64_t interval_usec)
 {
         AUTO(freep) Sender *s = calloc(1, sizeof(*s));
         pthread_attr_t attr;
@@ -145,6 +156,7 @@ static int sender_start(int *fd)
         if (r != 0)
                 return -r;
         s->fd = *fd;
+        s->interval_usec = interval_usec;
         (void) pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
         (void) pthread_attr_setstacksize(&attr, THREAD_STACK);
         r = pthread_create(&thread, &attr, sender_run, s);
@@ -193,7 +205,7 @@ static int on_silence(sd_event_source *source, uint64_t usec, void *userdata)
 
 DEFINE_CLEANUP(Pulse *, pulse_free)
 
-int pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata)
+int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn, void *userdata)
 {
         AUTO(pulse_freep) Pulse *p = malloc(sizeof(*p));
         AUTO(closep) int ours = -EBADF, theirs = -EBADF;
@@ -213,7 +225,7 @@ int pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, 
         (void) TAKE_FD(ours);
         r = sd_event_add_time(event, &p->timer, CLOCK_MONOTONIC, now_usec() + silence_usec, 0, on_silence, p);
         if (r >= 0)
-                r = sender_start(&theirs);
+                r = sender_start(&theirs, interval_usec);
         if (r >= 0)
                 *ret = TAKE(p);
         return r;

@@ -103,7 +103,8 @@ static void keep_pulse(Membership *m)
                 m->pulse = pulse_free(m->pulse);
                 m->is_silent = m->is_pulse_majority = false;
         } else if (!m->pulse) {
-                r = pulse_new(&m->pulse, m->event, membership_get_stall_usec(m) + SILENCE_MARGIN_USEC, on_beat, m);
+                r = pulse_new(&m->pulse, m->event, USEC_PER_SEC, membership_get_stall_usec(m) + SILENCE_MARGIN_USEC,
+                              on_beat, m);
                 if (r < 0)
                         log_full(LOG_ERR, r, NULL, "cluster: can't send messages through Corosync");
         }

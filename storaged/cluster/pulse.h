@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Evidence that Corosync's view is current: once a second, a message makes a round trip through the cluster. */
+/* Evidence that Corosync's view is current: at each interval, two messages make a round trip through the cluster. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,5 +19,5 @@ typedef struct PulseBeat {
 /* `beat` NULL: there has been none for the time that pulse_new() was given. It may free the pulse. */
 typedef void (*pulse_fn)(void *userdata, const PulseBeat *beat);
 
-int pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata);
+int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn, void *userdata);
 Pulse *pulse_free(Pulse *p);

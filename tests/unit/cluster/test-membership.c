@@ -21,7 +21,8 @@
 int __wrap_member_source_new(MemberSource **ret, const MemberEvents *e, sd_event *event);
 MemberSource *__wrap_member_source_free(MemberSource *s);
 void __wrap_member_source_reread(MemberSource *s);
-int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata);
+int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn,
+                     void *userdata);
 Pulse *__wrap_pulse_free(Pulse *p);
 
 static pulse_fn beat; /* NULL: no pulse runs */
@@ -53,9 +54,10 @@ void __wrap_member_source_reread(MemberSource *s)
         n_rereads++;
 }
 
-int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t silence_usec, pulse_fn fn, void *userdata)
+int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn,
+                     void *userdata)
 {
-        (void) event, (void) silence_usec;
+        (void) interval_usec, (void) event, (void) silence_usec;
         beat = fn;
         *ret = userdata;
         return 0;
