@@ -31,6 +31,8 @@
 #include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
 #include "core/guest/agent.h"
+#include "core/failover/manager.h"
+#include "core/failover/presence.h"
 #include "core/fencing/roster.h"
 #include "core/guest/arrival.h"
 #include "core/fencing/upkeep.h"
@@ -81,6 +83,8 @@ static const Duty *const duties[] = {
         &fencing_duty,          /* core/fencing/upkeep.c */
         &fencing_options_duty,  /* core/fencing/roster.c */
         &ha_use_duty,           /* core/ha-store/store.c */
+        &ha_presence_duty,      /* core/failover/presence.c */
+        &ha_manager_duty,       /* core/failover/manager.c */
         &claim_ha_duty,         /* core/pve/claim-ha.c */
         &move_settle_duty,      /* core/move/settle.c */
         &recovery_duty,         /* core/volume/migrate.c */
@@ -596,6 +600,7 @@ Core *daemon_free(Core *c)
         c->multipath = multipath_config_free(c->multipath);
         (void) links_free(c->links); /* ends all waits for other nodes */
         monitor_close(c);
+        ha_presence_close(c);
         fencing_close(c);
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);

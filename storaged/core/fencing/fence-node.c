@@ -152,9 +152,12 @@ static int break_tie(Job *j, const Roster *roster, struct storaged_error *err)
         return job_sleep(j, roster->options.delay_s * USEC_PER_SEC, err);
 }
 
-static int begin_fence(Job *j, Roster *roster, const char *node, const StrList *storages, struct storaged_error *err)
+static int begin_fence(Job *j, Roster *roster, const char *node, enum fence_node_work work, const StrList *storages,
+                       struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
+        bool is_automatic = work == FENCE_NODE_LOST && json_get_bool(json_get(roster->fenced, node), "automatic",
+                                                                     !fenced_has(roster->fenced, node));
         int r = break_tie(j, roster, err);
 
         if (r >= 0)
@@ -165,12 +168,16 @@ static int begin_fence(Job *j, Roster *roster, const char *node, const StrList *
             (json_add_string(json_get(roster->fenced, node), "by", c->node) < 0 ||
              json_add_bool01(json_get(roster->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && work != FENCE_NODE_AGAIN &&
+            json_add_bool01(json_get(roster->fenced, node), "automatic", is_automatic) < 0)
+                return error_oom(err);
         return r < 0 ? r : job_roster_save(j, roster, err);
 }
 
 /* A retry leaves the proofs that exist alone, because takeovers may be using them. */
-static int fence(Job *j, Roster *roster, const char *node, bool is_retry, struct storaged_error *err)
+static int fence(Job *j, Roster *roster, const char *node, enum fence_node_work work, struct storaged_error *err)
 {
+        bool is_retry = work == FENCE_NODE_AGAIN;
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, done = STRLIST_INIT;
         const Membership *members = job_get_core(j)->members;
         int r = list_storages(j, node, &storages, err);
@@ -178,7 +185,7 @@ static int fence(Job *j, Roster *roster, const char *node, bool is_retry, struct
         if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
         if (r >= 0 && !is_retry)
-                r = begin_fence(j, roster, node, &storages, err);
+                r = begin_fence(j, roster, node, work, &storages, err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const char *id = storages.items[i];
@@ -458,7 +465,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 return 0;
         }
         return f->work >= FENCE_NODE_UNDO ? unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err)
-                                          : fence(j, &roster, f->node, f->work == FENCE_NODE_AGAIN, err);
+                                          : fence(j, &roster, f->node, f->work, err);
 }
 
 void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata)

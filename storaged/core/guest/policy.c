@@ -42,6 +42,11 @@ bool policy_skips(const ResumePolicy *p, const Guest *g)
         return position_in(p->skip, g) != NOT_LISTED;
 }
 
+uint64_t policy_get_position(const ResumePolicy *p, const Guest *g)
+{
+        return position_in(p->order, g);
+}
+
 int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
 {
         uint64_t x = position_in(p->order, a), y = position_in(p->order, b);

@@ -22,6 +22,8 @@ typedef struct PolicyChange {
 void policy_deinit(ResumePolicy *p);
 /* Pure. */
 bool policy_skips(const ResumePolicy *p, const Guest *g);
+/* Pure. Its place in the order; UINT64_MAX if it is not named. */
+uint64_t policy_get_position(const ResumePolicy *p, const Guest *g);
 /* Pure. Less than 0 if `a` is resumed first: by the policy, then by the guests' own order, then by their ids. */
 int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b);
 

@@ -5,6 +5,7 @@
  *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "by"?, "alone"?, "storages": {ID: ROW}}}}
  * `state` is fencing, incomplete, fenced or unfencing; or separated, if it was cut off single storages.
  * `by` is the node that has fenced it; `alone` is 1 if that node had no majority.
+ * `automatic` is 1 if no administrator has asked for it; only then does HA undo it.
  * ROW is {"fenced", "method", "proof", "place", "params"}; it has `params` once the storage may have been changed.
  */
 #include "base/paths.h"

@@ -1,0 +1,6 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The manager: decides after each event and at the times that the decision names, writes, and acts. */
+#include "core/job/duty.h"
+
+extern const Duty ha_manager_duty;

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The pulse is taken before the files are read and the members after, so that the facts are not older than the pulse.
+ */
+#include "core/failover/view.h"
+
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/failover/presence.h"
+#include "core/guest/policy.h"
+
+void ha_view_deinit(HaView *v)
+{
+        for (int i = 0; v->reports && i < v->store.policy.n_nodes; i++)
+                ha_node_report_deinit(&v->reports[i]);
+        for (int i = 0; v->profiles && i < v->store.policy.n_resources; i++)
+                ha_profile_deinit(&v->profiles[i]);
+        free(v->beat_s);
+        free(v->reports);
+        free(v->profiles);
+        free(v->node_facts);
+        free(v->facts);
+        free(v->storages);
+        free(v->storage_indexes);
+        strlist_deinit(&v->storage_ids);
+        roster_deinit(&v->roster);
+        ha_store_deinit(&v->store);
+        *v = (HaView) { 0 };
+}
+
+static int load_reports(Core *c, void *data, struct storaged_error *err)
+{
+        HaView *v = data;
+        const HaPolicy *p = &v->store.policy;
+        size_t n_nodes = (size_t) p->n_nodes + 1, n = (size_t) p->n_resources + 1;
+        int r = 0;
+
+        v->beat_s = calloc(n_nodes, sizeof(*v->beat_s));
+        v->reports = calloc(n_nodes, sizeof(*v->reports));
+        v->node_facts = calloc(n_nodes, sizeof(*v->node_facts));
+        v->profiles = calloc(n, sizeof(*v->profiles));
+        v->facts = calloc(n, sizeof(*v->facts));
+        if (!v->beat_s || !v->reports || !v->node_facts || !v->profiles || !v->facts)
+                return error_oom(err);
+        for (int i = 0; r >= 0 && i < p->n_nodes; i++)
+                r = ha_node_report_load(&c->paths, p->nodes[i], &v->reports[i], err);
+        for (int i = 0; r >= 0 && i < p->n_resources; i++)
+                r = ha_profile_load(&c->paths, p->resources[i].section->id, &v->profiles[i], err);
+        return r;
+}
+
+static bool is_fenced_on(const HaView *v, int node, const char *storage)
+{
+        return json_get_int(fenced_get_row(v->roster.fenced, v->store.policy.nodes[node], storage), "fenced", 0) == 1;
+}
+
+static void observe_node(Core *c, HaView *v, int node)
+{
+        const char *name = v->store.policy.nodes[node];
+        const HaNodeRecord *record = &v->store.nodes[node];
+        const Member *m = membership_find(c->members, name);
+        json_object *fence = json_get(v->roster.fenced, name);
+        bool is_fenced = fenced_has(v->roster.fenced, name);
+
+        v->beat_s[node] = ha_presence_get_beat(c, name);
+        v->node_facts[node] = (HaNodeFacts) {
+                .is_member = m && m->is_online,
+                .is_answering = ha_presence_is_alive(c, name) && record->boot_id[0] &&
+                                str_eq(v->reports[node].boot_id, record->boot_id),
+                .lost_usec = m && m->is_online   ? 0
+                             : m && m->gone_usec ? m->gone_usec
+                                                 : now_usec(),
+                .record_usec = ha_presence_note(c, name, record->number),
+                .is_fenced = is_fenced,
+                .is_fence_complete =
+                        str_eq(json_get_string(fence, "state"), "fenced") || v->store.can_fence[node].n == 0,
+                .is_fenced_by_hand = is_fenced && !json_get_bool(fence, "automatic", false),
+                .memory = v->reports[node].memory,
+                .votes = m ? m->votes : 0,
+        };
+}
+
+static int find_guest(const HaView *v, const char *id)
+{
+        HaNodeSet running = 0, defined = 0, held = 0, found;
+        bool have_all_looked = true;
+
+        for (int i = 0; i < v->store.policy.n_nodes; i++) {
+                const HaReportRow *row = ha_node_report_find(&v->reports[i], id);
+
+                if (!v->node_facts[i].is_answering)
+                        continue;
+                have_all_looked &= row != NULL;
+                running |= row && row->is_running ? ha_node_bit(i) : 0;
+                defined |= row && row->is_defined ? ha_node_bit(i) : 0;
+                held |= row && row->is_held_elsewhere ? ha_node_bit(i) : 0;
+        }
+        found = running ?: have_all_looked ? defined : 0;
+        return __builtin_popcountll(found) == 1 && !(found & held) ? ha_first_node(found) : HA_NONE;
+}
+
+static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int i)
+{
+        const HaSection *section = v->store.policy.resources[i].section;
+        const HaProfile *profile = &v->profiles[i];
+        int owner = v->store.records[i].owner;
+        const HaReportRow *row = owner == HA_NONE ? NULL : ha_node_report_find(&v->reports[owner], section->id);
+        const Guest guest = { .id = strchr(section->id, ':') + 1, .name = section->domain };
+        uint64_t position = policy_get_position(order, &guest);
+        HaFacts *f = &v->facts[i];
+
+        if (row)
+                f->report =
+                        (HaReport) { row->order, row->outcome,
+                                     ha_presence_note(c, section->id, row->order * 8 + row->outcome), row->ran_usec };
+        f->found_on = find_guest(v, section->id);
+        f->memory = profile->memory;
+        f->can_migrate = profile->can_migrate;
+        f->start_order = position;
+        if (position == UINT64_MAX && profile->has_order && profile->order <= UINT32_MAX)
+                f->start_order = UINT32_MAX + profile->order; /* after those that the policy names */
+}
+
+/* Its index in storage_ids, to which it is added if need be; or -ENOMEM. */
+static int add_storage(HaView *v, const char *id)
+{
+        for (size_t i = 0; i < v->storage_ids.n; i++)
+                if (str_eq(v->storage_ids.items[i], id))
+                        return (int) i;
+        return strlist_adds(&v->storage_ids, id) ?: (int) v->storage_ids.n - 1;
+}
+
+/* A guest without a profile may write to any storage that can fence its node. */
+static const StrList *get_storages(const HaView *v, int i)
+{
+        int owner = v->store.records[i].owner;
+
+        return v->profiles[i].is_known || owner == HA_NONE ? &v->profiles[i].storages : &v->store.can_fence[owner];
+}
+
+static int observe_storages(HaView *v)
+{
+        const HaPolicy *p = &v->store.policy;
+        size_t n = 0;
+
+        for (int i = 0; i < p->n_resources; i++)
+                n += get_storages(v, i)->n;
+        v->storage_indexes = calloc(n + 1, sizeof(*v->storage_indexes));
+        v->storages = calloc(n + 1, sizeof(*v->storages));
+        if (!v->storage_indexes || !v->storages)
+                return -ENOMEM;
+        n = 0;
+        for (int i = 0; i < p->n_resources; i++) {
+                const StrList *ids = get_storages(v, i);
+
+                v->facts[i].storages = v->storage_indexes + n;
+                v->facts[i].n_storages = ids->n;
+                for (size_t k = 0; k < ids->n; k++)
+                        if ((v->storage_indexes[n++] = add_storage(v, ids->items[k])) < 0)
+                                return -ENOMEM;
+        }
+        for (size_t k = 0; k < v->storage_ids.n; k++) {
+                HaStorage *s = &v->storages[k];
+
+                s->id = v->storage_ids.items[k];
+                for (int i = 0; i < p->n_nodes; i++) {
+                        s->active |= strlist_has(&v->reports[i].storages, s->id) ? ha_node_bit(i) : 0;
+                        s->can_fence |= strlist_has(&v->store.can_fence[i], s->id) ? ha_node_bit(i) : 0;
+                        s->fenced |= is_fenced_on(v, i, s->id) ? ha_node_bit(i) : 0;
+                }
+        }
+        return 0;
+}
+
+static uint64_t get_pulse(const Core *c)
+{
+        return membership_is_majority(c->members) ? membership_get_pulse_usec(c->members) : 0;
+}
+
+/* `pulse_usec` is from before the store was read. */
+static int complete(Job *j, HaView *v, uint64_t pulse_usec, struct storaged_error *err)
+{
+        AUTO(policy_deinit) ResumePolicy order = { 0 };
+        Core *c = job_get_core(j);
+        const HaPolicy *p = &v->store.policy;
+        int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err);
+        unsigned votes = membership_get_device_votes(c->members);
+        const char *manager;
+
+        if (r >= 0 && job_read_policy(j, &order, err) < 0 && err->code != -EBADMSG) /* the order is only a wish */
+                r = err->code;
+        if (r < 0)
+                return r;
+        for (int i = 0; i < p->n_nodes; i++) {
+                observe_node(c, v, i);
+                votes += v->node_facts[i].votes;
+        }
+        for (int i = 0; i < p->n_resources; i++)
+                observe_resource(c, v, &order, i);
+        if (observe_storages(v) < 0)
+                return error_oom(err);
+        manager = ha_presence_get_manager(c);
+        v->manager = manager ? ha_policy_find_node(p, manager) : HA_NONE;
+        v->cluster = (HaCluster) { .policy = p,
+                                   .mode = v->store.mode,
+                                   .fence_delay_s = v->roster.options.delay_s,
+                                   .quorum = votes / 2 + 1,
+                                   .device_votes = membership_get_device_votes(c->members),
+                                   .nodes = v->store.nodes,
+                                   .node_facts = v->node_facts,
+                                   .records = v->store.records,
+                                   .facts = v->facts,
+                                   .storages = v->storages,
+                                   .now_usec = now_usec(),
+                                   .wall_usec = clock_usec(CLOCK_REALTIME),
+                                   .pulse_usec = get_pulse(c) ? pulse_usec : 0,
+                                   .manager_usec = ha_presence_get_manager_usec(c),
+                                   .cold_start_usec = ha_presence_get_cold_start(c) };
+        v->has_quorum = membership_is_majority(c->members);
+        return 0;
+}
+
+int job_ha_view_load(Job *j, HaView *ret, struct storaged_error *err)
+{
+        uint64_t pulse_usec = get_pulse(job_get_core(j));
+
+        return job_ha_store_load(j, &ret->store, err) ?: complete(j, ret, pulse_usec, err);
+}
+
+int job_ha_view_lock(Job *j, HaView *ret, struct storaged_error *err)
+{
+        uint64_t pulse_usec = get_pulse(job_get_core(j));
+
+        return job_ha_store_lock(j, &ret->store, err) ?: complete(j, ret, pulse_usec, err);
+}
+
+int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)
+{
+        const HaStore *s = &v->store;
+        int r = 0;
+
+        for (int i = 0; r >= 0 && i < s->policy.n_nodes; i++)
+                if (d->nodes[i].number != s->nodes[i].number)
+                        r = job_ha_store_write_node(j, s, i, &d->nodes[i], err);
+        for (int i = 0; r >= 0 && i < s->policy.n_resources; i++)
+                if (d->records[i].number != s->records[i].number)
+                        r = job_ha_store_write_record(j, s, i, &d->records[i], err);
+        return r;
+}
+
+int ha_view_explain(const HaView *v, HaDecision *ret)
+{
+        HaCluster c = v->cluster;
+
+        c.pulse_usec = v->has_quorum ? c.now_usec : 0;
+        return ha_decide(&c, ret);
+}
+
+const char *ha_view_get_error(const HaView *v, int resource)
+{
+        const HaRecord *r = &v->store.records[resource];
+        const char *id = v->store.policy.resources[resource].section->id;
+        const HaReportRow *row = r->owner == HA_NONE ? NULL : ha_node_report_find(&v->reports[r->owner], id);
+
+        return row ? row->error : NULL;
+}
