@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Guests and their disks. */
+#include "cli/follow.h"
 #include "cli/output.h"
 #include "cli/show.h"
 #include "cli/verbs.h"
@@ -96,6 +97,63 @@ static int run_migration_check(Cli *c)
         return r != 0 || json_get_bool(answer.data, "possible", false) ? r : CLI_FOUND;
 }
 
+static int run_task(Cli *c)
+{
+        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+
+        return cli_call_verb(c, &answer) ?: follow_answer(c, answer.data, follow_log_file(c), NULL);
+}
+
+/* Without --node, the check tells where the guest is. */
+static int run_migrate(Cli *c)
+{
+        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+        AUTO(strbuf_deinit) StrBuf query = STRBUF_INIT;
+        int r;
+
+        if (args_get(&c->args, "node"))
+                return run_task(c);
+        strbuf_adds(&query, "guest=");
+        client_add_encoded(&query, args_get(&c->args, "guest"), "");
+        strbuf_adds(&query, "&target=");
+        client_add_encoded(&query, args_get(&c->args, "target"), "");
+        r = cli_call(c, "GET", "/cluster/migrate/check", &query, &answer);
+        if (r == 0 && args_set(&c->args, "node", json_get_string(answer.data, "node") ?: "",
+                               verb_find_param(c->verb, "node")) < 0)
+                return cli_oom();
+        return r ?: run_task(c);
+}
+
+#define P_MIGRATION                                                                                  \
+        { .name = "migration_type",                                                                  \
+          .hint = "<secure|insecure>",                                                               \
+          .complete = "secure insecure",                                                             \
+          .text = "Whether the memory is encrypted (default: as in datacenter.cfg, else secure)." }, \
+                { .name = "migration_network",                                                       \
+                  .hint = "<CIDR>",                                                                  \
+                  .text = "The network to use (default: as in datacenter.cfg)." },                   \
+                { .name = "bwlimit",                                                                 \
+                  .type = PARAM_INTEGER,                                                             \
+                  .text = "Bandwidth limit in KiB/s (default: as in datacenter.cfg)." }
+
+static const Param migrate_params[] = {
+        { .name = "guest", .flags = POS, .text = "Name of a libvirt guest on any node." },
+        { .name = "target", .flags = POS, .complete = "node", .text = "Target node." },
+        { .name = "online", .type = PARAM_BOOLEAN, .text = "Migrate it live if it runs." },
+        P_MIGRATION,
+        P_NODE_END,
+};
+
+static const Param migrate_all_params[] = {
+        { .name = "target", .flags = POS, .complete = "node", .text = "Target node." },
+        { .name = "vms", .type = PARAM_LIST, .text = "Only these guests." },
+        { .name = "max-workers",
+          .type = PARAM_INTEGER,
+          .text = "Migrations at a time (default: as in datacenter.cfg, else 1)." },
+        P_MIGRATION,
+        P_NODE_END,
+};
+
 static const Param check_params[] = {
         { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node." },
         { .name = "target", .flags = PARAM_REQUIRED, .complete = "node", .text = "Target node." },
@@ -123,6 +181,20 @@ const Verb guest_verbs[] = {
           .path = NODE "/guests",
           .show = show_guests,
           .empty = "The node has no guests." },
+        { .name = "guest migrate",
+          .text = "Migrate a libvirt guest to another node.",
+          .params = migrate_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/qemu/{guest}/migrate",
+          .run = run_migrate },
+        { .name = "guest migrate-all",
+          .text = "Migrate the guests of a node to another one. Those that run are migrated live.",
+          .params = migrate_all_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/migrateall",
+          .run = run_task },
         { .name = "guest policy show",
           .text = "Show how guests are resumed after an I/O error.",
           .params = no_params,

@@ -31,6 +31,7 @@ typedef uint64_t Privileges;
 #define PRIV_VM_AUDIT PRIV(25)
 #define PRIV_VM_BACKUP PRIV(26)
 #define PRIV_VM_CONFIG_DISK PRIV(31)
+#define PRIV_VM_MIGRATE PRIV(42)
 #define N_PRIVILEGES 47
 #define PRIV_ALL (PRIV(N_PRIVILEGES) - 1)
 

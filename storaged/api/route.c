@@ -14,13 +14,14 @@
 #include "wire/volname.h"
 
 static const Route *const tables[] = {
-        schema_routes,   storage_routes, node_routes,     move_routes,     content_routes,  volume_routes,
-        task_routes,     scan_routes,    config_routes,   action_routes,   migrate_routes,  lun_routes,
-        ceph_routes,     drain_routes,   cluster_routes,  cert_routes,     vg_routes,       events_routes,
-        metrics_routes,  alarms_routes,  login_routes,    realm_routes,    tfa_routes,      keys_routes,
-        user_routes,     token_routes,   group_routes,    role_routes,     acl_routes,      pool_routes,
-        resource_routes, machine_routes, transfer_routes, download_routes, separate_routes, fence_routes,
-        guest_routes,    member_routes,  manage_routes,   chain_routes,    claim_routes,    work_routes
+        schema_routes,   storage_routes,       node_routes,     move_routes,     content_routes,  volume_routes,
+        task_routes,     scan_routes,          config_routes,   action_routes,   migrate_routes,  lun_routes,
+        ceph_routes,     drain_routes,         cluster_routes,  cert_routes,     vg_routes,       events_routes,
+        metrics_routes,  alarms_routes,        login_routes,    realm_routes,    tfa_routes,      keys_routes,
+        user_routes,     token_routes,         group_routes,    role_routes,     acl_routes,      pool_routes,
+        resource_routes, machine_routes,       transfer_routes, download_routes, separate_routes, fence_routes,
+        guest_routes,    guest_migrate_routes, member_routes,   manage_routes,   chain_routes,    claim_routes,
+        work_routes
 };
 
 /* The parameters in paths; each means the same in all routes. */
@@ -34,6 +35,7 @@ static const ParamSpec path_params[] = {
         { .name = "volume",
           .flags = PARAM_REQUIRED,
           .description = "Volume id or name of a volume; slashes need not be percent-encoded." },
+        { .name = "guest", .flags = PARAM_REQUIRED, .max_length = 255, .description = "VMID or name of a guest." },
         { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
         { .name = "tokenid", .flags = PARAM_REQUIRED, .max_length = 64, .description = "Name of an API token." },
         { .name = "groupid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of a group." },

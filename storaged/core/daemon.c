@@ -42,6 +42,8 @@
 #include "core/job/aside.h"
 #include "core/ha-store/store.h"
 #include "core/job/duty.h"
+#include "core/migration/autostart.h"
+#include "core/migration/migration.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/members/renewal.h"
@@ -71,6 +73,12 @@
 #define DESCRIBE_TIMEOUT_MS 10000
 #define MEMBERS_FILE_MAX (1u << 20)
 
+static int locate_guest(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err)
+{
+        *ret = TICKET_GUEST_MIGRATING;
+        return migration_has_volume(job_get_core(j), t->volume) ? 0 : job_claim_locate(j, t, ret, err);
+}
+
 /* Every duty that an event wakes (core/job/duty.h). They get each event in this order. */
 static const Duty *const duties[] = {
         &multipath_config_duty, /* core/san/multipath-config.c */
@@ -87,6 +95,8 @@ static const Duty *const duties[] = {
         &ha_manager_duty,       /* core/failover/manager.c */
         &claim_ha_duty,         /* core/pve/claim-ha.c */
         &move_settle_duty,      /* core/move/settle.c */
+        &migration_duty,        /* core/migration/migration.c */
+        &autostart_duty,        /* core/migration/autostart.c */
         &recovery_duty,         /* core/volume/migrate.c */
         &login_key_duty,        /* access/login/state.c */
         &separate_duty,         /* core/separate/leave.c */
@@ -520,7 +530,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = recovery_new(&c->recovery, c);
         if (r < 0)
                 return error_set(err, r, "can't resume migrations: %s", strerror(-r));
-        recovery_set_locator(c->recovery, job_claim_locate);
+        recovery_set_locator(c->recovery, locate_guest);
         recovery_set_watcher(c->recovery, arrival_watch);
         return 0;
 }

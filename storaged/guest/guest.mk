@@ -7,9 +7,13 @@ $(B)/storaged-guest: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/*.c))
 
 $(B)/obj/storaged/guest/libvirt/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
 $(B)/storaged-libvirt: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/libvirt/*.c) storaged/guest/place.c storaged/guest/lookup.c) $(B)/libstoraged.a
-	$(link) $^ -lvirt -lxml2 $(LIBS_WORKER)
+	$(link) $^ -lvirt -lxml2 -lpthread $(LIBS_WORKER)
+
+all: $(B)/storaged-relay
+$(B)/storaged-relay: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/relay/*.c)) $(B)/libstoraged.a
+	$(link) $^ -lgnutls -lpthread $(LIBS_WORKER)
 
 .PHONY: install-guest
 install: install-guest
-install-guest: $(B)/storaged-guest $(B)/storaged-libvirt
+install-guest: $(B)/storaged-relay $(B)/storaged-guest $(B)/storaged-libvirt
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^

@@ -85,6 +85,14 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest
                           ret, err);
 }
 
+int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, json_object *args, json_object **ret,
+                   struct storaged_error *err)
+{
+        const HelperCall call = { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = &hold->worker };
+
+        return call_agent(j, agent, NULL, NULL, call, ret, err);
+}
+
 int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,
                       json_object **ret, struct storaged_error *err)
 {

@@ -11,6 +11,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/inventory.h"
 #include "core/job/duty.h"
+#include "core/job/record.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/activation.h"
@@ -182,12 +183,26 @@ static void log_result(Arrival *a, int r, const struct storaged_error *why)
         a->is_told = r < 0;
 }
 
+/* core/migration looks after its own guests. */
+static bool is_ours(const Core *c, const Arrival *a)
+{
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+
+        (void) record_list(&c->paths, RECORD_MIGRATION, &journals, NULL);
+        VEC_EACH (one, &journals)
+                if (str_eq(json_get_string(one->data, "uuid"), a->guest.uuid) &&
+                    !str_eq(json_get_string(one->data, "state"), "taken"))
+                        return true;
+        return false;
+}
+
 static int watch_guest(Job *j, void *data, struct storaged_error *err)
 {
         Arrival *a = data;
 
         if (is_open(j, a)) {
-                log_result(a, look(j, a, err), err);
+                if (!is_ours(job_get_core(j), a))
+                        log_result(a, look(j, a, err), err);
                 return DUTY_E_AGAIN;
         }
         if (a->facts.is_held && lease_holds(&a->records.lease, a->ticket.target) &&

@@ -104,6 +104,20 @@ static int check_storage(Job *j, Round *round, const char *id, const Need *disk,
         return VEC_PUSH(&round->storages, found) < 0 ? error_oom(err) : resume_check_storage(&found, disk, err);
 }
 
+int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round round = { 0 };
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        int r = 0;
+
+        GUEST_EACH_NEED (need, g)
+                if (r >= 0 && need->volid && need_is_current(need))
+                        r = volid_split(need->volid, storage, &volname, err)
+                                    ?: check_storage(j, &round, storage, need, err);
+        return r;
+}
+
 /* While the guest was paused, another node may have taken its disk over and written to it. */
 static int check_owner(Job *j, const Guest *g, const char *storage, const char *volid, struct storaged_error *err)
 {

@@ -24,3 +24,5 @@ typedef struct ResumeStorage {
 int resume_check_storage(const ResumeStorage *s, const Need *disk, struct storaged_error *err);
 /* Pure. Fails if a node other than `node` may have written to the volume while the guest was paused. */
 int resume_check_lease(const VolumeRecords *v, const char *node, enum guest_owner owner, struct storaged_error *err);
+/* -EAGAIN unless all storages of the guest are active. It asks each of them. */
+int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err);

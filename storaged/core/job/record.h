@@ -22,6 +22,8 @@ enum record_kind {
         RECORD_SHARED_DISK,
         RECORD_MANAGED,
         RECORD_SAVED_GUEST,
+        RECORD_MIGRATION,
+        RECORD_AUTOSTART,
         RECORD_MOVE,
         RECORD_MARK,
         RECORD_LOCAL_MARK,

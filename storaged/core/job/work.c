@@ -158,6 +158,13 @@ int work_of_ticket(json_object *record, Work w, WorkList *list)
         return work_list_add(list, &w);
 }
 
+int work_of_migration(json_object *record, Work w, WorkList *list)
+{
+        w.object = TEXT(record, "guest");
+        w.step = TEXT(record, "state");
+        return str_eq(w.step, "taken") ? 0 : work_list_add(list, &w);
+}
+
 int work_of_move(json_object *record, Work w, WorkList *list)
 {
         w.step = TEXT(record, "state");

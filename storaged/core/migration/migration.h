@@ -49,6 +49,11 @@ enum migration_role migration_get_role(Core *c, const char *name);
  */
 int job_migration_abandon(Job *j, const char *name, struct storaged_error *err);
 
+/* Whether a migration will decide the volume's ticket, which must not expire then. */
+bool migration_has_volume(Core *c, const char *volid);
+/* The rows of GET /nodes/{node}/guests/migrations; a new reference. */
+int migration_list(Core *c, json_object **ret, struct storaged_error *err);
+
 /* High availability, which is in a room above. `name` is that of the libvirt domain. */
 typedef struct GuestManager {
         /* 1 if it manages the guest, else 0. storaged then starts it neither at boot nor after a failed migration. */

@@ -52,6 +52,11 @@ struct Links {
         void *userdata;
 };
 
+LinkCerts links_get_certs(const Links *l)
+{
+        return l && l->certs ? (LinkCerts) { l->certs->ca, l->certs->cert, l->certs->key } : (LinkCerts) { 0 };
+}
+
 static const Member *find_local(const Links *l, size_t *ret_n)
 {
         const Member *members = membership_get_members(l->core->members, ret_n);
@@ -94,7 +99,7 @@ static void links_tell(Links *l, bool is_new)
                 return;
         free(l->told_address);
         l->told_address = copy;
-        certs = (LinkCerts) { l->certs->ca, l->certs->cert, l->certs->key };
+        certs = links_get_certs(l);
         l->fn(l->userdata, copy, l->port, &certs);
 }
 

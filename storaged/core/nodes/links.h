@@ -26,6 +26,9 @@ typedef struct LinkCerts {
         const char *ca, *cert, *key;
 } LinkCerts;
 
+/* This node's; all NULL if it has none. `l` may be NULL. */
+LinkCerts links_get_certs(const Links *l);
+
 /* The address and certificates for listening to other nodes. Called from the event loop, again after each change. */
 typedef void (*links_ready_fn)(void *userdata, const char *address, unsigned port, const LinkCerts *certs);
 void links_watch(Links *l, links_ready_fn fn, void *userdata);

@@ -65,6 +65,8 @@ uint64_t limit_get_rate_to(Limit *l, const char *target)
         const char *storages[] = { l->storages[0], target };
         uint64_t rate = l->requested > 0 ? (uint64_t) l->requested * 1024 : 0;
 
+        if (!l->storages[0][0] && !is_exempt(l, NULL))
+                rate = stricter(rate, datacenter_rate(l));
         for (size_t i = 0; i < 2; i++) {
                 const StorageConfig *s = config_find(l->core->config, storages[i]);
                 uint64_t own = 0;

@@ -13,7 +13,7 @@ typedef struct Limit Limit;
 
 typedef struct LimitSpec {
         const char *operation;   /* a string literal: "move", "clone", "migration" */
-        const char *storages[2]; /* the second one may be NULL */
+        const char *storages[2]; /* the second one may be NULL; both, for a guest's memory */
         const char *user;        /* NULL: root@pam */
         int64_t requested;       /* KiB/s; 0: no limit; or LIMIT_UNSET */
 } LimitSpec;

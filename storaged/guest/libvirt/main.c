@@ -9,6 +9,7 @@
 #include "base/fault.h"
 #include "guest/libvirt/domain.h"
 #include "guest/libvirt/lifecycle.h"
+#include "guest/libvirt/migrate.h"
 #include "guest/lookup.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
@@ -208,6 +209,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
         if (str_eq(op, "list"))
                 return list_domains(connection, c.places, ret, err);
+        if (str_skip(op, "migrate-"))
+                return migrate_run(connection, str_skip(op, "migrate-"), args, ret, err);
         if (str_skip(op, "domain-"))
                 return lifecycle_run(connection, str_skip(op, "domain-"), args, ret, err);
         c.domain = domain = virDomainLookupByUUIDString(connection, json_get_string(guest, "uuid"));

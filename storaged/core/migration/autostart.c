@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The record is in /run, so it lasts as long as the boot. libvirt's hook reads it, too. */
+#include "core/migration/autostart.h"
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/guest/domain.h"
+#include "core/guest/policy.h"
+#include "core/guest/resume.h"
+#include "core/job/record.h"
+#include "core/migration/parts.h"
+#include "wire/json-struct.h"
+
+#define LINKS "/etc/libvirt/qemu/autostart"
+#define ORDER_USEC (30 * USEC_PER_SEC) /* so long may a storage that is late hold up the guests after its own */
+
+typedef struct Autostart {
+        bool is_done;
+        uint64_t since_usec; /* when there first was quorum */
+        char *current;       /* whose start has begun */
+        StrList tried;
+} Autostart;
+
+static const JsonField fields[] = {
+        JSON_BOOL(Autostart, is_done, "done", JSON_ALWAYS),
+        JSON_UINT(Autostart, since_usec, "since"),
+        JSON_STRING(Autostart, current, "current"),
+        JSON_STRINGS(Autostart, tried, "tried", JSON_ALWAYS),
+        { 0 },
+};
+
+static void autostart_deinit(Autostart *a)
+{
+        json_struct_deinit(fields, a);
+}
+
+static int store(const Core *c, const Autostart *a, struct storaged_error *err)
+{
+        AUTO_JSON *record = json_struct_new(fields, a);
+
+        return record ? record_store(&c->paths, RECORD_AUTOSTART, NULL, record, NULL, err) : error_oom(err);
+}
+
+/* "NAME.xml" for each guest with autostart. Without libvirt's help, which a node without such guests may not have. */
+static int list_links(const Core *c, StrList *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, "%s" LINKS, c->paths.root) < 0 ? -ENOMEM : fs_list_dir(path, ret);
+
+        return r < 0 && r != -ENOENT ? error_set(err, r, "can't read " LINKS ": %s", strerror(-r)) : 0;
+}
+
+static bool has_link(const StrList *links, const char *name)
+{
+        for (size_t i = 0; i < links->n; i++)
+                if (str_eq(str_skip(links->items[i], name), ".xml"))
+                        return true;
+        return false;
+}
+
+static bool has_volumes(const Guest *g)
+{
+        GUEST_EACH_NEED (need, g)
+                if (need->volid)
+                        return true;
+        return false;
+}
+
+/* 1 if it is ours to start. One without volumes is libvirt's, unless that has failed. */
+static int is_due(Job *j, const Guest *g, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_get(j, g->name, &d, err);
+
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        if (d.is_active || !d.has_autostart || (!has_volumes(g) && d.end != DOMAIN_END_UNKNOWN))
+                return 0;
+        r = migration_get_manager()->has(j, g->name, err);
+        return r < 0 ? r : !r;
+}
+
+/* A start that libvirt refuses is not repeated. */
+static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r = str_set(&a->current, g->name) < 0 ? error_oom(err) : store(c, a, err);
+
+        if (r < 0)
+                return r;
+        r = job_domain_do(j, g->name, DOMAIN_START, err);
+        if (r == -ECONNREFUSED || r == -ECANCELED || (r < 0 && !membership_is_quorate(c->members)))
+                return r;
+        if (r < 0)
+                log_error("autostart: %s", err->text);
+        else
+                log_info("guest %s: started, because it has autostart", g->name);
+        if (strlist_adds(&a->tried, g->name) < 0)
+                return error_oom(err);
+        return store(c, a, err) ?: job_sleep(j, r < 0 ? 0 : delay_s * USEC_PER_SEC, err);
+}
+
+static int compare_guests(const void *a, const void *b, void *policy)
+{
+        return policy_compare(policy, a, b);
+}
+
+/* -EAGAIN names the first guest that has to wait. */
+static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged_error *err)
+{
+        const InventoryQuery q = { .depth = INVENTORY_ALL };
+        struct storaged_error why = STORAGED_ERROR_INIT, waiting = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(policy_deinit) ResumePolicy policy = { 0 };
+        int r = job_inventory_here(j, &q, &guests, err) ?: job_read_policy(j, &policy, err);
+
+        if (r >= 0 && guests.guests.n > 0)
+                qsort_r(guests.guests.items, guests.guests.n, sizeof(Guest), compare_guests, &policy);
+        INVENTORY_EACH (g, &guests) {
+                if (r < 0 || (waiting.code < 0 && now_usec() < a->since_usec + ORDER_USEC))
+                        break;
+                if (g->owner != GUEST_LIBVIRT || !has_link(links, g->name) || strlist_has(&a->tried, g->name))
+                        continue;
+                r = is_due(j, g, err);
+                if (r == 0)
+                        r = strlist_adds(&a->tried, g->name) < 0 ? error_oom(err) : store(job_get_core(j), a, err);
+                if (r <= 0)
+                        continue;
+                if (migration_get_role(job_get_core(j), g->name) != MIGRATION_NONE)
+                        (void) error_set(&why, -EAGAIN, "its migration has not ended yet");
+                else if (job_guest_check_storages(j, g, &why) >= 0) {
+                        r = start(j, a, g, policy.delay_s, err);
+                        continue;
+                }
+                if (waiting.code == 0)
+                        (void) error_set(&waiting, -EAGAIN, "guest %s: %s", g->name, why.text);
+        }
+        return r < 0 ? r : waiting.code < 0 ? error_set(err, -EAGAIN, "%s", waiting.text) : 0;
+}
+
+static int autostart_run(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList links = STRLIST_INIT;
+        AUTO(autostart_deinit) Autostart a = { 0 };
+        AUTO_JSON *record = NULL;
+        Core *c = job_get_core(j);
+        int r = record_load(&c->paths, RECORD_AUTOSTART, NULL, &record, err);
+
+        (void) data;
+        if (r >= 0 && record)
+                r = json_struct_read(fields, record, &a, err);
+        if (r < 0 || a.is_done)
+                return r;
+        r = list_links(c, &links, err);
+        if (r >= 0 && links.n > 0) {
+                if (c->is_late || !membership_is_settled(c->members) || !membership_is_quorate(c->members))
+                        return DUTY_E_AGAIN;
+                if (!inventory_has_file(c, "/run/libvirt/libvirt-sock") &&
+                    !inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
+                        return error_set(err, -ECONNREFUSED, "libvirt does not run");
+                a.since_usec = a.since_usec ?: now_usec();
+                r = store(c, &a, err) ?: start_all(j, &a, &links, err);
+        }
+        a.is_done = true;
+        return r < 0 ? r : store(c, &a, err);
+}
+
+const Duty autostart_duty = {
+        .name = "autostart",
+        .id = "guests",
+        .wake_on = DUTY_ON_START | DUTY_ON_MEMBERS,
+        .run = autostart_run,
+        .retry_first_usec = USEC_PER_SEC / 2,
+        .retry_max_usec = 4 * USEC_PER_SEC,
+        .failure = "can't start all guests with autostart yet",
+};

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+#include "core/job/duty.h"
+
+/*
+ * Starts libvirt's guests with autostart, once for each boot, in the order of `guest policy`. libvirt tries that
+ * itself, but too early: there is no quorum yet, or a storage is not active. Its hook leaves such a guest to this duty.
+ */
+extern const Duty autostart_duty;

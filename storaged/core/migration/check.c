@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the source finds out by itself before a migration. It changes nothing. */
+#include "cluster/membership.h"
+#include "core/guest/domain.h"
+#include "core/guest/inventory.h"
+#include "core/guest/migration.h"
+#include "core/migration/parts.h"
+#include "core/nodes/node-call.h"
+#include "core/nodes/stream.h"
+
+int migration_check_target(const Core *c, const char *target, struct storaged_error *err)
+{
+        const Member *member = membership_find(c->members, target);
+
+        if (inventory_has_file(c, GUEST_QM))
+                return error_set(err, -EOPNOTSUPP, "Proxmox VE migrates the guests of this node: use 'qm migrate'");
+        if (str_eq(target, c->node))
+                return error_set_param(err, -EINVAL, "target", "target is local node");
+        if (!member)
+                return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", target);
+        if (!member->is_online)
+                return error_set(err, -EHOSTDOWN, "node %s is offline", target);
+        return membership_check_quorum(c->members, err);
+}
+
+static int check_release(Job *j, const char *target, struct storaged_error *err)
+{
+        const NodeCall call = { .node = target, .method = "GET", .path = { "guests", "migrations" } };
+        int r = job_node_call(j, &call, NULL, err);
+
+        if (r == -EOPNOTSUPP || r == -ENOENT)
+                return error_set(err, -EOPNOTSUPP, "node %s runs an older release of storaged: upgrade it", target);
+        return r;
+}
+
+static int check_owner(const Guest *g, const MigrationRequest *request, struct storaged_error *err)
+{
+        if (g->owner == GUEST_PVE)
+                return error_set(err, -EOPNOTSUPP, "it is a guest of Proxmox VE: use 'qm migrate'");
+        if (g->owner != GUEST_LIBVIRT)
+                return error_set(err, -EOPNOTSUPP,
+                                 "it is plain QEMU, which storaged can't start on another node: migrate it with "
+                                 "QEMU's monitor and 'pvesm migrate'");
+        if (g->is_running && !request->is_online)
+                return error_set(err, -EBUSY, "can't migrate a running guest without --online");
+        if (str_eq(g->pinned, GUEST_SAVED))
+                return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
+        if (g->pinned)
+                return error_set(err, -EBUSY, "libvirt can't take its snapshots along: delete them first");
+        return 0;
+}
+
+/* A live migration carries this state along with the memory. */
+static int check_firmware(const Guest *g, const char *xml, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (need, g)
+                if (need->role == NEED_NVRAM && !need->volid && need->path &&
+                    strstr(need->path, "/libvirt/qemu/nvram/"))
+                        return error_set(err, -EXDEV, "its UEFI variables are only on this node: migrate it online");
+        if (strstr(xml, "<backend type='emulator'"))
+                return error_set(err, -EXDEV, "the state of its TPM is only on this node: migrate it online");
+        return 0;
+}
+
+/* The volumes whose leases are the guest's: as libvirt's hook sees it, also those below external snapshots. */
+static int collect_volumes(Job *j, const Guest *g, StrList *ret, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (need, g) {
+                AUTO(freep) VolumeRecords *v = NULL;
+                int r;
+
+                if (!need->volid || !need_is_current(need) || (g->is_running && !need->is_attached) ||
+                    !(need_is_unshared(need) || need->role == NEED_BACKING) || strlist_has(ret, need->volid))
+                        continue;
+                r = job_read_records(j, need->volid, &v, err);
+                if (r < 0)
+                        return r;
+                if (!v->is_local && !v->is_shared_disk && lease_holds(&v->lease, job_get_core(j)->node) &&
+                    strlist_adds(ret, need->volid) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        char token[STREAM_TOKEN_SIZE];
+        int r = job_domain_read(j, g->name, &d, err);
+
+        if (r < 0)
+                return r;
+        if (d.is_active != g->is_running)
+                return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
+        stream_make_token(token);
+        memcpy(m->id, token, sizeof(m->id) - 1);
+        (void) snprintf(m->source, sizeof(m->source), "%s", job_get_core(j)->node);
+        (void) snprintf(m->target, sizeof(m->target), "%s", target);
+        m->uuid = TAKE(d.uuid);
+        m->xml = TAKE(d.xml);
+        m->is_online = d.is_active;
+        m->was_running = d.is_running;
+        m->is_transient = !d.is_persistent;
+        m->has_autostart = d.has_autostart;
+        if (str_set(&m->name, g->name) < 0 || str_set(&m->upid, job_get_upid(j)) < 0)
+                return error_oom(err);
+        r = m->is_online ? 0 : check_firmware(g, m->xml, err);
+        return r < 0 ? r : collect_volumes(j, g, &m->volumes, err);
+}
+
+const Guest *migration_find_guest(const Inventory *guests, const char *name)
+{
+        INVENTORY_EACH (g, guests)
+                if (str_eq(g->uuid, name))
+                        return g;
+        return inventory_find_named(guests, name);
+}
+
+int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err)
+{
+        const InventoryQuery q = { .depth = INVENTORY_ALL, .with_layers = true };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        Core *c = job_get_core(j);
+        int r = migration_check_target(c, request->target, err) ?: job_inventory_here(j, &q, &guests, err);
+        const Guest *g = r < 0 ? NULL : migration_find_guest(&guests, request->guest);
+
+        if (r < 0)
+                return r;
+        if (!g)
+                return error_set(err, -ENOENT, "node %s has no such guest: see 'pvesm guest list'", c->node);
+        r = check_owner(g, request, err);
+        if (r >= 0)
+                r = migration_check_alone(c, g->name, err);
+        if (r >= 0)
+                r = check_release(j, request->target, err);
+        if (r >= 0)
+                r = job_migrate_check_disks(j, g, request->target, err);
+        return r < 0 ? r : fill_journal(j, g, request->target, ret, err);
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The tasks behind `guest migrate` and `guest migrate-all`. A guest under HA is left to its manager. */
+#include "core/migration/migration.h"
+
+/* Both copy their arguments, and reply with a UPID. */
+void migration_start(Core *c, const MigrationRequest *request, reply_fn fn, void *userdata);
+/*
+ * A task for each guest, in the order of `guest policy`. request->guest is a list with commas, or NULL for all libvirt
+ * guests. `max_workers` at a time; 0: as datacenter.cfg says, else one. The result: [{"guest", "upid"?, "error"?}].
+ */
+void migration_start_all(Core *c, const MigrationRequest *request, unsigned max_workers, reply_fn fn, void *userdata);

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * What each of the two nodes has done of a migration. A state is stored before its work begins, and that work can be
+ * repeated. docs/decisions/0065-guest-migration.md has the table.
+ */
+#include "base/vec.h"
+#include "core/job/job.h"
+#include "core/volume/lease.h"
+
+#define MIGRATION_ID_SIZE 17
+
+enum migration_state {
+        /* on the source */
+        MIGRATION_SENDING,
+        MIGRATION_HANDING, /* its copy has ended in this migration: it gives its word */
+        MIGRATION_ABORTING,
+        MIGRATION_RESTORING, /* the disks are back */
+        /* on the target */
+        MIGRATION_WAITING,
+        MIGRATION_RESUMING, /* it has the source's word */
+        MIGRATION_COMMITTING,
+        MIGRATION_SETTLING, /* the disks are here */
+        MIGRATION_TAKEN,    /* kept until the source knows that, since no journal means "never resumed" */
+        MIGRATION_STATE_MAX,
+};
+
+typedef struct Migration {
+        char id[MIGRATION_ID_SIZE];
+        enum migration_state state;
+        char *name, *uuid;
+        char source[NODE_NAME_MAX], target[NODE_NAME_MAX];
+        char *upid;
+        bool is_online, was_running;
+        bool is_transient; /* the source defines it meanwhile, or libvirt would forget why it has ended */
+        bool has_autostart;
+        char *xml;       /* its definition */
+        StrList volumes; /* those with tickets */
+} Migration;
+
+typedef VEC(Migration) Migrations;
+
+void migration_deinit(Migration *m);
+void migrations_deinit(Migrations *l);
+/* Fills a zeroed journal. -EBADMSG, -ENOMEM. */
+int migration_from_json(json_object *o, Migration *ret, struct storaged_error *err);
+/* New reference; NULL: out of memory. */
+json_object *migration_to_json(const Migration *m);
+bool migration_is_outgoing(const Migration *m);
+/* Whether the guest and its tickets are the migration's, so that nobody else may start it or decide them. */
+bool migration_has_guest(const Migration *m);
+
+/* These block, but only on the node's own disk. */
+int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err);
+/* Replaces *ret. -ENOENT: there is none. */
+int migration_load(const Core *c, const char *id, Migration *ret, struct storaged_error *err);
+int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err);
+int migration_forget(const Core *c, const Migration *m, struct storaged_error *err);
+
+/* Whoever works on a journal holds this lock of the node. -EBUSY after `wait_usec`. */
+int job_migration_lock(Job *j, const char *id, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err);

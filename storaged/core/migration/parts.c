@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the source and the target both do. */
+#include "core/migration/parts.h"
+
+#include "base/log.h"
+#include "core/migration/rules.h"
+#include "core/nodes/node-call.h"
+#include "core/volume/volume.h"
+#include "wire/json-rows.h"
+
+#define DISKS_USEC (30 * USEC_PER_SEC)
+
+static int answer_no(Job *j, const char *name, struct storaged_error *err)
+{
+        (void) j, (void) name, (void) err;
+        return 0;
+}
+
+static const GuestManager *manager = &(const GuestManager) { .has = answer_no, .admit = answer_no };
+
+void migration_set_manager(const GuestManager *m)
+{
+        manager = m;
+}
+
+const GuestManager *migration_get_manager(void)
+{
+        return manager;
+}
+
+int migration_check_alone(const Core *c, const char *name, struct storaged_error *err)
+{
+        AUTO(migrations_deinit) Migrations all = { 0 };
+        int r = migrations_load(c, &all, err);
+
+        VEC_EACH (m, &all)
+                if (r >= 0 && str_eq(m->name, name) && m->state != MIGRATION_TAKEN)
+                        return error_set(err, -EBUSY, "its migration from node %s to %s has not ended yet", m->source,
+                                         m->target);
+        return r;
+}
+
+int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *more, json_object **ret,
+                      struct storaged_error *err)
+{
+        AUTO_JSON *journal = migration_to_json(m);
+        const NodeCall call = { .node = m->target,
+                                .method = "POST",
+                                .path = { "guests", "migrations" },
+                                .form = { { "op", op },
+                                          { "migration", journal ? json_text(journal) : NULL },
+                                          { "args", more ? json_text(more) : NULL } } };
+
+        return call.form[1].value ? job_node_call(j, &call, ret, err) : error_oom(err);
+}
+
+int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct storaged_error *err)
+{
+        for (size_t i = 0; i < m->volumes.n; i++) {
+                const MigrateCall what = { .op = op, .volume = m->volumes.items[i], .target = m->target };
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                JobCall *call = job_call_new(j, err, "handing over volume '%s'", what.volume);
+                int r;
+
+                if (!call)
+                        return err->code;
+                migrate_call(job_get_core(j), &what, job_call_on_reply, call);
+                r = job_call_wait(call, job_stop_at_end, NULL, NULL, &why);
+                if (op != MIGRATE_PREPARE && (r == -EBUSY || r == -ENOENT))
+                        log_warning("guest %s: %s", m->name, why.text);
+                else if (r < 0)
+                        return error_set(err, r, "%s", why.text);
+        }
+        return 0;
+}
+
+int job_migration_await_disks(Job *j, const Migration *m, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < m->volumes.n; i++)
+                r = job_await_ticket(j, m->volumes.items[i], DISKS_USEC, err);
+        return r;
+}
+
+int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struct storaged_error *err)
+{
+        VolumeCall call = { .op = is_activation ? VOLUME_ACTIVATE : VOLUME_DEACTIVATE };
+        AUTO_JSON *args = json_object_new_object();
+        char storage[STORAGE_ID_MAX];
+        int r = args ? volid_split(volid, storage, &call.volname, err) : error_oom(err);
+
+        call.storage = storage;
+        call.args = args;
+        return r < 0 ? r : job_volume(j, &call, NULL, err);
+}
+
+/* libvirt's hook has left them to the migration. */
+static void release_disks(Job *j, const Migration *m)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        for (size_t i = 0; i < m->volumes.n; i++)
+                if (job_migration_on_volume(j, m->volumes.items[i], false, &why) < 0)
+                        log_warning("guest %s: %s", m->name, why.text);
+}
+
+/* 1 if it runs now. A start that libvirt refuses is not repeated. */
+static int restart(Job *j, const Migration *m, struct storaged_error *err)
+{
+        int r = job_domain_do(j, m->name, DOMAIN_START, err);
+
+        if (r == -ECONNREFUSED || r == -ECANCELED)
+                return r;
+        if (r < 0)
+                log_error("%s", err->text);
+        else
+                log_error("guest %s: its memory was lost in a migration: started it afresh", m->name);
+        job_log(j, "%s", r < 0 ? err->text : "the guest's memory was lost: started it afresh");
+        return r >= 0;
+}
+
+int job_migration_revive(Job *j, const Migration *m, bool *ret_is_active, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_get(j, m->name, &d, err);
+
+        if (r < 0 && r != -ESRCH)
+                return r;
+        if (r >= 0 && !d.is_active && m->was_running && migration_restarts(d.end)) {
+                r = job_migration_await_disks(j, m, err);
+                if (r >= 0)
+                        r = manager->has(j, m->name, err);
+                if (r == 0)
+                        d.is_active = (r = restart(j, m, err)) > 0;
+                if (r < 0)
+                        return r;
+        }
+        if (!d.is_active && d.end != DOMAIN_END_SAVED && job_migration_await_disks(j, m, err) >= 0)
+                release_disks(j, m);
+        if (ret_is_active)
+                *ret_is_active = d.is_active;
+        return job_check_stop(j, err);
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The steps that the source of a migration asks of its target. */
+#include "core/core.h"
+
+/*
+ * check    whether the guest fits. `args`: {"needs", "network"?, "cert"}
+ * prepare  the same; then joins the tickets and starts the relay → {"address", "port", "cert"}
+ * resume   the source's word that its copy has ended → {"taken": 1}, or {"refused": why}, which is final
+ * end      the source has finished or given up
+ */
+extern const char *const receive_ops[]; /* NULL ends */
+
+/* `migration`, the source's journal, and `args` (may be NULL) are JSON text. */
+void receive_call(Core *c, const char *op, const char *migration, const char *args, reply_fn fn, void *userdata);

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The decisions of a migration. Pure. */
+#include "core/guest/domain.h"
+#include "core/migration/migration.h"
+
+/* What the source knows about an online migration. */
+typedef struct SourceFacts {
+        bool has_succeeded; /* libvirt's call */
+        bool is_migrating;
+        bool is_active;
+        enum domain_end end;
+} SourceFacts;
+
+enum source_verdict { VERDICT_WAIT, VERDICT_HAND_OVER, VERDICT_ABORT };
+
+enum source_verdict migration_judge(const SourceFacts *f);
+/* Whether a guest that ran before its migration is started afresh, now that it is not active. */
+bool migration_restarts(enum domain_end end);
+
+typedef struct MigrationRoute {
+        bool is_secure;
+        const char *network; /* borrowed; NULL: that of the cluster */
+} MigrationRoute;
+
+/* `options` is datacenter.cfg. -EINVAL. */
+int migration_choose_route(const MigrationRequest *request, json_object *options, MigrationRoute *ret,
+                           struct storaged_error *err);
+/* The only one of a node's addresses that is in the network; borrowed. -EADDRNOTAVAIL. */
+int migration_choose_address(const StrList *addresses, const char *network, const char **ret,
+                             struct storaged_error *err);

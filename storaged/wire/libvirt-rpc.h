@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* As much of libvirt's protocol as the relay needs to let only a migration through. Pure; fuzzed. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define LIBVIRT_RPC_LENGTH_SIZE 4
+
+/* The size of the message that begins with these bytes, including them; 0: no message can have that size. */
+size_t libvirt_rpc_get_size(const uint8_t start[static LIBVIRT_RPC_LENGTH_SIZE]);
+/* Whether the source of a migration of the guest with that UUID needs to send this message. */
+bool libvirt_rpc_is_for_migration(const uint8_t *message, size_t size, const char *uuid);
