@@ -15,6 +15,7 @@
 
 const struct storaged_action nfs_fencing_actions[] = {
         FENCING_ACTIONS,
+        FENCING_ACTION("fence-probe", "Check that this node has an export hook."),
         FENCING_ACTION("fence-unlock", "Release the file locks of a fenced node."),
         { 0 },
 };
@@ -142,8 +143,9 @@ int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED
         if (str_eq(f->action, "fence-try"))
                 return try_write(l, f, err);
         r = find_hook(f, fs->storage, &hook, err);
-        if (r >= 0)
-                r = fencing_get_addresses(f, "addresses", &addresses, err);
+        if (r < 0 || str_eq(f->action, "fence-probe"))
+                return r;
+        r = fencing_get_addresses(f, "addresses", &addresses, err);
         if (r < 0)
                 return r;
         if (str_eq(f->action, "unfence"))

@@ -36,6 +36,13 @@ const char *storage_get_volume_group(const StorageConfig *s)
         return s ? storage_config_get(s, VOLUME_GROUP_PROPERTY) : NULL;
 }
 
+const char *storage_get_server(const StorageConfig *s)
+{
+        const char *last = strrchr(storage_get_traits(s)->source ?: "", ' ');
+
+        return last ? storage_config_get(s, last + 1) : NULL;
+}
+
 bool storage_has_chains(const StorageConfig *s)
 {
         return s && str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1");

@@ -8,42 +8,29 @@
 #include "core/failover/presence.h"
 #include "core/failover/view.h"
 #include "core/fencing/fence-node.h"
-#include "core/nodes/node-call.h"
 
 #define ACTION_PAUSE_USEC (5 * USEC_PER_SEC)
 
 /* --- fences */
 
-static int begin_fence(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err)
+/* The records are read again under the lock of fencing, because the node may have rebooted since the decision. */
+static int is_wanted(Job *j, const char *name, void *data, struct storaged_error *err)
 {
-        AUTO_JSON *upid = NULL;
-        Core *c = job_get_core(j);
-        JobCall *call = job_call_new(j, err, "fencing or unfencing node %s", node);
-        int r;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = job_ha_store_load(j, &s, err), node = r < 0 ? HA_NONE : ha_policy_find_node(&s.policy, name);
+        const bool *is_undo = data;
 
-        if (!call)
-                return err->code;
-        fence_node_begin(c, &(FenceRequest) { .work = work, .node = node }, job_call_on_reply, call);
-        r = job_call_wait(call, NULL, NULL, &upid, err);
-        if (r < 0 || work != FENCE_NODE_UNDO)
+        if (node == HA_NONE)
                 return r;
-        return job_task_wait(j, &(NodeTask) { c->node, json_object_get_string(upid) }, err);
+        return s.nodes[node].state == HA_NODE_DOWN && (s.nodes[node].proof == HA_PROOF_REBOOT) == *is_undo;
 }
 
-/* The records are read again, because the node may have rebooted since the decision. */
 static int follow_record(Job *j, const char *name, struct storaged_error *err)
 {
-        AUTO(ha_view_deinit) HaView v = { 0 };
-        int r = job_ha_view_load(j, &v, err), node = r < 0 ? HA_NONE : ha_policy_find_node(&v.store.policy, name);
-        const HaNodeFacts *f;
+        int r = job_fence_node(j, &(FenceOrder) { name, is_wanted, &(bool) { false } }, err);
 
-        if (node == HA_NONE || v.store.nodes[node].state != HA_NODE_DOWN)
-                return r;
-        f = &v.node_facts[node];
-        if (v.store.nodes[node].proof == HA_PROOF_REBOOT)
-                return f->is_fenced && !f->is_fenced_by_hand ? begin_fence(j, FENCE_NODE_UNDO, name, err) : 0;
-        /* core/fencing repeats a fence that has begun. */
-        return f->is_fenced ? 0 : begin_fence(j, FENCE_NODE_LOST, name, err);
+        return r == FENCE_E_UNWANTED ? job_unfence_node(j, &(FenceOrder) { name, is_wanted, &(bool) { true } }, err)
+                                     : r;
 }
 
 /* The next decision says whether it is still needed, so it is not repeated here. */

@@ -17,6 +17,8 @@
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
+#include "core/ha-store/store.h"
+#include "core/job/each.h"
 #include "core/job/record.h"
 #include "core/storage/action.h"
 #include "core/volume/held.h"
@@ -73,6 +75,60 @@ static int list_storages(Job *j, const char *node, StrList *ret, struct storaged
         return 0;
 }
 
+typedef struct Sweep {
+        Roster *roster;
+        const char *node;
+        const StrList *storages;
+        void (*visit)(const Cutoff *x, const char *groups);
+        const char *groups;
+        StrList places; /* one for each storage */
+} Sweep;
+
+static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *err)
+{
+        const Sweep *s = data;
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < s->places.n; i++) {
+                if (!str_eq(s->places.items[i], s->places.items[first]))
+                        continue;
+                if (i < first)
+                        return 0; /* that one visits them all */
+                s->visit(&(Cutoff) { j, s->roster, s->node, s->storages->items[i], 0 }, s->groups);
+                r = job_check_stop(j, err);
+        }
+        return r;
+}
+
+/*
+ * Visits the storages in parallel. Those on one volume group share its reservation, and the hooks of one server may
+ * edit the same file, so these take turns.
+ */
+static int sweep(Job *j, Sweep *s, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < s->storages->n; i++) {
+                const char *id = s->storages->items[i];
+                const StorageConfig *config = config_find(job_get_core(j)->config, id);
+                const char *server = storage_get_traits(config)->cluster_id_length ? NULL : storage_get_server(config);
+
+                r = strlist_adds(&s->places, storage_get_volume_group(config) ?: server ?: id);
+        }
+        r = r < 0 ? error_oom(err) : job_each(j, s->places.n, FENCING_STEPS_AT_ONCE, sweep_place, s, err);
+        strlist_deinit(&s->places);
+        return r;
+}
+
+static void unlock_storage(const Cutoff *x, const char *groups)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (json_get(fenced_get_row(x->roster->fenced, x->node, x->storage), "params") &&
+            cutoff_unlock(x, groups, &why) < 0)
+                job_log(x->job, "%s: a takeover must wait for the node's locks: %s", x->storage, why.text);
+}
+
 /* The fence holds without this, so a failure only delays the takeover. */
 static void release_locks(Job *j, Roster *roster, const char *node, const StrList *storages)
 {
@@ -98,10 +154,8 @@ static void release_locks(Job *j, Roster *roster, const char *node, const StrLis
                         job_log(j, "node %s did not give up its locks of %s: %s", node, groups.items[i], why.text);
         }
         joined = strlist_join(&groups, ",");
-        for (size_t i = 0; joined && i < storages->n; i++)
-                if (json_get(fenced_get_row(roster->fenced, node, storages->items[i]), "params") &&
-                    cutoff_unlock(&(Cutoff) { j, roster, node, storages->items[i], 0 }, joined, &why) < 0)
-                        job_log(j, "%s: a takeover must wait for the node's locks: %s", storages->items[i], why.text);
+        if (joined)
+                (void) sweep(j, &(Sweep) { roster, node, storages, unlock_storage, joined }, &why);
 }
 
 static int set_state(Job *j, Roster *roster, const char *node, const char *state, struct storaged_error *err)
@@ -152,12 +206,10 @@ static int break_tie(Job *j, const Roster *roster, struct storaged_error *err)
         return job_sleep(j, roster->options.delay_s * USEC_PER_SEC, err);
 }
 
-static int begin_fence(Job *j, Roster *roster, const char *node, enum fence_node_work work, const StrList *storages,
+static int begin_fence(Job *j, Roster *roster, const char *node, const StrList *storages, bool is_automatic,
                        struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        bool is_automatic = work == FENCE_NODE_LOST && json_get_bool(json_get(roster->fenced, node), "automatic",
-                                                                     !fenced_has(roster->fenced, node));
         int r = break_tie(j, roster, err);
 
         if (r >= 0)
@@ -166,39 +218,59 @@ static int begin_fence(Job *j, Roster *roster, const char *node, enum fence_node
                 r = cutoff_enter(roster, node, "fencing", err);
         if (r >= 0 &&
             (json_add_string(json_get(roster->fenced, node), "by", c->node) < 0 ||
+             json_add_bool01(json_get(roster->fenced, node), "automatic", is_automatic) < 0 ||
              json_add_bool01(json_get(roster->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
-        if (r >= 0 && work != FENCE_NODE_AGAIN &&
-            json_add_bool01(json_get(roster->fenced, node), "automatic", is_automatic) < 0)
-                return error_oom(err);
         return r < 0 ? r : job_roster_save(j, roster, err);
 }
 
-/* A retry leaves the proofs that exist alone, because takeovers may be using them. */
-static int fence(Job *j, Roster *roster, const char *node, enum fence_node_work work, struct storaged_error *err)
+static void cut_off_storage(const Cutoff *x, const char *groups)
 {
-        bool is_retry = work == FENCE_NODE_AGAIN;
-        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, done = STRLIST_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        CutoffProof proof;
+
+        (void) groups;
+        if (cutoff_run(x, &proof, &why) >= 0) {
+                job_log(x->job, "%s: fenced by %s: %s", x->storage, proof.method, proof.text);
+                return;
+        }
+        /* It may be the saving of its proof that has failed. */
+        (void) json_add_bool01(fenced_get_row(x->roster->fenced, x->node, x->storage), "fenced", false);
+        job_log(x->job, "%s: NOT FENCED: %s", x->storage, why.text);
+}
+
+static int filter_proven(const Roster *roster, const char *node, const StrList *storages, bool is_proven, StrList *ret,
+                         struct storaged_error *err)
+{
+        for (size_t i = 0; i < storages->n; i++)
+                if (fenced_is_proven(roster->fenced, node, storages->items[i]) == is_proven &&
+                    strlist_adds(ret, storages->items[i]) < 0)
+                        return error_oom(err);
+        return 0;
+}
+
+enum fence_kind {
+        FENCE_KIND_NEW,
+        FENCE_KIND_AUTOMATIC, /* a new one that HA makes */
+        FENCE_KIND_RETRY,     /* it leaves the proofs that exist alone, because takeovers may be using them */
+};
+
+static int fence(Job *j, Roster *roster, const char *node, enum fence_kind kind, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, open = STRLIST_INIT, done = STRLIST_INIT;
         const Membership *members = job_get_core(j)->members;
+        bool is_retry = kind == FENCE_KIND_RETRY;
         int r = list_storages(j, node, &storages, err);
 
         if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
-        if (r >= 0 && !is_retry)
-                r = begin_fence(j, roster, node, work, &storages, err);
-        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
-                const char *id = storages.items[i];
-                CutoffProof proof;
-
-                if (is_retry && json_get_int(fenced_get_row(roster->fenced, node, id), "fenced", 0) == 1)
-                        (void) strlist_adds(&done, id); /* without memory it counts as not fenced */
-                else if (cutoff_run(&(Cutoff) { j, roster, node, id, 0 }, &proof, &why) < 0)
-                        job_log(j, "%s: NOT FENCED: %s", id, why.text);
-                else if (strlist_adds(&done, id) >= 0)
-                        job_log(j, "%s: fenced by %s: %s", id, proof.method, proof.text);
-                r = job_check_stop(j, err);
-        }
+        if (r >= 0)
+                r = is_retry ? filter_proven(roster, node, &storages, false, &open, err)
+                             : begin_fence(j, roster, node, &storages, kind == FENCE_KIND_AUTOMATIC, err);
+        if (r >= 0)
+                r = sweep(j, &(Sweep) { roster, node, is_retry ? &open : &storages, cut_off_storage }, err);
+        if (r >= 0)
+                r = filter_proven(roster, node, &storages, true, &done, err);
         if (r < 0)
                 return r;
         release_locks(j, roster, node, &done);
@@ -306,6 +378,7 @@ static int unfence_unrecorded(Job *j, Roster *roster, const char *node, struct s
         return r;
 }
 
+/* The caller knows that the node has rebooted, unless it is forced. */
 static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, others = STRLIST_INIT;
@@ -316,9 +389,7 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
                 job_log(j, "node %s is not fenced", node);
                 return is_forced ? unfence_unrecorded(j, roster, node, err) : 0;
         }
-        r = is_forced ? 0 : check_rebooted(roster, node, err);
-        if (r >= 0 && fenced_has(roster->fenced, node))
-                r = list_unrecorded(j, roster, node, &others, err);
+        r = fenced_has(roster->fenced, node) ? list_unrecorded(j, roster, node, &others, err) : 0;
         if (r >= 0)
                 r = begin_unfence(j, roster, node, &storages, err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
@@ -433,8 +504,8 @@ static bool is_needed(const Core *c, const Roster *roster, const FenceNode *f)
 {
         if (f->work == FENCE_NODE_AGAIN)
                 return follow_up_is_retry_due(c, roster, f->node);
-        return f->work != FENCE_NODE_LOST || (membership_is_majority(c->members) && !roster_is_online(c, f->node) &&
-                                              roster_has_watchdog(roster, f->node));
+        return f->work != FENCE_NODE_LOST || (!ha_is_used(c) && membership_is_majority(c->members) &&
+                                              !roster_is_online(c, f->node) && roster_has_watchdog(roster, f->node));
 }
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -464,8 +535,10 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 job_log(j, "node %s no longer needs to be fenced", f->node);
                 return 0;
         }
-        return f->work >= FENCE_NODE_UNDO ? unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err)
-                                          : fence(j, &roster, f->node, f->work, err);
+        if (f->work < FENCE_NODE_UNDO)
+                return fence(j, &roster, f->node, f->work == FENCE_NODE_AGAIN ? FENCE_KIND_RETRY : FENCE_KIND_NEW, err);
+        r = f->work == FENCE_NODE_UNDO && json_get(roster.fenced, f->node) ? check_rebooted(&roster, f->node, err) : 0;
+        return r < 0 ? r : unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err);
 }
 
 void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata)
@@ -483,4 +556,52 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
         if (f)
                 *f = (FenceNode) { request->work, strdup(request->node), strdup(request->dead_nodes ?: "") };
         job_begin(c, &spec, fn, userdata);
+}
+
+/* --- for HA */
+
+/* 0 or FENCE_E_UNWANTED. */
+static int begin_order(Job *j, const FenceOrder *order, Roster *ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = job_roster_lock(j, ret, err);
+
+        if (r >= 0)
+                r = job_read_config(j, err);
+        if (r < 0)
+                return r;
+        if (fenced_has(ret->fenced, c->node) || str_eq(order->node, c->node))
+                return error_set(err, -EBUSY, "node '%s' can't fence or unfence node '%s': another one has to", c->node,
+                                 order->node);
+        r = order->is_wanted(j, order->node, order->data, err);
+        if (r > 0 && !membership_is_majority(c->members))
+                return error_set(err, -EROFS, "node '%s' is not part of a majority", c->node);
+        return r < 0 ? r : r == 0 ? FENCE_E_UNWANTED : 0;
+}
+
+int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        const char *node = order->node;
+        int r = begin_order(j, order, &roster, err);
+
+        if (r != 0)
+                return r;
+        if (!fenced_has(roster.fenced, node))
+                return fence(j, &roster, node, FENCE_KIND_AUTOMATIC, err);
+        if (!str_eq(json_get_string(json_get(roster.fenced, node), "state"), "unfencing"))
+                return fence(j, &roster, node, FENCE_KIND_RETRY, err);
+        return fence(j, &roster, node, fenced_is_automatic(roster.fenced, node) ? FENCE_KIND_AUTOMATIC : FENCE_KIND_NEW,
+                     err);
+}
+
+int job_unfence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = begin_order(j, order, &roster, err);
+
+        if (r != 0)
+                return r;
+        return fenced_is_automatic(roster.fenced, order->node) ? unfence(j, &roster, order->node, false, err)
+                                                               : FENCE_E_UNWANTED;
 }

@@ -12,6 +12,7 @@
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
+#include "core/ha-store/store.h"
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
 
@@ -91,6 +92,8 @@ bool follow_up_is_retry_due(const Core *c, const Roster *roster, const char *nod
 
         if (!entry || !roster->is_cluster || !membership_is_majority(c->members))
                 return false;
+        if (ha_is_used(c) && fenced_is_automatic(roster->fenced, node))
+                return false; /* the manager repeats its own */
         json_object_object_foreach (json_get(entry, "storages"), id, row)
                 facts.has_failed_storage |= json_get_int(row, "fenced", 0) != 1 &&
                                             fencing_step_is_offered(config_find(c->config, id), "fence");

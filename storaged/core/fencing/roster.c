@@ -12,6 +12,7 @@
 #include "base/parse.h"
 #include "cluster/membership.h"
 #include "core/fencing/rules.h"
+#include "core/ha-store/store.h"
 #include "core/job/aside.h"
 #include "core/job/record.h"
 #include "wire/datacenter.h"
@@ -45,7 +46,7 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
         if (str_eq(key, "fence-delay"))
                 return take_seconds(value, 1, &o->delay_s) ? NULL : "1 to 3600 seconds";
         if (str_eq(key, "watchdog-timeout"))
-                return take_seconds(value, 10, &o->watchdog_s) ? NULL : "10 to 3600 seconds";
+                return take_seconds(value, 5, &o->watchdog_s) ? NULL : "5 to 3600 seconds";
         if (!str_eq(key, "watchdog"))
                 return NULL; /* it may be from a newer release, so it leaves fencing as it is */
         if (!number || strlen(number) > 2 || number[strspn(number, "0123456789")])
@@ -73,7 +74,7 @@ static int load_options(const Paths *p, FencingOptions *o)
         size_t len = 0;
         int r = str_printf(&path, "%s/cluster.cfg", p->cluster);
 
-        *o = (FencingOptions) { .delay_s = 20, .watchdog_s = 60, .watchdog = "/dev/watchdog" };
+        *o = (FencingOptions) { .watchdog = "/dev/watchdog" };
         if (r >= 0)
                 r = fs_read_file(path, OPTIONS_MAX, &text, &len);
         if (r >= 0 || r == -ENOENT)
@@ -147,13 +148,15 @@ static int load(Core *c, void *data, struct storaged_error *err)
         return fenced_load(&c->paths, &r->fenced, err);
 }
 
-static void check_automatic(const Core *c, FencingOptions *o)
+static void complete_options(const Core *c, FencingOptions *o)
 {
-        const AutomaticFacts facts = { .watchdog_s = o->watchdog_s,
-                                       .gone_after_s = c->gone_after_s,
-                                       .stall_usec = membership_get_stall_usec(c->members),
-                                       .split_option = membership_get_split_option(c->members) };
+        AutomaticFacts facts = { .gone_after_s = c->gone_after_s,
+                                 .stall_usec = membership_get_stall_usec(c->members),
+                                 .split_option = membership_get_split_option(c->members),
+                                 .has_ha = ha_is_used(c) };
 
+        fencing_fill_defaults(facts.has_ha, facts.stall_usec, &o->watchdog_s, &o->delay_s);
+        facts.watchdog_s = o->watchdog_s;
         o->is_automatic = o->is_automatic && fencing_may_be_automatic(&facts, o->error, sizeof(o->error));
 }
 
@@ -171,7 +174,7 @@ int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
                 if (strlist_adds(&ret->nodes, members[i].name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         r = job_aside(j, load, ret, err);
-        check_automatic(c, &ret->options);
+        complete_options(c, &ret->options);
         return r;
 }
 

@@ -9,14 +9,36 @@
 
 #include "base/clock.h"
 #include "base/str.h"
+#include "core/ha/guard.h"
 #include "core/nodes/fenced.h"
 
 #define RECENT_USEC (3 * USEC_PER_SEC)
 #define STALL_MARGIN_S 2
+#define WATCHDOG_S 60u
+#define DELAY_S 20u
+#define HA_WATCHDOG_S 15u
+#define HA_FENCE_LEAD_S 2u /* so the fence is made while the manager waits for the watchdog */
+
+/* The survivors stall, too, while Corosync drops a node. The guard acts earlier than the watchdog does. */
+static unsigned get_least_timeout(bool has_ha, uint64_t stall_usec)
+{
+        return (unsigned) ((stall_usec + USEC_PER_SEC - 1) / USEC_PER_SEC) +
+               (has_ha ? HA_PAUSE_LEAD_S + 1 : STALL_MARGIN_S);
+}
+
+void fencing_fill_defaults(bool has_ha, uint64_t stall_usec, unsigned *watchdog_s, unsigned *delay_s)
+{
+        unsigned least_s = get_least_timeout(has_ha, stall_usec);
+
+        if (*watchdog_s == 0)
+                *watchdog_s = !has_ha ? WATCHDOG_S : least_s > HA_WATCHDOG_S ? least_s : HA_WATCHDOG_S;
+        if (*delay_s == 0)
+                *delay_s = has_ha ? *watchdog_s - HA_FENCE_LEAD_S : DELAY_S;
+}
 
 bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t size)
 {
-        unsigned least_s = (unsigned) ((f->stall_usec + USEC_PER_SEC - 1) / USEC_PER_SEC) + STALL_MARGIN_S;
+        unsigned least_s = get_least_timeout(f->has_ha, f->stall_usec);
 
         if (f->split_option)
                 (void) snprintf(ret_why, size,

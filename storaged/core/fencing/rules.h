@@ -11,7 +11,11 @@ typedef struct AutomaticFacts {
         unsigned watchdog_s, gone_after_s;
         uint64_t stall_usec;      /* membership_get_stall_usec() */
         const char *split_option; /* membership_get_split_option() */
+        bool has_ha;
 } AutomaticFacts;
+
+/* Fills in the defaults of watchdog-timeout and fence-delay, where they are 0. */
+void fencing_fill_defaults(bool has_ha, uint64_t stall_usec, unsigned *watchdog_s, unsigned *delay_s);
 
 /* Whether `fencing: auto` is safe. If not, `ret_why` says what to do. */
 bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t size);

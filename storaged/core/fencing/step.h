@@ -4,6 +4,8 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 
+#define FENCING_STEPS_AT_ONCE 16 /* each is a worker process */
+
 typedef struct FencingStep {
         const char *node, *storage, *action;
         json_object *params; /* an object of texts; borrowed; may be NULL */

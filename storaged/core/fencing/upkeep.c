@@ -20,6 +20,7 @@
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/fencing/watchdog.h"
+#include "core/ha-store/store.h"
 #include "core/job/record.h"
 #include "host/uevents.h"
 #include "wire/guard-protocol.h"
@@ -474,7 +475,7 @@ static bool is_in_charge(const Core *c, const Roster *roster)
         return false;
 }
 
-/* A node that was shut down has disarmed its watchdog, and is not lost. */
+/* A node that was shut down has disarmed its watchdog, and is not lost. With HA, its manager fences. */
 static int fence_lost(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(roster_deinit) Roster roster = { 0 };
@@ -482,7 +483,7 @@ static int fence_lost(Job *j, void *data, struct storaged_error *err)
         int r = load_roster(j, &roster, err);
 
         (void) data;
-        if (r < 0)
+        if (r < 0 || ha_is_used(c))
                 return r;
         for (size_t i = 0; roster.options.is_automatic && is_in_charge(c, &roster) && i < roster.nodes.n; i++) {
                 const char *node = roster.nodes.items[i];
@@ -521,7 +522,7 @@ static void on_event(Core *c, const DutyEvent *e)
 const Duty fencing_duty = {
         FENCING_DUTY("record", keep_record),
         .wake_on = DUTY_ON_START | DUTY_ON_CONFIG | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("cluster.cfg", "priv/storaged/fencing*", "priv/storaged/host-ids"),
+        .files = DUTY_FILES("cluster.cfg", "priv/storaged/fencing*", "priv/storaged/host-ids", "ha/resources.cfg"),
         .on_event = on_event,
 };
 static const Duty keys_duty = { FENCING_DUTY("keys", keep_keys) };

@@ -13,6 +13,7 @@
 #include "core/job/duty.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
+#include "core/ha-store/survivor.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/activation.h"
 #include "core/volume/migrate.h"
@@ -94,7 +95,8 @@ static enum arrival_source ask_source(Job *j, const Arrival *a)
         AUTO_JSON *guests = NULL;
 
         if (job_node_call(j, &call, &guests, &why) < 0)
-                return node_check_gone(job_get_core(j), call.node, &why) == NODE_E_GONE ? SOURCE_DEAD : SOURCE_SILENT;
+                return job_check_gone_from(j, call.node, a->ticket.volume, &why) == NODE_E_GONE ? SOURCE_DEAD
+                                                                                                : SOURCE_SILENT;
         if (guest_from_json(json_find_row(guests, "uuid", a->guest.uuid), &copy) < 0)
                 return SOURCE_SILENT;
         return arrival_judge_copy(&copy);

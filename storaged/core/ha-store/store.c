@@ -187,19 +187,25 @@ static int load_records(const Paths *p, HaStore *s, const char *only, struct sto
         return only ? 0 : find_orphans(p, s, &used, err);
 }
 
+int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrList *ret_can_fence,
+                       struct storaged_error *err)
+{
+        StoredNode stored = { 0 };
+        int r = load_struct(p, RECORD_HA_NODE, node, node_fields, &stored, err);
+
+        *ret = stored.r;
+        *ret_can_fence = stored.can_fence;
+        return r;
+}
+
 static int load_nodes(const Paths *p, HaStore *s, struct storaged_error *err)
 {
         StoredMode mode = { 0 };
         int r = load_struct(p, RECORD_HA_MODE, NULL, mode_fields, &mode, err);
 
         s->mode = mode.mode;
-        for (size_t i = 0; r >= 0 && i < s->names.n; i++) {
-                StoredNode stored = { 0 };
-
-                r = load_struct(p, RECORD_HA_NODE, s->names.items[i], node_fields, &stored, err);
-                s->nodes[i] = stored.r;
-                s->can_fence[i] = stored.can_fence;
-        }
+        for (size_t i = 0; r >= 0 && i < s->names.n; i++)
+                r = ha_store_read_node(p, s->names.items[i], &s->nodes[i], &s->can_fence[i], err);
         return r;
 }
 

@@ -56,6 +56,10 @@ int job_ha_store_forget(Job *j, const HaStore *s, const char *id, struct storage
 /* The same for all orphans. */
 int job_ha_store_forget_orphans(Job *j, const HaStore *s, struct storaged_error *err);
 
+/* One node's record, zeroed if it has none. Blocks. *ret_can_fence is the caller's, even after a failure. */
+int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrList *ret_can_fence,
+                       struct storaged_error *err);
+
 /* --- these do not wait */
 
 /* The name of a resource's libvirt domain or systemd unit. Borrowed. */

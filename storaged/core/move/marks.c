@@ -5,6 +5,7 @@
 #include "core/config/config.h"
 #include "core/guest/guard.h"
 #include "core/move/outcome.h"
+#include "core/ha-store/survivor.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/call-lock.h"
 
@@ -197,7 +198,7 @@ static int unmark_run(Job *j, void *data, json_object **ret, struct storaged_err
         if (m && m->spec)
                 return error_set(err, -EBUSY, "volume '%s' is being moved: stop the task instead", volid);
         if (f.mark.state != MARK_MOVED && !str_eq(f.mark.node, job_get_core(j)->node))
-                r = node_check_gone(job_get_core(j), f.mark.node, err);
+                r = job_check_gone_from(j, f.mark.node, volid, err);
         return r < 0 ? r : file_remove(j, &f, err);
 }
 

@@ -26,3 +26,13 @@ json_object *fenced_get_row(json_object *nodes, const char *node, const char *st
 {
         return json_get(json_get(json_get(nodes, node), "storages"), storage);
 }
+
+bool fenced_is_proven(json_object *nodes, const char *node, const char *storage)
+{
+        return fenced_has(nodes, node) && json_get_int(fenced_get_row(nodes, node, storage), "fenced", 0) == 1;
+}
+
+bool fenced_is_automatic(json_object *nodes, const char *node)
+{
+        return fenced_has(nodes, node) && json_get_int(json_get(nodes, node), "automatic", 0) == 1;
+}

@@ -2,10 +2,11 @@
 #pragma once
 /*
  * The record of fenced nodes, which core/fencing writes:
- *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "by"?, "alone"?, "storages": {ID: ROW}}}}
+ *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "by"?, "alone"?, "automatic"?,
+ *                                   "storages": {ID: ROW}}}}
  * `state` is fencing, incomplete, fenced or unfencing; or separated, if it was cut off single storages.
- * `by` is the node that has fenced it; `alone` is 1 if that node had no majority.
- * `automatic` is 1 if no administrator has asked for it; only then does HA undo it.
+ * `by` is the node that has fenced it; `alone` is 1 if that node had no majority; `automatic` is 1 if HA has made
+ * the fence, and so ends it, too.
  * ROW is {"fenced", "method", "proof", "place", "params"}; it has `params` once the storage may have been changed.
  */
 #include "base/paths.h"
@@ -19,3 +20,7 @@ int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);
 bool fenced_has(json_object *nodes, const char *node);
 /* Borrowed, or NULL. */
 json_object *fenced_get_row(json_object *nodes, const char *node, const char *storage);
+/* Whether the node is fenced, and this storage has proved it. */
+bool fenced_is_proven(json_object *nodes, const char *node, const char *storage);
+/* Whether the node is fenced by HA, and no administrator has fenced it since. */
+bool fenced_is_automatic(json_object *nodes, const char *node);

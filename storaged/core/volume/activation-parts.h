@@ -19,16 +19,18 @@ struct Activation {
         Mark mark;
         json_object *given;         /* the caller's arguments; those of the job are the plugin's */
         enum ticket_state decision; /* of commit and abort */
-        bool is_shared_disk;        /* shared-disk.h */
-        bool is_renewed;            /* prepare: there was a ticket already */
-        bool is_taken_over;         /* from `before`, which is restored if the plugin refuses */
-        json_object *fenced;        /* core/nodes/fenced.h; only to activate a shared volume */
-        size_t fence_at;            /* takeover: the holder of `before` that is being fenced, 0 or 1 */
-        activation_fn then;         /* called if the plugin succeeds */
-        Aside work;                 /* reading or writing the records */
-        activation_fn next;         /* called after that */
-        Fence fence;                /* under which the records are written */
-        int result;                 /* of the work; `failure` says more */
+        bool is_forced;
+        bool is_shared_disk;                /* shared-disk.h */
+        bool is_renewed;                    /* prepare: there was a ticket already */
+        bool is_taken_over;                 /* from `before`, which is restored if the plugin refuses */
+        json_object *fenced;                /* core/nodes/fenced.h; only to activate a shared volume */
+        struct storaged_error survivors[2]; /* takeover: why time does not show that a holder can't write */
+        size_t fence_at;                    /* takeover: the holder of `before` that is being fenced, 0 or 1 */
+        activation_fn then;                 /* called if the plugin succeeds */
+        Aside work;                         /* reading or writing the records */
+        activation_fn next;                 /* called after that */
+        Fence fence;                        /* under which the records are written */
+        int result;                         /* of the work; `failure` says more */
         struct storaged_error failure;
         struct storaged_error refusal; /* the plugin's, while the entry in the lease is undone */
         void (*seen)(VolumeJob *j);    /* activation_check_writer(), activation_forget() */
@@ -52,5 +54,7 @@ void activation_fail(Activation *a, const struct storaged_error *err);
 void handover_begin(Activation *a);
 /* share.c: share, unshare, unshare-and-hold. */
 void share_begin(Activation *a);
+/* takeover.c, in a thread: reads what takeover_begin() needs to know about the holders. */
+void takeover_load(const Paths *p, Activation *a);
 /* takeover.c: takes the lease from holders that are gone, and activates the volume exclusively. */
 void takeover_begin(Activation *a);

@@ -108,6 +108,7 @@ static int activation_new(VolumeJob *j, Activation **ret, struct storaged_error 
                 return error_set(err, -ENOMEM, "out of memory");
         a->job = j;
         a->given = json_object_get(j->args);
+        a->is_forced = json_get_bool(a->given, "force", false);
         r = records_name(j->core, j->storage, j->volname, s && s->is_shared, a, err);
         if (r >= 0 && group_list_siblings(j->core, s, &a->siblings) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
@@ -148,6 +149,8 @@ static void load_run(Aside *work)
         /* If this fails, no node counts as fenced: takeovers wait, and the storages still refuse a fenced node. */
         if (a->result >= 0 && a->ticket_path && a->job->op == &volume_ops[VOLUME_ACTIVATE])
                 (void) fenced_load(&work->core->paths, &a->fenced, NULL);
+        if (a->result >= 0 && a->ticket_path && a->is_forced)
+                takeover_load(&work->core->paths, a);
 }
 
 /* If the lock expired while the process was stopped, nothing may be written. The thread checks last. */
@@ -499,7 +502,7 @@ static void activate(Activation *a)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const char *mode = json_get_string(a->given, "mode");
-        bool is_mine = lease_holds(&a->lease, activation_here(a)), is_forced = json_get_bool(a->given, "force", false);
+        bool is_mine = lease_holds(&a->lease, activation_here(a)), is_forced = a->is_forced;
         bool is_snapshot = json_get(a->given, "snapshot") != NULL, is_reader = str_eq(mode, "read-only");
 
         if (fenced_has(a->fenced, activation_here(a))) {

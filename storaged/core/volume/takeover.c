@@ -6,7 +6,8 @@
  * makes tickets of the old lease void. If the plugin then refuses to activate the volume, the old record is restored.
  *
  * A node that `pvesm fence` has cut off the storage need not be gone. But the storage must confirm that once more: an
- * array may have lost its reservations, or somebody may have changed an export.
+ * array may have lost its reservations, or somebody may have changed an export. One confirmation serves all the
+ * volumes that are taken over soon after it.
  */
 #include "core/volume/activation-parts.h"
 
@@ -16,9 +17,23 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/foreign.h"
+#include "core/ha-store/survivor.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
 #include "wire/json.h"
+
+#define CONFIRMATION_LIFE_USEC (30 * USEC_PER_SEC)
+
+typedef struct Confirmation {
+        char storage[STORAGE_ID_MAX];
+        char node[sizeof(((Lease *) NULL)->node)];
+        uint64_t end_usec; /* CLOCK_BOOTTIME */
+} Confirmation;
+
+static Confirmation confirmations[32]; /* the latest ones */
 
 static void fence_next(Activation *a);
 
@@ -32,10 +47,29 @@ static json_object *find_fence(const Activation *a, const char *node)
 {
         json_object *row = fenced_get_row(a->fenced, node, a->job->storage);
 
-        return fenced_has(a->fenced, node) && json_get_int(row, "fenced", 0) == 1 ? json_get(row, "params") : NULL;
+        return fenced_is_proven(a->fenced, node, a->job->storage) ? json_get(row, "params") : NULL;
 }
 
-/* Proxmox VE's HA has fenced it, as core/pve/claim-ha.c has found under this lock. No API parameter sets this. */
+static bool is_confirmed(const Activation *a, const char *node)
+{
+        for (const Confirmation *k = confirmations; k < confirmations + ELEMENTSOF(confirmations); k++)
+                if (str_eq(k->storage, a->job->storage) && str_eq(k->node, node) &&
+                    clock_usec(CLOCK_BOOTTIME) < k->end_usec)
+                        return true;
+        return false;
+}
+
+static void note_confirmation(const Activation *a, const char *node)
+{
+        static size_t n;
+        Confirmation *k = &confirmations[n++ % ELEMENTSOF(confirmations)];
+
+        (void) snprintf(k->storage, sizeof(k->storage), "%s", a->job->storage);
+        (void) snprintf(k->node, sizeof(k->node), "%s", node);
+        k->end_usec = clock_usec(CLOCK_BOOTTIME) + CONFIRMATION_LIFE_USEC;
+}
+
+/* Proxmox VE's HA (core/pve/claim-ha.c) or ours has shown that it was reset or is off. No API parameter sets this. */
 static bool was_reset(const Activation *a, const char *node)
 {
         return json_get(json_get(a->given, "reset_nodes"), node) != NULL;
@@ -77,6 +111,28 @@ static int check_named(const Activation *a, const StrList *dead, struct storaged
         return r;
 }
 
+void takeover_load(const Paths *p, Activation *a)
+{
+        for (size_t i = 0; i < 2; i++)
+                if (*holder(&a->lease, i))
+                        (void) ha_check_no_survivor(p, holder(&a->lease, i), a->job->storage, &a->survivors[i]);
+}
+
+/* A former member has been removed with the administrator's word that it is off. */
+static int check_no_survivor(const Activation *a, struct storaged_error *err)
+{
+        for (size_t i = 0; i < 2; i++) {
+                const char *node = holder(&a->lease, i);
+
+                if (a->survivors[i].code < 0 && !str_eq(node, activation_here(a)) && !find_fence(a, node) &&
+                    !was_reset(a, node) && membership_find(a->job->core->members, node)) {
+                        *err = a->survivors[i];
+                        return err->code;
+                }
+        }
+        return 0;
+}
+
 static int check(const Activation *a, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList dead = STRLIST_INIT;
@@ -87,6 +143,8 @@ static int check(const Activation *a, struct storaged_error *err)
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = dead.n > 0 ? check_named(a, &dead, err) : check_unnamed(a, &dead, err);
+        if (r >= 0)
+                r = check_no_survivor(a, err);
         return r < 0 ? r : lease_take_over(&after, activation_here(a), &dead, 0, err);
 }
 
@@ -99,8 +157,10 @@ static void taken(Activation *a)
                     lease_is_shared(&a->before) ? " and " : "", a->before.partner, activation_here(a), a->job->user,
                     names                           ? "given as dead: "
                     : find_fence(a, a->before.node) ? "it is fenced"
-                    : was_reset(a, a->before.node)  ? "Proxmox VE's HA has fenced it"
-                                                    : "the cluster knows that it is gone",
+                    : was_reset(a, a->before.node)
+                            ? (schema_is_beside_pve(a->job->core->schema) ? "Proxmox VE's HA has fenced it"
+                                                                          : "HA has shown that it can't write")
+                            : "the cluster knows that it is gone",
                     names ? names : "");
         activation_call_plugin(a, "exclusive", activation_finish);
 }
@@ -129,6 +189,8 @@ static void on_fenced(void *userdata, const char *body, size_t len, const struct
         (void) len;
         if (!err) {
                 log_warning("volume '%s': node '%s' was fenced", a->volid, holder(&a->before, a->fence_at));
+                if (find_fence(a, holder(&a->before, a->fence_at)))
+                        note_confirmation(a, holder(&a->before, a->fence_at));
                 a->fence_at++;
                 fence_next(a);
                 return;
@@ -183,7 +245,8 @@ static void fence_next(Activation *a)
                 const char *node = holder(&a->before, a->fence_at);
                 json_object *params = find_fence(a, node);
 
-                if (!*node || str_eq(node, activation_here(a)) || (!params && !type_has_op(s->type, SCHEMA_OP_FENCE)))
+                if (!*node || str_eq(node, activation_here(a)) ||
+                    (params ? is_confirmed(a, node) : !type_has_op(s->type, SCHEMA_OP_FENCE)))
                         continue;
                 if ((params ? submit_confirmation(a, params, &err) : submit_fence(a, node, &err)) < 0)
                         activation_fail(a, &err);

@@ -27,6 +27,8 @@ static void automatic_fencing_needs_one_quorum_and_a_fitting_timeout(void **stat
                 { { 10, 150, 8 * S, NULL }, NULL },
                 { { 10, 150, 8 * S + 1, NULL }, "at least 11 seconds" },
                 { { 60, 150, 8 * S, "two_node" }, "with two_node in" },
+                { { 7, 150, 3 * S, NULL, true }, NULL },
+                { { 7, 150, 3 * S + 1, NULL, true }, "at least 8 seconds" },
         };
 
         (void) state;
@@ -35,6 +37,28 @@ static void automatic_fencing_needs_one_quorum_and_a_fitting_timeout(void **stat
 
                 assert_int_equal(fencing_may_be_automatic(&rows[i].facts, why, sizeof(why)), !rows[i].why);
                 assert_true(rows[i].why ? strstr(why, rows[i].why) != NULL : !*why);
+        }
+}
+
+static void defaults_are_shorter_with_ha(void **state)
+{
+        static const struct {
+                bool has_ha;
+                uint64_t stall_usec;
+                unsigned given[2], filled[2]; /* watchdog-timeout, fence-delay */
+        } rows[] = {
+                { false, 8 * S, { 0, 0 }, { 60, 20 } }, { false, 8 * S, { 30, 0 }, { 30, 20 } },
+                { true, 11 * S, { 0, 0 }, { 15, 13 } }, { true, 11 * S + 1, { 0, 0 }, { 16, 14 } },
+                { true, 2 * S, { 7, 0 }, { 7, 5 } },    { true, 2 * S, { 0, 1 }, { 15, 1 } },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+                unsigned watchdog_s = rows[i].given[0], delay_s = rows[i].given[1];
+
+                fencing_fill_defaults(rows[i].has_ha, rows[i].stall_usec, &watchdog_s, &delay_s);
+                assert_int_equal(watchdog_s, rows[i].filled[0]);
+                assert_int_equal(delay_s, rows[i].filled[1]);
         }
 }
 
@@ -135,6 +159,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(automatic_fencing_needs_one_quorum_and_a_fitting_timeout),
+                cmocka_unit_test(defaults_are_shorter_with_ha),
                 cmocka_unit_test(watchdog_is_fed_only_on_recent_evidence),
                 cmocka_unit_test(reservation_is_explained_only_by_a_fence_that_reached_its_group),
                 cmocka_unit_test(dlm_is_told_only_of_nodes_that_cannot_write),

@@ -19,6 +19,7 @@
 
 #include "base/guard.h"
 #include "base/proc.h"
+#include "core/job/each.h"
 #include "core/job/aside.h"
 #include "tests/unit/core/play.h"
 
@@ -262,6 +263,50 @@ static void two_at_a_time(void **state)
         assert_int_equal(play->code, -EIO);
         assert_string_equal(play->text, "this part is broken");
         assert_int_equal(seen.n_cleaned, 1);
+}
+
+typedef struct Crowd {
+        size_t n_inside, n_most, broken;
+        unsigned visits[7];
+} Crowd;
+
+static int visit(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        Crowd *k = data;
+        int r;
+
+        if (++k->n_inside > k->n_most)
+                k->n_most = k->n_inside;
+        k->visits[i]++;
+        r = i == k->broken ? part_fails(j, NULL, err) : (k->broken < 7 ? part_long : part_short)(j, NULL, err);
+        k->n_inside--;
+        return r;
+}
+
+static Crowd crowd;
+
+static int run_each(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret;
+        return job_each(j, 7, 3, visit, &crowd, err);
+}
+
+static void each_item_once_and_a_few_at_a_time(void **state)
+{
+        (void) state;
+        crowd = (Crowd) { .broken = 7 };
+        begin(run_each, NULL, false);
+        loop_until(1);
+        assert_int_equal(play->code, 0);
+        assert_int_equal(crowd.n_most, 3);
+        for (size_t i = 0; i < 7; i++)
+                assert_int_equal(crowd.visits[i], 1);
+        crowd = (Crowd) { .broken = 2 };
+        begin(run_each, NULL, false);
+        loop_until(2);
+        assert_string_equal(play->text, "this part is broken");
+        assert_int_equal(crowd.n_inside, 0);
+        assert_int_equal(crowd.visits[3], 0);
 }
 
 static void cancelled_part_undoes(void **state)
@@ -540,6 +585,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(two_at_a_time, setup, teardown),
+                cmocka_unit_test_setup_teardown(each_item_once_and_a_few_at_a_time, setup, teardown),
                 cmocka_unit_test_setup_teardown(cancelled_part_undoes, setup, teardown),
                 cmocka_unit_test_setup_teardown(stopped_task, setup, teardown),
                 cmocka_unit_test_setup_teardown(stopped_before_it_runs, setup, teardown),

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The job is halved until there are enough lanes. Each lane takes the next item that nobody has begun. */
+#include "core/job/each.h"
+
+typedef struct Items {
+        size_t n, next;
+        job_item fn;
+        void *data;
+} Items;
+
+typedef struct Lanes {
+        Items *items;
+        size_t n;
+} Lanes;
+
+static int run_lanes(Job *j, Items *items, size_t n_lanes, struct storaged_error *err);
+
+static int run_half(Job *j, void *data, struct storaged_error *err)
+{
+        const Lanes *l = data;
+
+        return run_lanes(j, l->items, l->n / 2, err);
+}
+
+static int run_rest(Job *j, void *data, struct storaged_error *err)
+{
+        const Lanes *l = data;
+
+        return run_lanes(j, l->items, l->n - l->n / 2, err);
+}
+
+static int run_lanes(Job *j, Items *items, size_t n_lanes, struct storaged_error *err)
+{
+        int r = 0;
+
+        if (n_lanes > 1)
+                return job_both(j, run_half, run_rest, &(Lanes) { items, n_lanes }, err);
+        while (r >= 0 && items->next < items->n)
+                r = job_check_stop(j, err) ?: items->fn(j, items->next++, items->data, err);
+        return r < 0 ? r : 0;
+}
+
+int job_each(Job *j, size_t n, size_t at_once, job_item fn, void *data, struct storaged_error *err)
+{
+        return run_lanes(j, &(Items) { n, 0, fn, data }, n < at_once ? n : at_once, err);
+}
