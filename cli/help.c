@@ -28,7 +28,7 @@ static const Subject subjects[] = {
         { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Activation", "activate, deactivate, holders, shared-volume, guest" },
-        { "Nodes", "fence, unfence, fencing, separate" },
+        { "Nodes", "fence, unfence, fencing, separate, ha-gate, ha-shutdown" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Monitoring", "doctor, work, alarm, notify, monitor" },
         { "General", "config, cert, schema, apiinfo, version, help" },

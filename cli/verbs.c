@@ -20,10 +20,10 @@ static const Param help_params[] = {
 /* Of pvecm and pveum, which know no storage types. */
 static const Verb help_verbs[] = { { "help", "Explain the commands.", help_params, .run = run_help }, { 0 } };
 
-static const Verb *const pvesm_verbs[] = { pve_verbs,    volume_verbs, move_verbs,    drain_verbs,   upload_verbs,
-                                           manage_verbs, san_verbs,    ceph_verbs,    cluster_verbs, separate_verbs,
-                                           member_verbs, fence_verbs,  monitor_verbs, cert_verbs,    access_verbs,
-                                           login_verbs,  guest_verbs,  work_verbs,    NULL };
+static const Verb *const pvesm_verbs[] = { pve_verbs,    volume_verbs, move_verbs,    drain_verbs,    upload_verbs,
+                                           manage_verbs, san_verbs,    ceph_verbs,    cluster_verbs,  separate_verbs,
+                                           member_verbs, fence_verbs,  monitor_verbs, cert_verbs,     access_verbs,
+                                           login_verbs,  guest_verbs,  work_verbs,    ha_agent_verbs, NULL };
 static const Alias *const pvesm_aliases[] = { storage_aliases, access_aliases, NULL };
 
 const Program pvesm_program = { "pvesm", pvesm_verbs, pvesm_aliases };

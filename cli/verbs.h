@@ -34,6 +34,7 @@ extern const Verb pve_verbs[];
 extern const Verb login_verbs[];
 extern const Verb volume_verbs[];
 extern const Verb guest_verbs[];
+extern const Verb ha_agent_verbs[];
 extern const Verb move_verbs[];
 extern const Verb drain_verbs[], upload_verbs[], work_verbs[];
 extern const Verb manage_verbs[];

@@ -33,6 +33,9 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	   sed 's|@sbindir@|$(prefix)/sbin|' dist/$$u.service > $(DESTDIR)$(unitdir)/$$u.service && \
 	   chmod 0644 $(DESTDIR)$(unitdir)/$$u.service || exit 1; done
 	install -m 0644 dist/storaged.socket $(DESTDIR)$(unitdir)
+	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged dist/storaged-ha-shutdown
+	for unit in storaged-ha-shutdown.service storaged-ha-leave.service; do \
+		sed 's|@libdir@|$(libdir)|' dist/$$unit | install -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/$$unit || exit; done
 	install -D -m 0644 dist/corosync-configured.conf $(DESTDIR)$(unitdir)/corosync.service.d/storaged.conf
 	install -D -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/storagectl.1
 # Not over the pvesm of Proxmox VE.

@@ -21,7 +21,7 @@ static const Route *const tables[] = {
         user_routes,     token_routes,         group_routes,    role_routes,     acl_routes,      pool_routes,
         resource_routes, machine_routes,       transfer_routes, download_routes, separate_routes, fence_routes,
         guest_routes,    guest_migrate_routes, member_routes,   manage_routes,   chain_routes,    claim_routes,
-        work_routes
+        work_routes,     ha_agent_routes
 };
 
 /* The parameters in paths; each means the same in all routes. */

@@ -30,6 +30,7 @@
 #include "core/config/options.h"
 #include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
+#include "core/failover/agent.h"
 #include "core/guest/agent.h"
 #include "core/failover/manager.h"
 #include "core/failover/presence.h"
@@ -105,6 +106,7 @@ static const Duty *const duties[] = {
         &lun_remove_duty,       /* core/san/lun-remove.c */
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
+        &ha_agent_duty,         /* core/failover/agent.c */
         NULL,
 };
 
@@ -532,6 +534,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 return error_set(err, r, "can't resume migrations: %s", strerror(-r));
         recovery_set_locator(c->recovery, locate_guest);
         recovery_set_watcher(c->recovery, arrival_watch);
+        ha_agent_open();
         return 0;
 }
 
@@ -622,6 +625,7 @@ Core *daemon_free(Core *c)
         c->recovery = recovery_free(c->recovery); /* after all callbacks that may use it */
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
+        ha_agent_end(c);
         guest_agents_end(c);
         inventory_end(c);
         login_close(c);

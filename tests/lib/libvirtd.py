@@ -61,6 +61,7 @@ class Libvirtd:
             shutil.copy("/etc/" + name, self.top)
             with open(os.path.join(self.top, name), "a", encoding="utf-8") as f:
                 f.write(lines)
+        os.symlink(self.top + "/run/libvirt/qemu", root + "/run/libvirt/qemu")
         os.symlink(f"{REPO}/hooks/libvirt/qemu", root + "/etc/libvirt/hooks/qemu.d/storaged")
 
     def start(self):

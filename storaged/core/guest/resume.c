@@ -14,6 +14,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/inventory.h"
 #include "core/guest/policy.h"
+#include "core/ha-store/gate.h"
 #include "host/guest-process.h"
 #include "wire/json-rows.h"
 
@@ -179,7 +180,7 @@ static int resume(Job *j, const Guest *g, struct storaged_error *err)
 
 static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged_error *why)
 {
-        if (check_guest(j, round, g, why) < 0)
+        if (check_guest(j, round, g, why) < 0 || job_ha_gate_resume(j, g, why) < 0)
                 return OUTCOME_WAITING;
         if (round->mode == RESUME_DRY_RUN)
                 return OUTCOME_READY;

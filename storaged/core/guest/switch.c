@@ -10,6 +10,7 @@
 #include "base/macro.h"
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
+#include "core/guest/portable.h"
 #include "core/config/guest-files.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
@@ -167,7 +168,10 @@ static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_
         }
         /* libvirt only replaces whole definitions: two moves would undo each other's change. */
         r = job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_USEC, &lock, err);
-        return r < 0 ? r : job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err);
+        if (r >= 0)
+                r = job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err);
+        /* Otherwise a failover would start the guest from the old volume. */
+        return r < 0 ? r : job_definition_publish(j, g->name ?: g->id, err);
 }
 
 static bool is_defined_with(const Guest *domain, const char *volid)

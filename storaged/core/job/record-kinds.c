@@ -194,6 +194,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                              .remedy = "remove it, which arms HA" },
 
         /* --- members and their keys */
+        [RECORD_HA_SYNCED] = { .place = RECORD_ON_NODE, .path = "ha-definitions/*", .flags = RECORD_OPAQUE },
         [RECORD_JOIN] = { .place = RECORD_ON_NODE,
                           .path = "join.json",
                           .flags = RECORD_HAS_MESSAGES,

@@ -55,6 +55,7 @@ enum record_kind {
         RECORD_HA_REPORT,
         RECORD_HA_BEAT,
         RECORD_HA_MODE,
+        RECORD_HA_SYNCED,
         RECORD_JOIN,
         RECORD_JOIN_TOKEN,
         RECORD_LEAVING,

@@ -86,3 +86,45 @@ int job_service(Job *j, const char *verb, const char *service, struct storaged_e
         membership_refresh(c->members);
         return 0;
 }
+
+static const char *get_option(const char *verb)
+{
+        if (str_eq(verb, "show"))
+                return "--property=LoadState,ActiveState,UnitFileState,Type,MainPID,ControlGroup,MemoryMax,"
+                       "ExecStartPre";
+        if (str_eq(verb, "kill"))
+                return "--signal=KILL";
+        /* At a shutdown, the unit's own stop waits for ours. */
+        return str_eq(verb, "stop") ? "--job-mode=ignore-dependencies" : "--no-ask-password";
+}
+
+int job_unit(Job *j, const char *verb, const char *unit, unsigned timeout_s, char **ret_output,
+             struct storaged_error *err)
+{
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        const Core *c = job_get_core(j);
+        AUTO(freep) char *own = member_path(c, CONTROL);
+        const char *argv[] = { "systemctl", get_option(verb), verb, str_eq(verb, "reboot") ? NULL : unit, NULL };
+        int r;
+
+        if (!own)
+                return error_oom(err);
+        if (member_file_exists(c, CONTROL)) {
+                r = job_run(j, (const char *[]) { own, verb, unit, NULL }, timeout_s, &result, err);
+        } else if (c->paths.root[0] || sd_booted() <= 0) {
+                return error_set(err, -EOPNOTSUPP, "can't %s %s on node '%s' %s: provide %s", verb, unit, c->node,
+                                 c->paths.root[0] ? "with --root" : "without systemd", own);
+        } else {
+                if (str_eq(verb, "start")) /* as in start_unit() */
+                        (void) systemctl(j, "reset-failed", unit, err);
+                r = job_run(j, argv, timeout_s, &result, err);
+        }
+        if (r < 0)
+                return r;
+        if (result.status != 0)
+                return error_set(err, -EIO, "can't %s %s on node '%s': %s%s%s", verb, unit, c->node,
+                                 result.previous_error, result.previous_error[0] ? " " : "", result.last_error);
+        if (ret_output)
+                *ret_output = TAKE(result.out) ?: strdup("");
+        return ret_output && !*ret_output ? error_oom(err) : 0;
+}

@@ -19,3 +19,9 @@ int services_check(const Core *c, struct storaged_error *err);
  * clusterfs also starts Corosync, unless that is masked.
  */
 int job_service(Job *j, const char *verb, const char *service, struct storaged_error *err);
+/*
+ * The same for the unit of an HA guest. verb: start, stop, kill or show; or reboot, with the unit "system". The caller
+ * frees *ret_output, unless that is NULL; for show it has lines KEY=VALUE.
+ */
+int job_unit(Job *j, const char *verb, const char *unit, unsigned timeout_s, char **ret_output,
+             struct storaged_error *err);

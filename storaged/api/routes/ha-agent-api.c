@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The agent of high availability on one node. */
+#include "api/request.h"
+#include "api/route.h"
+#include "core/failover/adopt.h"
+#include "core/failover/agent.h"
+
+static const char *const phases[] = {
+        [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL
+};
+
+static void gate(Request *r)
+{
+        const char *domain = request_get(r, "domain"), *unit = request_get(r, "unit");
+
+        if (!domain == !unit)
+                request_fail_status(r, 400, "domain", "give either domain or unit");
+        else
+                ha_agent_admit(r->core, domain ? HA_TYPE_VM : HA_TYPE_UNIT, domain ?: unit, request_on_reply, r);
+}
+
+static void adopt(Request *r)
+{
+        const HaAdoption adoption = { request_get(r, "sid"), request_get(r, "domain"), request_get(r, "volumes"),
+                                      params_get_bool(&r->params, "dry-run", false) };
+
+        ha_adopt_here(r->core, &adoption, request_on_reply, r);
+}
+
+static void shut_down(Request *r)
+{
+        enum ha_shutdown_phase phase = HA_PHASE_POWEROFF;
+
+        for (size_t i = 0; phases[i]; i++)
+                if (str_eq(phases[i], request_get(r, "phase")))
+                        phase = i;
+        ha_agent_shut_down(r->core, phase, request_on_reply, r);
+}
+
+static const ParamSpec gate_params[] = {
+        { .name = "domain", .max_length = 1024, .description = "The name of a libvirt domain." },
+        { .name = "unit", .max_length = 255, .description = "Or that of a systemd unit." },
+        { 0 },
+};
+
+static const ParamSpec adopt_params[] = {
+        { .name = "sid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The id of the resource." },
+        { .name = "domain", .max_length = 255, .description = "The name of its libvirt domain." },
+        { .name = "volumes", .max_length = 65536, .description = "The volumes of its unit, separated by commas." },
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only check." },
+        { 0 },
+};
+
+static const ParamSpec shutdown_params[] = {
+        { .name = "phase",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = phases,
+          .description = "poweroff or reboot: apply the shutdown policy; leave: all other guests have stopped, too." },
+        { 0 },
+};
+
+const Route ha_agent_routes[] = {
+        { "POST", "/nodes/{node}/ha-gate", gate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Fails unless high availability lets the guest start on this node.", .handler = gate },
+        { "POST", "/nodes/{node}/ha-adopt", adopt_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Checks that a guest of this node can fail over, and turns its autostart off.",
+          .handler = adopt },
+        { "POST", "/nodes/{node}/ha-shutdown", shutdown_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Announces that this node shuts down. It starts no HA guest until its next boot.",
+          .handler = shut_down },
+        { 0 },
+};

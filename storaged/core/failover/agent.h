@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The agent of high availability: it carries out the manager's orders for this node's guests, and reports. */
+#include "core/job/duty.h"
+#include "wire/ha-config.h"
+
+extern const Duty ha_agent_duty;
+
+/* Tells migrations which guests HA has. */
+void ha_agent_open(void);
+/* After the jobs have ended. */
+void ha_agent_end(Core *c);
+/* For libvirt's hook and a unit's ExecStartPre: fails unless the guest may start here. Copies the name. */
+void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata);
+
+enum ha_shutdown_phase {
+        HA_PHASE_POWEROFF, /* these two apply the shutdown policy, and reply when no HA guest runs here */
+        HA_PHASE_REBOOT,
+        HA_PHASE_LEAVE, /* the other guests have stopped, too */
+};
+
+/* The node is shutting down. It starts no HA guest until its next boot. */
+void ha_agent_shut_down(Core *c, enum ha_shutdown_phase phase, reply_fn fn, void *userdata);
+
+/* Sets the requested state of a resource that is `started`. */
+int job_ha_request_stopped(Job *j, const char *id, struct storaged_error *err);

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An order to start proves nothing about a lease, whose holder need not be the last owner. So each holder is judged. */
+#include "core/failover/disks.h"
+
+#include "core/guest/records.h"
+#include "core/nodes/node-call.h"
+#include "core/volume/volume.h"
+#include "wire/json-rows.h"
+
+enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence)
+{
+        if (n->state == HA_NODE_LEFT)
+                return HA_HOLDER_GONE;
+        if (n->state != HA_NODE_DOWN || n->proof == HA_PROOF_NONE)
+                return HA_HOLDER_ASK;
+        return n->proof == HA_PROOF_WATCHDOG && can_fence ? HA_HOLDER_FENCED : HA_HOLDER_GONE;
+}
+
+static int call(Job *j, enum volume_op op, const char *volid, json_object *args, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        return volid_split(volid, storage, &volname, err)
+                       ?: job_volume(j, &(VolumeCall) { op, storage, volname, args, .is_part = true }, &answer, err);
+}
+
+static int take(Job *j, const HaStore *s, const VolumeRecords *v, struct storaged_error *err)
+{
+        const char *holders[] = { v->lease.node, v->lease.partner }, *volname;
+        AUTO_JSON *args = json_object_new_object();
+        char storage[STORAGE_ID_MAX];
+        int r = volid_split(v->volid, storage, &volname, err);
+
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(holders); i++) {
+                int node = ha_policy_find_node(&s->policy, holders[i]);
+                enum ha_holder verdict;
+
+                if (!holders[i][0] || node == s->self)
+                        continue;
+                /* A node that was removed can't be asked. The takeover knows whether it is gone. */
+                verdict = node == HA_NONE ? HA_HOLDER_FENCED
+                                          : ha_judge_holder(&s->nodes[node], strlist_has(&s->can_fence[node], storage));
+                job_log(j, "node '%s' holds volume '%s': %s", holders[i], v->volid,
+                        verdict == HA_HOLDER_ASK ? "asking it to release that" : "taking it over");
+                if (verdict == HA_HOLDER_ASK)
+                        r = job_node_call(j,
+                                          &(NodeCall) { holders[i],
+                                                        "POST",
+                                                        { "storage", storage, "release" },
+                                                        .form = { { "volume", v->volid } } },
+                                          NULL, err);
+                else if (json_add_bool01(args, "force", true) < 0 ||
+                         (verdict == HA_HOLDER_GONE &&
+                          json_add_bool01(json_ensure(args, "reset_nodes", json_object_new_object), holders[i], true) <
+                                  0))
+                        r = error_oom(err);
+        }
+        return r < 0 || !json_get(args, "force") ? r : call(j, VOLUME_ACTIVATE, v->volid, args, err);
+}
+
+static bool is_elsewhere(const Lease *l, const char *node)
+{
+        return lease_is_shared(l) || (lease_is_held(l) && !lease_holds(l, node));
+}
+
+int job_ha_disks_take(Job *j, const StrList *volumes, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < volumes->n; i++) {
+                AUTO(ha_store_deinit) HaStore s = { 0 };
+                AUTO(freep) VolumeRecords *v = NULL;
+                int none;
+
+                r = job_read_records(j, volumes->items[i], &v, err);
+                /* The nodes' records are read anew each time, since a takeover may take long. */
+                if (r >= 0 && is_elsewhere(&v->lease, job_get_core(j)->node))
+                        r = job_ha_store_load_one(j, "", &s, &none, err) ?: take(j, &s, v, err);
+        }
+        return r;
+}
+
+int job_ha_disks_activate(Job *j, const StrList *volumes, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < volumes->n; i++)
+                r = call(j, VOLUME_ACTIVATE, volumes->items[i], NULL, err);
+        return r;
+}
+
+int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < volumes->n; i++) {
+                AUTO(freep) VolumeRecords *v = NULL;
+
+                r = job_read_records(j, volumes->items[i], &v, err);
+                if (r >= 0 && lease_holds(&v->lease, job_get_core(j)->node))
+                        r = call(j, VOLUME_DEACTIVATE, volumes->items[i], NULL, err);
+        }
+        return r;
+}
+
+int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret, struct storaged_error *err)
+{
+        enum ha_disks_place place = HA_DISKS_FREE;
+
+        for (size_t i = 0; i < volumes->n && place != HA_DISKS_ELSEWHERE; i++) {
+                AUTO(freep) VolumeRecords *v = NULL;
+                int r = job_read_records(j, volumes->items[i], &v, err);
+
+                if (r < 0)
+                        return r;
+                if (lease_is_held(&v->lease))
+                        place = is_elsewhere(&v->lease, job_get_core(j)->node) ? HA_DISKS_ELSEWHERE : HA_DISKS_HERE;
+        }
+        *ret = place;
+        return 0;
+}

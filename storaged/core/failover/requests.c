@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What libvirt, systemd and their users ask of the agent. */
+#include "base/macro.h"
+#include "core/config/cluster-file.h"
+#include "core/failover/agent.h"
+#include "core/failover/resident.h"
+#include "core/failover/view.h"
+#include "core/ha-store/gate.h"
+#include "core/ha/command.h"
+#include "core/ha/edit.h"
+#include "core/migration/migration.h"
+
+#define SERVICE ".service"
+
+/* By the name that job_ha_gate() takes. Borrowed, or NULL. */
+static Resident *find(const Core *c, const char *name)
+{
+        Resident *r = resident_find(c, name);
+
+        if (!r && c->ha_agent)
+                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                        if (resident_is_domain(r) && str_eq(r->guest.name, name))
+                                break;
+        return r;
+}
+
+static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Resident *r = find(c, name);
+        int n;
+
+        if (!r)
+                return job_ha_gate(j, name, entry, err);
+        r->n_at_gate++;
+        n = job_ha_gate(j, name, entry, err);
+        r->n_at_gate--;
+        r->is_stale = r->is_admitted = true;
+        duty_want(c, &ha_agent_duty, 0);
+        if (n >= 0 && r->is_managed && c->ha_agent->is_stopping)
+                return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
+                                 c->node);
+        return n;
+}
+
+static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        bool is_incoming = name && migration_get_role(c, name) == MIGRATION_TARGET;
+        int r = name ? admit(j, name, is_incoming ? HA_ENTRY_INCOMING : HA_ENTRY_START, err) : error_oom(err);
+        bool is_known = !ha_is_used(c) || (c->ha_agent && c->ha_agent->has_answers);
+
+        (void) ret;
+        /* A guest with local disks must start while the cluster directory is down. One with shared disks gets no lease.
+         */
+        return r < 0 && r != -EPERM && name && is_known && !find(c, name) ? job_check_stop(j, err) : r;
+}
+
+/* systemd knows `web` and `web.service` as one unit, so the resource may have either name. */
+static int admit_unit(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *id = NULL, *other = NULL;
+        int r = name ? str_printf(&id, "unit:%s", (char *) name) : -ENOMEM;
+
+        (void) ret;
+        if (r >= 0)
+                r = str_ends_with(id, SERVICE) ? str_printf(&other, "%.*s", (int) (strlen(id) - strlen(SERVICE)), id)
+                                               : str_printf(&other, "%s" SERVICE, id);
+        return r < 0 ? error_oom(err) : admit(j, id, HA_ENTRY_START, err) ?: admit(j, other, HA_ENTRY_START, err);
+}
+
+void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata)
+{
+        job_begin(c,
+                  &(JobSpec) { .name = "hagate",
+                               .id = name,
+                               .run = type == HA_TYPE_UNIT ? admit_unit : admit_domain,
+                               .data = strdup(name),
+                               .free_data = free },
+                  fn, userdata);
+}
+
+/* --- migrations */
+
+static int has_guest(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+
+        return r < 0 ? r : i != HA_NONE && ha_store_is_managed(&s, i);
+}
+
+static int request_migration(Job *j, const char *name, const char *target, struct storaged_error *err)
+{
+        AUTO(ha_decision_deinit) HaDecision decision = { 0 };
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        int r = job_ha_view_lock(j, &v, err), resource, node;
+
+        if (r < 0)
+                return r;
+        resource = ha_store_find(&v.store, name);
+        node = ha_policy_find_node(&v.store.policy, target);
+        if (resource == HA_NONE)
+                return error_set(err, -EAGAIN, "guest %s is no longer an HA resource: try again", name);
+        if (node == HA_NONE)
+                return error_set(err, -ENOENT, "node '%s' is not a member of the cluster", target);
+        job_log(j, "guest %s is an HA resource: requesting its migration to node '%s'", name, target);
+        return ha_command_move(&v.cluster, resource, node, true, &decision, err)
+                       ?: job_ha_view_write(j, &v, &decision, err);
+}
+
+static int admit_arrival(Job *j, const char *name, struct storaged_error *err)
+{
+        return admit(j, name, HA_ENTRY_INCOMING, err);
+}
+
+void ha_agent_open(void)
+{
+        static const GuestManager manager = { has_guest, request_migration, admit_arrival };
+
+        migration_set_manager(&manager);
+}
+
+/* --- virsh destroy */
+
+int job_ha_request_stopped(Job *j, const char *id, struct storaged_error *err)
+{
+        static const struct storaged_pair pair = { "state", "stopped" };
+        const ClusterFileType file = { ha_file_names[HA_FILE_RESOURCES], HA_LOCK };
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        StrBuf texts[HA_FILE_MAX] = { 0 };
+        const HaSection *section;
+        int r = job_ha_store_lock(j, &s, err);
+
+        section = r < 0 ? NULL : ha_config_find(&s.config, HA_FILE_RESOURCES, id);
+        if (!section || section->request != HA_REQUEST_STARTED)
+                return r;
+        r = ha_edit_apply(&(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, s.texts,
+                          &s.policy, texts, err);
+        if (r >= 0)
+                r = job_write_file(j, &file, s.lock, texts[HA_FILE_RESOURCES].data, err);
+        for (size_t i = 0; i < HA_FILE_MAX; i++)
+                strbuf_deinit(&texts[i]);
+        return r;
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* libvirt's domains. Its files tell whether one is defined or runs, so a libvirtd that is down or hangs means nothing.
+ */
+#include "core/failover/runner.h"
+
+#include <fcntl.h>
+
+#include "core/config/config.h"
+#include "core/guest/inventory.h"
+#include "core/guest/portable.h"
+
+FsSeen ha_domain_look(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        FsSeen seen = { 0 };
+
+        if (str_printf(&path, "%s/etc/libvirt/qemu/%s.xml", c->paths.root, name) >= 0)
+                (void) fs_look(path, &seen);
+        return seen;
+}
+
+/* QEMU inherits a lock on its pid file, so a stale file can't name the wrong process. */
+static int read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err)
+{
+        struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
+        AUTO(freep) char *path = NULL;
+        AUTO(closep) int fd = -EBADF;
+
+        if (str_printf(&path, "%s/run/libvirt/qemu/%s.pid", c->paths.root, name) < 0)
+                return error_oom(err);
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+        if (fd < 0 ? errno != ENOENT : fcntl(fd, F_GETLK, &lock) < 0)
+                return error_set(err, -errno, "can't tell whether guest %s runs: %s: %m", name, path);
+        *ret = fd >= 0 && lock.l_type != F_UNLCK ? lock.l_pid : 0;
+        return 0;
+}
+
+static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = read_pid(job_get_core(j), g->name, &ret->pid, err);
+
+        if (r < 0 || ret->pid > 0 || !is_thorough)
+                return r;
+        /* This waits for the hook, which may be starting the guest or releasing its disks. */
+        r = job_domain_get(j, g->name, &d, err);
+        if (r < 0 && r != -ESRCH && r != -ECONNREFUSED && r != -ENOPKG)
+                return r;
+        r = read_pid(job_get_core(j), g->name, &ret->pid, err);
+        ret->is_starting = d.is_active && ret->pid == 0;
+        ret->is_destroyed = !d.is_active && d.end == DOMAIN_END_DESTROYED;
+        return r;
+}
+
+static int check(const Core *c, const HaGuest *g, const Portable *p, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList shared = STRLIST_INIT;
+
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && strlist_adds(&shared, c->config->storages[i]->id) < 0)
+                        return error_oom(err);
+        if (portable_check(p, &shared, &why) < 0)
+                return error_set(err, -EINVAL, "%s can't fail over: %s", g->id, why.text);
+        return 0;
+}
+
+static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, struct storaged_error *err)
+{
+        AUTO(portable_deinit) Portable p = { 0 };
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (inventory_has_file(c, "/etc/libvirt/qemu.conf") && !inventory_has_file(c, "/etc/libvirt/hooks/qemu") &&
+            !inventory_has_file(c, "/etc/libvirt/hooks/qemu.d/storaged"))
+                return error_set(err, -EINVAL,
+                                 "node '%s' would start %s unasked: install storaged's hook as "
+                                 "/etc/libvirt/hooks/qemu.d/storaged",
+                                 c->node, g->id);
+        r = job_portable_read(j, g->name, &p, err);
+        if (r == -ESRCH || ((r == -ECONNREFUSED || r == -ENOPKG) && ha_domain_look(c, g->name).inode == 0))
+                return 0;
+        if (r >= 0)
+                r = check(c, g, &p, err);
+        if (r >= 0 && !is_dry_run && p.domain.has_autostart)
+                r = job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
+        return r < 0 ? r : portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
+}
+
+static int list_volumes(Job *j, const HaGuest *g, StrList *ret, struct storaged_error *err)
+{
+        AUTO(portable_deinit) Portable p = { 0 };
+        int r = job_portable_read(j, g->name, &p, err);
+
+        GUEST_EACH_NEED (n, &p.guest)
+                if (r >= 0 && n->volid && need_is_current(n) && need_is_exclusive(n) && !n->is_cdrom &&
+                    !strlist_has(ret, n->volid) && strlist_adds(ret, n->volid) < 0)
+                        r = error_oom(err);
+        return r;
+}
+
+static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
+{
+        int r = job_definition_sync(j, g->id, g->name, !is_guarded, err);
+
+        /* It may have been added by an edit of resources.cfg, or have been ignored meanwhile. */
+        return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
+}
+
+static int start(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        return job_domain_do(j, g->name, DOMAIN_START, err);
+}
+
+static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err)
+{
+        (void) timeout_s;
+        return job_domain_do(j, g->name, DOMAIN_SHUTDOWN, err);
+}
+
+static int destroy(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        return job_domain_do(j, g->name, DOMAIN_KILL, err);
+}
+
+static int undefine(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        definition_forget(job_get_core(j), g->id);
+        return job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
+}
+
+const HaRunner ha_domain_runner = {
+        .find = find,
+        .adopt = adopt,
+        .list_volumes = list_volumes,
+        .sync = sync_definition,
+        .start = start,
+        .shut_down = shut_down,
+        .kill = destroy,
+        .undefine = undefine,
+};

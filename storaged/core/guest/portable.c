@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The owner keeps the text that it and the cluster last agreed on. That tells a local edit, which has to be published,
+ * from a definition that is left from an earlier time as the owner, which must not be.
+ */
+#include "core/guest/portable.h"
+
+#include <ctype.h>
+
+#include "core/guest/places.h"
+#include "core/guest/switch.h"
+#include "core/ha-store/store.h"
+#include "core/job/record.h"
+#include "wire/volname.h"
+
+#define LOCK_WAIT_USEC (120 * USEC_PER_SEC)
+
+void portable_deinit(Portable *p)
+{
+        domain_deinit(&p->domain);
+        guest_deinit(&p->guest);
+}
+
+int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = job_domain_read(j, name, &ret->domain, err);
+
+        if (r >= 0)
+                r = job_guest_domain(j,
+                                     &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
+                                     NULL, &answer, err);
+        if (r < 0)
+                return r;
+        if (!answer)
+                return error_set(err, -ESRCH, "guest %s is no longer defined", name);
+        if (guest_from_json(answer, &ret->guest) < 0)
+                return error_oom(err);
+        GUEST_EACH_NEED (n, &ret->guest)
+                if (r >= 0)
+                        r = job_guest_choose_volume(j, n, err);
+        return r;
+}
+
+/* --- what ties it to its node */
+
+static bool is_shared(const Need *n, const StrList *shared)
+{
+        for (size_t i = 0; i < shared->n; i++)
+                if (volid_is_on(n->volid, shared->items[i]))
+                        return true;
+        return false;
+}
+
+static bool has_shared(const Guest *g, enum need_role role, const StrList *shared)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->role == role && need_is_current(n) && is_shared(n, shared))
+                        return true;
+        return false;
+}
+
+/* Firmware, kernels and other files that are only read come from packages, so every node may have them. */
+static int check_need(const Need *n, const StrList *shared, struct storaged_error *err)
+{
+        const char *what = n->volid ?: n->path;
+        bool has_data = n->role == NEED_BACKING || n->role == NEED_DATA_FILE || n->role == NEED_DIRECTORY ||
+                        (n->is_drive && !n->is_readonly);
+
+        if (!need_is_current(n) || is_shared(n, shared))
+                return 0;
+        if (n->is_cdrom)
+                return error_set(err, -EINVAL, "its medium '%s' in %s is not on a shared storage: eject it", what,
+                                 n->slot);
+        if (has_data || (n->is_drive && n->volid))
+                return error_set(err, -EINVAL, "'%s' of its device %s is not on a shared storage: move it to one", what,
+                                 n->slot);
+        return 0;
+}
+
+/* libvirt has formatted the XML, and has escaped the user's texts in it. */
+int portable_check(const Portable *p, const StrList *shared, struct storaged_error *err)
+{
+        const char *xml = p->domain.xml ?: "";
+        bool has_nvram = strstr(xml, "<nvram") || ((strstr(xml, " firmware='efi'") || strstr(xml, " type='pflash'")) &&
+                                                   !strstr(xml, " stateless='yes'"));
+
+        if (!p->domain.is_persistent)
+                return error_set(err, -EINVAL, "it is transient: define it with virsh define");
+        if (strstr(xml, "<hostdev ") || strstr(xml, "<interface type='hostdev'") ||
+            strstr(xml, "<backend type='passthrough'"))
+                return error_set(err, -EINVAL, "it uses a device of its host: detach that");
+        if (has_nvram && !has_shared(&p->guest, NEED_NVRAM, shared))
+                return error_set(err, -EINVAL, "its NVRAM is local: put it on a volume of a shared storage");
+        if (strstr(xml, "<tpm ") && !has_shared(&p->guest, NEED_TPM, shared))
+                return error_set(err, -EINVAL, "its TPM state is local: put it on a volume of a shared storage");
+        GUEST_EACH_NEED (n, &p->guest)
+                if (check_need(n, shared, err) < 0)
+                        return -EINVAL;
+        return 0;
+}
+
+int portable_make_profile(const Portable *p, HaProfile *ret)
+{
+        int r = 0;
+
+        ret->is_known = ret->can_migrate = true;
+        ret->memory = p->domain.memory;
+        GUEST_EACH_NEED (n, &p->guest) {
+                char storage[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (r >= 0 && n->volid && need_is_current(n) && volid_split(n->volid, storage, &volname, NULL) >= 0 &&
+                    !strlist_has(&ret->storages, storage))
+                        r = strlist_adds(&ret->storages, storage);
+        }
+        return r;
+}
+
+/* --- the copy in the cluster */
+
+static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        const Paths *paths = &job_get_core(j)->paths;
+        AUTO(freep) char *copy = NULL, *agreed = NULL;
+        AUTO(domain_deinit) Domain domain = { 0 };
+        int r = job_ha_definition_read(j, id, &copy, err)
+                        ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err);
+
+        if (r < 0 || !copy)
+                return r;
+        if (str_eq(copy, agreed)) {
+                r = job_domain_get(j, name, &domain, err);
+                if (r < 0 ? r != -ESRCH : domain.is_persistent)
+                        return r;
+        }
+        return job_domain_define(j, copy, err) ?: record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
+}
+
+static int publish(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        AUTO(portable_deinit) Portable p = { 0 };
+        AUTO(freep) char *agreed = NULL;
+        const Paths *paths = &job_get_core(j)->paths;
+        int r = job_portable_read(j, name, &p, err);
+
+        if (r < 0)
+                return r;
+        if (!p.domain.is_persistent)
+                return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
+        if (portable_make_profile(&p, &profile) < 0)
+                return error_oom(err);
+        /* The profile first: the proofs must cover every storage that the copy names. */
+        r = job_ha_profile_write(j, id, &profile, err) ?: job_ha_definition_write(j, id, p.domain.xml, err)
+                                                       ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err);
+        if (r < 0 || str_eq(agreed, p.domain.xml))
+                return r;
+        return record_store_text(paths, RECORD_HA_SYNCED, id, p.domain.xml, NULL, err);
+}
+
+/* One for each guest, so that an older definition never overtakes a newer one, and guests don't wait for each other. */
+static int lock_definition(Job *j, const char *id, ClusterLock **ret, struct storaged_error *err)
+{
+        char name[64];
+
+        (void) snprintf(name, sizeof(name), "ha-definition-%s", id);
+        for (char *c = name; *c; c++)
+                *c = isalnum((unsigned char) *c) ? *c : '-';
+        return job_lock(j, name, true, LOCK_WAIT_USEC, ret, err);
+}
+
+int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        int r = lock_definition(j, id, &lock, err);
+
+        if (r >= 0 && !is_authority)
+                r = adopt_copy(j, id, name, err);
+        return r < 0 ? r : publish(j, id, name, err);
+}
+
+int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+
+        if (r < 0 || i == HA_NONE || !ha_store_is_managed(&s, i) || s.records[i].owner != s.self)
+                return r;
+        return job_definition_sync(j, s.policy.resources[i].section->id, name, true, err);
+}
+
+void definition_forget(const Core *c, const char *id)
+{
+        (void) record_remove(&c->paths, RECORD_HA_SYNCED, id, NULL, NULL); /* it only costs a little space */
+}

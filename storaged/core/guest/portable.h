@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Whether a libvirt domain could start on another node, and the copy of its definition that it would start from. */
+#include "core/guest/domain.h"
+#include "core/ha-store/report.h"
+#include "wire/guest.h"
+
+/* A domain of this node, with what it needs from the storages. */
+typedef struct Portable {
+        Domain domain;
+        Guest guest;
+} Portable;
+
+void portable_deinit(Portable *p);
+/* Fills a zeroed one. -ESRCH: there is no such domain. */
+int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err);
+/* Pure. -EINVAL, with the reason and the remedy, if something ties it to its node. `shared`: the ids of storages. */
+int portable_check(const Portable *p, const StrList *shared, struct storaged_error *err);
+/* Pure. Fills a zeroed profile. 0 or -ENOMEM. */
+int portable_make_profile(const Portable *p, HaProfile *ret);
+
+/*
+ * For the owner of the HA resource `id`. If another node has changed the cluster's copy since this one last saw it, the
+ * domain is defined from that copy, unless `is_authority`. Then the local definition is copied to the cluster.
+ */
+int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err);
+/* After storaged has changed a domain: copies it to the cluster if it is an HA resource of this node. */
+int job_definition_publish(Job *j, const char *name, struct storaged_error *err);
+/* This node no longer has the resource. */
+void definition_forget(const Core *c, const char *id);

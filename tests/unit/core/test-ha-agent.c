@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which guests can fail over, and whose volumes a new owner may take. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "core/failover/disks.h"
+#include "core/guest/portable.h"
+
+#define DISK(id) { .role = NEED_DISK, .slot = "vda", .volid = (id), .is_drive = true }
+
+static const StrList shared = { .items = (char *[]) { "san", "filer", NULL }, .n = 2 };
+
+/* The reason why it is refused, or "". */
+static const char *check(const char *xml, Need need)
+{
+        static struct storaged_error err;
+        Need needs[] = { DISK("san:vm-1-disk-0"), need };
+        const Portable p = { { .xml = (char *) xml, .is_persistent = true }, { .needs = { needs, 2 } } };
+
+        return portable_check(&p, &shared, &err) < 0 ? err.text : "";
+}
+
+static void disks_must_be_shared(void **state)
+{
+        (void) state;
+        assert_string_equal(check("", (Need) DISK("filer:1/vm-1-disk-1.raw")), "");
+        assert_string_equal(check("", (Need) DISK("local:1/vm-1-disk-1.raw")),
+                            "'local:1/vm-1-disk-1.raw' of its device vda is not on a shared storage: move it to one");
+        assert_non_null(strstr(check("", (Need) DISK("sandbox:1/a.raw")), "not on a shared storage"));
+        assert_non_null(strstr(check("", (Need) { NEED_DISK, "vdb", .path = "/srv/a", .is_drive = true }), "'/srv/a'"));
+        assert_non_null(strstr(check("", (Need) { NEED_BACKING, "vda", .path = "/srv/base", .is_readonly = true }),
+                               "'/srv/base'"));
+        assert_non_null(strstr(check("", (Need) { NEED_DISK, "hdc", .path = "/a.iso", .is_cdrom = true }), "eject it"));
+        assert_string_equal(check("", (Need) { NEED_FILE, "kernel", .path = "/boot/vmlinuz" }), "");
+        assert_string_equal(check("", (Need) { NEED_DISK, "vdb", "old", .path = "/srv/a", .is_drive = true }), "");
+}
+
+static void local_state_and_devices_are_refused(void **state)
+{
+        const Need none = DISK("san:vm-1-disk-1"), nvram = { NEED_NVRAM, "nvram", .volid = "filer:1/vars.raw" };
+
+        (void) state;
+        assert_non_null(strstr(check("<hostdev mode='subsystem'>", none), "device of its host"));
+        assert_non_null(strstr(check("<interface type='hostdev'>", none), "device of its host"));
+        assert_non_null(strstr(check("<tpm model='tpm-crb'>", none), "TPM state"));
+        assert_non_null(strstr(check("<nvram>/var/lib/x</nvram>", none), "NVRAM"));
+        assert_non_null(strstr(check("<os firmware='efi'>", none), "NVRAM"));
+        assert_string_equal(check("<os firmware='efi'><loader stateless='yes'/>", none), "");
+        assert_string_equal(check("<nvram>/mnt/pve/filer/images/1/vars.raw</nvram>", nvram), "");
+        assert_string_equal(check("<description>&lt;hostdev x</description>", none), "");
+        assert_int_equal(portable_check(&(Portable) { 0 }, &shared, NULL), -EINVAL);
+}
+
+static void a_profile_names_each_storage_once(void **state)
+{
+        Need needs[] = { DISK("san:a"), DISK("san:b"), DISK("filer:1/c.raw"), { NEED_DISK, "vdb", "snap", "old:d" } };
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+
+        (void) state;
+        assert_int_equal(portable_make_profile(&(Portable) { { .memory = 5 }, { .needs = { needs, 4 } } }, &profile),
+                         0);
+        assert_int_equal(profile.storages.n, 2);
+        assert_true(strlist_has(&profile.storages, "san") && strlist_has(&profile.storages, "filer"));
+        assert_int_equal(profile.memory, 5);
+}
+
+static void a_lease_is_taken_only_with_a_proof(void **state)
+{
+        static const struct {
+                enum ha_node_state state;
+                enum ha_proof proof;
+                bool can_fence;
+                enum ha_holder verdict;
+        } rows[] = {
+                { HA_NODE_NEW, HA_PROOF_NONE, false, HA_HOLDER_ASK },
+                { HA_NODE_UP, HA_PROOF_REBOOT, false, HA_HOLDER_ASK },
+                { HA_NODE_DOWN, HA_PROOF_NONE, true, HA_HOLDER_ASK },
+                { HA_NODE_DOWN, HA_PROOF_WATCHDOG, true, HA_HOLDER_FENCED },
+                { HA_NODE_DOWN, HA_PROOF_WATCHDOG, false, HA_HOLDER_GONE },
+                { HA_NODE_DOWN, HA_PROOF_POWER, true, HA_HOLDER_GONE },
+                { HA_NODE_LEFT, HA_PROOF_NONE, true, HA_HOLDER_GONE },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+                assert_int_equal(ha_judge_holder(&(HaNodeRecord) { .state = rows[i].state, .proof = rows[i].proof },
+                                                 rows[i].can_fence),
+                                 rows[i].verdict);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(disks_must_be_shared),
+                cmocka_unit_test(local_state_and_devices_are_refused),
+                cmocka_unit_test(a_profile_names_each_storage_once),
+                cmocka_unit_test(a_lease_is_taken_only_with_a_proof),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
