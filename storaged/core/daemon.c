@@ -31,6 +31,7 @@
 #include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
 #include "core/failover/agent.h"
+#include "core/failover/can-fence.h"
 #include "core/guest/agent.h"
 #include "core/failover/manager.h"
 #include "core/failover/presence.h"
@@ -107,6 +108,7 @@ static const Duty *const duties[] = {
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
         &ha_agent_duty,         /* core/failover/agent.c */
+        &ha_can_fence_duty,     /* core/failover/can-fence.c */
         NULL,
 };
 

@@ -51,6 +51,7 @@ void ha_agent_end(Core *c)
                 resident_free(a, LIST_FIRST(&a->residents));
         strmap_deinit(&a->by_id);
         (void) sd_event_source_disable_unref(a->definitions);
+        (void) sd_event_source_disable_unref(a->statuses);
         (void) sd_event_source_disable_unref(a->guard);
         free(a);
 }
@@ -64,13 +65,13 @@ static int on_definition(sd_event_source *source, const struct inotify_event *ev
         return 0;
 }
 
-static void watch_definitions(Core *c, HaAgent *a)
+static void watch_domains(Core *c, const char *top, sd_event_source **source)
 {
         AUTO(freep) char *path = NULL;
 
         /* If this fails, the next round tries again, and sees any change. */
-        if (!a->definitions && str_printf(&path, "%s/etc/libvirt/qemu", c->paths.root) >= 0)
-                (void) sd_event_add_inotify(c->event, &a->definitions, path, IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE,
+        if (!*source && str_printf(&path, "%s/%s/libvirt/qemu", c->paths.root, top) >= 0)
+                (void) sd_event_add_inotify(c->event, source, path, IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE,
                                             on_definition, c);
 }
 
@@ -332,7 +333,8 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         a = ha_agent_get(c);
         if (!a)
                 return error_oom(err);
-        watch_definitions(c, a);
+        watch_domains(c, "etc", &a->definitions);
+        watch_domains(c, "run", &a->statuses);
         if (!a->guard)
                 (void) guard_watch(c, &ha_agent_duty, &a->guard, err); /* a join fails without it, and says why */
         r = membership_check_quorum(c->members, err) ?: job_ha_store_load(j, &s, err);

@@ -2,10 +2,15 @@
 /* An order to start proves nothing about a lease, whose holder need not be the last owner. So each holder is judged. */
 #include "core/failover/disks.h"
 
+#include "core/config/config.h"
 #include "core/guest/records.h"
+#include "core/job/each.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
+
+#define TAKEOVERS_AT_ONCE 8
+#define IMAGE_LOCK "QEMU (image lock)" /* as the plugins of files name that holder */
 
 enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence)
 {
@@ -65,21 +70,53 @@ static bool is_elsewhere(const Lease *l, const char *node)
         return lease_is_shared(l) || (lease_is_held(l) && !lease_holds(l, node));
 }
 
+static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(freep) VolumeRecords *v = NULL;
+        const StrList *volumes = data;
+        int none, r = job_read_records(j, volumes->items[i], &v, err);
+
+        if (r < 0 || !is_elsewhere(&v->lease, job_get_core(j)->node))
+                return r;
+        /* The nodes' records are read anew each time, since a takeover may take long. */
+        return job_ha_store_load_one(j, "", &s, &none, err) ?: take(j, &s, v, err);
+}
+
 int job_ha_disks_take(Job *j, const StrList *volumes, struct storaged_error *err)
 {
-        int r = 0;
+        return job_each(j, volumes->n, TAKEOVERS_AT_ONCE, take_one, (void *) volumes, err);
+}
 
-        for (size_t i = 0; r >= 0 && i < volumes->n; i++) {
-                AUTO(ha_store_deinit) HaStore s = { 0 };
-                AUTO(freep) VolumeRecords *v = NULL;
-                int none;
+/* If the storage can't tell, the start will. */
+static bool is_locked(Job *j, const char *storage, const char *volname)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const StorageConfig *s = config_find(job_get_core(j)->config, storage);
+        AUTO_JSON *rows = NULL;
 
-                r = job_read_records(j, volumes->items[i], &v, err);
-                /* The nodes' records are read anew each time, since a takeover may take long. */
-                if (r >= 0 && is_elsewhere(&v->lease, job_get_core(j)->node))
-                        r = job_ha_store_load_one(j, "", &s, &none, err) ?: take(j, &s, v, err);
+        /* Only files have such locks, and other storages take long to list their holders. */
+        if (!s || !storage_config_get(s, "path") ||
+            job_volume(j, &(VolumeCall) { VOLUME_HOLDERS, storage, volname, .is_part = true }, &rows, &ignored) < 0)
+                return false;
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                if (str_eq(json_get_string(json_get_row(rows, i), "what"), IMAGE_LOCK) &&
+                    json_get_bool(json_get_row(rows, i), "exclusive", false))
+                        return true;
+        return false;
+}
+
+int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_error *err)
+{
+        for (size_t i = 0; i < volumes->n; i++) {
+                char storage[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (volid_split(volumes->items[i], storage, &volname, NULL) >= 0 && is_locked(j, storage, volname))
+                        return error_set(err, -EBUSY, "volume '%s' still has the image lock of another QEMU",
+                                         volumes->items[i]);
         }
-        return r;
+        return job_check_stop(j, err);
 }
 
 int job_ha_disks_activate(Job *j, const StrList *volumes, struct storaged_error *err)

@@ -14,6 +14,8 @@ enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence);
 
 /* Gets the volumes that other nodes hold. An error means that the start has to wait. */
 int job_ha_disks_take(Job *j, const StrList *volumes, struct storaged_error *err);
+/* Fails while QEMU's lock is on an image: an NFS server may keep that of a dead node for minutes. */
+int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_error *err);
 int job_ha_disks_activate(Job *j, const StrList *volumes, struct storaged_error *err);
 /* Deactivates those that this node holds. */
 int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *err);

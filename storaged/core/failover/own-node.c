@@ -7,9 +7,11 @@
 #include "cluster/membership.h"
 #include "core/config/options.h"
 #include "core/failover/agent.h"
+#include "core/failover/can-fence.h"
 #include "core/failover/resident.h"
 #include "core/fencing/guard-watchdog.h"
 #include "core/fencing/roster.h"
+#include "core/ha-store/fenceable.h"
 #include "core/members/services.h"
 #include "host/guest-process.h"
 
@@ -108,9 +110,21 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         if (r < 0)
                 return r;
         a->has_joined = true;
-        if (result == HA_JOIN_RESUME)
+        if (result == HA_JOIN_RESUME) {
+                a->ask_storages_usec = 0;
+                duty_want(c, &ha_can_fence_duty, 0);
                 duty_want(c, &ha_agent_duty, 0);
+        }
         return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, err) : 0;
+}
+
+/* Without HA, nobody would clear the flag. */
+static int retire(Job *j, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        return job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err)
+                ?: job_guard_set_fenceable(j, false, err) ?: job_guard_retire(j, err);
 }
 
 int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
@@ -124,7 +138,7 @@ int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
                 if (r >= 0 && (i == HA_NONE || s->records[i].state == HA_STATE_NEW || s->records[i].is_released))
                         r = job_guard_forget(j, g->id, err);
         }
-        return r >= 0 && s->policy.n_resources == 0 && guard.is_in_charge ? job_guard_retire(j, err) : r;
+        return r >= 0 && s->policy.n_resources == 0 && guard.is_in_charge ? retire(j, err) : r;
 }
 
 /* --- shutdown */

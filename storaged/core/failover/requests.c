@@ -47,13 +47,18 @@ static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_e
 {
         Core *c = job_get_core(j);
         bool is_incoming = name && migration_get_role(c, name) == MIGRATION_TARGET;
-        int r = name ? admit(j, name, is_incoming ? HA_ENTRY_INCOMING : HA_ENTRY_START, err) : error_oom(err);
-        bool is_known = !ha_is_used(c) || (c->ha_agent && c->ha_agent->has_answers);
+        int r;
 
         (void) ret;
-        /* A guest with local disks must start while the cluster directory is down. One with shared disks gets no lease.
-         */
-        return r < 0 && r != -EPERM && name && is_known && !find(c, name) ? job_check_stop(j, err) : r;
+        if (!name)
+                return error_oom(err);
+        /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
+        if (!ha_is_used(c))
+                return 0;
+        r = admit(j, name, is_incoming ? HA_ENTRY_INCOMING : HA_ENTRY_START, err);
+        return r < 0 && r != -EPERM && c->ha_agent && c->ha_agent->has_answers && !find(c, name)
+                       ? job_check_stop(j, err)
+                       : r;
 }
 
 /* systemd knows `web` and `web.service` as one unit, so the resource may have either name. */

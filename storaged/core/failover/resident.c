@@ -62,11 +62,14 @@ bool resident_is_domain(const Resident *r)
         return r->guest.runner == &ha_domain_runner;
 }
 
+static bool differs(FsSeen now, const FsSeen *before)
+{
+        return now.inode != 0 && memcmp(&now, before, sizeof(now)) != 0;
+}
+
 static bool has_changed(const Resident *r)
 {
-        FsSeen now = ha_domain_look(r->core, r->guest.name);
-
-        return now.inode != 0 && memcmp(&now, &r->synced, sizeof(now)) != 0;
+        return differs(ha_domain_look(r->core, r->guest.name), &r->synced);
 }
 
 bool resident_needs_sync(const Resident *r)
@@ -74,7 +77,8 @@ bool resident_needs_sync(const Resident *r)
         if (!resident_is_domain(r))
                 return r->is_owner && r->is_managed && r->has_new_config;
         return r->is_owner && r->is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
-               r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY && has_changed(r) &&
+               r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY &&
+               (has_changed(r) || (r->pid > 0 && differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled))) &&
                migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
 }
 
@@ -189,12 +193,13 @@ static int answer(Resident *r, enum ha_outcome outcome, const struct storaged_er
 
 static int synchronize(Job *j, Resident *r, struct storaged_error *err)
 {
-        FsSeen before = ha_domain_look(r->core, r->guest.name);
+        FsSeen before = ha_domain_look(r->core, r->guest.name), live = ha_domain_look_live(r->core, r->guest.name);
         int n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
 
         if (n < 0)
                 return n;
         r->synced = before;
+        r->profiled = live;
         r->has_new_config = false;
         return 0;
 }
@@ -225,7 +230,7 @@ static int report(Job *j, Resident *r, struct storaged_error *err)
         return n < 0 ? n : answer(r, r->pid > 0 ? HA_OUTCOME_RUNNING : HA_OUTCOME_STOPPED, NULL);
 }
 
-/* QEMU's words when the lock of a dead node is still on an image. */
+/* QEMU's words for a lock that could not be seen before: on a file that is no volume, or in NFS's grace period. */
 static bool is_image_locked(const struct storaged_error *why)
 {
         return strstr(why->text, "Is another process using the image") || strstr(why->text, "Failed to get \"") ||
@@ -239,7 +244,8 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
 
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, why) < 0)
                 return HA_OUTCOME_FAILED;
-        if (job_ha_disks_take(j, &volumes, why) < 0 || job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
+        if (job_ha_disks_take(j, &volumes, why) < 0 || job_ha_disks_check_unlocked(j, &volumes, why) < 0 ||
+            job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
                 return HA_OUTCOME_BLOCKED;
         if (runner->start(j, &r->guest, why) < 0)
                 return is_image_locked(why) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;

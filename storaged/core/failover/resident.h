@@ -26,7 +26,7 @@ typedef struct Resident {
         unsigned n_at_gate; /* requests that are at the gate now */
         bool is_admitted;   /* it has passed the gate since */
         bool is_starting, is_migrating, is_defined, is_held_here, is_held_elsewhere;
-        FsSeen synced; /* its definition, when that was last copied */
+        FsSeen synced, profiled; /* its definition and its status file, when they were last copied */
 
         /* The answer to the last order. */
         uint64_t answered, ran_usec;
@@ -48,8 +48,9 @@ typedef struct HaAgent {
         bool has_joined, has_reported;
         bool is_stopping; /* the node shuts down, and stops its guests */
         bool is_rebooting;
-        unsigned armed_for_s; /* the timeout that was asked of the watchdog */
-        sd_event_source *definitions, *guard;
+        unsigned armed_for_s;       /* the timeout that was asked of the watchdog */
+        uint64_t ask_storages_usec; /* when to ask again which of them can fence */
+        sd_event_source *definitions, *statuses, *guard;
         uint64_t memory, measured_usec;
 } HaAgent;
 

@@ -9,14 +9,24 @@
 #include "core/guest/inventory.h"
 #include "core/guest/portable.h"
 
-FsSeen ha_domain_look(const Core *c, const char *name)
+static FsSeen look(const Core *c, const char *top, const char *name)
 {
         AUTO(freep) char *path = NULL;
         FsSeen seen = { 0 };
 
-        if (str_printf(&path, "%s/etc/libvirt/qemu/%s.xml", c->paths.root, name) >= 0)
+        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
                 (void) fs_look(path, &seen);
         return seen;
+}
+
+FsSeen ha_domain_look(const Core *c, const char *name)
+{
+        return look(c, "etc", name);
+}
+
+FsSeen ha_domain_look_live(const Core *c, const char *name)
+{
+        return look(c, "run", name);
 }
 
 /* QEMU inherits a lock on its pid file, so a stale file can't name the wrong process. */
@@ -125,8 +135,11 @@ static int destroy(Job *j, const HaGuest *g, struct storaged_error *err)
 
 static int undefine(Job *j, const HaGuest *g, struct storaged_error *err)
 {
-        definition_forget(job_get_core(j), g->id);
-        return job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
+        int r = job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
+
+        if (r >= 0)
+                definition_forget(job_get_core(j), g->id);
+        return r;
 }
 
 const HaRunner ha_domain_runner = {

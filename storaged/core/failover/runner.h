@@ -48,3 +48,5 @@ int ha_guest_set(HaGuest *g, const HaSection *resource);
 void ha_guest_deinit(HaGuest *g);
 /* The state of the file in which libvirt keeps the domain's definition; all 0 if there is none. */
 FsSeen ha_domain_look(const Core *c, const char *name);
+/* The same of the status file of a running domain, which also has its hot-plugged disks. */
+FsSeen ha_domain_look_live(const Core *c, const char *name);

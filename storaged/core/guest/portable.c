@@ -183,7 +183,7 @@ int job_definition_sync(Job *j, const char *id, const char *name, bool is_author
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+        int i = HA_NONE, r = ha_is_used(job_get_core(j)) ? job_ha_store_load_one(j, name, &s, &i, err) : 0;
 
         if (r < 0 || i == HA_NONE || !ha_store_is_managed(&s, i) || s.records[i].owner != s.self)
                 return r;

@@ -26,6 +26,7 @@ struct Activation {
         json_object *fenced;                /* core/nodes/fenced.h; only to activate a shared volume */
         struct storaged_error survivors[2]; /* takeover: why time does not show that a holder can't write */
         size_t fence_at;                    /* takeover: the holder of `before` that is being fenced, 0 or 1 */
+        const char *mode;                   /* of the call to the plugin; a literal */
         activation_fn then;                 /* called if the plugin succeeds */
         Aside work;                         /* reading or writing the records */
         activation_fn next;                 /* called after that */

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/lock.h"
+#include "core/ha-store/fenceable.h"
 #include "core/nodes/fenced.h"
 #include "core/storage/group.h"
 #include "core/volume/shared-disk.h"
@@ -362,8 +363,9 @@ static void on_plugin(void *userdata, const char *body, size_t len, const struct
                 a->then(a);
 }
 
-void activation_call_plugin(Activation *a, const char *mode, activation_fn then)
+static void call_plugin(Activation *a)
 {
+        const char *mode = a->mode;
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *args = json_object_new_object();
         VolumeJob *j = a->job;
@@ -372,9 +374,8 @@ void activation_call_plugin(Activation *a, const char *mode, activation_fn then)
         const char *op = !mode ? "deactivate_volume" : is_native ? "activate_volume" : "stat";
         int r = s ? 0 : err.code;
 
-        a->then = then;
         if (s && !is_native && (!mode || !type_has_op(s->type, SCHEMA_OP_STAT))) {
-                then(a);
+                a->then(a);
                 return;
         }
         if (r >= 0 && (json_add_string(args, "volume", j->volname) < 0 ||
@@ -388,6 +389,25 @@ void activation_call_plugin(Activation *a, const char *mode, activation_fn then)
         }
         if (r < 0)
                 undo_entry(a, &err);
+}
+
+static void on_guard_told(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) reply;
+        if (err)
+                undo_entry(userdata, err);
+        else
+                call_plugin(userdata);
+}
+
+void activation_call_plugin(Activation *a, const char *mode, activation_fn then)
+{
+        a->mode = mode;
+        a->then = then;
+        if (mode && a->ticket_path && lease_holds(&a->lease, activation_here(a)) && fenceable_needs_check(a->job->core))
+                fenceable_check(a->job->core, a->job->storage, on_guard_told, a);
+        else
+                call_plugin(a);
 }
 
 void activation_finish(Activation *a)

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The guard pauses a node instead of resetting it only while every storage on which the node holds a volume can fence
+ * it, by the list in the node's record. The other nodes rely on that.
+ */
+#include "core/job/job.h"
+
+/* A lock of this node: held from reading the leases until the guard is told that all of them can be fenced. */
+#define FENCEABLE_LOCK "ha-fenceable"
+#define FENCEABLE_LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+
+DEFINE_CLEANUP(ClusterLock *, cluster_lock_release)
+
+/* False on a node without HA. It does not wait. */
+bool fenceable_needs_check(const Core *c);
+/* After this node has entered a lease on the storage, and before it uses the volume. Copies the id. */
+void fenceable_check(Core *c, const char *storage, reply_fn fn, void *userdata);
