@@ -615,7 +615,7 @@ Core *daemon_free(Core *c)
         c->multipath = multipath_config_free(c->multipath);
         (void) links_free(c->links); /* ends all waits for other nodes */
         monitor_close(c);
-        ha_presence_close(c);
+        ha_manager_close(c);
         fencing_close(c);
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);

@@ -30,6 +30,7 @@ def named_steps():
     elsewhere = ("lease.", "ticket.", "takeover.", "lun.", "ceph.")  # test_migrate, test_takeover, lab_lun, test_ceph_admin
     elsewhere += ("move.", "drain.", "guest.", "member.", "join.", "rotate.", "isolate.", "separate.", "cutoff.")
     elsewhere += ("dir.chain.", "manage.", "backup.")  # test_chain_live, test_manage, test_restore
+    elsewhere += ("ha.manager.",)  # test_failover
     return sorted(s for s in found if not s.startswith(elsewhere))
 
 

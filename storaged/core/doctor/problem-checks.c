@@ -2,11 +2,13 @@
 /* The checks that make up the list of problems. */
 #include "core/doctor/problem-checks.h"
 
+#include "core/failover/problems.h"
 #include "core/fencing/fence-status.h"
 #include "core/monitor/problems.h"
 
 const ProblemCheck problem_checks[] = {
         { "fencing", problems_of_fences },
+        { "high availability", problems_of_ha },
         { "quorum", problems_of_members },
         { "cluster directory", problems_of_cluster_directory },
         { "certificate", problems_of_certificates },

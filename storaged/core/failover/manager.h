@@ -4,3 +4,6 @@
 #include "core/job/duty.h"
 
 extern const Duty ha_manager_duty;
+
+/* After the jobs have ended, and before the tasks are freed. */
+void ha_manager_close(Core *c);

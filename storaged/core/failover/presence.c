@@ -103,8 +103,10 @@ static void elect(Core *c)
                 alive |= (uint64_t) ha_presence_is_alive(c, members[i].name) << (i % HA_NODES_MAX);
         if (is_manager != was_manager)
                 p->manager_usec = is_manager ? now_usec() : 0;
-        if (is_manager && (!was_manager || alive != p->alive))
+        if (is_manager != was_manager || (is_manager && alive != p->alive))
                 duty_want(c, &ha_manager_duty, 0);
+        if (is_manager != was_manager) /* the others learn it from the sign of life */
+                duty_want(c, &ha_presence_duty, 0);
         p->alive = alive;
 }
 
@@ -167,6 +169,7 @@ static int beat(Job *j, void *data, struct storaged_error *err)
         if (!ha_is_used(c) || !membership_is_cluster(c->members)) {
                 ha_presence_close(c);
                 membership_request_pulse(c->members, fencing_get_watchdog_fd(c) >= 0);
+                duty_want(c, &ha_manager_duty, 0); /* it ends its tasks */
                 return 0;
         }
         if (open_presence(c) < 0)

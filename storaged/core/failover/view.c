@@ -3,9 +3,11 @@
  */
 #include "core/failover/view.h"
 
+#include "base/fault.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/failover/presence.h"
+#include "core/fencing/step.h"
 #include "core/guest/policy.h"
 
 void ha_view_deinit(HaView *v)
@@ -48,9 +50,22 @@ static int load_reports(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
-static bool is_fenced_on(const HaView *v, int node, const char *storage)
+/* The proofs need only the storages that the node's record names. The others are tried once, for its other guests. */
+static bool is_fence_complete(const Core *c, const HaView *v, int node)
 {
-        return json_get_int(fenced_get_row(v->roster.fenced, v->store.policy.nodes[node], storage), "fenced", 0) == 1;
+        const char *name = v->store.policy.nodes[node];
+        const char *state = json_get_string(json_get(v->roster.fenced, name), "state");
+        const StrList *able = &v->store.can_fence[node];
+
+        for (size_t i = 0; i < able->n; i++)
+                if (!fenced_is_proven(v->roster.fenced, name, able->items[i]))
+                        return false;
+        if (fenced_has(v->roster.fenced, name))
+                return str_eq(state, "fenced") || str_eq(state, "incomplete");
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && fencing_step_is_offered(c->config->storages[i], "fence"))
+                        return false;
+        return true;
 }
 
 static void observe_node(Core *c, HaView *v, int node)
@@ -58,7 +73,6 @@ static void observe_node(Core *c, HaView *v, int node)
         const char *name = v->store.policy.nodes[node];
         const HaNodeRecord *record = &v->store.nodes[node];
         const Member *m = membership_find(c->members, name);
-        json_object *fence = json_get(v->roster.fenced, name);
         bool is_fenced = fenced_has(v->roster.fenced, name);
 
         v->beat_s[node] = ha_presence_get_beat(c, name);
@@ -71,9 +85,10 @@ static void observe_node(Core *c, HaView *v, int node)
                                                  : now_usec(),
                 .record_usec = ha_presence_note(c, name, record->number),
                 .is_fenced = is_fenced,
-                .is_fence_complete =
-                        str_eq(json_get_string(fence, "state"), "fenced") || v->store.can_fence[node].n == 0,
-                .is_fenced_by_hand = is_fenced && !json_get_bool(fence, "automatic", false),
+                .is_fence_complete = is_fence_complete(c, v, node),
+                /* A fence from before HA was used also puts a node down. */
+                .is_fenced_by_hand =
+                        is_fenced && (record->state == HA_NODE_UP || !fenced_is_automatic(v->roster.fenced, name)),
                 .memory = v->reports[node].memory,
                 .votes = m ? m->votes : 0,
         };
@@ -165,7 +180,7 @@ static int observe_storages(HaView *v)
                 for (int i = 0; i < p->n_nodes; i++) {
                         s->active |= strlist_has(&v->reports[i].storages, s->id) ? ha_node_bit(i) : 0;
                         s->can_fence |= strlist_has(&v->store.can_fence[i], s->id) ? ha_node_bit(i) : 0;
-                        s->fenced |= is_fenced_on(v, i, s->id) ? ha_node_bit(i) : 0;
+                        s->fenced |= fenced_is_proven(v->roster.fenced, p->nodes[i], s->id) ? ha_node_bit(i) : 0;
                 }
         }
         return 0;
@@ -238,12 +253,18 @@ int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct stora
         const HaStore *s = &v->store;
         int r = 0;
 
-        for (int i = 0; r >= 0 && i < s->policy.n_nodes; i++)
-                if (d->nodes[i].number != s->nodes[i].number)
-                        r = job_ha_store_write_node(j, s, i, &d->nodes[i], err);
-        for (int i = 0; r >= 0 && i < s->policy.n_resources; i++)
-                if (d->records[i].number != s->records[i].number)
-                        r = job_ha_store_write_record(j, s, i, &d->records[i], err);
+        for (int i = 0; r >= 0 && i < s->policy.n_nodes; i++) {
+                if (d->nodes[i].number == s->nodes[i].number)
+                        continue;
+                r = job_ha_store_write_node(j, s, i, &d->nodes[i], err);
+                (void) fault_point("ha.manager.node-written");
+        }
+        for (int i = 0; r >= 0 && i < s->policy.n_resources; i++) {
+                if (d->records[i].number == s->records[i].number)
+                        continue;
+                r = job_ha_store_write_record(j, s, i, &d->records[i], err);
+                (void) fault_point("ha.manager.resource-written");
+        }
         return r;
 }
 

@@ -245,7 +245,7 @@ static int suspect(Findings *f, Problems *list, const Problem *p)
         since = json_get_uint(m->alarms->suspects, id, now);
         if (json_add_uint(f->suspects, id, since) < 0)
                 return -ENOMEM;
-        if (now - since < m->config.delay_s * USEC_PER_SEC) {
+        if (!a->is_immediate && now - since < m->config.delay_s * USEC_PER_SEC) {
                 problem_undecided(list, id, NULL);
                 return 0;
         }

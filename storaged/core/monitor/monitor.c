@@ -2,6 +2,7 @@
 #include "core/monitor/monitor.h"
 
 #include "base/clock.h"
+#include "core/ha-store/store.h"
 #include "core/monitor/notify-file.h"
 #include "core/monitor/problems.h"
 #include "core/storage/storage.h"
@@ -104,6 +105,10 @@ static void on_file(Monitor *m, const char *name)
 {
         if (!name || str_eq(name, "user.cfg"))
                 events_check_rights(m);
+        /* A failover raises its alarm at once. */
+        if (name && ha_is_used(m->core) &&
+            (str_eq(name, "ha/resources.cfg") || str_skip(name, "priv/storaged/ha/nodes/")))
+                rounds_request(m);
         /* pmxcfs names no files. A monitored node reads the file in its next round anyway. */
         if (name ? str_eq(name, NOTIFY_FILE) : !rounds_are_wanted(m))
                 rounds_request(m);

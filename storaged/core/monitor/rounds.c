@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/timer.h"
 #include "core/job/duty.h"
+#include "core/ha-store/store.h"
 #include "core/monitor/alarms.h"
 #include "core/monitor/events.h"
 #include "core/monitor/group-problems.h"
@@ -37,8 +38,8 @@ static bool is_scraped(const Monitor *m)
 
 bool rounds_are_wanted(const Monitor *m)
 {
-        return !m->core->is_stopping &&
-               (m->config.is_always || m->config.n_usable > 0 || m->events->log || is_scraped(m) || alarms_are_open(m));
+        return !m->core->is_stopping && (m->config.is_always || m->config.n_usable > 0 || m->events->log ||
+                                         is_scraped(m) || alarms_are_open(m) || ha_is_used(m->core));
 }
 
 static const Duty round_duty, inspection_duty;

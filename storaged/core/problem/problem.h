@@ -26,6 +26,7 @@ typedef struct ProblemAlarm {
         bool is_of_node;    /* this node has one such alarm, whatever the problem's object is */
         bool is_error;      /* even if the problem is a warning */
         bool is_shared;     /* other nodes may see the very same problem */
+        bool is_immediate;  /* it is raised at first sight, without the delay */
         bool is_isolated;   /* it keeps this node from writing the cluster's ledger */
 } ProblemAlarm;
 

@@ -1,0 +1,220 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Failovers of real QEMU guests, with the manager, the agents and the guards. The rig fails a test if two copies ever run."""
+import json
+import os
+import signal
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from hacase import PATIENCE, HaCase
+from harness import main
+from qemuguest import counts, numbers
+
+
+class Case(HaCase):
+    def failovers(self, n):
+        return n.d.get(f"/nodes/{n.name}/tasks", typefilter="hafailover", source="all")
+
+    def read_failover(self, n):
+        """The status and the log of the node's last failover task, once that has ended."""
+        self.wait(lambda: self.failovers(n) and self.failovers(n)[0].get("endtime"), "the failover's task has ended")
+        path = f"/nodes/{n.name}/tasks/{self.failovers(n)[0]['upid']}"
+        return n.d.get(path + "/status"), "\n".join(line["t"] for line in n.d.get(path + "/log"))
+
+    def problems(self, n):
+        return {(row["code"], row["object"]): row["summary"] for row in n.d.get(f"/nodes/{n.name}/problems")}
+
+    def alarms(self, n):
+        return {(row["code"], row["object"]) for row in n.d.get("/cluster/alarms")}
+
+    def ha(self, *words):
+        return self.witness().d.pvesm("ha", *words).out
+
+    def wait_state(self, name, state):
+        self.wait(lambda: self.record(name).get("state") == state, f"{name} is in the state {state}")
+
+    def wait_up(self, n):
+        boot = Path(n.root, "boot_id").read_text().strip()
+        self.wait(lambda: (self.node_record(n).get("state"), self.node_record(n).get("boot")) == ("up", boot), f"{n.name} is up")
+
+    def others(self, n):
+        return [m for m in self.nodes if m is not n]
+
+
+class Faults(Case):
+    def test_the_guests_of_a_dead_node_start_elsewhere_with_both_proofs(self):
+        self.add_guests(web=self.n3, db=self.n3, mail=self.n2)
+        if self.manager() is self.n3:
+            self.n3.d.stop()
+            self.wait(lambda: any(self.stored(f"beats/{n.name}").get("manager") for n in (self.n1, self.n2)), "another node is the manager")
+            self.n3.start()
+        manager, bystander = self.manager(), self.n2.pid_of("mail")
+        self.n3.lose_power()
+        written = max(numbers(self.guests["web"]))
+        for name in ("web", "db"):
+            self.wait_runs(name, self.n1, self.n2)
+        self.assertGreater(max(numbers(self.guests["web"])), written)
+        self.assertEqual(self.n2.pid_of("mail"), bystander)
+
+        status, log = self.read_failover(manager)
+        self.assertEqual((status["exitstatus"], status["id"]), ("OK", "n3"), log)
+        self.assertIn("unit:web: proof 1, the old copy does not run: the node's watchdog has run out", log)
+        self.assertIn("unit:web: proof 2, the old copy can't write: the node's watchdog has run out", log)
+        result = status["result"]
+        self.assertGreaterEqual(result["down-ms"], self.fence_delay_s * 1000)
+        self.assertEqual(sorted(row["sid"] for row in result["resources"]), ["unit:db", "unit:web"])
+        for row in result["resources"]:
+            times = [(self.watchdog_s + 2) * 1000, row["proven-ms"], row["placed-ms"], row["running-ms"]]
+            self.assertEqual(times, sorted(times), log)
+        self.assertIn(("HA_FAILOVER", "n3"), self.problems(self.n1))
+        self.wait(lambda: ("ha-failover", "n3") in self.alarms(self.n1), "the alarm is raised", 20)
+
+        self.n3.power_on()
+        self.wait_up(self.n3)
+        self.assertEqual((self.n3.starts_of("web"), self.resets), (1, []))
+
+    def test_a_dead_manager_is_replaced(self):
+        self.add_guests(a=self.n1, b=self.n2, c=self.n3)
+        dead = self.manager()
+        dead.lose_power()
+        for name in "abc":
+            self.wait_runs(name, *self.others(dead))
+        self.assertEqual(self.read_failover(self.manager())[0]["exitstatus"], "OK")
+
+    def test_a_node_that_is_cut_off_is_paused_and_never_thaws_what_was_replaced(self):
+        self.add_guests(has_volume=False, web=self.n3)
+        old = self.n3.pid_of("web")
+        self.n3.stop_network()
+        self.wait_runs("web", self.n1, self.n2)
+        self.assertEqual((self.n3.pid_of("web"), self.n3.runs("web"), self.resets), (old, False, []))
+        self.n3.start_network()
+        self.wait(lambda: self.resets == ["n3"], "n3 reboots")
+        self.n3.power_on()
+        self.wait_up(self.n3)
+        self.assertEqual(self.n3.starts_of("web"), 1)
+
+    def test_a_node_that_is_cut_off_is_reset_if_its_storage_cannot_fence(self):
+        self.add_guests(web=self.n3)
+        self.n3.stop_network()
+        self.wait_runs("web", self.n1, self.n2)
+        self.assertEqual(self.resets, ["n3"])
+
+    def test_a_split_of_all_nodes_only_pauses_the_guests(self):
+        self.add_guests(has_volume=False, a=self.n1, b=self.n2, c=self.n3)
+        pids = [n.pid_of(name) for n, name in zip(self.nodes, "abc")]
+        for n in self.nodes:
+            n.stop_network()
+        self.wait(lambda: not any(self.running(name) for name in "abc"), "all guests are paused")
+        for n in self.nodes:
+            size = n.watchdog.stat().st_size
+            self.wait(lambda n=n, size=size: n.watchdog.stat().st_size > size + 12, "the watchdog is fed beyond its timeout")
+        for n in self.nodes:
+            n.start_network()
+        for n, name in zip(self.nodes, "abc"):
+            self.wait_runs(name, n)
+        self.assertEqual(([n.pid_of(name) for n, name in zip(self.nodes, "abc")], self.resets), (pids, []))
+
+    def test_storaged_may_be_killed_at_each_step_of_a_failover(self):
+        self.add_guests(a=self.n3, b=self.n3)
+        self.n2.d.stop()  # so that n1 is the manager each time
+        self.n1.d.stop()
+        self.n3.lose_power()
+        for point, expected in (("locked", ["up", None, "started", "started"]), ("node-written", ["down", None, "started", "started"]),
+                                ("resource-written", ["down", None, "fence", "started"]), ("node-written", ["down", "watchdog", "fence", "fence"]),
+                                ("resource-written", ["down", "watchdog", "recovery", "fence"])):
+            self.n1.start(env={"STORAGED_FAULTS": f"ha.manager.{point}=kill"})
+            self.assertEqual(self.n1.d.wait_dead(PATIENCE), -signal.SIGKILL)
+            node = self.node_record(self.n3)
+            found = [node["state"], node.get("proof") if node.get("proof") != "none" else None, self.record("a")["state"], self.record("b")["state"]]
+            if expected[2] == "recovery" and found[2] == "started":  # n1 had reported already
+                expected[2] = "started"
+            self.assertEqual(found, expected, point)
+        self.n1.start()
+        self.n2.start()
+        for name in "ab":
+            self.wait_runs(name, self.n1, self.n2)
+            self.assertEqual(self.n1.starts_of(name) + self.n2.starts_of(name), 1)
+        self.assertEqual(self.resets, [])
+
+    def test_a_node_that_fails_three_times_in_an_hour_stays_in_maintenance(self):
+        self.add_guests(web=self.n1)
+        for fences in (1, 2, 3):
+            self.assertFalse(self.node_record(self.n3).get("maintenance"))
+            self.n3.lose_power()
+            self.wait(lambda fences=fences: self.node_record(self.n3).get("fences") == fences, "n3 is down")
+            self.n3.power_on()
+            self.wait_up(self.n3)
+        self.assertTrue(self.node_record(self.n3).get("maintenance"))
+        self.assertIn(("HA_NODE_SIDELINED", "n3"), self.problems(self.n1))
+
+
+class Requests(Case):
+    def test_failed_starts_end_in_the_state_error_and_fence_nobody(self):
+        self.add_guests(web=self.n1)
+        self.write_ha("groups.cfg", "group: on-n1\n\tnodes n1,n2\n\trestricted 1\n")
+        for n in self.nodes:
+            (n.units / "web.fails").touch()
+        os.kill(self.n1.pid_of("web"), signal.SIGKILL)
+        self.wait_state("web", "error")
+        self.assertEqual([n.starts_of("web") for n in self.nodes], [2, 2, 0])
+        self.assertEqual(([self.node_record(n)["state"] for n in self.nodes], self.resets), (["up"] * 3, []))
+        self.assertIn("all tries to start it have failed", self.problems(self.n3)["HA_RESOURCE_ERROR", "unit:web"])
+
+        for n in self.nodes:
+            (n.units / "web.fails").unlink()
+        self.ha("set", "unit:web", "--state", "disabled")
+        self.wait_state("web", "stopped")
+        self.ha("set", "unit:web", "--state", "started")
+        self.wait_runs("web", self.n1, self.n2)
+        self.assertNotIn(("HA_RESOURCE_ERROR", "unit:web"), self.problems(self.n3))
+
+    def test_a_guest_leaves_a_node_in_maintenance_and_returns(self):
+        self.add_guests(web=self.n2)
+        self.write_ha("groups.cfg", "group: on-n2\n\tnodes n1,n2,n3\n")
+        self.ha("crm-command", "node-maintenance", "enable", "n2")
+        self.wait_runs("web", self.n1, self.n3)
+        self.ha("crm-command", "node-maintenance", "disable", "n2")
+        self.wait_runs("web", self.n2)
+
+    def test_nothing_is_recovered_or_reset_while_ha_is_disarmed(self):
+        self.add_guests(web=self.n3)
+        pid = self.n3.pid_of("web")
+        self.ha("crm-command", "disarm-ha", "freeze")
+        self.wait(lambda: all(not self.node_record(n).get("watchdog") and n.watchdog.read_bytes().endswith(b"V") for n in self.nodes), "all are disarmed")
+        self.wait_state("web", "freeze")
+        self.assertIn(("HA_DISARMED", "ha"), self.problems(self.n1))
+        self.n3.stop_network()
+        end = self.stored("beats/n1")["usec"] + (self.watchdog_s + 8) * 1000000
+        self.wait(lambda: self.stored("beats/n1").get("usec", 0) > end, "the time of a failover has passed")
+        counts(self.guests["web"])
+        self.n3.start_network()
+        self.wait(lambda: len(self.n1.online()) == 3 and self.n3.is_writable(), "n3 is back")
+        self.ha("crm-command", "arm-ha")
+        self.wait_runs("web", self.n3)
+        self.assertEqual((self.n3.pid_of("web"), self.resets, self.node_record(self.n3).get("fences")), (pid, [], None))
+
+    def test_a_resource_can_be_removed_in_any_state(self):
+        self.add_guests(runs=self.n1, stopped=self.n1, broken=self.n2, lost=self.n3)
+        pid = self.n1.pid_of("runs")
+        self.ha("set", "unit:stopped", "--state", "stopped")
+        self.ha("set", "unit:broken", "--max_restart", "0", "--max_relocate", "0")
+        (self.n2.units / "broken.fails").touch()
+        os.kill(self.n2.pid_of("broken"), signal.SIGKILL)
+        self.wait_state("stopped", "stopped")
+        self.wait_state("broken", "error")
+        self.n3.lose_power()
+        for name, state in (("lost", "fence"), ("broken", "error"), ("stopped", "stopped"), ("runs", "started")):
+            self.wait_state(name, state)
+            self.ha("remove", f"unit:{name}")
+            self.assertEqual(self.record(name), {})
+        for n in (self.n1, self.n2):
+            self.wait(lambda n=n: not json.loads(Path(n.root, "run/storaged-guard/state.json").read_text()).get("guests"), "the guard has no guests")
+            self.wait(lambda n=n: all(task.get("endtime") for task in self.failovers(n)), "no failover is left open")
+        self.assertEqual((self.n1.pid_of("runs"), self.running("lost"), self.resets), (pid, [], []))
+        counts(self.guests["runs"])
+
+
+if __name__ == "__main__":
+    main(namespace=True)
