@@ -60,6 +60,21 @@ int engine_ask_lock(Engine *e, uint64_t ino)
         return 0;
 }
 
+bool engine_is_lock_abandoned(const Engine *e, const Node *lock)
+{
+        const ClusterInfo *info = engine_info(e);
+
+        if (!info || e->phase != PHASE_ACTIVE || lock->writer == 0 || lock->writer == engine_nodeid(e))
+                return false;
+        for (size_t i = 0; i < e->peers.n; i++)
+                if (e->peers.items[i].member.nodeid == lock->writer)
+                        return false;
+        for (size_t i = 0; i < info->nodes.n; i++)
+                if (info->nodes.items[i].nodeid == lock->writer && info->nodes.items[i].is_online)
+                        return false;
+        return true;
+}
+
 /* One clock decides: that of the member with the lowest node id. */
 void engine_deliver_lock_ask(Engine *e, const uint8_t *body, size_t len)
 {

@@ -95,6 +95,8 @@ uint64_t engine_sequence(const Engine *e);
 void engine_settle(Engine *e);
 /* Someone wants this lock: -EACCES unless it has expired by our clock. */
 int engine_ask_lock(Engine *e, uint64_t ino);
+/* Whether the node that holds this lock has left the cluster. Not if only its clusterfs has. */
+bool engine_is_lock_abandoned(const Engine *e, const Node *lock);
 /* Adds an entry to the cluster log, here and on all members. */
 void engine_log(Engine *e, int priority, const char *tag, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 void engine_log_entry(Engine *e, const LogEntry *entry);

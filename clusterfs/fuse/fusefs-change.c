@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/fence.h"
+#include "base/lock-break.h"
 #include "clusterfs/fuse/fusefs-parts.h"
 
 #define CREATES_MAX 8u
@@ -388,7 +389,33 @@ static void ioctl_put(fuse_req_t req, fuse_ino_t dir, Op *op, const FencePut *ca
                 submit_ioctl(req, op);
 }
 
-/* The two of storaged/base/fence.h: they make a change only if a lock is still the same one. */
+/* To the other members this is the removal of an expired lock, which all versions understand. */
+static void ioctl_break(fuse_req_t req, fuse_ino_t ino, const LockBreak *call)
+{
+        FuseFs *fs = fusefs_of(req);
+        const Node *dir = fusefs_node(fs, ino), *n = NULL;
+        int r = fuse_req_ctx(req)->uid != 0 ? -EPERM : is_name(call->name) ? engine_can_write(fs->engine) : -EINVAL;
+
+        if (r >= 0 && dir)
+                n = tree_lookup(fusefs_tree(fs), dir, call->name, strlen(call->name));
+        if (r >= 0 && (!n || !node_is_lock(n)))
+                r = -ENOENT;
+        else if (r >= 0 && (n->n_children > 0 || (call->holder != 0 && call->holder != n->writer) ||
+                            !engine_is_lock_abandoned(fs->engine, n)))
+                r = -EBUSY;
+        if (r < 0)
+                (void) fuse_reply_err(req, -r);
+        else if (call->is_dry_run)
+                (void) fuse_reply_ioctl(req, 0, NULL, 0);
+        else
+                submit_ioctl(req, &(Op) { .type = OP_LOCK_DROP,
+                                          .ino = n->ino,
+                                          .term = n->version.term,
+                                          .index = n->version.index });
+}
+
+/* That of storaged/base/lock-break.h, and the two of storaged/base/fence.h, which make a change only if a lock is still
+ * the same one. */
 void fusefs_do_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned cmd, void *arg, struct fuse_file_info *fi, unsigned flags,
                      const void *in, size_t in_len, size_t out_max)
 {
@@ -400,6 +427,10 @@ void fusefs_do_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned cmd, void *arg, st
         const Node *lock;
 
         (void) arg, (void) fi, (void) out_max;
+        if (cmd == LOCK_BREAK_IOCTL && (flags & FUSE_IOCTL_DIR) && in_len == sizeof(LockBreak)) {
+                ioctl_break(req, ino, in);
+                return;
+        }
         if ((!is_put && cmd != FENCE_IOCTL) || !(flags & FUSE_IOCTL_DIR) ||
             in_len != (is_put ? sizeof(*put) : sizeof(*call)) ||
             !(engine_is_local(fs->engine) || engine_wire(fs->engine) >= OP_FENCED_VERSION)) {

@@ -34,8 +34,11 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs-parts.h"
+#include "base/fs.h"
 #include "base/guard.h"
+#include "base/lock-break.h"
 #include "base/str.h"
+#include "cluster/lock.h"
 
 #define NOTE_MAX 256
 #define NOTE_DELAY_SEC 2 /* from making a lock to noting it */
@@ -125,9 +128,41 @@ static void shared_expire(const char *path)
         (void) utimensat(AT_FDCWD, path, zero, AT_SYMLINK_NOFOLLOW);
 }
 
+/* 1: it was removed, or would be; 0: it is not that holder's, or can't be broken here. */
+static int break_one(const char *parent, const char *name, uint32_t holder, bool is_dry_run)
+{
+        AUTO(closep) int dir = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        LockBreak call = { .holder = holder, .is_dry_run = is_dry_run };
+
+        if (snprintf(call.name, sizeof(call.name), "%s", name) >= (int) sizeof(call.name))
+                return 0;
+        if (dir >= 0 && ioctl(dir, LOCK_BREAK_IOCTL, &call) == 0)
+                return 1;
+        return errno == EBUSY || errno == ENOENT || errno == ENOTTY || errno == ENOSYS || errno == EOPNOTSUPP ? 0
+                                                                                                              : -errno;
+}
+
+int cluster_locks_break(const char *cluster_dir, uint32_t holder, const char *only, bool is_dry_run, StrList *ret)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *parent = NULL;
+        int r = str_printf(&parent, "%s/priv/lock", cluster_dir) ?: fs_list_dir(parent, &names);
+
+        if (r < 0 || !is_fuse(parent))
+                return r == -ENOENT ? 0 : r;
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                r = !only || str_eq(only, names.items[i]) ? break_one(parent, names.items[i], holder, is_dry_run) : 0;
+                if (r > 0)
+                        r = strlist_adds(ret, names.items[i]);
+        }
+        return r;
+}
+
 /* Asks for the removal of another holder's expired lock. The next mkdir() shows whether it worked. */
 static void lock_dir_expire(const LockDir *d)
 {
+        if (d->is_shared && d->may_break && break_one(d->parent, strrchr(d->path, '/') + 1, 0, false) > 0)
+                return;
         if (d->is_shared)
                 shared_expire(d->path);
         else

@@ -15,6 +15,7 @@ typedef struct LockDir {
         char *note;          /* <state>/locks/<name> */
         bool is_shared;      /* on FUSE (pmxcfs, clusterfs), which orders all changes; else flock() does */
         bool is_held;
+        bool may_break;    /* if its holder has left the cluster */
         unsigned life_sec; /* LOCK_LIFE_SEC; only on a plain directory can it be another one */
         int fd;            /* O_PATH; keeps the inode number from being reused while the lock is held */
         int note_fd;       /* opened before the lock is taken, empty until then */

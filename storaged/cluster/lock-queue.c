@@ -151,11 +151,20 @@ static void work_run(OffloadJob *job)
                 q->result = lock_dir_drop(&q->dir);
 }
 
+/* These are needed to deal with a lost node. Their holders check them with each step, and stop without quorum. */
+static bool may_break(const LockQueue *q)
+{
+        const Membership *m = q->locks->membership;
+
+        return (str_eq(q->name, "storaged-ha") || str_eq(q->name, "storaged-fence")) && m && membership_is_majority(m);
+}
+
 static void queue_begin(LockQueue *q, enum lock_work work)
 {
         ClusterLocks *l = q->locks;
 
         q->work = work;
+        q->dir.may_break = may_break(q);
         q->begun_usec = clock_usec(CLOCK_BOOTTIME);
         l->may_block = l->may_block || guard_covers(q->dir.path) || lock_dir_is_fuse(&q->dir);
         if (l->may_block && offload_submit(l->offload, &q->job) >= 0)

@@ -14,6 +14,7 @@
 #include <systemd/sd-event.h>
 
 #include "base/fence.h"
+#include "base/str.h"
 
 typedef struct ClusterLocks ClusterLocks;
 typedef struct ClusterLock ClusterLock;
@@ -82,3 +83,8 @@ int cluster_lock_identify(const ClusterLock *lock, json_object *o);
  * time in seconds since it was renewed. Returns a new reference, or NULL if out of memory.
  */
 json_object *cluster_locks_to_json(const ClusterLocks *l);
+/*
+ * Removes the locks of the node with the id `holder`, if it is no member, and appends their names. `only`: one name, or
+ * NULL. Finds none unless the directory is on clusterfs. Blocks.
+ */
+int cluster_locks_break(const char *cluster_dir, uint32_t holder, const char *only, bool is_dry_run, StrList *ret);

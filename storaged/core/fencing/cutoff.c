@@ -52,6 +52,10 @@ static int act(const Cutoff *x, const char *node, const char *action, json_objec
         AUTO_JSON *all = params ? json_object_get(params) : json_object_new_object();
         char key[ROSTER_KEY_SIZE];
 
+        /* The majority breaks the lock as soon as this node has left it. */
+        if (x->roster->lock && (str_eq(action, "fence") || str_eq(action, "unfence")) &&
+            cluster_lock_check(x->roster->lock, err) < 0)
+                return err->code;
         if (json_add_string(all, "key", roster_get_key(x->roster, job_get_core(x->job), node, key)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_fencing_step(x->job, &(FencingStep) { node, x->storage, action, all }, ret, err);

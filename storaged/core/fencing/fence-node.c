@@ -15,6 +15,7 @@
 #include "core/config/traits.h"
 #include "core/fencing/follow-up.h"
 #include "core/fencing/cutoff-parts.h"
+#include "core/fencing/locks.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/ha-store/store.h"
@@ -158,6 +159,18 @@ static void release_locks(Job *j, Roster *roster, const char *node, const StrLis
                 (void) sweep(j, &(Sweep) { roster, node, storages, unlock_storage, joined }, &why);
 }
 
+/* Under its other locks the node may be changing any storage. A failure only makes the locks last until they expire. */
+static void break_locks(Job *j, const char *node, const StrList *proven, bool is_complete)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = is_complete ? job_locks_break(j, node, &why) : 0;
+
+        for (size_t i = 0; !is_complete && r >= 0 && i < proven->n; i++)
+                r = job_locks_break_storage(j, node, proven->items[i], &why);
+        if (r < 0)
+                job_log(j, "the cluster locks of node %s have to expire: %s", node, why.text);
+}
+
 static int set_state(Job *j, Roster *roster, const char *node, const char *state, struct storaged_error *err)
 {
         int r = cutoff_enter(roster, node, state, err);
@@ -274,6 +287,7 @@ static int fence(Job *j, Roster *roster, const char *node, enum fence_kind kind,
         if (r < 0)
                 return r;
         release_locks(j, roster, node, &done);
+        break_locks(j, node, &done, done.n == storages.n);
         log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
         r = set_state(j, roster, node, done.n == storages.n ? "fenced" : "incomplete", err);
         if (r >= 0 && done.n < storages.n)

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What storaged asks of clusterfs to remove a lock before it has expired. Only clusterfs knows who holds one. */
+#include <stdint.h>
+
+#include <sys/ioctl.h>
+
+/*
+ * The request, on the open directory priv/lock. EBUSY: another node holds the lock, or its holder is a member of the
+ * cluster. EAGAIN: it was just renewed. ENOTTY, ENOSYS: the file system can't do this.
+ */
+typedef struct LockBreak {
+        uint32_t holder;     /* a node id; 0: any */
+        uint32_t is_dry_run; /* only tell whether it would be removed */
+        char name[256];
+} LockBreak;
+
+#define LOCK_BREAK_IOCTL _IOW(0xcf, 3, LockBreak)

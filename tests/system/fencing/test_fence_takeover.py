@@ -1,0 +1,74 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What a takeover waits for: the locks of a dead node, storages that fence at once, and the one proof of each."""
+import json
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from fencecase import FenceCase
+from harness import main, run, wait_until
+
+
+class Takeover(FenceCase):
+    arguments = ("--gone-after", "10")
+
+    def locks(self):
+        return set(os.listdir(self.n1.pve + "/priv/lock"))
+
+    def lose(self, n):
+        n.lose_power()
+        wait_until(lambda: n.name not in self.n1.online() and self.n1.is_writable(), f"{n.name} is lost", 60)
+
+    def test_locks_are_broken_once_their_holder_is_out_and_fenced(self):
+        self.hook()
+        self.n1.wait_unlocked()
+        for n, name in ((self.n3, "storage-sx"), (self.n3, "other"), (self.n2, "alive")):
+            os.mkdir(f"{n.pve}/priv/lock/{name}")
+        self.n1.d.pvesm("fence", "n3")
+        self.assertLessEqual({"storage-sx", "other", "alive"}, self.locks(), "n3 is a member")
+        os.mkdir(f"{self.n3.pve}/priv/lock/storaged-fence")
+        self.lose(self.n3)
+
+        self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
+        self.denied("broke cluster lock storage-sx of node n3", "fence", "n3")
+        self.assertEqual({"storage-sx", "other", "alive"} & self.locks(), {"other", "alive"}, "n3 may still write to plain")
+        self.n1.d.pvesm("remove", "plain")
+        self.assertIn("broke cluster lock other of node n3", self.n1.d.pvesm("fence", "n3").out)
+        self.assertEqual({"other", "alive"} & set(os.listdir(self.n2.pve + "/priv/lock")), {"alive"})
+        os.mkdir(f"{self.n1.pve}/priv/lock/other")
+
+    def test_servers_fence_at_once_and_each_one_export_after_another(self):
+        run("ip", "addr", "add", "10.77.0.253/24", "dev", "br0")
+        first = self.config.split("\n\n")[0] + "\n\n"
+        self.define(first + first.replace("sx", "same").replace("pve/x", "pve/same") +
+                    first.replace("sx", "far").replace("pve/x", "pve/far").replace(".254", ".253"), "far")
+        self.lose(self.n3)
+        self.hook(f'[ $1 = fence-export ] || exec echo done\nmkdir {self.tmp}/busy-$5 || exit 1\ntouch {self.tmp}/came-$5\n'
+                  f'timeout 30 sh -c "until [ -e {self.tmp}/came-10.77.0.253 -a -e {self.tmp}/came-10.77.0.254 ]; do sleep 0.1; done" || exit 1\n'
+                  f'sleep 0.5; rmdir {self.tmp}/busy-$5')
+        self.assertEqual(self.n1.d.pvesm("fence", "n3").out.count("fenced by export hook"), 3)
+
+    def test_time_proves_nothing_about_a_node_that_pauses(self):
+        self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
+        volumes = [self.n3.d.alloc("plain") for _ in range(3)]
+        for volume in volumes:
+            self.n3.d.pvesm("activate", volume)
+        self.n1.wait_unlocked()
+        self.lose(self.n3)
+        record = Path(self.n1.pve, "priv/storaged/ha/nodes/n3.json")
+        record.parent.mkdir(parents=True)
+
+        def take(volume, state, proof, storage):
+            record.write_text(json.dumps({"version": 1, "number": 1, "state": state, "proof": proof, "watchdog": 15, "can-fence": [storage]}))
+            return self.n1.d.pvesm("activate", volume, "--force", "--dead-node", "n3", check=False)
+
+        wait_until(lambda: take(volumes[0], "up", "none", "sx").rc == 0, "a node that resets itself is gone", 60, 1)
+        for state, proof in (("up", "none"), ("down", "watchdog")):
+            self.assertIn("node 'n3' may still be running", take(volumes[1], state, proof, "plain").err)
+        self.assertEqual(take(volumes[1], "down", "power", "plain").rc, 0)
+
+
+if __name__ == "__main__":
+    main()
