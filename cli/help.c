@@ -28,7 +28,7 @@ static const Subject subjects[] = {
         { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Activation", "activate, deactivate, holders, shared-volume, guest" },
-        { "Nodes", "fence, unfence, fencing, separate, ha-gate, ha-shutdown" },
+        { "Nodes", "fence, unfence, fencing, separate, ha, ha-gate, ha-shutdown" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Monitoring", "doctor, work, alarm, notify, monitor" },
         { "General", "config, cert, schema, apiinfo, version, help" },
@@ -101,7 +101,7 @@ static void print_summary(FILE *f, const Verb *v);
 static void print_overview(FILE *f)
 {
         (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
-        if (verb_get_program() == &pvecm_program) {
+        if (verb_get_program() == &pvecm_program || verb_get_program() == &ha_manager_program) {
                 VERB_EACH (v)
                         print_summary(f, v);
                 return;

@@ -258,6 +258,8 @@ const Program *verb_get_program(void)
 {
         if (str_eq(program_invocation_short_name, pvecm_program.name))
                 return &pvecm_program;
+        if (str_eq(program_invocation_short_name, ha_manager_program.name))
+                return &ha_manager_program;
         return str_eq(program_invocation_short_name, pveum_program.name) ? &pveum_program : &pvesm_program;
 }
 

@@ -79,7 +79,7 @@ typedef struct Program {
         const Alias *const *aliases; /* the same */
 } Program;
 
-extern const Program pvesm_program, pvecm_program, pveum_program;
+extern const Program pvesm_program, pvecm_program, pveum_program, ha_manager_program;
 /* storagectl, and any other name, has the commands of pvesm. */
 const Program *verb_get_program(void);
 

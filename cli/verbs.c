@@ -17,14 +17,15 @@ static const Param help_params[] = {
         P_END,
 };
 
-/* Of pvecm and pveum, which know no storage types. */
+/* Of pvecm, pveum and ha-manager, which know no storage types. */
 static const Verb help_verbs[] = { { "help", "Explain the commands.", help_params, .run = run_help }, { 0 } };
 
 static const Verb *const pvesm_verbs[] = { pve_verbs,    volume_verbs, move_verbs,    drain_verbs,    upload_verbs,
                                            manage_verbs, san_verbs,    ceph_verbs,    cluster_verbs,  separate_verbs,
                                            member_verbs, fence_verbs,  monitor_verbs, cert_verbs,     access_verbs,
-                                           login_verbs,  guest_verbs,  work_verbs,    ha_agent_verbs, NULL };
-static const Alias *const pvesm_aliases[] = { storage_aliases, access_aliases, NULL };
+                                           login_verbs,  guest_verbs,  work_verbs,    ha_agent_verbs, ha_verbs,
+                                           NULL };
+static const Alias *const pvesm_aliases[] = { storage_aliases, access_aliases, ha_aliases, NULL };
 
 const Program pvesm_program = { "pvesm", pvesm_verbs, pvesm_aliases };
 
@@ -37,3 +38,8 @@ static const Verb *const pveum_verbs[] = { access_verbs, login_verbs, ticket_ver
 static const Alias *const pveum_aliases[] = { access_aliases, pveum_only_aliases, NULL };
 
 const Program pveum_program = { "pveum", pveum_verbs, pveum_aliases };
+
+static const Verb *const ha_manager_tables[] = { ha_manager_verbs, help_verbs, NULL };
+static const Alias *const ha_manager_alias_tables[] = { ha_manager_aliases, NULL };
+
+const Program ha_manager_program = { "ha-manager", ha_manager_tables, ha_manager_alias_tables };

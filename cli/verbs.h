@@ -46,6 +46,7 @@ extern const Verb member_verbs[];
 extern const Verb cert_verbs[];
 extern const Verb fence_verbs[], monitor_verbs[];
 extern const Verb cluster_verbs[];
+extern const Verb ha_verbs[], ha_manager_verbs[];
 extern const Verb pvecm_member_verbs[], pvecm_only_verbs[], ticket_verbs[];
 
-extern const Alias storage_aliases[], access_aliases[], pveum_only_aliases[];
+extern const Alias storage_aliases[], access_aliases[], pveum_only_aliases[], ha_aliases[], ha_manager_aliases[];

@@ -4,7 +4,7 @@ CLI_LIB_OBJ := $(filter-out $(B)/obj/cli/main.o,$(CLI_SRC:%.c=$(B)/obj/%.o))
 $(B)/libcli.a: $(CLI_LIB_OBJ)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
-$(B)/pvesm.1 $(B)/pvecm.1 $(B)/pveum.1: $(B)/%.1: docs/man/%.1.in $(B)/% $(B)/pvesm
+$(B)/pvesm.1 $(B)/pvecm.1 $(B)/pveum.1 $(B)/ha-manager.1: $(B)/%.1: docs/man/%.1.in $(B)/% $(B)/pvesm
 	$(Q)$(B)/$* --dump-man > $@.commands
 	$(Q)sed -e '/^@COMMANDS@$$/{r $@.commands' -e 'd}' $< > $@
 
@@ -15,12 +15,12 @@ $(B)/pvesm.bash-completion: $(B)/pvesm
 $(B)/storagectl.bash-completion: $(B)/pvesm.bash-completion
 	$(Q)sed s/pvesm/storagectl/g $< > $@
 
-$(B)/pvecm.bash-completion $(B)/pveum.bash-completion: $(B)/%.bash-completion: $(B)/% $(B)/pvesm
+$(B)/pvecm.bash-completion $(B)/pveum.bash-completion $(B)/ha-manager.bash-completion: $(B)/%.bash-completion: $(B)/% $(B)/pvesm
 	$(Q)$< --dump-completion > $@
 	$(Q)sed -i s/pvesm/$*/g $@
 
 .PHONY: cli-docs
-cli-docs: $(B)/pvesm.1 $(B)/pvecm.1 $(B)/pveum.1 $(patsubst %,$(B)/%.bash-completion,pvesm pvecm pveum storagectl) ## manual pages and bash completion
+cli-docs: $(B)/pvesm.1 $(B)/pvecm.1 $(B)/pveum.1 $(B)/ha-manager.1 $(patsubst %,$(B)/%.bash-completion,ha-manager pvesm pvecm pveum storagectl) ## manual pages and bash completion
 
 # More specific than the Makefile's rule for tests/unit, so it wins.
 $(B)/tests/unit/cli/%: $(B)/obj/tests/unit/cli/%.o $(B)/libcli.a $(B)/libstoraged.a

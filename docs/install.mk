@@ -43,12 +43,15 @@ ifeq ($(wildcard $(DESTDIR)$(prefix)/share/perl5/PVE/Storage.pm),)
 	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pvesm
 	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pvecm
 	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pveum
+	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/ha-manager
 	install -m 0644 $(B)/pvecm.1 $(DESTDIR)$(mandir)/man1/pvecm.1
 	install -m 0644 $(B)/pveum.1 $(DESTDIR)$(mandir)/man1/pveum.1
+	install -m 0644 $(B)/ha-manager.1 $(DESTDIR)$(mandir)/man1/ha-manager.1
 	install -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/pvesm.1
 	install -D -m 0644 $(B)/pvesm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvesm
 	install -m 0644 $(B)/pvecm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvecm
 	install -m 0644 $(B)/pveum.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pveum
+	install -m 0644 $(B)/ha-manager.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/ha-manager
 endif
 	install -D -m 0644 $(B)/storagectl.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/storagectl
 	$(if $(MAN5),install -D -m 0644 -t $(DESTDIR)$(mandir)/man5 $(MAN5))

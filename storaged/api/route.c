@@ -14,14 +14,15 @@
 #include "wire/volname.h"
 
 static const Route *const tables[] = {
-        schema_routes,   storage_routes,       node_routes,     move_routes,     content_routes,  volume_routes,
-        task_routes,     scan_routes,          config_routes,   action_routes,   migrate_routes,  lun_routes,
-        ceph_routes,     drain_routes,         cluster_routes,  cert_routes,     vg_routes,       events_routes,
-        metrics_routes,  alarms_routes,        login_routes,    realm_routes,    tfa_routes,      keys_routes,
-        user_routes,     token_routes,         group_routes,    role_routes,     acl_routes,      pool_routes,
-        resource_routes, machine_routes,       transfer_routes, download_routes, separate_routes, fence_routes,
-        guest_routes,    guest_migrate_routes, member_routes,   manage_routes,   chain_routes,    claim_routes,
-        work_routes,     ha_agent_routes
+        schema_routes,   storage_routes, node_routes,          move_routes,     content_routes,
+        volume_routes,   task_routes,    scan_routes,          config_routes,   action_routes,
+        migrate_routes,  lun_routes,     ceph_routes,          drain_routes,    cluster_routes,
+        cert_routes,     vg_routes,      events_routes,        metrics_routes,  alarms_routes,
+        login_routes,    realm_routes,   tfa_routes,           keys_routes,     user_routes,
+        token_routes,    group_routes,   role_routes,          acl_routes,      pool_routes,
+        resource_routes, machine_routes, transfer_routes,      download_routes, separate_routes,
+        fence_routes,    guest_routes,   guest_migrate_routes, member_routes,   manage_routes,
+        chain_routes,    claim_routes,   work_routes,          ha_routes,       ha_agent_routes
 };
 
 /* The parameters in paths; each means the same in all routes. */
@@ -62,6 +63,12 @@ static const ParamSpec path_params[] = {
         { .name = "alarm", .flags = PARAM_REQUIRED, .max_length = 512, .description = "Id of an alarm." },
         { .name = "name", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of a notification target." },
         { "link", PARAM_INTEGER, PARAM_REQUIRED, 0, 7, .description = "Number of a link of Corosync." },
+        { .name = "sid",
+          .flags = PARAM_REQUIRED,
+          .max_length = 140,
+          .description = "HA resource: vm:ID or unit:NAME." },
+        { .name = "group", .flags = PARAM_REQUIRED, .max_length = 128, .description = "Name of an HA group." },
+        { .name = "rule", .flags = PARAM_REQUIRED, .max_length = 128, .description = "Name of an HA rule." },
         { .name = "osdid", .flags = PARAM_REQUIRED, .max_length = 16, .description = "Number of an OSD." },
         { .name = "flag", .flags = PARAM_REQUIRED, .max_length = 64, .description = "A flag of the OSD map." },
         { .name = "token",

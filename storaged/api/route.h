@@ -47,6 +47,7 @@ extern const Route guest_routes[], guest_migrate_routes[], ha_agent_routes[];
 extern const Route move_routes[];
 extern const Route chain_routes[], claim_routes[];
 extern const Route drain_routes[], work_routes[];
+extern const Route ha_routes[];
 extern const Route manage_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[], keys_routes[];
 extern const Route separate_routes[];

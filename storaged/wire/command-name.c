@@ -20,7 +20,7 @@ static const char members[] =
 static const char commands[] =
         " acl activate add alarm alloc apiinfo ceph cert cifsscan clone cluster config copy deactivate delsnapshot "
         "discard-upload doctor drain export extractconfig fence fence-status fencing free group guest health help "
-        "ha-gate ha-shutdown "
+        "ha ha-gate ha-shutdown "
         "holders import info iscsiscan list lun lvmscan lvmthinscan manage migrate monitor move moves nfsscan notes "
         "notify passwd path pool protect prune-backups rbd realm remove rename repair resize role rollback scan "
         "schema separate set share shared-disks shared-volume show snapshot snapshots status task template token "

@@ -8,7 +8,7 @@
 
 #define EDIT_FLAGS (SECTION_EDIT_SEPARATE | SECTION_EDIT_KEEP_COMMENTS)
 
-static const char *const nouns[HA_FILE_MAX] = { "resource", "ha group", "ha rule" };
+const char *const ha_file_nouns[HA_FILE_MAX] = { "resource", "ha group", "ha rule" };
 
 static bool is_section(const HaEdit *edit, const Section *s)
 {
@@ -59,8 +59,8 @@ static int add_pairs(const HaEdit *edit, StrBuf *b, struct storaged_error *err)
 static int check_type(const HaEdit *edit, const char *type, struct storaged_error *err)
 {
         if (edit->type && !str_eq(edit->type, type))
-                return error_set_param(err, -EINVAL, "type", "%s '%s' has the type %s, not %s", nouns[edit->file],
-                                       edit->id, type, edit->type);
+                return error_set_param(err, -EINVAL, "type", "%s '%s' has the type %s, not %s",
+                                       ha_file_nouns[edit->file], edit->id, type, edit->type);
         return 0;
 }
 
@@ -75,7 +75,8 @@ static int add_section(const HaEdit *edit, SectionEdit *e, struct storaged_error
         if (!copy)
                 return -ENOMEM;
         if (!type || !name || str_has_control(name) || str_has_control(type))
-                return error_set(err, -EINVAL, "a new %s needs a type, and a name of one line", nouns[edit->file]);
+                return error_set(err, -EINVAL, "a new %s needs a type, and a name of one line",
+                                 ha_file_nouns[edit->file]);
         return check_type(edit, type, err) ?: add_pairs(edit, section_edit_extend(e, NULL, type, name), err);
 }
 
@@ -105,9 +106,9 @@ static int edit_file(const HaEdit *edit, const char *text, StrBuf *ret, struct s
         if (r < 0)
                 return r;
         if (s && edit->kind == HA_EDIT_ADD)
-                return error_set(err, -EEXIST, "%s ID '%s' already defined", nouns[edit->file], edit->id);
+                return error_set(err, -EEXIST, "%s ID '%s' already defined", ha_file_nouns[edit->file], edit->id);
         if (!s && edit->kind != HA_EDIT_ADD)
-                return error_set(err, -ENOENT, "no such %s '%s'", nouns[edit->file], edit->id);
+                return error_set(err, -ENOENT, "no such %s '%s'", ha_file_nouns[edit->file], edit->id);
         if (edit->kind != HA_EDIT_REMOVE)
                 return (s ? set_section(edit, &e, s, err) : add_section(edit, &e, err)) ?: section_edit_finish(&e, ret);
         /* A duplicate would take its place. */

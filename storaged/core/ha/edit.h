@@ -17,6 +17,8 @@ typedef struct HaEdit {
         bool purges;       /* a removed resource also leaves the rules */
 } HaEdit;
 
+extern const char *const ha_file_nouns[HA_FILE_MAX]; /* as in the errors of Proxmox VE, which clients look for */
+
 /*
  * `texts` are the files that `policy` was made of. Appends their new texts to `ret`; write those that differ in the
  * order of the files. Refuses a change of which a part would be ignored, but never the removal of a resource.

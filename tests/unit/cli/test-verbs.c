@@ -267,7 +267,8 @@ static const char *judge(const Verb *v)
 {
         /* Words of Proxmox VE's other programs, and two that name a report. */
         static const char kept[] = "cluster create, cluster status, ceph status, separate status, user permissions, "
-                                   "token permissions, holders, notes, cluster updatecerts";
+                                   "token permissions, holders, notes, cluster updatecerts, ha status, ha groupremove, "
+                                   "ha rules list, ha rules add, ha rules set, ha rules remove";
         /* They end a state, and remove no object. */
         static const char ending[] = "unmark, undrain, unfence, unmanage, task stop, lun disallow, lun undo-setup";
         const char *space = strrchr(v->name, ' '), *action = space ? space + 1 : v->name;

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The state of high availability for people and clients; api/routes/ha.answers has the members. These append JSON. */
+#include "core/failover/view.h"
+
+/* The rows of Proxmox VE's status/current. 0 or -ENOMEM. */
+int ha_status_write(const Core *c, const HaView *v, StrBuf *b);
+/* Its status/manager_status. */
+void ha_manager_status_write(const Core *c, const HaView *v, StrBuf *b);
