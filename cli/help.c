@@ -31,7 +31,7 @@ static const Subject subjects[] = {
         { "Nodes", "fence, unfence, fencing, separate, ha, ha-gate, ha-shutdown" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Monitoring", "doctor, work, alarm, notify, monitor" },
-        { "General", "config, cert, schema, apiinfo, version, help" },
+        { "General", "config, option, cert, schema, apiinfo, version, help" },
 };
 
 /* The overview of pveum. */

@@ -59,7 +59,60 @@ static const Param limit_params[] = {
         P_NODE_END,
 };
 
+/* In the form that `option set` takes. */
+static void show_options(Cli *c, json_object *data)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        char buf[OUTPUT_CELL_SIZE];
+
+        (void) c;
+        strbuf_adds(&b, "");
+        if (!json_object_is_type(data, json_type_object))
+                return;
+        json_object_object_foreach (data, key, value) {
+                const char *separator = "";
+
+                strbuf_addf(&b, "%s: ", key);
+                if (!json_object_is_type(value, json_type_object)) {
+                        strbuf_addf(&b, "%s\n", output_scalar(value, buf));
+                        continue;
+                }
+                json_object_object_foreach (value, name, part) {
+                        strbuf_addf(&b, "%s%s=%s", separator, name, output_scalar(part, buf));
+                        separator = ",";
+                }
+                strbuf_addc(&b, '\n');
+        }
+        if (strbuf_error(&b) >= 0)
+                output_text(stdout, b.data);
+}
+
+static const Param option_params[] = {
+        { .name = "ha",
+          .complete = "shutdown_policy=conditional shutdown_policy=freeze shutdown_policy=failover "
+                      "shutdown_policy=migrate",
+          .text = "What happens to the HA guests of a node that shuts down, as shutdown_policy=migrate." },
+        { .name = "migration", .text = "How guests migrate: secure or insecure, and optionally ,network=CIDR." },
+        { .name = "bwlimit", .text = "Limits in KiB/s, as default=204800,migration=102400." },
+        { .name = "max_workers", .type = PARAM_INTEGER, .text = "Guests that migrate-all moves at a time." },
+        { .name = "delete", .type = PARAM_LIST, .text = "Options to delete." },
+        P_END,
+};
+
 const Verb cluster_verbs[] = {
+        { .name = "option list",
+          .text = "List the options of the cluster, from datacenter.cfg.",
+          .params = no_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = "/cluster/options",
+          .show = show_options },
+        { .name = "option set",
+          .text = "Set the options of migration and high availability.",
+          .params = option_params,
+          .flags = VERB_EXACT,
+          .method = "PUT",
+          .path = "/cluster/options" },
         { .name = "config check",
           .text = "Check a storage.cfg. The exit code is 0 if it is correct, 1 if there are warnings (storaged ignores "
                   "what it can't use), and 2 if it can't be read.",

@@ -149,7 +149,7 @@ static int run_maintenance(Cli *c)
         return r ?: cli_call(c, c->verb->method, path.data, &params, &a);
 }
 
-#define P_SID { .name = "sid", .flags = POS, .text = "Resource: vm:ID, unit:NAME, or a number." }
+#define P_SID { .name = "sid", .flags = POS, .text = "Resource: vm:ID or unit:NAME; the default type is vm." }
 #define P_GROUP { .name = "group", .flags = POS, .text = "Name of the group." }
 #define P_RULE { .name = "rule", .flags = POS, .text = "Name of the rule." }
 #define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "Name of the node." }

@@ -8,6 +8,9 @@
 #include "base/textfile.h"
 #include "wire/bwlimit.h"
 #include "wire/ha-config.h"
+#include "wire/network.h"
+
+#define USE_POLICY "use shutdown_policy= with conditional, freeze, failover or migrate"
 
 /* Values of the form "a=1,b=2". */
 static bool is_object(const char *key)
@@ -135,7 +138,7 @@ static const char *check_datacenter(const char *key, const char *value)
         enum ha_shutdown_policy policy;
 
         if (str_eq(key, "ha") && ha_shutdown_policy_parse(value, &policy) < 0)
-                return "use shutdown_policy= with conditional, freeze, failover or migrate";
+                return USE_POLICY;
         if (str_eq(key, "bwlimit") && !bwlimit_is_valid(value))
                 return "use a list like default=10240,move=5120, of clone, default, migration, move and restore";
         if (str_eq(key, "fencing") && (str_eq(value, "auto") || str_eq(value, "manual")))
@@ -148,3 +151,64 @@ static const char *check_datacenter(const char *key, const char *value)
 
 /* Proxmox VE reads indented lines, too. */
 const OptionsFormat datacenter_format = { .allows_indent = true, .check = check_datacenter };
+
+/* --- writing */
+
+static bool is_migration(const char *value)
+{
+        char copy[256], *rest = copy;
+        unsigned n_types = 0, n_networks = 0;
+
+        if ((size_t) snprintf(copy, sizeof(copy), "%s", value) >= sizeof(copy))
+                return false;
+        while (rest) {
+                const char *part = strsep(&rest, ","), *network = str_skip(part, "network=");
+                const char *type = str_skip(part, "type=") ?: part;
+
+                if (network && strchr(network, '/') && network_is_valid(network))
+                        n_networks++;
+                else if (str_eq(type, "secure") || str_eq(type, "insecure"))
+                        n_types++;
+                else
+                        return false;
+        }
+        return n_types <= 1 && n_networks <= 1;
+}
+
+/* Stricter than the reader, which skips what a later Proxmox VE may add. */
+const char *datacenter_judge(const char *key, const char *value)
+{
+        if (str_has_control(value))
+                return "remove its control characters";
+        if (str_eq(key, "migration") && !is_migration(value))
+                return "use secure or insecure, and optionally a network: secure,network=10.0.0.0/24";
+        if (str_eq(key, "ha") && (!str_skip(value, "shutdown_policy=") || strchr(value, ',')))
+                return USE_POLICY;
+        return check_datacenter(key, value);
+}
+
+static bool sets_any(const TextLine *line, const struct storaged_pair *pairs, size_t n_pairs)
+{
+        for (size_t i = 0; i < n_pairs; i++) {
+                const char *rest = str_skip(line->s + strspn(line->s, " \t"), pairs[i].key);
+
+                if (rest && *rest == ':')
+                        return true;
+        }
+        return false;
+}
+
+int datacenter_edit(const char *text, size_t len, const struct storaged_pair *pairs, size_t n_pairs, StrBuf *ret)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        int r = textfile_read(text, len, 0, &file);
+
+        strbuf_adds(ret, "");
+        for (size_t i = 0; r >= 0 && i < file.n_lines; i++)
+                if (!sets_any(&file.lines[i], pairs, n_pairs))
+                        strbuf_addf(ret, "%.*s\n", (int) file.lines[i].len, file.lines[i].s);
+        for (size_t i = 0; i < n_pairs; i++)
+                if (pairs[i].value)
+                        strbuf_addf(ret, "%s: %s\n", pairs[i].key, pairs[i].value);
+        return r < 0 ? r : strbuf_error(ret);
+}

@@ -7,6 +7,19 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+/* Whatever the file holds, what is set is read back. */
+static void check_edit(const char *text, size_t len)
+{
+        AUTO(strbuf_deinit) StrBuf edited = STRBUF_INIT;
+        AUTO(freep) char *value = strndup(text, len);
+        AUTO_JSON *options = NULL;
+
+        (void) datacenter_judge("migration", value);
+        assert(datacenter_edit(text, len, &(struct storaged_pair) { "bwlimit", "move=1" }, 1, &edited) == 0);
+        assert(datacenter_parse(edited.data, edited.len, &datacenter_format, &options, NULL) == 0);
+        assert(str_eq(json_get_string(options, "bwlimit"), "move=1"));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         AUTO_JSON *options = NULL;
@@ -19,5 +32,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         assert(json_is_utf8(text, strlen(text)));
         (void) bwlimit_find(json_get_string(options, "bwlimit"), "move", &rate);
         assert(rate <= INT64_MAX);
+        check_edit((const char *) data, size);
         return 0;
 }

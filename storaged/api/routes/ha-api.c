@@ -29,9 +29,13 @@ static void begin(Request *r, int (*run)(Job *j, void *data, json_object **ret, 
 static int get_id(const Request *r, enum ha_file file, char **ret, struct storaged_error *err)
 {
         const char *id = request_get(r, file == HA_FILE_RESOURCES ? "sid" : file == HA_FILE_GROUPS ? "group" : "rule");
+        AUTO(freep) char *typed = NULL;
 
+        /* Ansible sends only what follows the colon. */
         if (id && file == HA_FILE_RESOURCES)
-                return ha_resource_id_parse(id, ret, err);
+                return str_printf(&typed, "%s%s", strchr(id, ':') ? "" : "vm:", id) < 0
+                               ? error_oom(err)
+                               : ha_resource_id_parse(typed, ret, err);
         return id && str_set(ret, id) < 0 ? error_oom(err) : 0;
 }
 
@@ -51,6 +55,23 @@ static int run_read(Job *j, void *data, json_object **ret, struct storaged_error
         return n ?: job_ha_store_load(j, &s, err)
                 ?: ha_sections_write(&s, file, &(HaSectionFilter) { id, request_get(r, "type"), sid }, job_get_text(j),
                                      err);
+}
+
+static int check_delete(const Request *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList keys = STRLIST_INIT;
+
+        if (strlist_split(&keys, request_get(r, "delete") ?: "", ",; ") < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < keys.n; i++) {
+                const ParamSpec *p = r->route->params;
+
+                while (p->name && !str_eq(p->arg, keys.items[i]))
+                        p++;
+                if (!p->name)
+                        return error_set_param(err, -EINVAL, "delete", "no such option '%.64s'", keys.items[i]);
+        }
+        return 0;
 }
 
 static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -79,7 +100,7 @@ static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error
                 if (value)
                         pairs[edit.n_pairs++] = (struct storaged_pair) { p->arg, value };
         }
-        return n ?: job_ha_configure(j, &edit, err);
+        return n ?: check_delete(r, err) ?: job_ha_configure(j, &edit, err);
 }
 
 static void on_sections(Request *r)
@@ -196,7 +217,9 @@ static void list_index(Request *r)
 #define RULE_TYPE(flags_) TYPE(flags_, "node-affinity", "resource-affinity")
 
 static const ParamSpec resource_list[] = { TYPE(0, "vm", "ct", "unit"), { 0 } };
-static const ParamSpec resource_add[] = { ID("sid", "vm:ID, unit:NAME, or a number."), RESOURCE_KEYS, { 0 } };
+static const ParamSpec resource_add[] = { ID("sid", "vm:ID or unit:NAME; the default type is vm."),
+                                          RESOURCE_KEYS,
+                                          { 0 } };
 static const ParamSpec resource_set[] = { RESOURCE_KEYS, CHANGE, { 0 } };
 static const ParamSpec resource_remove[] = {
         { "purge", PARAM_BOOLEAN, .description = "Also remove it from the rules; default: 1." },

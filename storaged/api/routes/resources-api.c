@@ -4,7 +4,10 @@
 
 #include "access/access.h"
 #include "api/request.h"
+#include "base/macro.h"
 #include "core/config/options.h"
+#include "core/failover/status.h"
+#include "core/nodes/nodes.h"
 #include "core/storage/resources.h"
 #include "core/config/guest-files.h"
 #include "wire/json.h"
@@ -70,9 +73,24 @@ static void on_resources(void *userdata, const Reply *reply, const struct storag
                 request_reply(r, rows);
 }
 
+static int run_with_ha(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        JobCall *call = job_call_new(j, err, "asking the nodes");
+
+        if (!call)
+                return err->code;
+        resources_query(r->core, request_get(r, "type"), job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, ret, err) ?: job_ha_add_node_states(j, *ret, err);
+}
+
 static void list_resources(Request *r)
 {
-        resources_query(r->core, request_get(r, "type"), on_resources, r);
+        if (ha_is_used(r->core))
+                job_begin(r->core, &(JobSpec) { .name = "resources", .id = "", .run = run_with_ha, .data = r },
+                          on_resources, r);
+        else
+                resources_query(r->core, request_get(r, "type"), on_resources, r);
 }
 
 /* --- tasks */
@@ -137,6 +155,54 @@ static void get_options(Request *r)
 {
         job_begin(r->core, &(JobSpec) { .name = "options", .id = "", .run = run_options, .data = r }, request_on_reply,
                   r);
+}
+
+/* `delete` is the last row. */
+static const ParamSpec option_params[] = {
+        { .name = "ha", .description = "shutdown_policy= with conditional, freeze, failover or migrate." },
+        { .name = "migration", .description = "secure or insecure, and optionally ,network=CIDR." },
+        { .name = "bwlimit", .description = "Limits in KiB/s, as default=204800,migration=102400." },
+        { "max_workers", PARAM_INTEGER, 0, 1, 1024, .description = "Guests that migrate-all moves at a time." },
+        { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Options to delete." },
+        { 0 },
+};
+
+static int run_set_options(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        struct storaged_pair pairs[ELEMENTSOF(option_params)];
+        AUTO(strlist_deinit) StrList unset = STRLIST_INIT;
+        size_t n = 0;
+
+        (void) ret;
+        if (strlist_split(&unset, request_get(r, "delete") ?: "", ",; ") < 0)
+                return error_oom(err);
+        for (const ParamSpec *p = option_params; p[1].name; p++) {
+                const char *value = request_get(r, p->name);
+
+                if (value && strlist_has(&unset, p->name))
+                        return error_set_param(err, -EINVAL, "delete", "'%s' can't be set and deleted at once",
+                                               p->name);
+                if (value || strlist_has(&unset, p->name))
+                        pairs[n++] = (struct storaged_pair) { p->name, value };
+        }
+        for (size_t i = 0; i < unset.n; i++) {
+                const ParamSpec *p = option_params;
+
+                while (p[1].name && !str_eq(p->name, unset.items[i]))
+                        p++;
+                if (!p[1].name)
+                        return error_set_param(err, -EINVAL, "delete",
+                                               "storaged does not set the option '%.64s': edit datacenter.cfg",
+                                               unset.items[i]);
+        }
+        return node_check_quorum(r->core, NULL, err) ?: job_change_options(j, pairs, n, err);
+}
+
+static void set_options(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "options", .id = "", .run = run_set_options, .data = r },
+                  request_on_reply, r);
 }
 
 /* `data`: the first candidate, and the result. */
@@ -220,6 +286,8 @@ const Route resource_routes[] = {
           .description = "The running tasks of all nodes, then the latest 50 of each.", .handler = list_tasks },
         { "GET", "/cluster/options", .permission = PERMIT_FILTERED, .description = "The options in datacenter.cfg.",
           .handler = get_options },
+        { "PUT", "/cluster/options", option_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Sets the options of migration and high availability.", .handler = set_options },
         { "GET", "/cluster/nextid", next_id_params, .permission = PERMIT_USER,
           .description = "The lowest id that no guest's configuration has. It is not reserved.",
           .handler = get_next_id },

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "base/macro.h"
+#include "core/config/cluster-file.h"
 #include "core/job/aside.h"
 #include "wire/datacenter.h"
 
@@ -34,6 +36,33 @@ static int read_options(Core *c, void *ret, struct storaged_error *err)
 int job_read_options(Job *j, json_object **ret, struct storaged_error *err)
 {
         return job_aside(j, read_options, ret, err);
+}
+
+typedef struct Change {
+        const struct storaged_pair *pairs;
+        size_t n_pairs;
+} Change;
+
+static int edit(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+{
+        const Change *change = data;
+
+        (void) j;
+        return datacenter_edit(text, len, change->pairs, change->n_pairs, to) < 0 ? error_oom(err) : 0;
+}
+
+int job_change_options(Job *j, const struct storaged_pair *pairs, size_t n_pairs, struct storaged_error *err)
+{
+        static const ClusterFileType file = { "datacenter.cfg", "file-datacenter_cfg" };
+
+        for (const struct storaged_pair *p = pairs; p < pairs + n_pairs; p++) {
+                const char *reason = p->value ? datacenter_judge(p->key, p->value) : NULL;
+
+                if (reason)
+                        return error_set_param(err, -EINVAL, p->key, "invalid %s '%.100s': %s", p->key, p->value,
+                                               reason);
+        }
+        return job_edit_file(j, &file, edit, &(Change) { pairs, n_pairs }, err);
 }
 
 static void check_run(Aside *work)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The cluster's options in datacenter.cfg. storaged only reads them. */
+/* The cluster's options in datacenter.cfg. */
+#include <storaged/types.h>
+
 #include "core/job/duty.h"
 #include "core/job/job.h"
 
@@ -8,5 +10,7 @@
 int job_read_options(Job *j, json_object **ret, struct storaged_error *err);
 /* The same for work that is done aside: it blocks. */
 int options_read(Core *c, json_object **ret, struct storaged_error *err);
+/* Sets these options, and removes those whose value is NULL. Other lines stay. */
+int job_change_options(Job *j, const struct storaged_pair *pairs, size_t n_pairs, struct storaged_error *err);
 /* Logs what is ignored in datacenter.cfg. Nothing else would read that file before it is needed. */
 extern const Duty options_duty;

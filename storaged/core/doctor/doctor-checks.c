@@ -247,6 +247,8 @@ const DoctorCheck doctor_checks[] = {
         { "LUNs", check_luns },
         { "reservations", check_reservations },
         { "guests", check_guests },
+        { "HA setup", check_ha },
         { "Proxmox VE", check_pve },
+        { "Proxmox VE's HA", check_pve_ha },
         { 0 },
 };

@@ -6,6 +6,7 @@
 #include "core/config/config.h"
 #include "core/config/options.h"
 #include "core/doctor/doctor.h"
+#include "core/ha-store/store.h"
 #include "core/monitor/notify-file.h"
 #include "wire/json.h"
 
@@ -36,8 +37,13 @@ void check_config(Doctor *d)
         AUTO_JSON *options = NULL;
 
         /* These are read only when they are needed. Another check reports a cluster directory that fails. */
-        if (job_read_options(d->job, &options, &why) >= 0 && d->core->monitor)
-                (void) job_notify_file_read(d->job, &why);
+        if (job_read_options(d->job, &options, &why) >= 0) {
+                AUTO(ha_store_deinit) HaStore ha = { 0 };
+
+                if (d->core->monitor)
+                        (void) job_notify_file_read(d->job, &why);
+                (void) job_ha_store_load(d->job, &ha, &why);
+        }
         ignored_each(add_file, d);
         if (d->core->config->n_warnings == 0)
                 doctor_row(d, "ok", "CONFIG", NULL, NULL, "storage.cfg is valid; storages: %zu",

@@ -81,6 +81,12 @@ void doctor_drop_repeated_alarms(Doctor *d);
 /* doctor-pve.c */
 void check_pve(Doctor *d);
 
+/* doctor-ha.c */
+void check_ha(Doctor *d);
+
+/* doctor-pve-ha.c */
+void check_pve_ha(Doctor *d);
+
 /* doctor-guests.c */
 void check_guests(Doctor *d);
 

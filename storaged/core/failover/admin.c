@@ -107,9 +107,14 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         bool is_resource = edit->file == HA_FILE_RESOURCES, is_new = is_resource && edit->kind == HA_EDIT_ADD;
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
-        int r = is_new ? adopt(j, edit, err) : 0;
+        int r = (is_new ? adopt(j, edit, err) : 0) ?: job_ha_store_lock(j, &s, err);
 
-        r = r ?: job_ha_store_lock(j, &s, err) ?: apply(&s, edit, &t, err);
+        /* A damaged record must not keep a resource under HA. The files are read before the records. */
+        if (r == -EBADMSG && is_resource && edit->kind == HA_EDIT_REMOVE && s.policy.n_resources > 0) {
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+                r = 0;
+        }
+        r = r ?: apply(&s, edit, &t, err);
         if (r >= 0 && is_resource && edit->kind == HA_EDIT_SET)
                 r = check_set(&s, edit, err);
         if (r >= 0 && is_new)

@@ -7,11 +7,8 @@
 
 #include "base/macro.h"
 #include "cluster/membership.h"
-#include "core/members/conf.h"
 #include "core/nodes/everywhere.h"
 #include "core/pve/host.h"
-
-#define DEVICE_WAIT_MS 30000u /* the default of corosync-qdevice */
 
 static bool exists(const Core *c, const char *name)
 {
@@ -66,12 +63,10 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
 {
         const Core *c = job_get_core(j);
         AUTO(answers_deinit) Answers answers = { 0 };
-        AUTO_JSON *conf = NULL;
+        AUTO(roster_deinit) Roster roster = { 0 };
         HaSetupNode nodes[HA_NODES_MAX];
-        HaSetup setup = { nodes, (size_t) v->store.policy.n_nodes,
-                          .is_fencing_automatic = v->roster.options.is_automatic,
-                          .watchdog_s = v->roster.options.watchdog_s };
-        int r = job_conf_read_if_any(j, &conf, err);
+        HaSetup setup = { nodes, (size_t) v->store.policy.n_nodes };
+        int r = job_roster_load_as(j, true, &roster, err); /* also before the first resource */
 
         if (r < 0)
                 return r;
@@ -82,8 +77,8 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
                 return r;
         for (int i = 0; i < v->store.policy.n_nodes; i++)
                 nodes[i] = read_answer(v, i, &answers);
-        if (conf && coroconf_get_device(conf))
-                setup.device_wait_ms = coroconf_get_number(coroconf_get_device(conf), "sync_timeout", DEVICE_WAIT_MS);
+        setup.is_fencing_automatic = roster.options.is_automatic;
+        setup.fencing_error = roster.options.error;
         setup.is_cluster = membership_is_cluster(c->members);
         setup.split_option = membership_get_split_option(c->members);
         return ha_hazards_find(&setup, ret) < 0 ? error_oom(err) : 0;

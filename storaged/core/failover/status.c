@@ -4,8 +4,9 @@
 
 #include <time.h>
 
+#include "base/macro.h"
 #include "cluster/membership.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define TEXT_SIZE 512
 
@@ -173,13 +174,13 @@ static void begin_member(StrBuf *b, const char *key)
         jsonw_object_begin(b);
 }
 
-static const char *get_node_status(const HaView *v, int i)
+static const char *get_node_status(const HaNodeRecord *n, bool is_member)
 {
-        if (v->store.nodes[i].state == HA_NODE_DOWN)
+        if (n->state == HA_NODE_DOWN)
                 return "fence";
-        if (!v->node_facts[i].is_member)
+        if (!is_member)
                 return "unknown";
-        return v->store.nodes[i].is_in_maintenance ? "maintenance" : "online";
+        return n->is_in_maintenance ? "maintenance" : "online";
 }
 
 void ha_manager_status_write(const Core *c, const HaView *v, StrBuf *b)
@@ -197,7 +198,7 @@ void ha_manager_status_write(const Core *c, const HaView *v, StrBuf *b)
                 jsonw_add_uint(b, "timestamp", v->beat_s[v->manager]);
         begin_member(b, "node_status");
         for (int i = 0; i < p->n_nodes; i++)
-                jsonw_add_string(b, p->nodes[i], get_node_status(v, i));
+                jsonw_add_string(b, p->nodes[i], get_node_status(&v->store.nodes[i], v->node_facts[i].is_member));
         jsonw_object_end(b);
         begin_member(b, "service_status");
         for (int i = 0; i < p->n_resources; i++) {
@@ -220,4 +221,24 @@ void ha_manager_status_write(const Core *c, const HaView *v, StrBuf *b)
         }
         jsonw_object_end(b);
         jsonw_object_end(b);
+}
+
+int job_ha_add_node_states(Job *j, json_object *rows, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        json_object *row;
+
+        if (job_ha_store_load(j, &s, &ignored) < 0)
+                return job_check_stop(j, err);
+        for (size_t i = 0; (row = json_get_row(rows, i)); i++) {
+                bool is_online = str_eq(json_get_string(row, "status"), "online");
+                int node = str_eq(json_get_string(row, "type"), "node")
+                                   ? ha_policy_find_node(&s.policy, json_get_string(row, "node"))
+                                   : HA_NONE;
+
+                if (node != HA_NONE && json_add_string(row, "hastate", get_node_status(&s.nodes[node], is_online)) < 0)
+                        return error_oom(err);
+        }
+        return 0;
 }

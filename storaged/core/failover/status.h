@@ -7,3 +7,5 @@
 int ha_status_write(const Core *c, const HaView *v, StrBuf *b);
 /* Its status/manager_status. */
 void ha_manager_status_write(const Core *c, const HaView *v, StrBuf *b);
+/* Adds `hastate` to the nodes among the rows of /cluster/resources, unless the records can't be read. */
+int job_ha_add_node_states(Job *j, json_object *rows, struct storaged_error *err);

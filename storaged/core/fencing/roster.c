@@ -148,19 +148,19 @@ static int load(Core *c, void *data, struct storaged_error *err)
         return fenced_load(&c->paths, &r->fenced, err);
 }
 
-static void complete_options(const Core *c, FencingOptions *o)
+static void complete_options(const Core *c, bool has_ha, FencingOptions *o)
 {
         AutomaticFacts facts = { .gone_after_s = c->gone_after_s,
                                  .stall_usec = membership_get_stall_usec(c->members),
                                  .split_option = membership_get_split_option(c->members),
-                                 .has_ha = ha_is_used(c) };
+                                 .has_ha = has_ha };
 
         fencing_fill_defaults(facts.has_ha, facts.stall_usec, &o->watchdog_s, &o->delay_s);
         facts.watchdog_s = o->watchdog_s;
         o->is_automatic = o->is_automatic && fencing_may_be_automatic(&facts, o->error, sizeof(o->error));
 }
 
-int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
+int job_roster_load_as(Job *j, bool has_ha, Roster *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         size_t n = 0;
@@ -174,8 +174,13 @@ int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
                 if (strlist_adds(&ret->nodes, members[i].name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         r = job_aside(j, load, ret, err);
-        complete_options(c, &ret->options);
+        complete_options(c, has_ha, &ret->options);
         return r;
+}
+
+int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
+{
+        return job_roster_load_as(j, ha_is_used(job_get_core(j)), ret, err);
 }
 
 int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err)

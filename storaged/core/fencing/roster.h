@@ -33,6 +33,8 @@ extern const Duty fencing_options_duty;
 
 void roster_deinit(Roster *r);
 int job_roster_load(Job *j, Roster *ret, struct storaged_error *err);
+/* With the options as they would be with or without HA resources. */
+int job_roster_load_as(Job *j, bool has_ha, Roster *ret, struct storaged_error *err);
 /* The same under the cluster lock of fencing, which it keeps. */
 int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err);
 /* Writes `fenced`. */

@@ -209,6 +209,17 @@ static int load_nodes(const Paths *p, HaStore *s, struct storaged_error *err)
         return r;
 }
 
+static void report_ignored(const HaStore *s, enum ha_file file)
+{
+        AUTO(ignored_deinit) IgnoredLines all = { 0 };
+
+        VEC_EACH (line, &s->config.ignored[file])
+                (void) ignored_add(&all, line->line, "%s", line->text);
+        VEC_EACH (line, &s->policy.ignored[file])
+                (void) ignored_add(&all, line->line, "%s", line->text);
+        ignored_report(ha_file_names[file], &all);
+}
+
 static int load(Core *c, void *data, struct storaged_error *err)
 {
         const Loading *l = data;
@@ -223,6 +234,8 @@ static int load(Core *c, void *data, struct storaged_error *err)
                 r = ha_policy_init(&s->policy, &s->config, (const char *const *) s->names.items, s->names.n, err);
         if (r < 0)
                 return r;
+        for (enum ha_file i = 0; !l->only && i < HA_FILE_MAX; i++)
+                report_ignored(s, i);
         s->nodes = calloc(s->names.n + 1, sizeof(*s->nodes));
         s->can_fence = calloc(s->names.n + 1, sizeof(*s->can_fence));
         s->records = calloc((size_t) s->policy.n_resources + 1, sizeof(*s->records));

@@ -2,7 +2,6 @@
 /* Adding a resource is refused with the first hazard; doctor and the status show those that arise later. */
 #include "core/ha/hazard.h"
 
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -56,13 +55,10 @@ int ha_hazards_find(const HaSetup *s, HaHazards *ret)
                 r = add(ret, "HA_SPLIT_QUORUM", s->split_option,
                         "add a third node or a quorum device, and remove that option",
                         "with %s in corosync.conf, both sides of a split could run a guest", s->split_option);
-        if (r >= 0 && s->device_wait_ms >= s->watchdog_s * UINT64_C(1000))
-                r = add(ret, "HA_SLOW_QUORUM_DEVICE", "sync_timeout",
-                        "lower sync_timeout in corosync.conf, or raise watchdog-timeout in cluster.cfg",
-                        "the quorum device can hold up the cluster for %" PRIu64
-                        " ms, but the watchdog waits only %u s",
-                        s->device_wait_ms, s->watchdog_s);
-        if (r >= 0 && !s->is_fencing_automatic)
+        else if (!s->is_fencing_automatic && s->fencing_error[0])
+                r = add(ret, "HA_FENCING_MANUAL", "cluster.cfg", "correct that file", "fencing is not automatic: %s",
+                        s->fencing_error);
+        else if (!s->is_fencing_automatic)
                 r = add(ret, "HA_FENCING_MANUAL", "cluster.cfg", "write 'fencing: auto' into cluster.cfg",
                         "fencing is not automatic");
         for (size_t i = 0; r >= 0 && i < s->n_nodes; i++)

@@ -2,7 +2,6 @@
 #pragma once
 /* The setups in which high availability can't be safe. Pure. */
 #include <stdbool.h>
-#include <stdint.h>
 
 #include "base/vec.h"
 
@@ -21,13 +20,12 @@ typedef struct HaSetup {
         size_t n_nodes;
         bool is_cluster, is_fencing_automatic;
         const char *split_option; /* membership_get_split_option() */
-        unsigned watchdog_s;
-        uint64_t device_wait_ms; /* the sync_timeout of a quorum device; 0: there is none */
+        const char *fencing_error; /* why `fencing: auto` is not in force, as with too short a timeout; or "" */
 } HaSetup;
 
 typedef struct HaHazard {
         const char *code; /* of doctor */
-        char object[64], text[256], action[160];
+        char object[64], text[320], action[160];
 } HaHazard;
 
 typedef VEC(HaHazard) HaHazards;

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Is high availability ready for the failure of a node? What has already gone wrong is in the list of problems. */
+#include "core/config/options.h"
+#include "core/doctor/doctor.h"
+#include "core/failover/outlook.h"
+#include "core/ha-store/store.h"
+#include "wire/json-rows.h"
+
+static void report_failure(Doctor *d, json_object *failure)
+{
+        const char *node = json_get_string(failure, "nodes");
+        json_object *fate, *first = NULL;
+        char action[320], others[48] = "";
+        size_t n_lost = 0;
+
+        for (size_t i = 0; (fate = json_get_row(json_get(failure, "resources"), i)); i++)
+                if (json_get_int(fate, "lost", 0) && n_lost++ == 0)
+                        first = fate;
+        if (!first)
+                return;
+        if (n_lost > 1)
+                (void) snprintf(others, sizeof(others), " and %zu more", n_lost - 1);
+        (void) snprintf(action, sizeof(action), "see `pvesm ha plan --fail %s`", node);
+        doctor_row(d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
+                   "if node '%s' failed, %s%s would not restart: %s", node, json_get_string(first, "sid"), others,
+                   json_get_string(first, "reason") ?: "no node can take it");
+}
+
+static int report_outlook(Doctor *d, struct storaged_error *err)
+{
+        AUTO_JSON *outlook = NULL, *options = NULL;
+        int r = job_ha_outlook(d->job, NULL, &outlook, err) ?: job_read_options(d->job, &options, err);
+        json_object *row;
+
+        for (size_t i = 0; (row = json_get_row(json_get(outlook, "problems"), i)); i++)
+                doctor_row(d, "error", json_get_string(row, "code"), json_get_string(row, "object"),
+                           json_get_string(row, "action"), "%s", json_get_string(row, "summary"));
+        for (size_t i = 0; (row = json_get_row(json_get(outlook, "failures"), i)); i++)
+                report_failure(d, row);
+        if (json_get_int(outlook, "ready", 0))
+                doctor_row(d, "ok", "HA_READY", NULL, NULL, "%s", json_get_string(outlook, "summary"));
+        if (json_get(options, "crs"))
+                doctor_row(d, "info", "HA_CRS_UNUSED", "datacenter.cfg", NULL,
+                           "'crs' is not used: guests are placed by their rules, storages, memory and number");
+        return r;
+}
+
+void check_ha(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (ha_is_used(d->core) && report_outlook(d, &err) < 0)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+}
