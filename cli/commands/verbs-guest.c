@@ -140,6 +140,7 @@ static const Param migrate_params[] = {
         { .name = "guest", .flags = POS, .text = "Name of a libvirt guest on any node." },
         { .name = "target", .flags = POS, .complete = "node", .text = "Target node." },
         { .name = "online", .type = PARAM_BOOLEAN, .text = "Migrate it live if it runs." },
+        { .name = "force", .type = PARAM_BOOLEAN, .text = "Also if it uses devices of its node." },
         P_MIGRATION,
         P_NODE_END,
 };

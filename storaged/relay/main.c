@@ -29,8 +29,6 @@
 
 enum channel { CHANNEL_LIBVIRT, CHANNEL_MEMORY, CHANNEL_MAX };
 
-static const char *const socket_names[CHANNEL_MAX] = { "libvirt", "qemu/memory" };
-
 /* The first bytes of a connection. */
 typedef struct Greeting {
         char id[39];
@@ -39,7 +37,8 @@ typedef struct Greeting {
 
 typedef struct Relay {
         const char *id, *uuid, *address;
-        const char *libvirt_socket; /* NULL on the source */
+        const char *libvirt_socket;       /* NULL on the source */
+        const char *sockets[CHANNEL_MAX]; /* in the directory */
         unsigned port;
         TunnelKeys keys;
         struct pollfd listeners[CHANNEL_MAX]; /* the target has only the first */
@@ -101,7 +100,7 @@ static int connect_near(const Relay *r, enum channel channel)
 {
         AUTO(closep)
         int fd = channel == CHANNEL_LIBVIRT ? open(r->libvirt_socket, O_PATH | O_CLOEXEC)
-                                            : open(socket_names[channel], O_PATH | O_CLOEXEC | O_NOFOLLOW);
+                                            : open(r->sockets[channel], O_PATH | O_CLOEXEC | O_NOFOLLOW);
         char path[32];
 
         if (fd < 0)
@@ -223,10 +222,10 @@ static int listen_on_target(Relay *r, struct storaged_error *err)
 static int listen_on_source(Relay *r, struct storaged_error *err)
 {
         for (enum channel i = 0; i < CHANNEL_MAX; i++) {
-                int fd = r->listeners[i].fd = open_unix(socket_names[i], true);
+                int fd = r->listeners[i].fd = open_unix(r->sockets[i], true);
 
                 if (fd < 0)
-                        return error_set(err, fd, "can't create the socket %s: %s", socket_names[i], strerror(-fd));
+                        return error_set(err, fd, "can't create the socket %s: %s", r->sockets[i], strerror(-fd));
         }
         return 0;
 }
@@ -242,8 +241,10 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
         relay.uuid = json_get_string(args, "uuid");
         relay.address = json_get_string(args, "address");
         relay.libvirt_socket = json_get_string(args, "libvirt");
+        relay.sockets[CHANNEL_LIBVIRT] = "libvirt";
+        relay.sockets[CHANNEL_MEMORY] = json_get_string(args, "memory");
         relay.port = (unsigned) json_get_uint(args, "port", 0);
-        if (!str_eq(op, "relay") || !relay.id || !relay.uuid || !relay.address)
+        if (!str_eq(op, "relay") || !relay.id || !relay.uuid || !relay.address || !relay.sockets[CHANNEL_MEMORY])
                 return error_set(err, -EOPNOTSUPP, "storaged-relay has no operation '%s' with these arguments", op);
         if (chdir(directory) < 0)
                 return error_set(err, -errno, "can't enter %s: %m", directory);

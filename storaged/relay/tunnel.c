@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <sys/socket.h>
 
+#include "base/fault.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "wire/libvirt-rpc.h"
@@ -174,6 +175,7 @@ static int copy_calls_in(Tunnel *t, const char *uuid)
                         return -EPERM;
                 if (fs_write_all(t->near, message, size) < 0)
                         break;
+                (void) fault_point("migration.relay.call");
         }
         return -ECONNRESET;
 }

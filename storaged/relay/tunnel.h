@@ -18,12 +18,6 @@ typedef struct Tunnel {
         gnutls_session_t session;
 } Tunnel;
 
-#define TUNNEL_INIT                           \
-        (Tunnel)                              \
-        {                                     \
-                .far = -EBADF, .near = -EBADF \
-        }
-
 void tunnel_deinit(Tunnel *t);
 int tunnel_shake_hands(Tunnel *t, const TunnelKeys *keys, bool is_server, struct storaged_error *err);
 /* These transfer exactly `size` bytes. */

@@ -3,7 +3,7 @@
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm rbd
-                                     copy copylab mirror
+                                     copy copylab mirror guestmigrate
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
@@ -336,6 +336,10 @@ class Bench:
         import mirror_figures  # pylint: disable=import-outside-toplevel
         mirror_figures.figures(self, record)
 
+    def guestmigrate(self):
+        import guest_migrate_figures  # pylint: disable=import-outside-toplevel
+        guest_migrate_figures.figures(self, record)
+
     def copy(self):
         import copy_figures  # pylint: disable=import-outside-toplevel
         copy_figures.figures(self, record)
@@ -373,7 +377,7 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd", "copy", "copylab", "mirror"]
+             "login", "lvm", "rbd", "copy", "copylab", "mirror", "guestmigrate"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))

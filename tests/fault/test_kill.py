@@ -31,6 +31,7 @@ def named_steps():
     elsewhere += ("move.", "drain.", "guest.", "member.", "join.", "rotate.", "isolate.", "separate.", "cutoff.")
     elsewhere += ("dir.chain.", "manage.", "backup.")  # test_chain_live, test_manage, test_restore
     elsewhere += ("ha.manager.",)  # test_failover
+    elsewhere += ("migration.",)  # test_guest_migrate_kill
     return sorted(s for s in found if not s.startswith(elsewhere))
 
 

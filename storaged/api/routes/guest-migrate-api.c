@@ -4,6 +4,7 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "core/migration/command.h"
+#include "core/migration/preconditions.h"
 #include "core/migration/receive.h"
 #include "wire/json.h"
 
@@ -37,6 +38,7 @@ static MigrationRequest read_request(const Request *r, const char *guest, bool i
                                     .network = request_get(r, "migration_network"),
                                     .user = r->user,
                                     .is_online = is_online,
+                                    .is_forced = params_get_bool(&r->params, "force", false),
                                     .has_bwlimit = request_get(r, "bwlimit"),
                                     .bwlimit_kib = (uint64_t) params_get_int(&r->params, "bwlimit", 0) };
 }
@@ -59,6 +61,11 @@ static void migrate_all(Request *r)
         int64_t n = params_get_int(&r->params, "max-workers", params_get_int(&r->params, "maxworkers", 0));
 
         migration_start_all(r->core, &request, (unsigned) n, request_on_reply, r);
+}
+
+static void get_preconditions(Request *r)
+{
+        preconditions_get(r->core, request_get(r, "guest"), request_get(r, "target"), request_on_reply, r);
 }
 
 static void list(Request *r)
@@ -108,9 +115,17 @@ static const char *const types[] = { "secure", "insecure", NULL };
 static const ParamSpec one_params[] = {
         COMMON_PARAMS,
         { .name = "online", .type = PARAM_BOOLEAN, .description = "Migrate it live if it runs." },
-        { .name = "force", .type = PARAM_BOOLEAN, .flags = PARAM_ROOT, .description = "Has no effect." },
+        { .name = "force",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_ROOT,
+          .description = "Also if it uses devices of its node." },
         { .name = "with-conntrack-state", .type = PARAM_BOOLEAN, .description = "Has no effect." },
         { .name = "targetstorage", .description = "Is refused: a migration copies no disks." },
+        { 0 },
+};
+
+static const ParamSpec precondition_params[] = {
+        { .name = "target", .type = PARAM_NAME, .max_length = 63, .description = "Only this node." },
         { 0 },
 };
 
@@ -141,6 +156,10 @@ static const ParamSpec receive_params[] = {
 };
 
 const Route guest_migrate_routes[] = {
+        { "GET", "/nodes/{node}/qemu/{guest}/migrate", precondition_params,
+          .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate; for a guest with a name, on /vms"),
+          .description = "The nodes that a guest's disks and devices allow it to migrate to.",
+          .handler = get_preconditions },
         { "POST", "/nodes/{node}/qemu/{guest}/migrate", one_params,
           .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate; for a guest with a name, on /vms"),
           .description = "Migrates a libvirt guest to another node.", .handler = migrate_one },

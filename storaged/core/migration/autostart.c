@@ -58,15 +58,7 @@ static bool has_link(const StrList *links, const char *name)
         return false;
 }
 
-static bool has_volumes(const Guest *g)
-{
-        GUEST_EACH_NEED (need, g)
-                if (need->volid)
-                        return true;
-        return false;
-}
-
-/* 1 if it is ours to start. One without volumes is libvirt's, unless that has failed. */
+/* 1 if it is ours to start. One that has run since the boot is not. */
 static int is_due(Job *j, const Guest *g, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -74,7 +66,7 @@ static int is_due(Job *j, const Guest *g, struct storaged_error *err)
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
-        if (d.is_active || !d.has_autostart || (!has_volumes(g) && d.end != DOMAIN_END_UNKNOWN))
+        if (d.is_active || !d.has_autostart || (d.end != DOMAIN_END_UNKNOWN && d.end != DOMAIN_END_SAVED))
                 return 0;
         r = migration_get_manager()->has(j, g->name, err);
         return r < 0 ? r : !r;

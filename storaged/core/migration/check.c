@@ -5,6 +5,7 @@
 #include "core/guest/inventory.h"
 #include "core/guest/migration.h"
 #include "core/migration/parts.h"
+#include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/stream.h"
 
@@ -116,24 +117,44 @@ const Guest *migration_find_guest(const Inventory *guests, const char *name)
         return inventory_find_named(guests, name);
 }
 
-int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err)
+int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err)
 {
         const InventoryQuery q = { .depth = INVENTORY_ALL, .with_layers = true };
-        AUTO(inventory_deinit) Inventory guests = { 0 };
-        Core *c = job_get_core(j);
-        int r = migration_check_target(c, request->target, err) ?: job_inventory_here(j, &q, &guests, err);
-        const Guest *g = r < 0 ? NULL : migration_find_guest(&guests, request->guest);
+        int r = job_inventory_here(j, &q, guests, err);
 
         if (r < 0)
                 return r;
-        if (!g)
-                return error_set(err, -ENOENT, "node %s has no such guest: see 'pvesm guest list'", c->node);
-        r = check_owner(g, request, err);
+        *ret = migration_find_guest(guests, name);
+        return *ret ? 0
+                    : error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
+                                job_get_core(j)->node, name);
+}
+
+int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *request, Migration *ret,
+                              struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r = migration_check_target(c, request->target, err) ?: check_owner(g, request, err);
+
         if (r >= 0)
                 r = migration_check_alone(c, g->name, err);
         if (r >= 0)
                 r = check_release(j, request->target, err);
         if (r >= 0)
                 r = job_migrate_check_disks(j, g, request->target, err);
-        return r < 0 ? r : fill_journal(j, g, request->target, ret, err);
+        if (r >= 0)
+                r = fill_journal(j, g, request->target, ret, err);
+        if (r >= 0 && !request->is_forced && migration_count_host_devices(ret->xml) > 0)
+                return error_set(err, -EXDEV, "it uses devices of node %s: detach them, or use --force", c->node);
+        return r;
+}
+
+int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        const Guest *g = NULL;
+        int r = migration_check_target(job_get_core(j), request->target, err)
+                        ?: job_migration_find(j, request->guest, &guests, &g, err);
+
+        return r < 0 ? r : job_migration_check_guest(j, g, request, ret, err);
 }

@@ -15,6 +15,7 @@ typedef struct MigrationRequest {
         const char *network; /* CIDR */
         const char *user;    /* NULL: root@pam */
         bool is_online;      /* without it, a running guest is refused */
+        bool is_forced;      /* without it, a guest with devices of this node is refused */
         bool has_bwlimit;
         uint64_t bwlimit_kib; /* 0: none */
 } MigrationRequest;

@@ -34,7 +34,12 @@ int job_migration_revive(Job *j, const Migration *m, bool *ret_is_active, struct
 int migration_check_target(const Core *c, const char *target, struct storaged_error *err);
 /* By its UUID, id or name. Borrowed, or NULL. */
 const Guest *migration_find_guest(const Inventory *guests, const char *name);
-/* Finds the guest, and fills a zeroed journal if nothing on this node stands in the way. */
+/* Reads the guests of this node; *ret is one of them. */
+int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err);
+/* Fills a zeroed journal if nothing on this node stands in the way. */
+int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *request, Migration *ret,
+                              struct storaged_error *err);
+/* Both of these. */
 int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err);
 
 /* --- send.c, receive.c. For the duty, under the journal's lock: 0 once it is gone, else DUTY_E_AGAIN or an error. */

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/macro.h"
 #include "core/job/helper.h"
+#include "core/migration/rules.h"
 #include "core/nodes/links.h"
 #include "wire/json.h"
 
@@ -53,8 +54,11 @@ static int make_args(Core *c, const Migration *m, const RelaySpec *spec, json_ob
 {
         AUTO(freep) char *directory = get_path(c, m, "");
         const LinkCerts own = links_get_certs(c->links);
+        char memory[MIGRATION_SOCKET_SIZE];
 
-        if (!directory || json_add_string(args, "directory", directory) < 0 || json_add_string(args, "id", m->id) < 0 ||
+        migration_name_socket(m->name, memory);
+        if (!directory || json_add_string(args, "memory", memory) < 0 ||
+            json_add_string(args, "directory", directory) < 0 || json_add_string(args, "id", m->id) < 0 ||
             json_add_string(args, "uuid", m->uuid) < 0 || json_add_string(args, "address", spec->address) < 0 ||
             json_add_uint(args, "port", spec->port) < 0 || json_add_string(args, "cert", own.cert) < 0 ||
             json_add_string(args, "key", own.key) < 0 || json_add_string(args, "peer", spec->peer) < 0 ||

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Starts and ends a migration's storaged-relay. It works in /run/storaged/relay/ID, which has its sockets `libvirt` and
- * `qemu/memory`, and runs while the file `running` exists there.
+ * Starts and ends a migration's storaged-relay. It works in RELAY_DIRECTORY/ID, which has its sockets for libvirt and
+ * for the memory, and runs while the file `running` exists there.
  */
 #include "core/migration/journal.h"
 
 /* As libvirt sees it; it must be the same on both nodes. */
-#define RELAY_DIRECTORY "/run/storaged/relay"
+#define RELAY_DIRECTORY "/run/libvirt/storaged"
 
 typedef struct RelaySpec {
         const char *peer;    /* the other node's certificate */

@@ -23,6 +23,30 @@ bool migration_restarts(enum domain_end end)
         return end != DOMAIN_END_SHUTDOWN && end != DOMAIN_END_DESTROYED && end != DOMAIN_END_SAVED;
 }
 
+size_t migration_count_host_devices(const char *xml)
+{
+        static const char *const tags[] = { "<hostdev ", "<interface type='hostdev'" };
+        size_t n = 0;
+
+        for (size_t i = 0; i < ELEMENTSOF(tags); i++)
+                for (const char *p = strstr(xml, tags[i]); p; p = strstr(p + 1, tags[i]))
+                        n++;
+        return n;
+}
+
+/*
+ * libvirt's AppArmor profile for a guest allows a name that ends like this anywhere below /run/libvirt, and only to
+ * that guest. Other characters would change the meaning of a URI.
+ */
+void migration_name_socket(const char *guest, char ret[static MIGRATION_SOCKET_SIZE])
+{
+        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+
+        if (guest[strspn(guest, plain)] ||
+            snprintf(ret, MIGRATION_SOCKET_SIZE, "qemu/m.tunnelmigrate.dest.%s", guest) >= MIGRATION_SOCKET_SIZE)
+                (void) snprintf(ret, MIGRATION_SOCKET_SIZE, "qemu/memory");
+}
+
 int migration_choose_route(const MigrationRequest *request, json_object *options, MigrationRoute *ret,
                            struct storaged_error *err)
 {

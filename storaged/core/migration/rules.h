@@ -18,6 +18,15 @@ enum source_verdict migration_judge(const SourceFacts *f);
 /* Whether a guest that ran before its migration is started afresh, now that it is not active. */
 bool migration_restarts(enum domain_end end);
 
+/* How many devices of its node a definition, as libvirt prints it, passes through. */
+size_t migration_count_host_devices(const char *xml);
+
+/* With RELAY_DIRECTORY and the id, it fits into the address of a socket. */
+#define MIGRATION_SOCKET_SIZE 68
+
+/* The socket for the guest's memory, in the relay's directory. */
+void migration_name_socket(const char *guest, char ret[static MIGRATION_SOCKET_SIZE]);
+
 typedef struct MigrationRoute {
         bool is_secure;
         const char *network; /* borrowed; NULL: that of the cluster */

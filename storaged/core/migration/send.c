@@ -74,9 +74,11 @@ static int add_uris(const Migration *m, const char *address, bool is_secure, jso
 {
         AUTO(freep) char *uri = NULL, *memory = NULL;
         int r = str_printf(&uri, "qemu+unix:///system?socket=" RELAY_DIRECTORY "/%s/libvirt", m->id);
+        char name[MIGRATION_SOCKET_SIZE];
 
+        migration_name_socket(m->name, name);
         if (r >= 0)
-                r = is_secure ? str_printf(&memory, "unix://" RELAY_DIRECTORY "/%s/qemu/memory", m->id)
+                r = is_secure ? str_printf(&memory, "unix://" RELAY_DIRECTORY "/%s/%s", m->id, name)
                               : str_printf(&memory, strchr(address, ':') ? "tcp://[%s]" : "tcp://%s", address);
         if (r < 0 || json_add_string(args, "uri", uri) < 0 || json_add_string(args, "memory", memory) < 0)
                 return -ENOMEM;

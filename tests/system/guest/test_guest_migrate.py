@@ -1,32 +1,215 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""`pvesm guest migrate` between two real libvirtd."""
+"""`pvesm guest migrate` between two real libvirtd, and the start of guests after a boot."""
 import os
+import pathlib
+import re
+import subprocess
 import sys
-import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from cluster import cluster_is_possible
-from harness import IS_ASAN, main
-from libvirtd import has_libvirt
+from cluster import timed
+from harness import MiB, die_with_parent, main, run, wait_until
+from libvirtd import PATIENCE
 from migrating import Migrating
+from release import first_release
+
+USB = "<hostdev mode='subsystem' type='usb'><source><address bus='9' device='9'/></source></hostdev>"
+
+LISTENER = """
+import socket, sys
+s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
+s.setsockopt(socket.SOL_SOCKET, 33, 64 << 20)  # SO_RCVBUFFORCE
+s.bind(("eth1", 3))  # all protocols
+with open(sys.argv[1], "wb", 0) as f:
+    print(flush=True)
+    while True:
+        f.write(s.recv(1 << 17))
+"""
 
 
-@unittest.skipUnless(cluster_is_possible() and has_libvirt(), "needs root, corosync, libvirtd, virsh and qemu-system-x86_64")
-@unittest.skipIf(IS_ASAN, "not under a sanitizer")
 class GuestMigrate(Migrating):
+    def migrate(self, *words, check=True):
+        return self.n1.d.pvesm("guest", "migrate", *words, check=check, timeout=PATIENCE)
+
+    def assert_refused(self, text, *words):
+        r = self.migrate(*words, check=False)
+        self.assertNotEqual(r.rc, 0, repr(r))
+        self.assertIn(text, r.out + r.err)
+
     def test_a_guest_moves_offline_and_online(self):
         n1, n2 = self.n1, self.n2
         self.add_guest()
         self.virsh(n1, "autostart", "web")
-        n1.d.pvesm("guest", "migrate", "web", "n2")
+        self.migrate("web", "n2")
         self.assertEqual(self.states(), ["", "shut off"])
         self.virsh(n2, "start", "web")
-        self.assertIn(", encrypted", n1.d.pvesm("guest", "migrate", "web", "n1", "--online").out)
+        self.assertIn(", encrypted", self.migrate("web", "n1", "--online").out)
         self.assert_runs_on(n1)
-        self.assertIn("not encrypted", n1.d.pvesm("guest", "migrate", "web", "n2", "--online", "--migration_type", "insecure").out)
+        self.assertEqual(self.virsh(n1, "list", "--autostart", "--name").out.split(), ["web"])
+        self.virsh(n1, "suspend", "web")
+        self.migrate("web", "n2", "--online")
+        self.assertEqual(self.states(), ["", "paused"])
+        self.virsh(n2, "resume", "web")
         self.assert_runs_on(n2)
-        self.assertEqual(self.virsh(n2, "list", "--autostart", "--name").out.split(), ["web"])
+        self.assertEqual(self.boots(), 1)
+        self.add_guest("brief", "create")
+        self.migrate("brief", "n2", "--online")
+        self.assert_runs_on(n2, "brief")
+        self.assertEqual(self.virsh(n2, "list", "--transient", "--name").out.split(), ["brief"])
+
+    def migrate_and_listen(self, node, *words):
+        """(what came over the second network, its log)"""
+        capture = pathlib.Path(self.tmp, "capture")
+        with subprocess.Popen(["ip", "netns", "exec", "n1", sys.executable, "-c", LISTENER, str(capture)], stdout=subprocess.PIPE,
+                              preexec_fn=die_with_parent) as p:
+            try:
+                p.stdout.readline()
+                log = self.migrate("web", node.name, "--online", *words).out
+            finally:
+                p.kill()
+        self.assert_runs_on(node)
+        return capture.read_bytes(), log
+
+    def test_datacenter_cfg_is_obeyed_and_options_override_it(self):
+        run("ip", "-n", "n1", "link", "add", "eth1", "type", "veth", "peer", "name", "eth1", "netns", "n2")
+        for n in self.nodes:
+            run("ip", "-n", n.name, "addr", "add", f"10.78.0.{n.id}/24", "dev", "eth1")
+            run("ip", "-n", n.name, "link", "set", "eth1", "up")
+        self.start_guest(filled=4)
+        mark = pathlib.Path(self.tmp, "memory-web").read_bytes()[:32]
+        options = pathlib.Path(self.shared, "datacenter.cfg")
+        options.write_text("migration: insecure,network=10.78.0.0/24\nbwlimit: migration=1024\n", "ascii")
+        seconds, (wire, log) = timed(lambda: self.migrate_and_listen(self.n2))
+        self.assertTrue(mark in wire)
+        self.assertIn("limited to 1 MiB/s", log)
+        self.assertGreater(seconds, 3.5)
+        wire, log = self.migrate_and_listen(self.n1, "--migration_type", "secure", "--bwlimit", "0")
+        self.assertEqual((mark in wire, len(wire) > MiB, "limited" in log), (False, True, False))
+        options.write_text("migration: secure,network=10.78.0.0/24\n", "ascii")
+        wire, log = self.migrate_and_listen(self.n2, "--migration_network", "10.77.0.0/24", "--migration_type", "insecure", "--bwlimit", "8192")
+        self.assertLess(len(wire), MiB)
+        self.assertRegex(log, r"(?s)limited to 8 MiB/s.*10\.77\.0\.2, not encrypted")
+        self.assert_refused("no address in the migration network", "web", "n1", "--online", "--migration_network", "10.79.0.0/24")
+        self.assert_refused("several addresses", "web", "n1", "--online", "--migration_network", "10.0.0.0/8")
+        self.assert_runs_on(self.n2)
+
+    def test_it_shows_progress_keeps_others_out_and_can_be_cancelled(self):
+        self.start_guest(filled=20)
+        d, upid = self.n1.d, self.begin(self.n1, bwlimit=1024)
+        wait_until(lambda: "MiB are left" in d.task_log(upid), "it shows progress", PATIENCE, 0.1)
+        self.assertIn("guest-migration", d.pvesm("work", "list").out)
+        self.assertIn("has not ended yet", d.wait_task(self.begin(self.n1))["exitstatus"])
+        # AppArmor allows a guest's QEMU this name.
+        self.assertTrue(list(pathlib.Path(self.n1.root, "run/libvirt").glob("**/*.tunnelmigrate.dest.web")))
+        d.delete(d.task(upid))
+        self.assertNotEqual(d.wait_task(upid)["exitstatus"], "OK")
+        self.assert_runs_on(self.n1)
+        d.done(self.begin(self.n1))
+        self.assert_runs_on(self.n2)
+        self.assertEqual(self.boots(), 1)
+
+    def test_all_guests_move_in_their_order(self):
+        d = self.n1.d
+        d.add_dir("own")
+        self.start_guest("app")
+        self.start_guest("db")
+        self.add_guest("idle")
+        self.add_guest("bound", storage="own")
+        d.pvesm("guest", "policy", "set", "--order", "db,bound")
+        r = d.pvesm("guest", "migrate-all", "n2", check=False, timeout=PATIENCE)
+        self.assertIn("1 of 4 guests were not migrated", r.out + r.err)
+        self.assertEqual(re.findall(r"migrating guest (\w+)", r.out + r.err), ["db", "bound", "app", "idle"])
+        self.assertEqual((self.states("idle"), self.states("bound")), (["", "shut off"], ["shut off", ""]))
+        self.assert_runs_on(self.n2, "db")
+        self.n2.d.done(self.n2.d.post("/nodes/n2/migrateall", target="n1", vms="app,db", maxworkers=2))
+        self.assert_runs_on(self.n1, "app")
+        self.assert_runs_on(self.n1, "db")
+        self.assertEqual(self.states("idle"), ["", "shut off"])
+
+    def test_what_cannot_migrate_is_refused(self):
+        d = self.n1.d
+        d.add_dir("own", nodes="n1")
+        self.start_guest()
+        self.add_guest("bound", storage="own")
+        self.add_guest("usb", devices=USB)
+        self.add_guest("wired", devices="<interface type='bridge'><source bridge='absent'/></interface>")
+        self.assert_refused("without --online", "web", "n2")
+        self.assert_refused("already on node n1", "web", "n1", "--online")
+        self.assert_refused("not a member", "web", "n9", "--online")
+        self.assert_refused("no guest 'none'", "none", "n2", "--node", "n1")
+        self.assert_refused("invalid migration network", "web", "n2", "--online", "--migration_network", "fast")
+        self.assert_refused("storage 'own' is not shared", "bound", "n2")
+        self.assert_refused("uses devices of node n1", "usb", "n2")
+        self.assert_refused("no bridge or interface 'absent'", "wired", "n2")
+        web, bound, usb = (d.get(f"/nodes/n1/qemu/{name}/migrate") for name in ("web", "bound", "usb"))
+        self.assertEqual([web[k] for k in ("running", "allowed_nodes", "not_allowed_nodes", "local_disks")], [1, ["n2"], {}, []])
+        self.assertEqual((bound["not_allowed_nodes"]["n2"]["unavailable_storages"], bound["local_disks"][0]["volid"]), (["own"], self.volids["bound"]))
+        self.assertEqual((usb["allowed_nodes"], usb["local_resources"]), ([], ["hostdev0"]))
+        self.migrate("usb", "n2", "--force")
+        self.virsh(self.n2, "define", os.path.join(self.tmp, "web.xml"))
+        self.assert_refused("another guest has the same name", "web", "n2", "--online")
+        self.virsh(self.n2, "undefine", "web")
+        with subprocess.Popen(["qemu-system-x86_64", "-name", "plain", "-S", "-m", "16", "-nodefaults", "-display", "none",
+                               "-qmp", f"unix:{d.root}/plain.qmp,server=on,wait=off"], preexec_fn=die_with_parent) as p:
+            try:
+                wait_until(lambda: os.path.exists(d.root + "/plain.qmp"), "QEMU runs", PATIENCE)
+                self.assert_refused("it is plain QEMU", "plain", "n2", "--online")
+            finally:
+                p.kill()
+        os.makedirs(d.root + "/usr/sbin")
+        pathlib.Path(d.root, "usr/sbin/qm").touch(0o755)
+        self.assert_refused("use 'qm migrate'", "web", "n2", "--online", "--node", "n1")
+        os.unlink(d.root + "/usr/sbin/qm")
+        self.assert_runs_on(self.n1)
+
+    def test_a_target_of_an_older_release_is_refused(self):
+        self.start_guest()
+        self.restart(self.n2, build=first_release())
+        self.assert_refused("runs an older release of storaged", "web", "n2", "--online", "--node", "n1")
+        self.assertEqual(self.states(), ["running", ""])
+
+
+class ColdStart(Migrating):
+    def test_guests_start_once_in_order_with_quorum_and_storage(self):
+        n1, n2, libvirtd = self.n1, self.n2, self.libvirtds[self.n1]
+        late = os.path.join(self.tmp, "late")
+        os.makedirs(late)
+        n1.d.post("/storage", type="dir", storage="late", path=late, shared=1, mkdir=0, **{"create-base-path": 0})
+        names = ["db", "web", "app"]
+        for name in (*names, "manual"):
+            self.add_guest(name, storage="late" if name == "web" else "pool")
+        for name in names:
+            self.virsh(n1, "autostart", name)
+        n1.d.pvesm("guest", "policy", "set", "--order", "db,web")
+        libvirtd.stop()
+        for n in self.nodes:
+            n.d.stop()
+        n2.kill_corosync()
+        os.rename(late, late + ".away")
+        for path in (n1.root + "/run/storaged/autostart.json", libvirtd.top + "/run/libvirt/qemu/autostarted"):
+            os.unlink(path)
+
+        n1.start()
+        wait_until(lambda: not n1.quorate(), "n1 has no quorum")
+        libvirtd.start()
+        self.assertEqual(self.virsh(n1, "list", "--name").out.split(), [])
+        n2.start_corosync()
+        n2.start()
+        wait_until(lambda: "can't start all guests with autostart yet: guest web" in n1.d.log, "web waits for its storage", PATIENCE, 0.1)
+        self.assertEqual(self.virsh(n1, "list", "--name").out.split(), ["db"])
+        self.virsh(n1, "destroy", "db")
+        n1.d.kill()
+        os.rename(late + ".away", late)
+        n1.start()
+        wait_until(lambda: "guest app: started" in n1.d.log, "the last one starts", PATIENCE, 0.1)
+        self.assertEqual(sorted(names, key=self.runs), names)
+        self.virsh(n1, "destroy", "web")
+        libvirtd.stop()
+        libvirtd.start()
+        self.restart(n1)
+        self.assertEqual([self.boots(name) for name in (*names, "manual")], [1, 1, 1, 0])
+        self.virsh(n1, "start", "web")
 
 
 if __name__ == "__main__":
-    main()
+    main(namespace=True)

@@ -31,6 +31,8 @@ export const taskName = catalogue({
   imgdel: ['Remove volume', 'Volume entfernen', '移除卷', 'Вилучення тому'],
   imgcopy: ['Copy volume', 'Volume kopieren', '复制卷', 'Копіювання тому'],
   imgmove: ['Move volume', 'Volume verschieben', '移动卷', 'Переміщення тому'],
+  qmigrate: ['Migrate guest', 'Gast migrieren', '迁移客户机', 'Міграція гостя'],
+  migrateall: ['Migrate all guests', 'Alle Gäste migrieren', '迁移所有客户机', 'Міграція всіх гостей'],
   drain: ['Drain storage', 'Speicher räumen', '迁空存储', 'Звільнення сховища'],
   separate: ['Separate node', 'Knoten herauslösen', '分离节点', 'Відокремлення вузла'],
   fence: ['Fence node', 'Knoten aussperren', '屏蔽节点', 'Блокування вузла'],

@@ -1,0 +1,191 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Whatever is lost at whichever step of `pvesm guest migrate`, one copy runs and one node holds the disk."""
+import contextlib
+import ctypes
+import os
+import re
+import signal
+import socket
+import sys
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from harness import is_stopped, main, run, wait_until
+from libvirtd import PATIENCE
+from migrating import Migrating
+
+
+def around(*states):
+    return [f"migration.{state}.{when}" for state in states for when in ("before", "after")]
+
+
+def cut(pid, fd):
+    process = os.pidfd_open(pid)
+    with socket.socket(fileno=ctypes.CDLL(None).syscall(438, process, fd, 0)) as s:  # pidfd_getfd
+        s.shutdown(socket.SHUT_RDWR)
+    os.close(process)
+
+
+# Where a storaged waits while something else is lost. None: in the middle of the memory.
+STEPS = (("target", "migration.waiting.after"), ("source", None), ("source", "migration.handing.before"),
+         ("target", "migration.resuming.after"), ("target", "migration.committing.before"))
+
+
+class Faulty(Migrating):
+    def setUp(self):
+        super().setUp()
+        self.start_guest()
+        self.source, self.target = self.n1, self.n2
+
+    def check(self, what, has_moved=None, boots=1):
+        """Then the next migration starts where the guest is."""
+        try:
+            self.wait_settled()
+            if self.states()[self.target.id - 1] if has_moved is None else has_moved:
+                self.source, self.target = self.target, self.source
+            self.assert_runs_on(self.source)
+            self.assertEqual(self.boots(), boots)
+        except AssertionError as e:
+            raise AssertionError(f"{what}: {e}") from e
+
+    def finish(self, upid):
+        """Also if its storaged was restarted."""
+        return self.source.d.wait_task(upid, PATIENCE).get("exitstatus")
+
+
+class Storaged(Faulty):
+    def crash(self, node, point, is_cancelled=False):
+        self.restart(node, point + "=kill")
+        upid = self.begin(self.source, bwlimit=1024 if is_cancelled else 0)
+        if is_cancelled:
+            self.wait_copying(self.source)
+            self.source.d.delete(self.source.d.task(upid))
+        self.assertEqual(node.d.wait_dead(PATIENCE), -signal.SIGKILL)
+        self.restart(node)
+        self.finish(upid)
+
+    def test_the_source_is_killed(self):
+        for point in (*around("sending", "handing"), "migration.forget"):
+            self.crash(self.source, point)
+            self.check(point, "sending" not in point)
+
+    def test_the_source_is_killed_while_it_cancels(self):
+        for point in (*around("aborting", "restoring"), "migration.forget"):
+            self.crash(self.source, point, is_cancelled=True)
+            self.check(point, False)
+
+    def test_the_target_is_killed(self):
+        for point in (*around("waiting", "resuming", "committing", "settling", "taken"), "migration.answer", "migration.forget"):
+            self.crash(self.target, point)
+            self.check(point, "waiting" not in point)
+
+    def test_the_copy_outlives_both(self):
+        for end in ("kill", "stop"):
+            self.begin(self.source, bwlimit=1024)
+            self.wait_copying(self.source)
+            for n in self.nodes:
+                getattr(n.d, end)()
+            self.start_all()
+            self.check(end, True)
+
+    def test_a_journal_cannot_be_written(self):
+        for side, state in (("source", "sending"), ("target", "waiting"), ("source", "handing"), ("target", "resuming"), ("target", "committing")):
+            self.restart(getattr(self, side), f"migration.{state}.before=error:28@1")
+            status = self.finish(self.begin(self.source))
+            is_early = state in ("sending", "waiting")
+            self.assertIn("No space left" if is_early else "OK", status)
+            self.check(state, not is_early)
+
+    def test_the_answer_of_libvirt_is_lost(self):
+        self.restart(self.source, "guest.libvirt.migrated=kill")
+        self.assertEqual(self.finish(self.begin(self.source)), "OK")
+        self.check("storaged-libvirt", True)
+
+    def test_the_answer_to_each_call_of_libvirt_is_lost(self):
+        """Among them is the last one, after which libvirt resumes the source although the target has the memory."""
+        for n in range(1, 30):
+            self.restart(self.n2, f"migration.relay.call=kill@{n}")
+            status = self.finish(self.begin(self.source))
+            self.check(f"call {n}", status == "OK")
+            if status == "OK":
+                self.assertGreater(n, 4)
+                return
+        self.fail("it never migrates")
+
+    def test_an_offline_migration_leaves_one_definition(self):
+        self.virsh(self.source, "destroy", "web")
+        for side, point in [("source", p) for p in around("handing")] + [("target", p) for p in around("resuming", "committing")]:
+            self.crash(getattr(self, side), point)
+            self.wait_settled()
+            if point != "migration.handing.before":
+                self.source, self.target = self.target, self.source
+            self.assertEqual(self.states(), ["shut off" if n is self.source else "" for n in self.nodes], point)
+
+
+class Others(Faulty):
+    def at_each_step(self, lose, moves, reboots=()):
+        """`moves` has, for each step, whether the guest gets to the target; `reboots` the steps that cost it its memory."""
+        boots = 1
+        for i, (side, point) in enumerate(STEPS):
+            node = getattr(self, side)
+            if point:
+                self.restart(node, point + "=stop@1")
+            upid = self.begin(self.source, bwlimit=0 if point else 1024)
+            if point:
+                wait_until(lambda node=node: is_stopped(node.d.pid), f"storaged is at {point}", PATIENCE)
+            else:
+                self.wait_copying(self.source)
+            lose()
+            os.kill(node.d.pid, signal.SIGCONT)
+            self.finish(upid)
+            boots += i in reboots
+            self.check(point or "copying", moves[i], boots)
+
+    def kill_libvirtd(self, node):
+        self.libvirtds[node].kill()
+        self.libvirtds[node].start()
+
+    def kill_relay(self, node):
+        for pid in self.relays(node):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+
+    def test_the_relay_of_the_source(self):
+        self.at_each_step(lambda: self.kill_relay(self.source), (1, 0, 1, 1, 1))
+
+    def test_the_relay_of_the_target(self):
+        self.at_each_step(lambda: self.kill_relay(self.target), (1, 0, 1, 1, 1))
+
+    def test_libvirtd_of_the_source(self):
+        self.at_each_step(lambda: self.kill_libvirtd(self.source), (None, 0, 1, 1, 1))
+
+    def test_libvirtd_of_the_target(self):
+        self.at_each_step(lambda: self.kill_libvirtd(self.target), (None, 0, 1, 1, 1))
+
+    def test_qemu_of_the_source(self):
+        self.at_each_step(lambda: self.kill_qemu(self.source), (0, 0, 1, 1, 1), reboots=(0, 1))
+
+    def test_qemu_of_the_target(self):
+        self.at_each_step(lambda: self.kill_qemu(self.target), (1, 0, 0, 0, 1), reboots=(2, 3, 4))
+
+    def test_either_stream_is_cut(self):
+        for kind, which in (("secure", min), ("secure", max), ("insecure", min), ("insecure", max)):
+            upid = self.begin(self.source, bwlimit=1024, migration_type=kind)
+            self.wait_copying(self.source)
+            # The connection that has sent less is libvirt's, the other one has the memory.
+            text = run("ss", "-N", self.source.name, "-Htnip", "state", "established", "dport", ">=", ":49152", "and", "sport", "!=", ":8016").out
+            streams = [(int(sent), int(pid), int(fd)) for pid, fd, sent in re.findall(r"(?s)pid=(\d+),fd=(\d+).*?bytes_sent:(\d+)", text)]
+            self.assertEqual(len(streams), 2, text)
+            cut(*which(streams)[1:])
+            self.assertIn("It remains on node", self.finish(upid))
+            self.check(f"{kind}, {which.__name__}", False)
+
+    def test_the_cable_is_pulled(self):
+        def pull():
+            self.target.stop_network()
+            wait_until(lambda: [n for n in self.nodes if not is_stopped(n.d.pid) and not n.quorate()], "quorum is lost")
+            self.target.start_network()
+        self.at_each_step(pull, (None, None, 1, 1, 1))
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the relay lets through to libvirtd is one whole message. */
+#include "wire/libvirt-rpc.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+        if (libvirt_rpc_is_for_migration(data, size, "1") &&
+            (libvirt_rpc_get_size(data) != size || libvirt_rpc_is_for_migration(data, size - 1, "1")))
+                __builtin_trap();
+        return 0;
+}
