@@ -1,0 +1,162 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""ha-manager in a cluster with running guests: each command of docs/ha.md as it is printed there, with units for its libvirt guests."""
+import os
+import re
+import shlex
+import signal
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import openapi
+from hacase import HaCase
+from harness import BUILD, REPO, main, run
+
+PAGE = Path(REPO, "docs/ha.md").read_text(encoding="utf-8")
+LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|pvesm) .*", PAGE, re.M)}
+
+
+class Commands(HaCase):
+    def setUp(self):
+        super().setUp()
+        self.d, self.done = openapi.watch(self.n1.d), set()
+
+    def ha(self, *words, check=True):
+        return run(os.path.join(BUILD, "ha-manager"), *words, env=self.d.env, check=check)
+
+    def as_printed(self, part, *more, check=True):
+        line = min((line for line in LINES if part in line), key=len)
+        self.done.add(line)
+        program, *words = shlex.split(line.replace("vm:", "unit:"))
+        return run(os.path.join(BUILD, program), *words, *more, env=self.d.env, check=check)
+
+    def wait_status(self, pattern):
+        shown = [""]
+
+        def matches():
+            shown[0] = self.ha("status").out
+            return re.search(pattern, shown[0], re.M)
+        try:
+            self.wait(matches, f"status shows {pattern}")
+        except AssertionError as e:
+            raise AssertionError(f"{shown[0]}{e}") from None
+
+    def wait_started(self, name, node):
+        self.wait(lambda: node.runs(name), f"{name} runs on {node.name}")
+        self.wait_status(rf"^service unit:{name} \({node.name}, started\)$")
+
+    def make_idle_unit(self, name):
+        """It need not boot."""
+        volume = self.make_unit(name)
+        for n in self.nodes:
+            (n.units / name).write_text('#!/bin/sh\n[ ! -e "$0.fails" ] || exit 1\nsleep 900 &\necho $! > "$0.pid"\n')
+        return volume
+
+    def doctor(self):
+        return {row["code"]: row["summary"] for row in self.d.get("/nodes/n1/doctor") if row["code"].startswith("HA_")}
+
+    def node_states(self):
+        return [row.get("hastate") for row in self.d.get("/cluster/resources", type="node")]
+
+    def set_up(self):
+        self.assertEqual((self.node_states(), self.doctor()), ([None] * 3, {}))
+        self.assertIn("install it on all nodes", self.ha("add", "unit:web", check=False).err)
+        for name, node in (("web", self.n1), ("db", self.n2)):
+            self.as_printed(f"add vm:{name}", "--volumes", self.make_idle_unit(name))
+            self.wait_status(rf"^service unit:{name} \(n\d, started\)$")
+            if self.running(name) != [node]:
+                self.ha("relocate", f"unit:{name}", node.name)
+            self.wait_started(name, node)
+        self.wait_status(r"\Aquorum OK\nmaster n\d \(active, .*\)\nfencing armed\n(lrm n\d \(active, watchdog active, .*\)\n){3}(service .*\n){2}\Z")
+        self.assertIn("service unit:web (n1, started)", self.as_printed("status").out)
+        self.assertIn('"master_node"', self.ha("status", "--verbose").out)
+        self.assertIn("Any one node may fail; its guests restart in about 18 s.\n", self.as_printed("plan").out)
+        self.assertEqual((list(self.doctor()), self.node_states()), (["HA_READY"], ["online"] * 3))
+
+    def move_and_stop(self):
+        self.as_printed("--max_restart 2")
+        self.assertIn("\tcomment the shop\n\tmax_restart 2\n", self.as_printed("config").out)
+        self.as_printed("migrate vm:web n2")
+        self.wait_started("web", self.n2)
+        self.as_printed("relocate vm:web n3")
+        self.wait_started("web", self.n3)
+        self.assertIn("already on node 'n3'", self.as_printed("relocate", check=False).err)
+        self.as_printed("stop vm:web")
+        self.wait_status(r"^service unit:web \(n3, stopped\)")
+        self.assertEqual((self.running("web"), self.d.get("/cluster/ha/resources/unit:web")["state"]), ([], "stopped"))
+        self.as_printed("--state started")
+        self.wait_started("web", self.n3)
+
+    def clear_an_error(self):
+        for n in self.nodes:
+            (n.units / "web.fails").touch()
+        self.ha("set", "unit:web", "--max_restart", "0", "--max_relocate", "0")
+        os.kill(self.n3.pid_of("web"), signal.SIGKILL)
+        self.wait_status(r"^service unit:web \(n3, error\)\n\tall tries to start it have failed")
+        self.assertIn("must be disabled", self.as_printed("--state started", check=False).err)
+        for n in self.nodes:
+            (n.units / "web.fails").unlink()
+        self.as_printed("--state disabled")
+        self.wait_status(r"^service unit:web \(n3, disabled\)")
+        self.as_printed("--state started")
+        self.wait_started("web", self.n3)
+
+    def maintain(self):
+        self.as_printed("node-maintenance enable")
+        self.wait_started("db", self.n1)
+        self.assertEqual(self.node_states(), ["online", "maintenance", "online"])
+        self.as_printed("node-maintenance disable")
+        self.wait_started("db", self.n2)
+        self.as_printed("disarm-ha")
+        self.wait_status("^fencing disarmed, resource mode: freeze")
+        self.assertIn("HA is disarmed", self.as_printed("migrate vm:web", check=False).err)
+        self.as_printed("crm-command arm-ha")
+        self.wait_started("db", self.n2)
+        self.as_printed("option set")
+        self.assertEqual(self.n2.d.get("/cluster/options")["ha"], {"shutdown_policy": "migrate"})
+
+    def place(self):
+        self.as_printed("add resource-affinity")
+        self.assertIn("keeps it apart from unit:db", self.as_printed("migrate vm:web n2", check=False).err)
+        self.as_printed("add node-affinity")
+        self.wait_started("db", self.n1)
+        self.assertIn("If n1 fails:\n\tunit:db goes to n2\n", self.as_printed("plan --fail").out)
+        self.assertIn("the other nodes would have no quorum", self.ha("plan", "--fail", "n1,n2").out)
+        self.ha("rules", "set", "node-affinity", "fast", "--nodes", "n1")
+        self.assertEqual(self.doctor(), {"HA_FAILURE_NOT_ABSORBED": "if node 'n1' failed, unit:db would not restart: 'fast' restricts it to other nodes"})
+        self.as_printed("--disable 1")
+        self.as_printed("groupadd")
+        self.as_printed("--group front")
+        self.assertEqual(list(self.doctor()), ["HA_READY"])
+
+    def meet_later_hazards(self):
+        sign = Path(self.n2.root, "run/systemd/units/invocation:pacemaker.service")
+        sign.parent.mkdir(parents=True)
+        sign.touch()
+        r = self.as_printed("doctor", check=False)
+        self.assertEqual((r.rc != 0, "HA_PACEMAKER" in r.out, "HA_READY" in r.out), (True, True, False), r)
+        self.assertIn("HA is not safe: node 'n2' uses Pacemaker", self.as_printed("plan").out)
+        sign.unlink()
+
+    def lose_a_node(self):
+        self.assertIn("is not off", self.as_printed("confirm-off", check=False).err)
+        self.n3.lose_power()
+        self.wait_status(r"^service unit:web \(n3, \w+\)\n\t.*node 'n3'.* \(\d+ s left\)")
+        self.as_printed("confirm-off")
+        self.wait_started("web", self.n2)
+        self.assertEqual(self.node_states(), ["online", "online", "fence"])
+        self.d = self.manager().d
+        self.assertIn("hafailover", self.as_printed("task list").out)
+        pid = self.n1.pid_of("db")
+        self.as_printed("remove")
+        self.assertEqual((self.d.get("/cluster/ha/rules"), self.n1.pid_of("db"), self.resets), ([], pid, []))
+
+    def test_the_commands_of_the_manual(self):
+        for step in (self.set_up, self.move_and_stop, self.clear_an_error, self.maintain, self.place, self.meet_later_hazards, self.lose_a_node):
+            step()
+        self.assertEqual(LINES - self.done, set())
+
+
+if __name__ == "__main__":
+    main(namespace=True)
