@@ -1,0 +1,236 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""High availability of libvirt guests: three nodes, each with a real libvirtd, and a guest that counts on a shared disk."""
+import contextlib
+import os
+import shutil
+import signal
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from hacase import HaCase, HaNode, process_state
+from harness import main, wait_until
+from libvirtd import Libvirtd, has_libvirt
+from qemuguest import QEMU, counter_image, counts
+
+DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
+  <name>{name}</name>
+  <memory unit='MiB'>16</memory>
+  <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/></os>
+  <devices>
+    <emulator>{emulator}</emulator>
+    <disk type='file' device='floppy'><driver type='raw'/><source file='{image}'/><target dev='fda'/><readonly/></disk>
+    <disk type='file' device='disk'><driver type='raw' cache='none'/><source file='{disk}'/><target dev='vda'/></disk>
+    <graphics type='vnc' passwd='secret'><listen type='none'/></graphics>
+    <video><model type='none'/></video>
+    <controller type='usb' model='none'/>
+    <memballoon model='none'/>
+  </devices>
+</domain>"""
+
+
+class LibvirtNode(HaNode):
+    def __init__(self, lab, number):
+        super().__init__(lab, number)
+        self.libvirtd = Libvirtd(self.root, number, lab.cache, self.in_network())
+        self.statuses = Path(self.libvirtd.top, "run/libvirt/qemu")
+
+    def virsh(self, *words, check=True):
+        return self.libvirtd.virsh(*words, check=check)
+
+    def has(self, name):
+        return Path(self.root, f"etc/libvirt/qemu/{name}.xml").exists()
+
+    def power_on(self):
+        super().power_on()
+        self.libvirtd.start()
+
+    def pid_of(self, name):
+        with contextlib.suppress(OSError, ValueError):
+            pid = int((self.statuses / f"{name}.pid").read_text())
+            return pid if process_state(pid) else None
+        return None
+
+    def kill_guests(self):
+        if self.libvirtd.process:
+            self.libvirtd.kill()
+        for pid in filter(None, (self.pid_of(path.stem) for path in self.statuses.glob("*.pid"))):
+            os.kill(pid, signal.SIGKILL)
+            wait_until(lambda pid=pid: not process_state(pid), "the guest has ended")
+        shutil.rmtree(self.statuses, ignore_errors=True)
+
+
+@unittest.skipUnless(has_libvirt(), "needs root, libvirtd and QEMU")
+class Libvirt(HaCase):
+    node_class = LibvirtNode
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.cache = tempfile.mkdtemp(prefix="storaged-libvirt-")
+        cls.addClassCleanup(shutil.rmtree, cls.cache)
+
+    def setUp(self):
+        super().setUp()
+        for n in self.nodes:
+            n.libvirtd.start()
+        self.volid = self.n1.d.alloc("shared", 100, size="1M")
+        self.disk = self.n1.d.path(self.volid)
+        self.define(self.n1, "web", self.disk)
+
+    def define(self, n, name, disk):
+        xml = Path(self.tmp, name + ".xml")
+        xml.write_text(DOMAIN.format(name=name, emulator=shutil.which(QEMU), image=counter_image(self.tmp), disk=disk))
+        n.virsh("define", xml)
+
+    def record(self, name):
+        return self.stored(f"guests/vm%3A{name}")
+
+    def ha(self, *words, check=True):
+        return self.witness().d.pvesm("ha", *words, check=check)
+
+    def add(self):
+        self.guests["web"] = self.disk
+        self.ha("add", "vm:web")
+        self.wait_runs("web", self.n1)
+
+    def wait_stopped(self):
+        self.wait(lambda: self.record("web").get("state") == "stopped" and not self.running("web"), "web is stopped")
+
+    def wait_only_on(self, n):
+        self.wait(lambda: [m for m in self.nodes if m.is_on and m.has("web")] == [n], f"only {n.name} has the definition")
+        self.wait(lambda: self.holders() == [n.name], f"only {n.name} holds the disk")
+
+    def holders(self):
+        d = self.witness().d
+        return [r["node"] for r in d.get(d.at(self.volid.split(":")[0], "/holders"), volume=self.volid) if r["what"] == "lease"]
+
+    def add_storage(self, name):
+        Path(self.tmp, name).mkdir()
+        self.n1.d.post("/storage", type="dir", storage=name, path=os.path.join(self.tmp, name), shared=1, content="images")
+
+    def test_a_guest_fails_over_as_it_was_last_edited_and_moved_and_its_old_node_drops_it(self):
+        self.n1.virsh("autostart", "web")
+        self.n1.virsh("start", "web")
+        pid = self.n1.pid_of("web")
+        self.add()
+        self.assertEqual(self.n1.pid_of("web"), pid, "a running guest is adopted as it is")
+        self.assertEqual(self.n1.virsh("list", "--all", "--autostart", "--name").out.split(), [])
+
+        self.n1.virsh("desc", "web", "--config", "edited")
+        self.wait(lambda: "edited" in Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the edit is copied")
+        self.add_storage("other")
+        self.n1.d.pvesm("move", self.volid, "other", "--delete")
+        self.volid, = [r["volid"] for r in self.n1.d.get(self.n1.d.at("other", "/content"))]
+        self.guests["web"] = self.n1.d.path(self.volid)
+        self.assertEqual(self.stored("profiles/vm%3Aweb")["storages"], ["other"])
+
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        heir = self.wait_runs("web", self.n2, self.n3)
+        xml = heir.virsh("dumpxml", "--security-info", "web").out
+        for text in ("edited", "passwd='secret'", self.guests["web"]):
+            self.assertIn(text, xml)
+
+        self.assertTrue(self.n1.has("web"))
+        self.n1.power_on()
+        self.cli_refused(self.n1.virsh("start", "web", check=False))
+        self.wait_only_on(heir)
+        self.assertEqual(self.running("web"), [heir])
+
+    def test_a_guest_migrates_by_command_and_before_a_shutdown_and_a_restart_moves_nothing(self):
+        self.add()
+        for n in self.nodes:  # the target's QEMU runs beside the source's, paused
+            n.runs = lambda name, n=n: bool(n.pid_of(name)) and "<domstatus state='running'" in self.status(n)
+        for target, command in ((self.n2, lambda: self.ha("migrate", "vm:web", "n2")),
+                                (self.n3, lambda: self.n2.d.pvesm("guest", "migrate", "web", "n3", "--online"))):
+            command()
+            self.wait_runs("web", target)
+            self.wait_only_on(target)
+            self.assertNotIn("booted", target.virsh("domstate", "--reason", "web").out)
+
+        pid = self.n3.pid_of("web")
+        for end in (lambda: self.n3.d.stop(), lambda: self.n3.d.kill()):
+            number = self.node_record(self.n3)["number"]
+            end()
+            self.n3.start()
+            self.wait(lambda number=number: self.node_record(self.n3)["number"] > number, "n3 has joined again")
+        self.n3.libvirtd.kill()
+        counts(self.disk)
+        self.n3.libvirtd.start()
+        self.assertEqual([self.wait_runs("web", self.n3).pid_of("web"), self.resets], [pid, []])
+
+        Path(self.n1.pve, "datacenter.cfg").write_text("ha: shutdown_policy=migrate\n")
+        self.n3.d.pvesm("ha-shutdown", "reboot")
+        self.assertIsNone(self.n3.pid_of("web"))
+        heir = self.wait_runs("web", self.n1, self.n2)
+        self.assertNotIn("booted", heir.virsh("domstate", "--reason", "web").out)
+        self.n3.d.pvesm("ha-shutdown", "leave")
+        self.n3.lose_power()
+        self.n3.power_on()
+        self.wait_runs("web", self.n3)
+        self.assertEqual(self.node_record(self.n3).get("fences", 0), 0)
+
+    def status(self, n):
+        with contextlib.suppress(OSError):
+            return (n.statuses / "web.xml").read_text()
+        return ""
+
+    def test_what_users_do_with_virsh(self):
+        local = Path(self.tmp, "local.raw")
+        local.write_bytes(bytes(1 << 20))
+        self.define(self.n2, "pinned", local)
+        self.cli_refused(self.ha("add", "vm:pinned", check=False), text="is not on a shared storage")
+        self.cli_refused(self.ha("add", "vm:missing", check=False), text="no online node has a libvirt domain")
+        self.add()
+        self.n2.virsh("start", "pinned")
+
+        self.add_storage("other")
+        self.n1.virsh("attach-disk", "web", self.n1.d.path(self.n1.d.alloc("other", 100, size="1M")), "vdb", "--live")
+        self.wait(lambda: sorted(self.stored("profiles/vm%3Aweb")["storages"]) == ["other", "shared"], "the profile has the new disk")
+
+        for end in (lambda: os.kill(self.n1.pid_of("web"), signal.SIGKILL), lambda: self.n1.virsh("managedsave", "web")):
+            self.ha("set", "vm:web", "--max_restart", "5")
+            pid = self.n1.pid_of("web")
+            end()
+            self.wait(lambda pid=pid: self.n1.pid_of("web") not in (None, pid), "the guest is started again")
+            self.wait(lambda: "running" in self.n1.virsh("domstate", "web").out, "it runs")
+            self.wait_runs("web", self.n1)
+            self.wait_reported()
+
+        self.n1.virsh("destroy", "web")
+        self.wait_stopped()
+        self.assertIn("state stopped", self.ha("config").out)
+        self.assertEqual(self.holders(), [])
+        self.cli_refused(self.n1.virsh("start", "web", check=False), text="ha-manager set vm:web --state started")
+
+        self.n2.d.stop()  # or it would remove the definition first
+        self.define(self.n2, "web", self.disk)
+        self.cli_refused(self.n2.virsh("start", "web", check=False), text="storaged can't be asked")
+        self.n2.start()
+        self.cli_refused(self.n2.virsh("start", "web", check=False))
+        self.assertIn("an HA resource of node 'n1'", self.n2.d.request("POST", "/nodes/n2/ha-gate", {"domain": "web"}).message)
+        self.wait(lambda: not self.n2.has("web"), "n2 has removed the definition")
+
+        self.ha("relocate", "vm:web", "n3")
+        self.wait(lambda: self.n3.has("web") and not self.n1.has("web"), "the stopped guest has moved")
+        self.ha("set", "vm:web", "--state", "started")
+        pid = self.wait_runs("web", self.n3).pid_of("web")
+        self.ha("remove", "vm:web")
+        self.assertEqual(self.n3.pid_of("web"), pid)
+        self.n3.virsh("destroy", "web")
+        self.n3.virsh("start", "web")
+        counts(self.disk)
+
+    def wait_reported(self):
+        def is_reported():
+            row, = self.stored("reports/n1")["resources"]
+            return row.get("outcome") == "running" and row["order"] == self.record("web")["order"]
+        self.wait(is_reported, "n1 has reported that it runs")
+
+
+if __name__ == "__main__":
+    main(namespace=True)
