@@ -143,9 +143,20 @@ int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
 
 /* --- shutdown */
 
-static int announce(Job *j, bool is_reboot, struct storaged_error *err)
+/* An invalid one was reported when the file was read. */
+static enum ha_shutdown_policy get_policy(json_object *options)
 {
         enum ha_shutdown_policy policy = HA_POLICY_CONDITIONAL;
+        char text[64];
+
+        (void) snprintf(text, sizeof(text), "shutdown_policy=%s",
+                        json_get_string(json_get(options, "ha"), "shutdown_policy") ?: "conditional");
+        (void) ha_shutdown_policy_parse(text, &policy);
+        return policy;
+}
+
+static int announce(Job *j, bool is_reboot, struct storaged_error *err)
+{
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO_JSON *options = NULL;
         HaNodeRecord n;
@@ -153,12 +164,10 @@ static int announce(Job *j, bool is_reboot, struct storaged_error *err)
 
         if (r < 0)
                 return r;
-        /* An invalid one was reported when the file was read. */
-        (void) ha_shutdown_policy_parse(json_get_string(options, "ha"), &policy);
         n = s.nodes[s.self];
         if (!str_eq(n.boot_id, job_get_core(j)->ha_agent->boot_id) || n.state != HA_NODE_UP)
                 return error_set(err, -ENOLINK, "it has not joined in this boot");
-        ha_node_begin_shutdown(&n, policy, is_reboot);
+        ha_node_begin_shutdown(&n, get_policy(options), is_reboot);
         log_info("this node shuts down; its HA resources follow the policy %s", ha_shutdown_names[n.shutdown]);
         return write_if_raised(j, &s, &n, err);
 }
