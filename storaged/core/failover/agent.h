@@ -21,6 +21,3 @@ enum ha_shutdown_phase {
 
 /* The node is shutting down. It starts no HA guest until its next boot. */
 void ha_agent_shut_down(Core *c, enum ha_shutdown_phase phase, reply_fn fn, void *userdata);
-
-/* Sets the requested state of a resource that is `started`. */
-int job_ha_request_stopped(Job *j, const char *id, struct storaged_error *err);

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What libvirt, systemd and their users ask of the agent. */
 #include "base/macro.h"
-#include "core/config/cluster-file.h"
+#include "core/failover/admin.h"
 #include "core/failover/agent.h"
 #include "core/failover/resident.h"
-#include "core/failover/view.h"
 #include "core/ha-store/gate.h"
-#include "core/ha/command.h"
-#include "core/ha/edit.h"
 #include "core/migration/migration.h"
 
 #define SERVICE ".service"
@@ -97,21 +94,16 @@ static int has_guest(Job *j, const char *name, struct storaged_error *err)
 
 static int request_migration(Job *j, const char *name, const char *target, struct storaged_error *err)
 {
-        AUTO(ha_decision_deinit) HaDecision decision = { 0 };
-        AUTO(ha_view_deinit) HaView v = { 0 };
-        int r = job_ha_view_lock(j, &v, err), resource, node;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO_JSON *answer = NULL;
+        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
 
         if (r < 0)
                 return r;
-        resource = ha_store_find(&v.store, name);
-        node = ha_policy_find_node(&v.store.policy, target);
-        if (resource == HA_NONE)
+        if (i == HA_NONE)
                 return error_set(err, -EAGAIN, "guest %s is no longer an HA resource: try again", name);
-        if (node == HA_NONE)
-                return error_set(err, -ENOENT, "node '%s' is not a member of the cluster", target);
         job_log(j, "guest %s is an HA resource: requesting its migration to node '%s'", name, target);
-        return ha_command_move(&v.cluster, resource, node, true, &decision, err)
-                       ?: job_ha_view_write(j, &v, &decision, err);
+        return job_ha_move(j, s.policy.resources[i].section->id, target, true, &answer, err);
 }
 
 static int admit_arrival(Job *j, const char *name, struct storaged_error *err)
@@ -124,27 +116,4 @@ void ha_agent_open(void)
         static const GuestManager manager = { has_guest, request_migration, admit_arrival };
 
         migration_set_manager(&manager);
-}
-
-/* --- virsh destroy */
-
-int job_ha_request_stopped(Job *j, const char *id, struct storaged_error *err)
-{
-        static const struct storaged_pair pair = { "state", "stopped" };
-        const ClusterFileType file = { ha_file_names[HA_FILE_RESOURCES], HA_LOCK };
-        AUTO(ha_store_deinit) HaStore s = { 0 };
-        StrBuf texts[HA_FILE_MAX] = { 0 };
-        const HaSection *section;
-        int r = job_ha_store_lock(j, &s, err);
-
-        section = r < 0 ? NULL : ha_config_find(&s.config, HA_FILE_RESOURCES, id);
-        if (!section || section->request != HA_REQUEST_STARTED)
-                return r;
-        r = ha_edit_apply(&(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, s.texts,
-                          &s.policy, texts, err);
-        if (r >= 0)
-                r = job_write_file(j, &file, s.lock, texts[HA_FILE_RESOURCES].data, err);
-        for (size_t i = 0; i < HA_FILE_MAX; i++)
-                strbuf_deinit(&texts[i]);
-        return r;
 }

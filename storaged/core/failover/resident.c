@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "core/failover/admin.h"
 #include "core/failover/agent.h"
 #include "core/failover/disks.h"
 #include "core/guest/portable.h"
@@ -360,6 +361,17 @@ static int evict(Job *j, Resident *r, struct storaged_error *err)
 
 /* --- looking */
 
+static int request_stopped(Job *j, const char *id, struct storaged_error *err)
+{
+        static const struct storaged_pair pair = { "state", "stopped" };
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, n = job_ha_store_load_one(j, id, &s, &i, err);
+
+        if (n < 0 || i == HA_NONE || s.policy.resources[i].section->request != HA_REQUEST_STARTED)
+                return n;
+        return job_ha_configure(j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, err);
+}
+
 static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t started_usec, struct storaged_error *err)
 {
         bool is_current = r->answered == r->record.order && r->is_owner && r->is_managed;
@@ -369,7 +381,7 @@ static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t starte
                 return n;
         if (is_current && seen->is_destroyed && r->record.state == HA_STATE_STARTED) {
                 log_info("%s was ended with virsh destroy: requesting the state stopped", r->guest.id);
-                n = job_ha_request_stopped(j, r->guest.id, err);
+                n = request_stopped(j, r->guest.id, err);
         }
         if (n < 0)
                 return n;
