@@ -90,6 +90,8 @@ class ClusterUnderValgrind(ClusterfsTest):
         n2.d.kill()
         self.start_under_valgrind(n2)
         wait_until(lambda: n2.quorate() and self.has(n2, "pool"), "n2 is back", SLOW, 0.2)
+        for n in (n1, n3):  # its port for the other nodes opens later than its socket
+            wait_until(lambda n=n: n.d.request("GET", "/nodes/n2/clock").status == 200, f"{n.name} reaches n2", SLOW, 0.2)
 
     def test_a_whole_story(self):
         n1, n2, n3 = self.start_all()

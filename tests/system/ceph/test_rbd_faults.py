@@ -381,7 +381,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
 
     def test_a_chain_of_differences_and_another_size(self):
         d, v, copy = self.source_and_copy()
-        d.put(d.at("kube", "/resize"), volume=v, size="24M")
+        d.done(d.put(d.at("kube", "/resize"), volume=v, size="24M"))
         chain = self.export(d, v, "chain", "--base", "s1", "--with-snapshots", "1")
         d.pvesm("import", copy, "rbd+size", chain, "--base", "s1", "--with-snapshots", "1")
         self.assertEqual(self.names(d, copy), ["s1", "s2", "s3"])
