@@ -119,6 +119,7 @@ static const Param votes_params[] = {
 
 static const Param expected_params[] = {
         { .name = "expected", .type = PARAM_INTEGER, .flags = POS, .text = "Expected votes." },
+        { .name = "force", .type = PARAM_BOOLEAN, .text = "Do it despite HA resources." },
         P_END,
 };
 

@@ -147,6 +147,7 @@ static const ParamSpec quorum_params[] = {
 
 static const ParamSpec expected_params[] = {
         { "expected", PARAM_INTEGER, PARAM_REQUIRED, 1, INT32_MAX, .description = "Expected votes." },
+        { "force", PARAM_BOOLEAN, .description = "Do it despite HA resources. Switch the missing nodes off first." },
         { 0 },
 };
 

@@ -2,6 +2,7 @@
 /* Image locks prove nothing: the QEMU of Proxmox VE takes none, and neither does a container. */
 #include "core/guest/guard.h"
 
+#include "core/guest/ha-volumes.h"
 #include "core/guest/overlays.h"
 #include "core/nodes/fenced.h"
 #include "wire/volname.h"
@@ -200,7 +201,7 @@ int guard_check(const Inventory *v, const char *volid, enum guard_intent intent,
         INVENTORY_EACH (g, v)
                 if (g->owner == GUEST_NONE && !is_mirrored && guard_judge(g, volid, intent, NULL, err) == GUARD_REFUSE)
                         return -EBUSY;
-        return overlay ? refuse_overlay(overlay, volid, err) : 0;
+        return overlay ? refuse_overlay(overlay, volid, err) : ha_volumes_check(v, volid, intent, err);
 }
 
 /* The storage relinks the files of its own chain, but not the image through which a disk enters that chain. */

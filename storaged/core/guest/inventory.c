@@ -8,6 +8,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/configs.h"
+#include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -30,6 +31,13 @@ void inventory_deinit(Inventory *v)
         for (size_t i = 0; i < v->overlays.n; i++)
                 need_deinit(&v->overlays.items[i]);
         VEC_DEINIT(&v->overlays);
+        VEC_EACH (ha, &v->ha_volumes) {
+                free(ha->volid);
+                free(ha->resource);
+                free(ha->name);
+                free(ha->owner);
+        }
+        VEC_DEINIT(&v->ha_volumes);
 }
 
 int inventory_add(Inventory *v, Guest *g)
@@ -352,7 +360,8 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 everywhere_add_param(&path, "volume", q->volid);
         if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        if (!q->node || str_eq(q->node, c->node))
+        r = job_add_ha_volumes(j, q, ret, err);
+        if (r >= 0 && (!q->node || str_eq(q->node, c->node)))
                 r = job_inventory_here(j, q, ret, err);
         if (r < 0 || !a.is_shared || str_eq(q->node, c->node))
                 return r;

@@ -10,10 +10,19 @@
 
 #define GUEST_QM "/usr/sbin/qm" /* below the root: Proxmox VE is installed */
 
+/* A volume that an HA resource needs (ha-volumes.h). */
+typedef struct HaVolume {
+        char *volid, *resource;
+        char *name;  /* of its domain or unit */
+        char *owner; /* "": none */
+        bool is_of_unit, is_changing_nodes;
+} HaVolume;
+
 /* Zeroed is empty. */
 typedef struct Inventory {
         VEC(Guest) guests;
         VEC(Need) overlays; /* only from overlays.h: what an image file needs; the slot is its path */
+        VEC(HaVolume) ha_volumes;
 } Inventory;
 
 #define INVENTORY_EACH(g, v) for (Guest *g = (v)->guests.items; g && g < (v)->guests.items + (v)->guests.n; g++)

@@ -110,6 +110,8 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
 
+                if (r >= 0 && n->volid && n->is_configured && need_is_current(n))
+                        r = strlist_adds(&ret->volumes, n->volid);
                 if (r >= 0 && n->volid && need_is_current(n) && volid_split(n->volid, storage, &volname, NULL) >= 0 &&
                     !strlist_has(&ret->storages, storage))
                         r = strlist_adds(&ret->storages, storage);

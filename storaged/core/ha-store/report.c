@@ -30,6 +30,7 @@ static const JsonField report_fields[] = {
 
 static const JsonField profile_fields[] = {
         JSON_STRINGS(HaProfile, storages, "storages", JSON_REQUIRED),
+        JSON_STRINGS(HaProfile, volumes, "volumes"),
         JSON_UINT(HaProfile, memory, "memory"),
         JSON_BOOL(HaProfile, can_migrate, "can-migrate"),
         JSON_UINT(HaProfile, order, "order", JSON_IF(HaProfile, has_order)),

@@ -34,6 +34,7 @@ typedef struct HaNodeReport {
 typedef struct HaProfile {
         bool is_known;
         StrList storages; /* of all its disks */
+        StrList volumes;  /* of a domain; a unit has them in its section */
         uint64_t memory;  /* bytes */
         bool can_migrate;
         uint64_t order; /* Guest.order */

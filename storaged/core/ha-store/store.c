@@ -393,6 +393,14 @@ int ha_store_list_owned(const HaStore *s, const char *node, StrList *ret)
         return r;
 }
 
+int job_ha_store_list_owned(Job *j, const char *node, StrList *ret, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &s, err) : 0;
+
+        return r >= 0 && ha_store_list_owned(&s, node, ret) < 0 ? error_oom(err) : r;
+}
+
 bool ha_store_has_same_policy(const HaStore *a, const HaStore *b)
 {
         bool is_same = a->names.n == b->names.n;

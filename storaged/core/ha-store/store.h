@@ -60,6 +60,9 @@ int job_ha_store_forget_orphans(Job *j, const HaStore *s, struct storaged_error 
 int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrList *ret_can_fence,
                        struct storaged_error *err);
 
+/* ha_store_list_owned() of the store as it is now. Without HA it reads nothing. */
+int job_ha_store_list_owned(Job *j, const char *node, StrList *ret, struct storaged_error *err);
+
 /* --- these do not wait */
 
 /* The name of a resource's libvirt domain or systemd unit. Borrowed. */

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/parse.h"
 #include "cluster/membership.h"
+#include "core/ha-store/store.h"
 #include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/files.h"
@@ -361,6 +362,10 @@ static int set_expected(Job *j, json_object *args, json_object **ret, struct sto
         int r = job_conf_read(j, &conf, err);
 
         (void) ret;
+        if (r >= 0 && ha_is_used(job_get_core(j)) && !member_get_flag(args, "force"))
+                r = error_set(err, -EBUSY,
+                              "with a quorum, HA would start the guests of the missing nodes here, and they may still "
+                              "run there: switch those nodes off, and add --force");
         if (r >= 0)
                 r = job_run(j, (const char *[]) { "corosync-quorumtool", "-e", votes, NULL }, RUNTIME_TIMEOUT_S, NULL,
                             err);

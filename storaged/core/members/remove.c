@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "cluster/membership.h"
+#include "core/ha-store/store.h"
 #include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"
@@ -114,6 +115,21 @@ static int check_idle(Job *j, const char *name, bool is_online, struct storaged_
                          name, held.items[0], name);
 }
 
+/* Not even with --force: the proofs that let a guest start elsewhere are kept in the record of a member. */
+static int check_no_ha_guests(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
+        int r = job_ha_store_list_owned(j, name, &owned, err);
+
+        if (r < 0 || owned.n == 0)
+                return r;
+        return error_set(err, -EBUSY,
+                         "node '%s' has the HA resource %s: if it runs, move its resources with `ha-manager "
+                         "crm-command node-maintenance enable %s`; if it is switched off, run `ha-manager confirm-off "
+                         "%s`; or remove them from HA",
+                         name, owned.items[0], name, name);
+}
+
 /* *ret_is_clean: it leaves without volumes and lockspaces, so DLM need not wait for a fence. */
 static int take_out(Job *j, json_object *node, bool is_online, bool is_forced, bool *ret_is_clean,
                     struct storaged_error *err)
@@ -165,6 +181,8 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
                 r = conf_check_no_device(conf, err);
         if (r >= 0 && !membership_is_settled(c->members))
                 r = error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
+        if (r >= 0)
+                r = check_no_ha_guests(j, name, err);
         if (r >= 0)
                 r = take_out(j, node, is_online, is_forced, &is_clean, err);
         if (r >= 0)

@@ -2,6 +2,7 @@
 /* The plan: what a separation would do, and all that stands in its way. It changes nothing. */
 #include "cluster/membership.h"
 #include "core/fencing/upkeep.h"
+#include "core/ha-store/store.h"
 #include "core/members/services.h"
 #include "core/nodes/nodes.h"
 #include "core/separate/parts.h"
@@ -81,6 +82,25 @@ static int add_managers(Core *c, void *plan, struct storaged_error *err)
                                          fs_strerror(r));
         }
         return 0;
+}
+
+/* A resource of our own HA has no VMID: its record says where it is. */
+static int add_ha_resources(Job *j, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
+        AUTO(ha_store_deinit) HaStore store = { 0 };
+        int r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
+
+        if (r < 0 || store.policy.n_resources == 0)
+                return r;
+        if (store.mode == HA_ARMED)
+                finding_add(plan, FINDING_HA_ARMED, "HA would fence node '%s' when it leaves", plan->node);
+        r = ha_store_list_owned(&store, plan->node, &owned) < 0 ? error_oom(err) : 0;
+        for (size_t i = 0; r >= 0 && i < owned.n; i++) {
+                finding_add(plan, FINDING_HA, "the node has the HA resource %s", owned.items[i]);
+                r = strlist_adds(&plan->ha, owned.items[i]) < 0 ? error_oom(err) : 0;
+        }
+        return r;
 }
 
 /* --- the cluster */
@@ -202,6 +222,8 @@ int plan_survey(Job *j, const char *node, SeparatePlan *ret, struct storaged_err
                 r = add_votes(c, node, ret) < 0 ? error_oom(err) : check_others(j, node, ret, err);
         if (r >= 0)
                 r = add_storages(j, node, ret, err);
+        if (r >= 0)
+                r = add_ha_resources(j, ret, err);
         return r < 0 ? r : job_aside(j, add_managers, ret, err);
 }
 

@@ -1,0 +1,65 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Commands that would take a node or a disk away from an HA guest."""
+import json
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from hacase import HaCase
+from harness import main
+
+
+class Awareness(HaCase):
+    def refuses(self, text, *words):
+        r = self.n1.d.pvesm(*words, check=False)
+        self.assertNotEqual(r.rc, 0, r)
+        self.assertIn(text, r.out + r.err)
+
+    def test_a_stopped_guest_keeps_its_node_and_its_disk(self):
+        volume = "shared:100/vm-100-disk-0.raw"
+        self.add_guests(web=self.n3)
+        self.n1.d.pvesm("add", "dir", "other", "--path", os.path.join(self.tmp, "other"), "--content", "images", "--shared", "1")
+        self.n1.d.pvesm("ha", "set", "unit:web", "--state", "stopped")
+        self.wait(lambda: self.record("web").get("state") == "stopped" and not self.running("web"), "the guest has stopped")
+
+        self.refuses("belongs to HA resource unit:web", "free", volume)
+        self.refuses("storaged can't edit a unit", "move", volume, "other")
+        self.refuses("storaged can't edit a unit", "drain", "shared", "other", "--dry-run", "1")
+        self.refuses("add --force", "cluster", "expected", "3")
+        conf = Path(self.n1.pve, "corosync.conf").read_text()
+        self.refuses("node 'n3' has the HA resource unit:web", "cluster", "delnode", "n3", "--force", "1")
+        self.assertEqual(Path(self.n1.pve, "corosync.conf").read_text(), conf)
+
+        self.n1.d.pvesm("ha", "set", "unit:web", "--state", "started")
+        self.wait_runs("web", self.n3)
+        self.n1.d.pvesm("ha", "set", "unit:web", "--state", "stopped")
+        self.wait(lambda: self.record("web").get("state") == "stopped" and not self.running("web"), "the guest has stopped again")
+        self.n1.d.pvesm("ha", "remove", "unit:web")
+        self.n1.d.pvesm("free", volume)
+
+    def test_the_disk_of_a_domain_whose_node_is_gone(self):
+        """No node that answers has the domain, so only its profile tells whose disk that is."""
+        volume = self.make_unit("web")
+        self.n1.d.pvesm("add", "dir", "other", "--path", os.path.join(self.tmp, "other"), "--content", "images", "--shared", "1")
+        self.write_ha("resources.cfg", "vm: web\n\tstate disabled\n")
+        profile = Path(self.n1.pve, "priv/storaged/ha/profiles/vm%3Aweb.json")
+        profile.parent.mkdir(parents=True, exist_ok=True)
+        profile.write_text(json.dumps({"version": 1, "storages": ["shared"], "volumes": [volume]}))
+        self.wait(lambda: self.node_record(self.n1).get("state") == "up", "HA is in use")
+        self.refuses("belongs to HA resource vm:web", "free", volume)
+        self.refuses("whose node is down", "move", volume, "other")
+        self.assertTrue(os.path.exists(self.guests["web"]))
+
+    def test_a_node_is_not_separated_from_its_guests(self):
+        def blockers(node):
+            r = self.n1.d.pvesm("separate", "plan", node, "--storage", "own", "--output-format", "json", check=False)
+            return [(b["code"], b["text"]) for b in json.loads(r.out)["blockers"]]
+        self.add_guests(web=self.n3)
+        self.assertIn(("HA", "the node has the HA resource unit:web"), blockers("n3"))
+        self.assertIn(("HA_ARMED", "HA would fence node 'n2' when it leaves"), blockers("n2"))
+
+
+if __name__ == "__main__":
+    main()
