@@ -9,6 +9,7 @@
 #include "base/macro.h"
 #include "core/failover/manager.h"
 #include "core/fencing/fence-node.h"
+#include "core/fencing/locks.h"
 
 typedef struct Action {
         enum ha_action_kind kind;
@@ -48,6 +49,14 @@ static int change_fence(Job *j, void *data, json_object **ret, struct storaged_e
         if (r == FENCE_E_UNWANTED)
                 job_log(j, "this is no longer needed");
         return r < 0 ? r : 0;
+}
+
+static int break_locks(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Action *a = data;
+
+        (void) ret;
+        return job_locks_break(j, a->node, err);
 }
 
 typedef struct Kind {
@@ -104,6 +113,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
 static const Kind kinds[HA_ACTION_UNFENCE + 1] = {
         [HA_ACTION_FENCE] = { ACTION_DUTY("fence", "HA: can't fence node %s"), change_fence },
+        [HA_ACTION_BREAK_LOCKS] = { ACTION_DUTY("breaklocks", "HA: can't break the locks of node %s"), break_locks },
         [HA_ACTION_UNFENCE] = { ACTION_DUTY("unfence", "HA: can't unfence node %s"), change_fence },
 };
 

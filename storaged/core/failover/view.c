@@ -7,6 +7,7 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/failover/presence.h"
+#include "core/fencing/locks.h"
 #include "core/fencing/step.h"
 #include "core/guest/policy.h"
 
@@ -195,9 +196,10 @@ static uint64_t get_pulse(const Core *c)
 static int complete(Job *j, HaView *v, uint64_t pulse_usec, struct storaged_error *err)
 {
         AUTO(policy_deinit) ResumePolicy order = { 0 };
+        AUTO(strlist_deinit) StrList holders = STRLIST_INIT;
         Core *c = job_get_core(j);
         const HaPolicy *p = &v->store.policy;
-        int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err);
+        int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
         unsigned votes = membership_get_device_votes(c->members);
         const char *manager;
 
@@ -207,6 +209,7 @@ static int complete(Job *j, HaView *v, uint64_t pulse_usec, struct storaged_erro
                 return r;
         for (int i = 0; i < p->n_nodes; i++) {
                 observe_node(c, v, i);
+                v->node_facts[i].has_locks = strlist_has(&holders, p->nodes[i]);
                 votes += v->node_facts[i].votes;
         }
         for (int i = 0; i < p->n_resources; i++)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from hacase import PATIENCE, HaCase
-from harness import main
+from harness import main, run
 from qemuguest import counts, numbers
 
 
@@ -75,12 +75,15 @@ class Faults(Case):
         self.wait_up(self.n3)
         self.assertEqual((self.n3.starts_of("web"), self.resets), (1, []))
 
-    def test_a_dead_manager_is_replaced(self):
+    def test_a_dead_manager_is_replaced_and_its_locks_are_broken(self):
         self.add_guests(a=self.n1, b=self.n2, c=self.n3)
         dead = self.manager()
+        locks = [Path(dead.pve, "priv/lock", name) for name in ("storaged-ha", "storage-shared")]
+        for lock in locks:
+            self.wait(lambda lock=lock: run("mkdir", str(lock), check=False).rc == 0, "the manager has the lock")
         dead.lose_power()
         for name in "abc":
-            self.wait_runs(name, *self.others(dead))
+            self.wait_runs(name, *self.others(dead))  # sooner than the locks expire
         self.assertEqual(self.read_failover(self.manager())[0]["exitstatus"], "OK")
 
     def test_a_node_that_is_cut_off_is_paused_and_never_thaws_what_was_replaced(self):
@@ -214,6 +217,27 @@ class Requests(Case):
             self.wait(lambda n=n: all(task.get("endtime") for task in self.failovers(n)), "no failover is left open")
         self.assertEqual((self.n1.pid_of("runs"), self.running("lost"), self.resets), (pid, [], []))
         counts(self.guests["runs"])
+
+    def test_emptying_the_file_by_hand_leaves_no_owner_behind(self):
+        self.add_guests(web=self.n2)
+        self.write_ha("resources.cfg", "")
+        self.wait(lambda: not self.record("web"), "the record is gone")
+        counts(self.guests["web"])
+
+    def test_guests_start_in_their_order_where_there_is_memory(self):
+        self.add_guests(a=self.n3, b=self.n3, huge=self.n3)
+        for n in self.nodes:
+            (n.units / "huge.memory").write_text(str(1 << 50))
+        self.ha("set", "unit:huge", "--state", "stopped")
+        self.wait_state("huge", "stopped")
+        self.wait(lambda: self.stored("profiles/unit%3Ahuge").get("memory") == 1 << 50, "the cluster knows its size")
+        self.ha("set", "unit:huge", "--state", "started")
+        self.n1.d.pvesm("guest", "policy", "--order", "b,a")
+        self.n3.lose_power()
+        on = {name: self.wait_runs(name, self.n1, self.n2) for name in "ab"}
+        self.assertGreater((on["a"].units / "a.starts").stat().st_mtime_ns, (on["b"].units / "b.pid").stat().st_mtime_ns)
+        self.assertIn("not enough free memory", self.problems(self.n1)["HA_RESOURCE_WAITS", "unit:huge"])
+        self.assertEqual(self.n1.starts_of("huge") + self.n2.starts_of("huge"), 0)
 
 
 if __name__ == "__main__":

@@ -37,6 +37,7 @@ export const taskName = catalogue({
   separate: ['Separate node', 'Knoten herauslösen', '分离节点', 'Відокремлення вузла'],
   fence: ['Fence node', 'Knoten aussperren', '屏蔽节点', 'Блокування вузла'],
   unfence: ['Unfence node', 'Knoten wieder zulassen', '解除节点屏蔽', 'Розблокування вузла'],
+  hafailover: ['Failover', 'Failover', '故障转移', 'Аварійне перемикання'],
   imgupload: ['Upload', 'Hochladen', '上传', 'Завантаження на сервер'],
   download: ['Download', 'Herunterladen', '下载', 'Завантаження'],
   resize: ['Resize volume', 'Volume-Größe ändern', '调整卷大小', 'Зміна розміру тому'],
