@@ -50,6 +50,10 @@ static int manage(Job *j, void *data, struct storaged_error *err)
                 return 0;
         }
         membership_request_pulse(c->members, true);
+        if (membership_get_pulse_usec(c->members) + HA_PULSE_AGE_MAX_USEC < now_usec()) {
+                duty_want(c, &ha_manager_duty, HA_PULSE_INTERVAL_USEC);
+                return 0;
+        }
         r = job_ha_view_load(j, &v, err);
         if (r < 0 || v.cluster.manager_usec == 0)
                 return r;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The pulse is taken before the files are read and the members after, so that the facts are not older than the pulse.
- */
+/* The files are read first. What this node has observed is added without a wait, so that it is of one moment. */
 #include "core/failover/view.h"
 
 #include "base/fault.h"
@@ -192,8 +191,7 @@ static uint64_t get_pulse(const Core *c)
         return membership_is_majority(c->members) ? membership_get_pulse_usec(c->members) : 0;
 }
 
-/* `pulse_usec` is from before the store was read. */
-static int complete(Job *j, HaView *v, uint64_t pulse_usec, struct storaged_error *err)
+static int complete(Job *j, HaView *v, struct storaged_error *err)
 {
         AUTO(policy_deinit) ResumePolicy order = { 0 };
         AUTO(strlist_deinit) StrList holders = STRLIST_INIT;
@@ -202,9 +200,17 @@ static int complete(Job *j, HaView *v, uint64_t pulse_usec, struct storaged_erro
         int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
         unsigned votes = membership_get_device_votes(c->members);
         const char *manager;
+        uint64_t pulse_usec;
 
         if (r >= 0 && job_read_policy(j, &order, err) < 0 && err->code != -EBADMSG) /* the order is only a wish */
                 r = err->code;
+        /*
+         * After the files, which may take longer than a pulse stays fresh. Corosync reports the members on another
+         * connection, so the event loop gets a turn for a change from before the pulse.
+         */
+        pulse_usec = get_pulse(c);
+        if (r >= 0)
+                r = job_sleep(j, USEC_PER_MSEC, err);
         if (r < 0)
                 return r;
         for (int i = 0; i < p->n_nodes; i++) {
@@ -239,16 +245,12 @@ static int complete(Job *j, HaView *v, uint64_t pulse_usec, struct storaged_erro
 
 int job_ha_view_load(Job *j, HaView *ret, struct storaged_error *err)
 {
-        uint64_t pulse_usec = get_pulse(job_get_core(j));
-
-        return job_ha_store_load(j, &ret->store, err) ?: complete(j, ret, pulse_usec, err);
+        return job_ha_store_load(j, &ret->store, err) ?: complete(j, ret, err);
 }
 
 int job_ha_view_lock(Job *j, HaView *ret, struct storaged_error *err)
 {
-        uint64_t pulse_usec = get_pulse(job_get_core(j));
-
-        return job_ha_store_lock(j, &ret->store, err) ?: complete(j, ret, pulse_usec, err);
+        return job_ha_store_lock(j, &ret->store, err) ?: complete(j, ret, err);
 }
 
 int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)
