@@ -57,7 +57,7 @@ static const char *get_pair(const HaEdit *edit, const char *key)
         return NULL;
 }
 
-/* Adopting turns autostart off, so everything else that can refuse the change comes first. */
+/* For a new resource, or new volumes. It turns autostart off, so all else that can refuse the change comes first. */
 static int adopt(Job *j, const HaEdit *edit, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -73,6 +73,8 @@ static int adopt(Job *j, const HaEdit *edit, struct storaged_error *err)
         if (ha_config_parse(&after, HA_FILE_RESOURCES, text->data, text->len) < 0)
                 return error_oom(err);
         resource = ha_config_find(&after, HA_FILE_RESOURCES, edit->id);
+        if (edit->kind == HA_EDIT_SET)
+                return job_ha_adopt(j, resource, NULL, err);
         for (int i = 0; i < s.policy.n_resources; i++) {
                 const HaSection *other = s.policy.resources[i].section;
 
@@ -107,7 +109,7 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         bool is_resource = edit->file == HA_FILE_RESOURCES, is_new = is_resource && edit->kind == HA_EDIT_ADD;
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
-        int r = (is_new ? adopt(j, edit, err) : 0) ?: job_ha_store_lock(j, &s, err);
+        int r = (is_new || get_pair(edit, "volumes") ? adopt(j, edit, err) : 0) ?: job_ha_store_lock(j, &s, err);
 
         /* A damaged record must not keep a resource under HA. The files are read before the records. */
         if (r == -EBADMSG && is_resource && edit->kind == HA_EDIT_REMOVE && s.policy.n_resources > 0) {

@@ -10,8 +10,8 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import openapi
-from hacase import HaCase
-from harness import BUILD, REPO, main, run
+from hacase import PATIENCE, HaCase
+from harness import BUILD, REPO, main, run, wait_until
 
 PAGE = Path(REPO, "docs/ha.md").read_text(encoding="utf-8")
 LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|pvesm) .*", PAGE, re.M)}
@@ -32,15 +32,10 @@ class Commands(HaCase):
         return run(os.path.join(BUILD, program), *words, *more, env=self.d.env, check=check)
 
     def wait_status(self, pattern):
-        shown = [""]
-
-        def matches():
-            shown[0] = self.ha("status").out
-            return re.search(pattern, shown[0], re.M)
         try:
-            self.wait(matches, f"status shows {pattern}")
+            wait_until(lambda: re.search(pattern, self.ha("status").out, re.M), f"status shows {pattern}", PATIENCE, 0.5)
         except AssertionError as e:
-            raise AssertionError(f"{shown[0]}{e}") from None
+            raise AssertionError(f"{e}\n{self.ha('status').out}") from None
 
     def wait_started(self, name, node):
         self.wait(lambda: node.runs(name), f"{name} runs on {node.name}")

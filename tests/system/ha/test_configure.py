@@ -9,7 +9,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import openapi
 from accounts import AccessTest
-from harness import BUILD, main, run
+from harness import BUILD, REPO, main, run
 
 HA = "/cluster/ha"
 RESOURCES = "# ours\nvm: 100\n\tdomain web\n\nvm: 101\n\tstate stopped\n\nunit: db.service\n"
@@ -91,6 +91,18 @@ class Configure(AccessTest):
                 self.assertIn(text, r.err)
         self.refused(self.d.request("PUT", f"{HA}/groups/near", {"nodes": "n1\n\ngroup: other\n\tnodes n1"}), 400, "nodes")
         self.assertEqual(self.files(), before)
+
+    def test_a_unit_cannot_get_a_local_volume_later(self):
+        Path(self.root, "units").mkdir()
+        Path(self.root, "units/db").touch(0o755)
+        control = Path(self.root, "etc/storaged/service-control")
+        control.parent.mkdir(exist_ok=True)
+        control.write_text(f'#!/bin/sh\nSTORAGED_ROOT={self.root} exec {REPO}/tests/lib/unit-control "$@"\n')
+        control.chmod(0o755)
+        self.d.add_dir("all", shared=1)
+        self.assertIn("storage 'local' is local", self.ha("set", "unit:db.service", "--volumes", "local:100/vm-100-disk-0.raw", check=False).err)
+        self.assertEqual(self.files(), {"resources.cfg": RESOURCES})
+        self.ha("set", "unit:db.service", "--volumes", "all:100/vm-100-disk-0.raw")
 
     def test_clients_recognize_what_is_gone(self):
         """Terraform's provider drops an object from its state only for status 500 with one of these texts."""
