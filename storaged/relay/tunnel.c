@@ -161,6 +161,7 @@ static int copy_in(Tunnel *t)
 static int copy_calls_in(Tunnel *t, const char *uuid)
 {
         uint8_t start[LIBVIRT_RPC_LENGTH_SIZE];
+        char point[40];
 
         while (tunnel_receive(t, start, sizeof(start))) {
                 size_t size = libvirt_rpc_get_size(start);
@@ -175,7 +176,8 @@ static int copy_calls_in(Tunnel *t, const char *uuid)
                         return -EPERM;
                 if (fs_write_all(t->near, message, size) < 0)
                         break;
-                (void) fault_point("migration.relay.call");
+                (void) snprintf(point, sizeof(point), "migration.relay.call.%u", libvirt_rpc_get_procedure(message));
+                (void) fault_point(point);
         }
         return -ECONNRESET;
 }

@@ -39,6 +39,11 @@ size_t libvirt_rpc_get_size(const uint8_t start[static LIBVIRT_RPC_LENGTH_SIZE])
         return size >= HEADER_SIZE && size <= MESSAGE_MAX ? size : 0;
 }
 
+uint32_t libvirt_rpc_get_procedure(const uint8_t *message)
+{
+        return get_word(message, WORD_PROCEDURE);
+}
+
 bool libvirt_rpc_is_for_migration(const uint8_t *message, size_t size, const char *uuid)
 {
         char element[64];
@@ -49,7 +54,7 @@ bool libvirt_rpc_is_for_migration(const uint8_t *message, size_t size, const cha
                 return get_word(message, WORD_TYPE) == TYPE_MESSAGE;
         if (get_word(message, WORD_PROGRAM) != PROGRAM_REMOTE || get_word(message, WORD_TYPE) != TYPE_CALL)
                 return false;
-        switch (get_word(message, WORD_PROCEDURE)) {
+        switch (libvirt_rpc_get_procedure(message)) {
         case MIGRATE_PREPARE3_PARAMS:
                 (void) snprintf(element, sizeof(element), "<uuid>%s</uuid>", uuid);
                 return memmem(message, size, element, strlen(element));

@@ -100,16 +100,12 @@ class Storaged(Faulty):
         self.assertEqual(self.finish(self.begin(self.source)), "OK")
         self.check("storaged-libvirt", True)
 
-    def test_the_answer_to_each_call_of_libvirt_is_lost(self):
-        """Among them is the last one, after which libvirt resumes the source although the target has the memory."""
-        for n in range(1, 30):
-            self.restart(self.n2, f"migration.relay.call=kill@{n}")
-            status = self.finish(self.begin(self.source))
-            self.check(f"call {n}", status == "OK")
-            if status == "OK":
-                self.assertGreater(n, 4)
-                return
-        self.fail("it never migrates")
+    def test_the_answers_of_the_target_are_lost(self):
+        """Without the one to `finish`, libvirt resumes the source although the target has the memory."""
+        for call, number in (("open", 1), ("prepare", 303), ("finish", 306)):
+            self.restart(self.target, f"migration.relay.call.{number}=kill")
+            self.assertIn("It remains on node", self.finish(self.begin(self.source)))
+            self.check(call, False)
 
     def test_an_offline_migration_leaves_one_definition(self):
         self.virsh(self.source, "destroy", "web")
