@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* storaged-guard: holds the watchdog, and pauses the HA guests of a node that loses the cluster. */
 #include <getopt.h>
+#include <malloc.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -19,6 +20,7 @@ static void stay_responsive(void)
 {
         const struct sched_param priority = { .sched_priority = sched_get_priority_max(SCHED_RR) };
 
+        (void) mallopt(M_ARENA_MAX, 1); /* the thread of the pulse would lock 64 MiB of its own */
         if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0)
                 log_warning("can't lock the memory: %s", strerror(errno));
         if (sched_setscheduler(0, SCHED_RR, &priority) < 0)
