@@ -337,7 +337,8 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         watch_domains(c, "run", &a->statuses);
         if (!a->guard)
                 (void) guard_watch(c, &ha_agent_duty, &a->guard, err); /* a join fails without it, and says why */
-        r = membership_check_quorum(c->members, err) ?: job_ha_store_load(j, &s, err);
+        r = membership_is_quorate(c->members) ? 0 : job_ha_own_node_check_stranded(j, err);
+        r = r ?: membership_check_quorum(c->members, err) ?: job_ha_store_load(j, &s, err);
         if (r >= 0)
                 r = update_all(c, a, &s) < 0 ? error_oom(err) : recall_answers(j, a, err);
         if (r >= 0)

@@ -2,6 +2,7 @@
 /* Only a command announces a shutdown. The end of storaged never does, so a restart or an upgrade moves nothing. */
 #include "core/failover/own-node.h"
 
+#include "base/fs.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
@@ -24,7 +25,7 @@ static int write_if_raised(Job *j, const HaStore *s, const HaNodeRecord *n, stru
 }
 
 /* Its guests run elsewhere by now, and writes of theirs may still wait in its kernel. */
-static int reboot_fenced(Job *j, HaAgent *a, struct storaged_error *err)
+static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Resident *r;
@@ -35,7 +36,7 @@ static int reboot_fenced(Job *j, HaAgent *a, struct storaged_error *err)
                         resident_kill(r);
         if (a->is_rebooting)
                 return 0;
-        log_error("the cluster has marked this node as down: killing its HA guests, and rebooting");
+        log_error("%s: killing its HA guests, and rebooting", reason);
         if (job_guard_condemn(j, &why) < 0)
                 log_warning("%s", why.text);
         n = job_unit(j, "reboot", "system", REBOOT_TIMEOUT_S, NULL, err);
@@ -115,7 +116,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
                 duty_want(c, &ha_can_fence_duty, 0);
                 duty_want(c, &ha_agent_duty, 0);
         }
-        return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, err) : 0;
+        return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, "the cluster has marked this node as down", err) : 0;
 }
 
 /* Without HA, nobody would clear the flag. */
@@ -125,6 +126,29 @@ static int retire(Job *j, struct storaged_error *err)
 
         return job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err)
                 ?: job_guard_set_fenceable(j, false, err) ?: job_guard_retire(j, err);
+}
+
+/* dlm_controld ends with Corosync, and does not start again while the kernel has the lockspaces that it left. */
+static bool has_abandoned_lockspaces(const Core *c)
+{
+        AUTO(strlist_deinit) StrList spaces = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL, *pid_file = NULL;
+
+        return str_printf(&dir, "%s/sys/kernel/dlm", c->paths.root) >= 0 &&
+               str_printf(&pid_file, "%s/run/dlm_controld/dlm_controld.pid", c->paths.root) >= 0 &&
+               fs_list_dir(dir, &spaces) >= 0 && spaces.n > 0 && fs_exists(pid_file) == 0;
+}
+
+/* When a lost node returns, the others' DLM kills its Corosync before it can read that it is down. */
+int job_ha_own_node_check_stranded(Job *j, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        Core *c = job_get_core(j);
+
+        if (guard_state_read(c->paths.root, &guard, NULL) < 0 || !guard.is_paused || guard.timeout_s == 0 ||
+            c->ha_agent->is_stopping || !has_abandoned_lockspaces(c))
+                return 0;
+        return reboot_fenced(j, c->ha_agent, "this node has lost the cluster, and DLM can't rejoin it", err);
 }
 
 int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
