@@ -10,6 +10,20 @@ from laboracle import Oracle, finds
 
 ALL = (1, 2, 3)
 LUN = san.device(1)
+KNFSD = """mkdir -p /srv/a /srv/b /etc/storaged/export-hooks && mount -t tmpfs none /srv/a && mount -t tmpfs none /srv/b
+o=rw,no_root_squash,no_subtree_check
+printf '%s\\n' "/srv/a 10.77.0.0/16($o,fsid=0)" "/srv/b 10.77.2.1($o,fsid=2) 10.77.2.2($o,fsid=2) 10.77.2.3($o,fsid=2) # by host" > /etc/exports
+modprobe nfsd; mountpoint -q /proc/fs/nfsd || mount -t nfsd nfsd /proc/fs/nfsd
+rpcbind -w; exportfs -r && rpc.mountd && rpc.nfsd --no-udp --grace-time 10 4
+cd /etc/storaged/export-hooks && install /share/storaged-export-knfsd default
+printf '#!/bin/sh\\nexec /etc/storaged/export-hooks/default "$1" "$2" "$3" /srv/a\\n' > four && chmod 755 four
+"""
+# As on a real node, DLM waits until a lost node is fenced. Its own agent never succeeds.
+DLM = """for p in $(pidof lvmlockd dlm_controld); do kill $p; while kill -0 $p 2> /dev/null; do sleep 0.2; done; done
+printf 'enable_fencing=1\\nenable_startup_fencing=0\\nprotocol=tcp\\nfence_all /bin/false\\n' > /etc/dlm/dlm.conf
+dlm_controld; until dlm_tool status > /dev/null 2>&1; do sleep 0.2; done
+lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.2; done
+"""
 
 
 class FenceWords(LvmWords):

@@ -15,14 +15,11 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
+from guardcall import call, now
 from harness import BUILD, IS_ASAN, REPO, die_with_parent, main, run, wait_until
 
 W = 8
 COUNTER = "import os, sys, time\nf = os.open(sys.argv[1], os.O_WRONLY)\nwhile os.write(f, b'.'): time.sleep(0.05)"
-
-
-def now():
-    return time.monotonic_ns() // 1000
 
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
@@ -56,14 +53,7 @@ class Guard(ClusterTest):
         wait_until(lambda: self.call("ping") == 0, "the guard answers")
 
     def call(self, op, fds=(), **words):
-        """0 or an errno."""
-        body = json.dumps({"op": op, **words}).encode()
-        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as s:
-            s.settimeout(30)
-            if failure := s.connect_ex(str(self.dir / "socket")):
-                return failure
-            socket.send_fds(s, [struct.pack("=HHBBHII", 0x5357, 1, 1, 0, 0, 1, len(body)) + body], fds)
-            return -json.loads(s.recv(8192)[16:])["code"]
+        return call(op, fds, self.node.root, **words)
 
     def state(self):
         return json.loads((self.dir / "state.json").read_text())

@@ -1,0 +1,85 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""storaged-guard in its unit, with systemd's store of descriptors and the kernel's softdog. The test takes storaged's part."""
+import os
+import shutil
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import BUILD, REPO, main, wait_until
+from labcase import LabCase
+
+W = 15
+SET_UP = """set -e
+install /share/storaged-guard /usr/sbin
+sed s,@sbindir@,/usr/sbin, /share/storaged-guard.service > /etc/systemd/system/storaged-guard.service
+echo 'totem {;version: 2;cluster_name: lab;};quorum {;provider: corosync_votequorum;};nodelist {;node {;name: n1;nodeid: 1;ring0_addr: 10.77.1.1;};}' |
+    tr ';' '\\n' > /etc/corosync/corosync.conf
+modprobe softdog nowayout=0
+systemctl daemon-reload
+systemctl start corosync storaged-guard
+systemd-run --unit web sh -c 'while echo >> /run/count; do sleep 0.2; done'
+"""
+JOIN = f"""
+while call("arm", device="/dev/watchdog1", timeout={W}): time.sleep(0.1)
+while call("resume", asked=now()): time.sleep(0.1)
+assert not call("name", guest={{"id": "web", "cgroup": "/system.slice/web.service"}})
+"""
+
+
+class Guard(LabCase):
+    KIND = "gu"
+    UP = ("--nodes", "1", "--luns", "0", "--systemd", "full")
+
+    def ask(self, script):
+        self.must(1, "cd /share && python3 -B", stdin=f"from guardcall import *\n{script}".encode())
+
+    def stays_up(self, seconds):
+        end = time.monotonic() + seconds
+        wait_until(lambda: time.monotonic() > end or not self.lab.is_running("node1"), "the time passes", 2 * seconds, 0.1)
+        return self.lab.is_running("node1")
+
+    def is_counting(self):
+        return len(set(self.must(1, "wc -l < /run/count; sleep 2; wc -l < /run/count").split())) == 2
+
+    def test_1_starts_in_its_unit(self):
+        for path in (f"{BUILD}/storaged-guard", f"{REPO}/dist/storaged-guard.service", f"{REPO}/tests/lib/guardcall.py"):
+            shutil.copy(path, self.lab.share)
+        self.must(1, SET_UP, timeout=120)
+        self.ask(JOIN + 'assert not call("set-fenceable", fenceable=1)')
+        said = self.must(1, "p=$(systemctl show -P MainPID storaged-guard); chrt -p $p; grep -E 'VmLck|VmRSS' /proc/$p/status")
+        self.tell("before", " ".join(said.split()))
+        self.assertRegex(said, r"SCHED_RR(.|\n)*VmLck:\s+[1-9]")
+
+    def test_2_restart_keeps_the_watchdog(self):
+        self.must(1, "systemctl restart storaged-guard")
+        self.assertEqual(self.must(1, "systemctl show -P NFileDescriptorStore storaged-guard"), "1")
+        self.assertTrue(self.stays_up(W + 3))
+        self.assertTrue(self.is_counting())
+
+    def test_3_pause_instead_of_a_reset(self):
+        self.must(1, "pkill -STOP -x corosync")
+        self.assertTrue(self.stays_up(W + 5))
+        self.assertFalse(self.is_counting())
+        self.must(1, "pkill -CONT -x corosync")
+        self.assertFalse(self.is_counting())
+        self.ask(JOIN)
+        self.assertTrue(self.is_counting())
+
+    def test_4_disarmed(self):
+        self.ask('assert not call("arm", timeout=0)')
+        self.must(1, "systemctl stop storaged-guard")
+        self.assertTrue(self.stays_up(W + 3))
+        self.must(1, "systemctl start storaged-guard")
+
+    def test_5_crash_loop_does_not_delay_the_reset(self):
+        self.ask(JOIN + 'assert not call("set-fenceable", fenceable=0)')
+        self.must(1, "systemd-run sh -c 'while sleep 2; do pkill -KILL -x storaged-guard; done'; pkill -STOP -x corosync")
+        begun = time.monotonic()
+        self.assertFalse(self.stays_up(W + 2))
+        self.tell("after", f"reset after {time.monotonic() - begun:.1f} s")
+
+
+if __name__ == "__main__":
+    main()
