@@ -348,6 +348,16 @@ class Bench:
         import copy_lab_figures  # pylint: disable=import-outside-toplevel
         copy_lab_figures.figures(self, record)
 
+    def failover(self, name="defaults", **setup):
+        import failover_figures  # pylint: disable=import-outside-toplevel
+        failover_figures.figures(record, name, **setup)
+
+    def failover20(self):
+        self.failover("20 guests", guests=20)
+
+    def failover_tuned(self):
+        self.failover("token 1000 ms, watchdog 7 s", is_tuned=True)
+
     def rbd(self):
         import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.figures(self, record)
@@ -377,7 +387,7 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd", "copy", "copylab", "mirror", "guestmigrate"]
+             "login", "lvm", "rbd", "copy", "copylab", "mirror", "guestmigrate", "failover", "failover20", "failover_tuned"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""From a power cut until the guests write again, by part: units on a LUN with DLM, on three nodes of the lab.
+
+User-Mode Linux starts programs slowly, so hardware is faster in the last part.
+"""
+import concurrent.futures
+import time
+
+from copy_figures import Record
+from labcase import LabCase
+from labfence import ALL
+from labha import HaWords
+from labkit import cluster, machine, node
+
+# What ends each part, in a log of the manager's node.
+PARTS = (("Corosync drops the node", "/var/log/corosync.log", "Failed to receive the leave message"),
+         ("the wait, until the fence begins", "/run/storaged.log", "HA: node n3 is down"),
+         ("the fence, until both proofs", "/run/storaged.log", "does not run (proof"))
+one_guest_s: list[float] = []
+
+
+class Cluster(HaWords, LabCase):  # type: ignore[misc]
+    KIND = "bf"
+    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
+
+    def prepare(self, guests: int, token_ms: int, watchdog_s: int) -> None:
+        """The coefficient is that of `pvecm create`."""
+        for n in ALL:
+            self.must(n, f"sed -i 's/^ token: .*/ token: {token_ms}\\n token_coefficient: 125/' /etc/corosync/corosync.conf")
+        self.must(1, "corosync-cfgtool -R")
+        cluster.on_all(ALL, lambda n: cluster.restart_storaged(self.lab, n))
+        self.create_dlm_group()
+        self.begin(watchdog_s)
+        for _ in range(guests):
+            self.add_guest("ibm")
+        self.place(3)
+
+    def await_line(self, log: str, text: str) -> float:
+        self.must(1, f"(timeout 120 tail -n +1 -s 0.1 -F {log} 2> /dev/null &) | grep -qF '{text}'", timeout=150)
+        return time.monotonic()
+
+    def measure(self) -> list[float]:
+        """The seconds of each part."""
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            ends = [pool.submit(self.await_line, log, text) for _, log, text in PARTS]
+            self.wait_writers(time.monotonic() + 2, bool)  # until the readers of the logs have started
+            times = [time.monotonic()]
+            node.power_cut(self.lab, 3)
+            copies = self.wait_writers(times[0], lambda on: on != "n3")
+            times += [end.result() for end in ends] + [max(c.first_write for c in copies)]
+        return [end - begin for begin, end in zip(times, times[1:], strict=False)]
+
+
+def figures(record: Record, name: str, guests: int = 1, is_tuned: bool = False) -> None:
+    if machine.missing():
+        print(f"no lab: {machine.missing()}")
+        return
+    Cluster.setUpClass()
+    lab = Cluster()
+    try:
+        lab.prepare(guests, *((1000, 7) if is_tuned else (3000, 15)))
+        parts = lab.measure()
+    except Exception:
+        print(f"the logs are in {lab.keep()}")
+        raise
+    finally:
+        Cluster.tearDownClass()
+    record(f"failover, {name}: power cut until all write", "s", [sum(parts)], 15 if is_tuned else 30 if guests == 1 else None)
+    for part, seconds in zip([*(p[0] for p in PARTS), "takeover and start"], parts, strict=True):
+        record(f"  {part}", "s", [seconds])
+    if guests == 1 and not is_tuned:
+        one_guest_s.append(sum(parts))
+    elif guests > 1 and one_guest_s:
+        record(f"failover, {name}: longer than one guest", "s", [sum(parts) - one_guest_s[-1]], 10)
