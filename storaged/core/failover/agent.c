@@ -183,6 +183,7 @@ static HaLocal describe(Resident *r)
         r->orphan_usec = role == MIGRATION_SOURCE && r->pid == 0 ? r->orphan_usec ?: now_usec() : 0;
         r->is_stale |= r->is_migrating && role == MIGRATION_NONE;
         r->is_migrating = role != MIGRATION_NONE;
+        local.is_busy |= r->n_at_gate > 0; /* it may be admitted by a record from before the present order */
         if (role == MIGRATION_TARGET)
                 local.copy = HA_COPY_INCOMING;
         else if (role == MIGRATION_SOURCE && r->is_owner)

@@ -13,6 +13,7 @@
 #include "core/fencing/guard-watchdog.h"
 #include "core/fencing/roster.h"
 #include "core/ha-store/fenceable.h"
+#include "core/ha/guard.h"
 #include "core/members/services.h"
 #include "host/guest-process.h"
 
@@ -86,6 +87,14 @@ static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned
         return r;
 }
 
+/* More nodes, or a quorum device, may make the option too short. A node that then did not join would never thaw. */
+static unsigned choose_timeout(const Core *c, const FencingOptions *o)
+{
+        unsigned least_s = ha_guard_get_least_timeout(membership_get_stall_usec(c->members));
+
+        return o->watchdog_s > least_s ? o->watchdog_s : least_s;
+}
+
 int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
@@ -96,11 +105,11 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         bool is_this_boot = str_eq(n->boot_id, a->boot_id);
         enum ha_join result = HA_JOIN_WAIT;
         unsigned wanted_s;
-        int r = job_roster_load(j, &roster, err) ?: guard_state_read(c->paths.root, &guard, err);
+        int r = job_roster_load_as(j, true, &roster, err) ?: guard_state_read(c->paths.root, &guard, err);
 
         if (r < 0)
                 return r;
-        wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? roster.options.watchdog_s : 0;
+        wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? choose_timeout(c, &roster.options) : 0;
         a->is_stopping |= is_this_boot && ha_node_is_stopping(n);
         if (is_this_boot && (n->state == HA_NODE_LEFT || (n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT)))
                 return 0;

@@ -49,13 +49,13 @@ static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_e
         (void) ret;
         if (!name)
                 return error_oom(err);
-        /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
-        if (!ha_is_used(c))
-                return 0;
+        /* ha_is_used() is no shortcut: a call that has waited for storaged to start comes before that is known. */
         r = admit(j, name, is_incoming ? HA_ENTRY_INCOMING : HA_ENTRY_START, err);
-        return r < 0 && r != -EPERM && c->ha_agent && c->ha_agent->has_answers && !find(c, name)
-                       ? job_check_stop(j, err)
-                       : r;
+        if (r >= 0 || r == -EPERM)
+                return r;
+        /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
+        return !ha_is_used(c) || (c->ha_agent && c->ha_agent->has_answers && !find(c, name)) ? job_check_stop(j, err)
+                                                                                             : r;
 }
 
 /* systemd knows `web` and `web.service` as one unit, so the resource may have either name. */

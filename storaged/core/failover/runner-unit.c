@@ -2,6 +2,7 @@
 /* systemd's units. They have no hook, so the agent activates their volumes before a start, and releases them after. */
 #include "core/failover/runner.h"
 
+#include "base/fs.h"
 #include "base/parse.h"
 #include "core/config/config.h"
 #include "core/failover/disks.h"
@@ -10,6 +11,7 @@
 
 #define SHOW_TIMEOUT_S 30
 #define START_TIMEOUT_S 200 /* longer than systemd's own limit */
+#define PROCS_SIZE_MAX (1u << 20)
 
 /* The lines KEY=VALUE of `systemctl show`. */
 static int show(Job *j, const HaGuest *g, StrList *ret, struct storaged_error *err)
@@ -27,6 +29,20 @@ static const char *get(const StrList *lines, const char *key)
                 if (str_skip(lines->items[i], key))
                         return str_skip(lines->items[i], key);
         return "";
+}
+
+/* A unit may run without a main process, as one of Type=forking with several. *ret stays 0 if it has none at all. */
+static int find_any_process(const HaGuest *g, const char *cgroup, pid_t *ret, struct storaged_error *err)
+{
+        const char *top = access("/sys/fs/cgroup/unified", F_OK) == 0 ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup";
+        AUTO(freep) char *path = NULL, *text = NULL;
+        int r = str_printf(&path, "%s%s/cgroup.procs", top, cgroup) ?: fs_read_file(path, PROCS_SIZE_MAX, &text, NULL);
+
+        if (r >= 0)
+                *ret = (pid_t) strtol(text, NULL, 10);
+        if (r >= 0 || r == -ENOENT || r == -ENODEV)
+                return 0;
+        return error_set(err, r, "can't tell whether unit %s runs: %s: %s", g->name, cgroup, strerror(-r));
 }
 
 static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
@@ -47,7 +63,7 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
         if ((size_t) snprintf(ret->cgroup, sizeof(ret->cgroup), "%s", get(&lines, "ControlGroup=")) >=
             sizeof(ret->cgroup))
                 ret->cgroup[0] = '\0';
-        return 0;
+        return pid == 0 && !ret->is_starting && ret->cgroup[0] ? find_any_process(g, ret->cgroup, &ret->pid, err) : 0;
 }
 
 static int make_profile(const HaGuest *g, const StrList *lines, HaProfile *ret, struct storaged_error *err)

@@ -68,6 +68,14 @@ static bool is_fence_complete(const Core *c, const HaView *v, int node)
         return true;
 }
 
+/* A node joins only while HA is used, so a healthy one may still be `down` from an earlier time when it was. */
+static bool has_rebooted(const Core *c, const HaView *v, int node)
+{
+        const char *name = v->store.policy.nodes[node], *boot = roster_get_text(&v->roster, name, "boot");
+
+        return roster_is_online(c, name) && boot[0] && !str_eq(boot, v->store.nodes[node].boot_id);
+}
+
 static void observe_node(Core *c, HaView *v, int node)
 {
         const char *name = v->store.policy.nodes[node];
@@ -85,7 +93,7 @@ static void observe_node(Core *c, HaView *v, int node)
                                                  : now_usec(),
                 .record_usec = ha_presence_note(c, name, record->number),
                 .is_fenced = is_fenced,
-                .is_fence_complete = is_fence_complete(c, v, node),
+                .is_fence_complete = has_rebooted(c, v, node) || is_fence_complete(c, v, node),
                 /* A fence from before HA was used also puts a node down. */
                 .is_fenced_by_hand =
                         is_fenced && (record->state == HA_NODE_UP || !fenced_is_automatic(v->roster.fenced, name)),

@@ -51,13 +51,23 @@ bool ha_guard_resume(HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
         return true;
 }
 
+static unsigned round_up_s(uint64_t usec)
+{
+        return (unsigned) ((usec + USEC_PER_SEC - 1) / USEC_PER_SEC);
+}
+
+unsigned ha_guard_get_least_timeout(uint64_t stall_usec)
+{
+        return round_up_s(stall_usec) + HA_PAUSE_LEAD_S + 1;
+}
+
 int ha_guard_check_timeout(unsigned timeout_s, uint64_t stall_usec, struct storaged_error *err)
 {
-        unsigned stall_s = (unsigned) ((stall_usec + USEC_PER_SEC - 1) / USEC_PER_SEC);
+        unsigned least_s = ha_guard_get_least_timeout(stall_usec);
 
-        if (timeout_s > stall_s + HA_PAUSE_LEAD_S)
+        if (timeout_s >= least_s)
                 return 0;
         return error_set(err, -ERANGE,
                          "watchdog-timeout is %u s, but Corosync may take %u s to drop a node: set it to %u or more",
-                         timeout_s, stall_s, stall_s + HA_PAUSE_LEAD_S + 1);
+                         timeout_s, round_up_s(stall_usec), least_s);
 }

@@ -46,5 +46,7 @@ HaGuardVerdict ha_guard_judge(HaGuard *g, const HaGuardFacts *f);
 bool ha_guard_consents(const HaGuard *g, uint64_t asked_usec, uint64_t now_usec);
 /* Ends the pause, if storaged has joined (agent.h) after `asked_usec`. True: thaw the guests. False: join again. */
 bool ha_guard_resume(HaGuard *g, uint64_t asked_usec, uint64_t now_usec);
+/* The shortest timeout that ha_guard_check_timeout() accepts. */
+unsigned ha_guard_get_least_timeout(uint64_t stall_usec);
 /* -ERANGE if the timeout is so short that the survivors would pause while Corosync drops a node, in `stall_usec`. */
 int ha_guard_check_timeout(unsigned timeout_s, uint64_t stall_usec, struct storaged_error *err);

@@ -119,6 +119,18 @@ class Faults(Case):
             self.wait_runs(name, n)
         self.assertEqual(([n.pid_of(name) for n, name in zip(self.nodes, "abc")], self.resets), (pids, []))
 
+    def test_a_guest_thaws_although_the_timeout_has_become_too_short_for_corosync(self):
+        self.add_guests(has_volume=False, web=self.n1)
+        pid = self.n1.pid_of("web")
+        Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nwatchdog-timeout: 5\n")
+        self.wait(lambda: all(5 < self.node_record(n).get("watchdog", 0) < self.watchdog_s for n in self.nodes), "all use the shortest that is safe", 20)
+        for n in self.nodes:
+            n.stop_network()
+        self.wait(lambda: not self.running("web"), "the guest is paused")
+        for n in self.nodes:
+            n.start_network()
+        self.assertEqual((self.wait_runs("web", self.n1).pid_of("web"), self.resets), (pid, []))
+
     def test_storaged_may_be_killed_at_each_step_of_a_failover(self):
         self.add_guests(a=self.n3, b=self.n3)
         self.n2.d.stop()  # so that n1 is the manager each time

@@ -171,6 +171,23 @@ class Units(HaCase):
             n.start_network()
         self.assertEqual([self.wait_runs("web", self.n1).pid_of("web"), self.resets], [pid, []])
 
+    def test_a_unit_without_a_main_process_is_not_taken_for_ended(self):
+        for n in self.nodes:
+            self.install(n, "pair", "sh -c 'sleep infinity & sleep infinity &'", gate=GATE + "\nType=forking")
+        self.ha("add", "unit:pair")
+
+        def outcomes():
+            rows = self.stored(f"reports/{self.record('pair').get('owner')}").get("resources", [])
+            return {row.get("outcome") for row in rows} & {"running", "failed"}
+        self.wait(outcomes, "the start is answered")
+        self.assertEqual(outcomes(), {"running"})
+        owner, = (n for n in self.nodes if n.pid_of("pair"))
+        self.assertEqual(owner.systemctl("show", "-P", "MainPID", "pair").out, "0\n")
+        self.assertIn("pair.service", Path(owner.root, "run/storaged-guard/state.json").read_text())
+        self.ha("set", "unit:pair", "--state", "stopped")
+        self.wait(lambda: self.record("pair")["state"] == "stopped", "it is stopped")
+        self.assertIsNone(owner.pid_of("pair"))
+
     def test_shutdown_policies(self):
         self.add_guests(web=self.n1)
         self.shut_down(self.n1)  # conditional, and no reboot
