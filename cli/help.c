@@ -28,7 +28,7 @@ static const Subject subjects[] = {
         { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Activation", "activate, deactivate, holders, shared-volume, guest" },
-        { "Nodes", "fence, unfence, fencing, separate, ha, ha-gate, ha-shutdown" },
+        { "Nodes", "fence, unfence, fencing, fence-device, separate, ha, ha-gate, ha-shutdown" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Monitoring", "doctor, work, alarm, notify, monitor" },
         { "General", "config, option, cert, schema, apiinfo, version, help" },

@@ -108,6 +108,44 @@ static int run_fence(Cli *c)
         return cli_error("nothing was changed");
 }
 
+static const char *remark_cell(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        (void) buf;
+        return json_get_string(row, "error") ?: json_get_string(row, "comment") ?: "";
+}
+
+static void show_devices(Cli *c, json_object *data)
+{
+        static const Column columns[] = {
+                { "Node", "node", .extra = 1, .fits_title = true },
+                { "Agent", "agent", .extra = 1, .fits_title = true },
+                { "Address", "ip", .extra = 1, .fits_title = true },
+                { "Plug", "plug", .extra = 1, .fits_title = true },
+                { "Comment", .cell = remark_cell },
+        };
+        AUTO(freep) json_object **rows = NULL;
+        size_t n = 0;
+
+        (void) c;
+        if (output_rows(data, &rows, &n) >= 0)
+                (void) output_table(stdout, columns, sizeof(columns) / sizeof(columns[0]), rows, n, false);
+}
+
+static void show_device(Cli *c, json_object *data)
+{
+        char buf[OUTPUT_CELL_SIZE];
+
+        (void) c;
+        if (!json_object_is_type(data, json_type_object))
+                return;
+        json_object_object_foreach (data, key, value) {
+                output_text(stdout, key);
+                (void) fputs(": ", stdout);
+                output_text(stdout, output_scalar(value, buf));
+                (void) putchar('\n');
+        }
+}
+
 #define P_MEMBER { .name = "member", .flags = POS, .complete = "node", .text = "Name of the node." }
 
 static const Param fence_params[] = {
@@ -131,6 +169,48 @@ static const Param unfence_params[] = {
         P_END,
 };
 
+/* clang-format off */
+#define P_DEVICE \
+        { .name = "auth", .hint = "md5 | none | password", .text = "IPMI 1.5: type of authentication." }, \
+        { .name = "cipher", .type = PARAM_INTEGER, .text = "IPMI: cipher suite." }, \
+        { .name = "comment", .text = "Free text." }, \
+        { .name = "community", .type = PARAM_SECRET, .text = "SNMP: the community." }, \
+        { .name = "ip", .text = "Address or host name of the device." }, \
+        { .name = "ipport", .type = PARAM_INTEGER, .text = "Port of the device." }, \
+        { .name = "lanplus", .type = PARAM_BOOLEAN, .text = "IPMI: use version 2.0." }, \
+        { .name = "login-timeout", .type = PARAM_INTEGER, .text = "Seconds to wait for the login." }, \
+        { .name = "password", .type = PARAM_SECRET, .text = "Password at the device." }, \
+        { .name = "plug", .text = "Outlet, blade or machine, if the device has several." }, \
+        { .name = "power-timeout", .type = PARAM_INTEGER, .text = "Seconds to wait for the power to change." }, \
+        { .name = "power-wait", .type = PARAM_INTEGER, .text = "Seconds to pause after switching." }, \
+        { .name = "privlvl", .text = "IPMI: privilege level, such as operator." }, \
+        { .name = "snmp-version", .hint = "1 | 2c | 3", .text = "SNMP: the version." }, \
+        { .name = "ssh", .type = PARAM_BOOLEAN, .text = "Connect with SSH." }, \
+        { .name = "ssl", .type = PARAM_BOOLEAN, .text = "Connect with TLS." }, \
+        { .name = "ssl-insecure", .type = PARAM_BOOLEAN, .text = "Connect with TLS, and accept any certificate." }, \
+        { .name = "systems-uri", .text = "Redfish: path of the system." }, \
+        { .name = "username", .text = "User at the device." }
+/* clang-format on */
+
+static const Param member_params[] = { P_MEMBER, P_END };
+
+static const Param device_add_params[] = {
+        P_MEMBER,
+        { .name = "agent", .flags = PARAM_REQUIRED, .text = "A fence agent, such as fence_ipmilan." },
+        P_DEVICE,
+        P_END,
+};
+
+static const Param device_set_params[] = {
+        P_MEMBER,
+        { .name = "agent", .text = "A fence agent, such as fence_ipmilan." },
+        { .name = "delete", .type = PARAM_LIST, .text = "Properties to remove." },
+        P_DEVICE,
+        P_END,
+};
+
+#define DEVICES "/cluster/ha/fence-devices"
+
 const Verb fence_verbs[] = {
         { .name = "fence",
           .text = "Cut a node off all shared storages. Its volumes can then be taken over at once with activate "
@@ -141,6 +221,46 @@ const Verb fence_verbs[] = {
           .method = "POST",
           .path = "/cluster/fence/{member}",
           .run = run_fence },
+        { .name = "fence-device add",
+          .text = "Give a node a fence device, with which HA switches it off when it is lost.",
+          .params = device_add_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = DEVICES },
+        { .name = "fence-device list",
+          .text = "List the fence devices.",
+          .params = no_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = DEVICES,
+          .show = show_devices,
+          .empty = "No node has a fence device." },
+        { .name = "fence-device remove",
+          .text = "Remove a node's fence device.",
+          .params = member_params,
+          .flags = VERB_EXACT,
+          .method = "DELETE",
+          .path = DEVICES "/{member}" },
+        { .name = "fence-device set",
+          .text = "Change a node's fence device.",
+          .params = device_set_params,
+          .flags = VERB_EXACT,
+          .method = "PUT",
+          .path = DEVICES "/{member}" },
+        { .name = "fence-device show",
+          .text = "Show a node's fence device, without its secrets.",
+          .params = member_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = DEVICES "/{member}",
+          .show = show_device },
+        { .name = "fence-device test",
+          .text = "Ask a node's fence device whether the power is on. It switches nothing.",
+          .params = member_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = DEVICES "/{member}/test",
+          .show = show_device },
         { .name = "fencing list",
           .text = "Show which nodes are fenced, with the proofs.",
           .params = no_params,

@@ -53,7 +53,7 @@ extern const Route login_routes[], realm_routes[], tfa_routes[], keys_routes[];
 extern const Route separate_routes[];
 extern const Route login_routes[], realm_routes[], tfa_routes[];
 extern const Route member_routes[];
-extern const Route events_routes[], metrics_routes[], alarms_routes[], fence_routes[];
+extern const Route events_routes[], metrics_routes[], alarms_routes[], fence_routes[], fence_device_routes[];
 extern const Route resource_routes[], machine_routes[], transfer_routes[], download_routes[];
 
 /* Iterates over all rows. */

@@ -35,6 +35,8 @@
 #include "core/guest/agent.h"
 #include "core/failover/manager.h"
 #include "core/failover/presence.h"
+#include "core/fencing/power.h"
+#include "core/fencing/pve-ha.h"
 #include "core/fencing/roster.h"
 #include "core/guest/arrival.h"
 #include "core/fencing/upkeep.h"
@@ -91,6 +93,8 @@ static const Duty *const duties[] = {
         &proof_duty,            /* core/storage/proof.c */
         &monitor_duty,          /* core/monitor/monitor.c */
         &fencing_duty,          /* core/fencing/upkeep.c */
+        &fencing_pve_ha_duty,   /* core/fencing/pve-ha.c */
+        &power_duty,            /* core/fencing/power.c */
         &fencing_options_duty,  /* core/fencing/roster.c */
         &ha_use_duty,           /* core/ha-store/store.c */
         &ha_presence_duty,      /* core/failover/presence.c */

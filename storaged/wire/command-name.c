@@ -19,7 +19,8 @@ static const char members[] =
         "text undo warning warnings ";
 static const char commands[] =
         " acl activate add alarm alloc apiinfo ceph cert cifsscan clone cluster config copy deactivate delsnapshot "
-        "discard-upload doctor drain export extractconfig fence fence-status fencing free group guest health help "
+        "discard-upload doctor drain export extractconfig fence fence-device fence-status fencing free group guest "
+        "health help "
         "ha ha-gate ha-shutdown "
         "holders import info iscsiscan list lun lvmscan lvmthinscan manage migrate monitor move moves nfsscan notes "
         "notify option passwd path pool protect prune-backups rbd realm remove rename repair resize role rollback scan "

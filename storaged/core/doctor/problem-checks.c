@@ -4,10 +4,12 @@
 
 #include "core/failover/problems.h"
 #include "core/fencing/fence-status.h"
+#include "core/fencing/power.h"
 #include "core/monitor/problems.h"
 
 const ProblemCheck problem_checks[] = {
         { "fencing", problems_of_fences },
+        { "fence devices", problems_of_fence_devices },
         { "high availability", problems_of_ha },
         { "quorum", problems_of_members },
         { "cluster directory", problems_of_cluster_directory },

@@ -10,6 +10,8 @@
 #include "core/failover/manager.h"
 #include "core/fencing/fence-node.h"
 #include "core/fencing/locks.h"
+#include "core/fencing/power.h"
+#include "core/ha/agent.h"
 
 typedef struct Action {
         enum ha_action_kind kind;
@@ -57,6 +59,35 @@ static int break_locks(Job *j, void *data, json_object **ret, struct storaged_er
 
         (void) ret;
         return job_locks_break(j, a->node, err);
+}
+
+static int note_off(Job *j, const Action *a, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = job_ha_store_lock(j, &s, err), node = r < 0 ? HA_NONE : ha_policy_find_node(&s.policy, a->node);
+        HaNodeRecord record;
+
+        if (node == HA_NONE)
+                return r;
+        record = s.nodes[node];
+        ha_node_note_off(&record, a->fences);
+        return record.number == s.nodes[node].number ? 0 : job_ha_store_write_node(j, &s, node, &record, err);
+}
+
+/* It is switched on even if the proof could not be written: its reboot is a proof, too. */
+static int cycle_power(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Action *a = data;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_power_off(j, a->node, err);
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        job_undo(j);
+        if (note_off(j, a, &why) < 0)
+                job_log(j, "warning: can't note that node %s is off: %s", a->node, why.text);
+        return job_power_on(j, a->node, err);
 }
 
 typedef struct Kind {
@@ -113,6 +144,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
 static const Kind kinds[HA_ACTION_UNFENCE + 1] = {
         [HA_ACTION_FENCE] = { ACTION_DUTY("fence", "HA: can't fence node %s"), change_fence },
+        [HA_ACTION_POWER_OFF] = { ACTION_DUTY("powercycle", "HA: can't switch node %s off and on"), cycle_power },
         [HA_ACTION_BREAK_LOCKS] = { ACTION_DUTY("breaklocks", "HA: can't break the locks of node %s"), break_locks },
         [HA_ACTION_UNFENCE] = { ACTION_DUTY("unfence", "HA: can't unfence node %s"), change_fence },
 };

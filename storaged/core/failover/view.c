@@ -7,6 +7,7 @@
 #include "cluster/membership.h"
 #include "core/failover/presence.h"
 #include "core/fencing/locks.h"
+#include "core/fencing/power.h"
 #include "core/fencing/step.h"
 #include "core/guest/policy.h"
 
@@ -202,7 +203,7 @@ static uint64_t get_pulse(const Core *c)
 static int complete(Job *j, HaView *v, struct storaged_error *err)
 {
         AUTO(policy_deinit) ResumePolicy order = { 0 };
-        AUTO(strlist_deinit) StrList holders = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList holders = STRLIST_INIT, switched = STRLIST_INIT;
         Core *c = job_get_core(j);
         const HaPolicy *p = &v->store.policy;
         int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
@@ -210,6 +211,9 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         const char *manager;
         uint64_t pulse_usec;
 
+        /* A power agent only shortens the wait, so a failover goes on if the devices can't be read. */
+        if (r >= 0 && job_power_list_nodes(j, &switched, err) == -ECANCELED)
+                r = -ECANCELED;
         if (r >= 0 && job_read_policy(j, &order, err) < 0 && err->code != -EBADMSG) /* the order is only a wish */
                 r = err->code;
         /*
@@ -224,6 +228,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         for (int i = 0; i < p->n_nodes; i++) {
                 observe_node(c, v, i);
                 v->node_facts[i].has_locks = strlist_has(&holders, p->nodes[i]);
+                v->node_facts[i].has_power_agent = strlist_has(&switched, p->nodes[i]);
                 votes += v->node_facts[i].votes;
         }
         for (int i = 0; i < p->n_resources; i++)

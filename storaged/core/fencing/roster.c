@@ -43,6 +43,10 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
                 o->is_automatic = str_eq(value, "auto");
                 return o->is_automatic || str_eq(value, "manual") ? NULL : "manual or auto";
         }
+        if (str_eq(key, "fence-with-pve-ha")) {
+                o->follows_pve_ha = str_eq(value, "1");
+                return o->follows_pve_ha || str_eq(value, "0") ? NULL : "0 or 1";
+        }
         if (str_eq(key, "fence-delay"))
                 return take_seconds(value, 1, &o->delay_s) ? NULL : "1 to 3600 seconds";
         if (str_eq(key, "watchdog-timeout"))
@@ -58,8 +62,8 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
 static const char *check_option(const char *key, const char *value)
 {
         if (!str_eq(key, "fencing") && !str_eq(key, "fence-delay") && !str_eq(key, "watchdog") &&
-            !str_eq(key, "watchdog-timeout"))
-                return "the keys are fencing, fence-delay, watchdog and watchdog-timeout";
+            !str_eq(key, "watchdog-timeout") && !str_eq(key, "fence-with-pve-ha"))
+                return "the keys are fencing, fence-delay, fence-with-pve-ha, watchdog and watchdog-timeout";
         return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fencing list" : NULL;
 }
 

@@ -10,7 +10,7 @@
 #define ROSTER_BOOT_SIZE 40
 
 typedef struct FencingOptions {
-        bool is_automatic;
+        bool is_automatic, follows_pve_ha;
         unsigned delay_s, watchdog_s;
         char watchdog[32];
         char error[256]; /* why cluster.cfg is ignored, or "" */

@@ -174,6 +174,11 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
         [RECORD_FENCE_NODE] = { .path = OURS "fencing/node-*.json",
                                 .flags = RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_CLUSTER_ONLY },
         [RECORD_RESERVATION_KEY] = { .place = RECORD_IN_RUN, .path = "reservation-key", .flags = RECORD_OPAQUE },
+        [RECORD_FENCE_DEVICES] = { .path = OURS "fence-devices.cfg",
+                                   .flags = RECORD_OPAQUE,
+                                   .restore = RESTORE_ALWAYS,
+                                   .lock = "storaged-fence-devices" },
+        [RECORD_DEVICE_FAILURES] = { .place = RECORD_IN_RUN, .path = "fence-devices.json", .flags = RECORD_DISPOSABLE },
 
         /* --- high availability */
         [RECORD_HA_GUEST] = { .path = OURS "ha/guests/*.json",

@@ -50,6 +50,19 @@ class Takeover(FenceCase):
                   f'sleep 0.5; rmdir {self.tmp}/busy-$5')
         self.assertEqual(self.n1.d.pvesm("fence", "n3").out.count("fenced by export hook"), 3)
 
+    def test_one_confirmation_serves_all_volumes(self):
+        self.hook(f'echo $1 >> {self.tmp}/verbs; echo done')
+        self.define(self.config.replace("\tdisable\n", "\tcontent images\n", 1), "sx")
+        volumes = [self.n3.d.alloc("sx") for _ in range(3)]
+        for volume in volumes:
+            self.n3.d.pvesm("activate", volume)
+        self.lose(self.n3)
+        self.n1.d.pvesm("fence", "n3")
+        Path(self.tmp, "verbs").write_text("")
+        for volume in volumes:
+            self.n1.d.pvesm("activate", volume, "--force")
+        self.assertEqual(Path(self.tmp, "verbs").read_text(), "check-export\n")
+
     def test_time_proves_nothing_about_a_node_that_pauses(self):
         self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
         volumes = [self.n3.d.alloc("plain") for _ in range(3)]
@@ -70,5 +83,32 @@ class Takeover(FenceCase):
         self.assertEqual(take(volumes[1], "down", "power", "plain").rc, 0)
 
 
+class BesideProxmox(FenceCase):
+    def start_all(self, *args, env=None):
+        for n in self.nodes:
+            Path(n.root, "usr/bin/pveversion").parent.mkdir(parents=True, exist_ok=True)
+            Path(n.root, "usr/bin/pveversion").touch()
+        return super().start_all(*args, env=env)
+
+    def test_the_node_that_its_ha_recovers_is_fenced_until_it_has_rebooted(self):
+        status = Path(self.n1.pve, "ha/manager_status")
+        status.parent.mkdir(exist_ok=True)
+        status.write_text(json.dumps({"node_status": {"n2": "fence", "n3": "unknown"}}))
+        for n in self.nodes:
+            self.hook(on=n)
+        self.configure("fence-with-pve-ha: 1\n")
+        self.n3.stop_network()
+        wait_until(lambda: "n3" not in self.n1.online() and self.n1.is_writable(), "n3 is lost", 60)
+        self.assertEqual([self.node_state(n.name)["state"] for n in self.nodes], ["unfenced"] * 3)
+        status.write_text(json.dumps({"node_status": {"n2": "fence", "n3": "fence"}}))
+        wait_until(lambda: self.node_state()["state"] == "fenced", "n3 is fenced", 60)
+        self.n3.start_network()
+        self.wait_reachable(self.n3)
+        self.assertEqual(self.writers(), ["n1", "n2"])
+        self.reboot(self.n3)
+        wait_until(lambda: self.node_state()["state"] == "unfenced", "n3 is unfenced", 60)
+        self.assertEqual(self.writers(), ["n1", "n2", "n3"])
+
+
 if __name__ == "__main__":
-    main()
+    main(namespace=True)

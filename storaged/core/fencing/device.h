@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* fence-devices.cfg: a section `device: NODE` for each node that has a power agent. Pure. */
+#include <storaged/error.h>
+
+#include "base/str.h"
+#include "wire/json.h"
+
+#define FENCE_DEVICES_FILE "priv/storaged/fence-devices.cfg"
+
+enum device_op {
+        DEVICE_ADD,
+        DEVICE_SET,
+        DEVICE_REMOVE,
+};
+
+typedef struct DeviceEdit {
+        enum device_op op;
+        const char *node;
+        json_object *pairs; /* texts; null deletes a property */
+} DeviceEdit;
+
+/* *ret is {NODE: {PROPERTY: TEXT}}, with secrets, and with devices that are invalid. 0 or -ENOMEM. */
+int devices_parse(const char *text, size_t len, json_object **ret);
+/* Appends the changed file to `to`. */
+int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err);
+
+/* -EINVAL unless its agent may be run. The message has no secret. */
+int device_check(json_object *device, struct storaged_error *err);
+/* The standard input of the agent of a valid device. */
+void device_format_input(json_object *device, const char *action, StrBuf *to);
+/* Whether a message of its agent must not be shown. */
+bool device_has_secret_in(json_object *device, const char *text);
+/* A FenceDevice of docs/api.md, without secrets. New reference; NULL: out of memory. */
+json_object *device_to_json(const char *node, json_object *device);

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Not earlier than its manager says `fence`: Proxmox VE forgives a node that returns within a minute. It gives guests
+ * back to a node that has rebooted, so that one is unfenced. Every node watches, and the lock of fencing picks one.
+ * pmxcfs reports no change of these files, so they are polled while a node is offline or fenced.
+ */
+#include "core/fencing/pve-ha.h"
+
+#include "cluster/membership.h"
+#include "core/config/foreign.h"
+#include "core/fencing/fence-node.h"
+#include "core/job/record.h"
+
+#define POLL_USEC (3 * USEC_PER_SEC)
+
+enum step { STEP_NONE, STEP_WATCH, STEP_FENCE, STEP_UNFENCE };
+
+static int read_status(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        size_t len = 0;
+
+        if (str_printf(&path, "%s/ha/manager_status", c->paths.cluster) < 0)
+                return error_oom(err);
+        if (fs_read_file(path, RECORD_SIZE_MAX, &text, &len) >= 0)
+                (void) json_parse(text, len, data); /* without it nobody is fenced */
+        return 0;
+}
+
+static enum step judge(const Core *c, const Roster *roster, json_object *status, const char *node)
+{
+        const char *boot = roster_get_text(roster, node, "boot");
+        const char *fenced_boot = json_get_string(json_get(roster->fenced, node), "boot");
+        bool is_online = roster_is_online(c, node);
+
+        if (str_eq(node, c->node))
+                return STEP_NONE;
+        if (fenced_is_automatic(roster->fenced, node))
+                return is_online && *boot && fenced_boot && *fenced_boot && !str_eq(boot, fenced_boot) ? STEP_UNFENCE
+                                                                                                       : STEP_WATCH;
+        if (!roster->options.follows_pve_ha || is_online || fenced_has(roster->fenced, node))
+                return STEP_NONE;
+        return str_eq(json_get_string(json_get(status, "node_status"), node), "fence") ? STEP_FENCE : STEP_WATCH;
+}
+
+typedef struct Order {
+        enum step step;
+        char node[256];
+} Order;
+
+static int is_wanted(Job *j, const char *node, void *data, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *status = NULL;
+        const Order *o = data;
+        int r = job_roster_load(j, &roster, err) ?: job_aside(j, read_status, &status, err);
+
+        return r < 0 ? r : judge(job_get_core(j), &roster, status, node) == o->step;
+}
+
+static int run_order(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Order *o = data;
+        const FenceOrder order = { o->node, is_wanted, o };
+        int r;
+
+        (void) ret;
+        job_log(j, o->step == STEP_FENCE ? "Proxmox VE's HA is about to recover node %s" : "node %s has rebooted",
+                o->node);
+        r = o->step == STEP_FENCE ? job_fence_node(j, &order, err) : job_unfence_node(j, &order, err);
+        if (r == FENCE_E_UNWANTED)
+                job_log(j, "nothing is left to do");
+        return r < 0 ? r : 0;
+}
+
+static int run_task(Job *j, enum step step, const char *node, struct storaged_error *err)
+{
+        AUTO(freep) Order *o = calloc(1, sizeof(*o));
+        JobSpec spec = { .name = step == STEP_FENCE ? "fence" : "unfence",
+                         .id = node,
+                         .has_task = true,
+                         .is_sync = true,
+                         .run = run_order,
+                         .free_data = free };
+        JobCall *call;
+
+        if (!o)
+                return error_oom(err);
+        call = job_call_new(j, err, "waiting for the task %s", spec.name);
+        if (!call)
+                return err->code;
+        o->step = step;
+        (void) snprintf(o->node, sizeof(o->node), "%s", node);
+        spec.data = TAKE(o);
+        job_begin(job_get_core(j), &spec, job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, NULL, err);
+}
+
+static int follow(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *status = NULL;
+        Core *c = job_get_core(j);
+        bool is_watching = false;
+        int r = job_roster_load(j, &roster, err);
+
+        (void) data;
+        if (r >= 0 && roster.options.follows_pve_ha)
+                r = job_aside(j, read_status, &status, err);
+        if (r < 0 || fenced_has(roster.fenced, c->node))
+                return r;
+        for (size_t i = 0; r != -ECANCELED && i < roster.nodes.n; i++) {
+                enum step step = judge(c, &roster, status, roster.nodes.items[i]);
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                is_watching |= step != STEP_NONE;
+                if (step >= STEP_FENCE && membership_is_majority(c->members) &&
+                    run_task(j, step, roster.nodes.items[i], &why) < 0)
+                        r = error_set(err, why.code, "%s", why.text);
+        }
+        if (r >= 0 && is_watching)
+                duty_want(c, &fencing_pve_ha_duty, POLL_USEC);
+        return r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (schema_is_beside_pve(c->schema) && membership_is_cluster(c->members) && membership_is_majority(c->members))
+                duty_want(c, &fencing_pve_ha_duty, 0);
+}
+
+const Duty fencing_pve_ha_duty = {
+        .name = "fencing",
+        .id = "pve-ha",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("cluster.cfg"),
+        .on_event = on_event,
+        .run = follow,
+        .retry_first_usec = POLL_USEC,
+        .retry_max_usec = 60 * USEC_PER_SEC,
+        .failure = "fencing for Proxmox VE's HA",
+};

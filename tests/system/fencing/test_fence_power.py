@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Fence devices, with the real fence_ipmilan and a simulated BMC."""
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from hacase import HaCase
+from harness import main, needs_program, run
+
+ADDRESS = "10.77.0.250"
+PASSWORD = "s3 cr=t$'x"
+USERS = "none md2 md5 straight"
+
+
+@needs_program("fence_ipmilan")
+@needs_program("ipmi_sim")
+class Power(HaCase):
+    def start_bmc(self):
+        """The file `power` is the state of the chassis, and `switched` lists each change."""
+        bmc = Path(self.tmp, "bmc")
+        bmc.mkdir()
+        self.power, self.switched = bmc / "power", bmc / "switched"
+        self.power.write_text("1\n")
+        self.switched.touch()
+        (bmc / "chassis").write_text(f'#!/bin/sh\n[ $1 = get ] && exec echo power:$(cat {self.power})\n'
+                                     f'[ $2 = power ] && echo $3 | tee -a {self.switched} > {self.power}\nexit 0\n')
+        (bmc / "chassis").chmod(0o755)
+        (bmc / "lan.conf").write_text(f'name "bmc"\nset_working_mc 0x20\nstartlan 1\naddr {ADDRESS} 9623\npriv_limit admin\n'
+                                      f'allowed_auths_admin {USERS}\nguid {"a1" * 16}\nendlan\nchassis_control "{bmc}/chassis"\n'
+                                      f'user 2 true "admin" "{PASSWORD}" admin 10 {USERS}\n')
+        (bmc / "commands").write_text("mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n")
+        run("ip", "addr", "add", ADDRESS + "/24", "dev", "br0")
+        sim = subprocess.Popen(["ipmi_sim", "-n", "-c", bmc / "lan.conf", "-f", bmc / "commands", "-s", bmc], stdin=subprocess.DEVNULL)
+        self.addCleanup(sim.wait)
+        self.addCleanup(sim.kill)
+        self.wait(lambda: ":9623" in run("ss", "-uln").out, "the BMC listens")
+
+    def device(self, *words, check=True):
+        return self.n1.d.pvesm("fence-device", *words, check=check)
+
+    def add(self, node):
+        self.device("add", node, "--agent", "fence_ipmilan", "--ip", ADDRESS, "--ipport", "9623", "--lanplus", "--cipher", "3",
+                    "--username", "admin", "--password", PASSWORD, "--power-wait", "0")
+
+    def refused(self, text, *words):
+        r = self.device(*words, check=False)
+        self.assertNotEqual(r.rc, 0, r)
+        self.assertIn(text, r.err)
+
+    def failures(self):
+        return [row["object"] for row in self.n1.d.get("/nodes/n1/problems") if row["code"] == "FENCE_DEVICE_FAILED"]
+
+    def test_devices_are_checked_and_keep_their_secrets(self):
+        self.start_bmc()
+        self.add("n3")
+        file = Path(self.n1.pve, "priv/storaged/fence-devices.cfg")
+        before = file.read_text()
+        self.refused("already has a fence device", "add", "n3", "--agent", "fence_ilo4")
+        self.refused("no such node 'n9'", "add", "n9", "--agent", "fence_ilo4")
+        self.refused("has no fence device", "test", "n2")
+        self.refused("has no agent", "set", "n3", "--delete", "agent")
+        for key, value in (("agent", "sh"), ("agent", "fence_x/../y"), ("agent", "fence_scsi"), ("ip", "a -I b"), ("username", "-x"),
+                           ("password", "a\naction=off"), ("password", "a "), ("ipmitool-path", "/bin/true")):
+            self.assertEqual(self.n1.d.request("PUT", "/cluster/ha/fence-devices/n3", {key: value}).status, 400, (key, value))
+        self.assertEqual(file.read_text(), before)
+
+        self.assertIn("power: on", self.device("test", "n3").out)
+        self.assertRegex(self.device("list").out, f"n3 +fence_ipmilan +{ADDRESS}")
+        self.assertIn("has-password: 1", self.device("show", "n3").out)
+        self.assertNotIn("cr=t", json.dumps(self.n1.d.get("/cluster/ha/fence-devices")))
+        self.power.write_text("0\n")
+        self.refused("is off, but it is online", "test", "n3")
+        self.device("set", "n3", "--password", "wrong")
+        self.refused("fence_ipmilan status failed", "test", "n3")
+        self.wait(lambda: self.failures() == ["n3"], "the device is a problem")
+        self.device("set", "n3", "--agent", "fence_missing")
+        self.refused("install the package fence-agents", "test", "n3")
+        file.write_text(before + "\tpassword_script /bin/true\n")
+        self.refused("unknown property", "test", "n3")
+        self.device("remove", "n3")
+        self.wait(lambda: not self.failures(), "the problem ends")
+        self.assertEqual(self.switched.read_text(), "")
+        self.assertNotIn("cr=t", Path(self.n1.root, "storaged.log").read_text())
+
+    def test_a_lost_node_is_switched_off_and_on(self):
+        self.start_bmc()
+        self.add("n3")
+        self.add_guests(web=self.n3)
+        Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nfence-delay: 1\nwatchdog-timeout: 100\n")
+        self.wait(lambda: self.node_record(self.n3).get("watchdog") == 100, "only the device can prove anything in time")
+        self.n3.lose_power()
+        self.wait_runs("web", self.n1, self.n2)
+        self.assertEqual(self.node_record(self.n3)["proof"], "power")
+        self.wait(lambda: self.switched.read_text().split() == ["0", "1"], "it is switched on again")
+
+
+if __name__ == "__main__":
+    main(namespace=True)
