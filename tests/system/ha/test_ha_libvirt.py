@@ -16,10 +16,10 @@ from harness import main, wait_until
 from libvirtd import Libvirtd, has_libvirt
 from qemuguest import QEMU, counter_image, counts
 
-DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
+DOMAIN = """<domain type='qemu'>
   <name>{name}</name>
   <memory unit='MiB'>16</memory>
-  <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/></os>
+  <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/><boot dev='hd'/></os>
   <devices>
     <emulator>{emulator}</emulator>
     <disk type='file' device='floppy'><driver type='raw'/><source file='{image}'/><target dev='fda'/><readonly/></disk>
@@ -79,11 +79,13 @@ class Libvirt(HaCase):
             n.libvirtd.start()
         self.volid = self.n1.d.alloc("shared", 100, size="1M")
         self.disk = self.n1.d.path(self.volid)
+        self.floppy = self.n1.d.path(self.n1.d.alloc("shared", 999, size="1440K"))
+        shutil.copyfile(counter_image(self.tmp), self.floppy)
         self.define(self.n1, "web", self.disk)
 
     def define(self, n, name, disk):
         xml = Path(self.tmp, name + ".xml")
-        xml.write_text(DOMAIN.format(name=name, emulator=shutil.which(QEMU), image=counter_image(self.tmp), disk=disk))
+        xml.write_text(DOMAIN.format(name=name, emulator=shutil.which(QEMU), image=self.floppy, disk=disk))
         n.virsh("define", xml)
 
     def record(self, name):
@@ -123,7 +125,7 @@ class Libvirt(HaCase):
         self.n1.virsh("desc", "web", "--config", "edited")
         self.wait(lambda: "edited" in Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the edit is copied")
         self.add_storage("other")
-        self.n1.d.pvesm("move", self.volid, "other", "--delete")
+        self.n1.d.pvesm("move", self.volid, "other", "--delete", timeout=300)
         self.volid, = [r["volid"] for r in self.n1.d.get(self.n1.d.at("other", "/content"))]
         self.guests["web"] = self.n1.d.path(self.volid)
         self.assertEqual(self.stored("profiles/vm%3Aweb")["storages"], ["other"])
@@ -153,9 +155,9 @@ class Libvirt(HaCase):
             self.assertNotIn("booted", target.virsh("domstate", "--reason", "web").out)
 
         pid = self.n3.pid_of("web")
-        for end in (lambda: self.n3.d.stop(), lambda: self.n3.d.kill()):
+        for end in ("stop", "kill"):
             number = self.node_record(self.n3)["number"]
-            end()
+            getattr(self.n3.d, end)()
             self.n3.start()
             self.wait(lambda number=number: self.node_record(self.n3)["number"] > number, "n3 has joined again")
         self.n3.libvirtd.kill()
