@@ -228,7 +228,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         for (int i = 0; i < p->n_nodes; i++) {
                 observe_node(c, v, i);
                 v->node_facts[i].has_locks = strlist_has(&holders, p->nodes[i]);
-                v->node_facts[i].has_power_agent = strlist_has(&switched, p->nodes[i]);
+                v->node_facts[i].has_power_agent = strlist_has(&switched, p->nodes[i]) && !has_rebooted(c, v, i);
                 votes += v->node_facts[i].votes;
         }
         for (int i = 0; i < p->n_resources; i++)
