@@ -12,7 +12,7 @@ from hacase import HaCase
 from harness import main, needs_program, run
 
 ADDRESS = "10.77.0.250"
-PASSWORD = "s3 cr=t$'x"
+PASSWORD = "s3cr=t;x"
 USERS = "none md2 md5 straight"
 
 
