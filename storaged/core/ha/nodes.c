@@ -90,7 +90,8 @@ void ha_judge_node(HaRound *round, int node)
         }
         if (n->state != HA_NODE_DOWN)
                 return;
-        if (n->proof != HA_PROOF_NONE && f->has_locks)
+        /* A node that is only paused may still finish a command on a storage, until that has fenced it. */
+        if (f->has_locks && (n->proof == HA_PROOF_WATCHDOG ? f->is_fence_complete : n->proof != HA_PROOF_NONE))
                 act(round, HA_ACTION_BREAK_LOCKS, node);
         if (n->proof == HA_PROOF_REBOOT) {
                 readmit(round, node);

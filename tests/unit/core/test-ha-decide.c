@@ -82,11 +82,13 @@ static void a_failover_takes_the_delay_the_wait_and_both_proofs(void **state)
         assert_true(f->d.statuses[LAST].reason == HA_REASON_MAY_RUN && f->d.statuses[LAST].until_usec == T0 + 17 * S);
         assert_null(find_action(f, HA_ACTION_BREAK_LOCKS));
         decide(f, T0 + 3600 * S);
-        assert_non_null(find_action(f, HA_ACTION_BREAK_LOCKS));
+        assert_null(find_action(f, HA_ACTION_BREAK_LOCKS));
         assert_non_null(strstr(ha_status_describe(&f->c, LAST, f->d.statuses[LAST], text, sizeof(text)),
                                "storage 'san' has not fenced"));
         f->storages[0].fenced = ha_node_bit(LAST);
+        f->node_facts[LAST].is_fence_complete = true;
         decide(f, T0 + 3601 * S);
+        assert_non_null(find_action(f, HA_ACTION_BREAK_LOCKS));
         assert_int_equal(find_action(f, HA_ACTION_PROVEN)->does_not_run, HA_PROOF_WATCHDOG);
         assert_int_equal(find_action(f, HA_ACTION_PROVEN)->cannot_write, HA_PROOF_STORAGE);
         assert_true(f->records[LAST].owner == 0 && f->records[LAST].state == HA_STATE_STARTED &&
