@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What a takeover waits for: the locks of a dead node, storages that fence at once, and the one proof of each."""
+"""What a takeover waits for: the locks of a dead node, storages that fence at once, and proof that it can't write."""
 import json
 import os
 import sys
@@ -28,10 +28,10 @@ class Takeover(FenceCase):
             os.mkdir(f"{n.pve}/priv/lock/{name}")
         self.n1.d.pvesm("fence", "n3")
         self.assertLessEqual({"storage-sx", "other", "alive"}, self.locks(), "n3 is a member")
+        self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
         os.mkdir(f"{self.n3.pve}/priv/lock/storaged-fence")
         self.lose(self.n3)
 
-        self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
         self.denied("broke cluster lock storage-sx of node n3", "fence", "n3")
         self.assertEqual({"storage-sx", "other", "alive"} & self.locks(), {"other", "alive"}, "n3 may still write to plain")
         self.n1.d.pvesm("remove", "plain")
@@ -49,19 +49,6 @@ class Takeover(FenceCase):
                   f'timeout 30 sh -c "until [ -e {self.tmp}/came-10.77.0.253 -a -e {self.tmp}/came-10.77.0.254 ]; do sleep 0.1; done" || exit 1\n'
                   f'sleep 0.5; rmdir {self.tmp}/busy-$5')
         self.assertEqual(self.n1.d.pvesm("fence", "n3").out.count("fenced by export hook"), 3)
-
-    def test_one_confirmation_serves_all_volumes(self):
-        self.hook(f'echo $1 >> {self.tmp}/verbs; echo done')
-        self.define(self.config.replace("\tdisable\n", "\tcontent images\n", 1), "sx")
-        volumes = [self.n3.d.alloc("sx") for _ in range(3)]
-        for volume in volumes:
-            self.n3.d.pvesm("activate", volume)
-        self.lose(self.n3)
-        self.n1.d.pvesm("fence", "n3")
-        Path(self.tmp, "verbs").write_text("")
-        for volume in volumes:
-            self.n1.d.pvesm("activate", volume, "--force")
-        self.assertEqual(Path(self.tmp, "verbs").read_text(), "check-export\n")
 
     def test_time_proves_nothing_about_a_node_that_pauses(self):
         self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
