@@ -70,7 +70,9 @@ static int abandon(Job *j, const char *id, struct storaged_error *err)
         if (!migration_is_outgoing(&m))
                 return m.state <= MIGRATION_RESUMING ? job_receive_end(j, &m, err) : 0;
         free(relay_stop(c, &m));
-        return job_migration_decide(j, &m, MIGRATE_ABORT, err) ?: migration_forget(c, &m, err);
+        /* The target may have our word and run the guest, even if it has not committed the tickets yet. */
+        r = job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err);
+        return r < 0 ? r : migration_forget(c, &m, err);
 }
 
 int job_migration_abandon(Job *j, const char *name, struct storaged_error *err)

@@ -3,6 +3,8 @@
 #include "core/migration/parts.h"
 
 #include "base/log.h"
+#include "cluster/membership.h"
+#include "core/guest/records.h"
 #include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/volume.h"
@@ -40,6 +42,13 @@ int migration_check_alone(const Core *c, const char *name, struct storaged_error
         return r;
 }
 
+/* After a start, Corosync may report the quorum first. Until its list follows, this node is the only member. */
+bool migration_has_lost_peer(const Core *c, const Migration *m)
+{
+        return !c->is_late && membership_is_settled(c->members) && membership_is_quorate(c->members) &&
+               !membership_find(c->members, migration_is_outgoing(m) ? m->target : m->source);
+}
+
 int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *more, json_object **ret,
                       struct storaged_error *err)
 {
@@ -54,18 +63,31 @@ int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *m
         return call.form[1].value ? job_node_call(j, &call, ret, err) : error_oom(err);
 }
 
+static int decide_one(Job *j, const Migration *m, const MigrateCall *what, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        JobCall *call;
+        int r = job_read_records(j, what->volume, &v, err);
+
+        if (r < 0)
+                return r;
+        /* While this node was down, the guest may have been recovered, and be on its way to that target again. */
+        if (what->op != MIGRATE_PREPARE && v->ticket.state != TICKET_NONE && !str_eq(v->ticket.source, m->source))
+                return 0;
+        call = job_call_new(j, err, "handing over volume '%s'", what->volume);
+        if (!call)
+                return err->code;
+        migrate_call(job_get_core(j), what, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
 int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct storaged_error *err)
 {
         for (size_t i = 0; i < m->volumes.n; i++) {
                 const MigrateCall what = { .op = op, .volume = m->volumes.items[i], .target = m->target };
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                JobCall *call = job_call_new(j, err, "handing over volume '%s'", what.volume);
-                int r;
+                int r = decide_one(j, m, &what, &why);
 
-                if (!call)
-                        return err->code;
-                migrate_call(job_get_core(j), &what, job_call_on_reply, call);
-                r = job_call_wait(call, job_stop_at_end, NULL, NULL, &why);
                 if (op != MIGRATE_PREPARE && (r == -EBUSY || r == -ENOENT))
                         log_warning("guest %s: %s", m->name, why.text);
                 else if (r < 0)

@@ -15,10 +15,12 @@ DEFINE_CLEANUP(ClusterLock *, cluster_lock_release)
 const GuestManager *migration_get_manager(void);
 /* -EBUSY if this node has a part in another migration of the guest. */
 int migration_check_alone(const Core *c, const char *name, struct storaged_error *err);
+/* Whether its other node was removed from the cluster. */
+bool migration_has_lost_peer(const Core *c, const Migration *m);
 /* A step of receive.h on the target. `more` (borrowed) and `ret` may be NULL. */
 int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *more, json_object **ret,
                       struct storaged_error *err);
-/* For all its tickets. One that was decided the other way or has lost its lease is left alone. */
+/* For all its tickets. One that was decided the other way, has lost its lease or is a later one is left alone. */
 int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct storaged_error *err);
 /* Waits for a while until the decided tickets are gone. MIGRATE_E_UNSETTLED: some are left. */
 int job_migration_await_disks(Job *j, const Migration *m, struct storaged_error *err);

@@ -250,7 +250,7 @@ static bool is_awaited(Job *j, const Migration *m)
         AUTO_JSON *rows = NULL;
         const char *state;
 
-        if (membership_is_quorate(c->members) && !membership_find(c->members, m->source))
+        if (migration_has_lost_peer(c, m))
                 return false;
         if (job_node_call(j, &call, &rows, &why) < 0)
                 return m->state == MIGRATION_TAKEN || node_check_gone(c, m->source, &why) != NODE_E_GONE;

@@ -6,7 +6,6 @@
 #include <inttypes.h>
 
 #include "base/log.h"
-#include "cluster/membership.h"
 #include "core/config/options.h"
 #include "core/guest/agent.h"
 #include "core/migration/parts.h"
@@ -284,7 +283,7 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
 
         job_undo(j);
         job_reach(j, "resume");
-        if (membership_is_quorate(c->members) && !membership_find(c->members, m->target)) {
+        if (migration_has_lost_peer(c, m)) {
                 m->was_running = false;
                 return migration_enter(c, m, MIGRATION_ABORTING, err);
         }

@@ -176,6 +176,21 @@ class Libvirt(HaCase):
         self.wait_runs("web", self.n3)
         self.assertEqual(self.node_record(self.n3).get("fences", 0), 0)
 
+    def test_a_source_that_gives_up_waiting_leaves_the_disk_to_the_target(self):
+        self.n2.d.stop()
+        self.n2.start(env={"STORAGED_FAULTS": "migration.committing.after=kill"})
+        self.n1.virsh("start", "web")
+        self.wait(lambda: self.ha("add", "vm:web", check=False).rc == 0, "web is a resource")
+        self.wait(lambda: self.record("web").get("state") == "started", "it is adopted")
+        self.wait(lambda: self.ha("migrate", "vm:web", "n2", check=False).rc == 0, "the migration is accepted")
+        self.assertEqual(self.n2.d.wait_dead(90), -signal.SIGKILL)
+        pid = self.n2.pid_of("web")
+        self.wait(lambda: not self.n1.has("web"), "n1 has dropped the guest")
+        self.n2.d.close()
+        self.n2.start()
+        self.wait(lambda: not self.n2.d.get("/nodes/n2/guests/migrations") and not self.n2.d.get("/cluster/migrate"), "it has ended")
+        self.assertEqual((self.holders(), self.n2.pid_of("web")), (["n2"], pid))
+
     def status(self, n):
         with contextlib.suppress(OSError):
             return (n.statuses / "web.xml").read_text()
