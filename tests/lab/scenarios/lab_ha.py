@@ -21,23 +21,35 @@ SPLIT_S = 60
 
 
 class Sanlock(HaWords, LabCase):
-    """Its file server can't fence, so a lost node has to reset itself."""
+    """Unlike DLM, sanlock outlasts a split. The file server can't fence, so a lost node that uses it has to reset itself."""
     KIND = "hs"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "sanlock", "--nfs", "--storaged")
 
-    def test_1_guests_start(self):
+    def test_1_guest_starts(self):
         self.create_group("sanlock")
-        self.must(1, f"pvesm add nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=4.2 --content images", timeout=240)
         self.begin()
-        for storage in ("ibm", "filer"):
-            self.add_guest(storage)
+        self.add_guest("ibm")
         self.place(3)
 
-    def test_2_power_cut(self):
+    def test_2_all_nodes_split(self):
+        copies = self.wait_writers(time.monotonic(), bool)
+        self.fault("split", *ALL)
+        end = time.monotonic() + SPLIT_S
+        wait_until(lambda: time.monotonic() > end or not all(self.lab.is_running(f"node{n}") for n in ALL), "the split", 2 * SPLIT_S, 1)
+        self.assertEqual([self.lab.is_running(f"node{n}") for n in ALL], [True] * 3)
+        self.fault("heal")
+        self.assertEqual(self.wait_writers(time.monotonic(), bool), copies)
+        self.assertGreater(min(c.longest_silence for c in copies), SPLIT_S - 15)
+        self.tell("after", f"nobody was reset; the guests continued after a pause of {copies[0].longest_silence:.0f} s")
+
+    def test_3_power_cut(self):
+        self.must(1, f"pvesm add nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=4.2 --content images", timeout=240)
+        self.add_guest("filer")
+        self.place(3)
         self.fail_over(3, lambda: node.power_cut(self.lab, 3))
         self.bring_back(3)
 
-    def test_3_cable(self):
+    def test_4_cable(self):
         self.fail_over(3, lambda: self.fault("split", "1,2", "3"))
         self.assertFalse(self.lab.is_running("node3"))
 
@@ -106,17 +118,6 @@ class Dlm(HaWords, LabCase):
                          "setsid /build/storaged-guard >> /run/storaged-guard.log 2>&1 < /dev/null & echo $! > $f")
             cluster.restart_storaged(self.lab, n)
         self.assertEqual(self.wait_writers(time.monotonic(), bool), copies)
-
-    def test_9_all_nodes_split(self):
-        copies = self.wait_writers(time.monotonic(), bool)
-        self.fault("split", *ALL)
-        end = time.monotonic() + SPLIT_S
-        wait_until(lambda: time.monotonic() > end or not all(self.lab.is_running(f"node{n}") for n in ALL), "the split", 2 * SPLIT_S, 1)
-        self.assertEqual([self.lab.is_running(f"node{n}") for n in ALL], [True] * 3)
-        self.fault("heal")
-        self.assertEqual(self.wait_writers(time.monotonic(), bool), copies)
-        self.assertGreater(min(c.longest_silence for c in copies), SPLIT_S - 15)
-        self.tell("after", f"nobody was reset; the guests continued after a pause of {copies[0].longest_silence:.0f} s")
 
 
 class Libvirt(HaWords, LabCase):
