@@ -36,7 +36,7 @@ class Cluster(HaWords, LabCase):  # type: ignore[misc]
         self.place(3)
 
     def await_line(self, log: str, text: str) -> float:
-        self.must(1, f"(timeout 120 tail -n +1 -s 0.1 -F {log} 2> /dev/null &) | grep -qF '{text}'", timeout=150)
+        self.must(1, f"(timeout 120 tail -n 0 -s 0.1 -F {log} 2> /dev/null &) | grep -qF '{text}'", timeout=150)
         return time.monotonic()
 
     def measure(self) -> list[float]:
