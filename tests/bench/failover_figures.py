@@ -12,7 +12,7 @@ from labfence import ALL
 from labha import HaWords
 from labkit import cluster, machine, node
 
-# What ends each part, in a log of the manager's node.
+# What ends each part, in a log of either survivor: any node may be the manager.
 PARTS = (("Corosync drops the node", "/var/log/corosync.log", "Failed to receive the leave message"),
          ("the wait, until the fence begins", "/run/storaged.log", "HA: node n3 is down"),
          ("the fence, until both proofs", "/run/storaged.log", "does not run (proof"))
@@ -35,19 +35,22 @@ class Cluster(HaWords, LabCase):  # type: ignore[misc]
             self.add_guest("ibm")
         self.place(3)
 
-    def await_line(self, log: str, text: str) -> float:
-        self.must(1, f"(timeout 120 tail -n 0 -s 0.1 -F {log} 2> /dev/null &) | grep -qF '{text}'", timeout=150)
+    def await_line(self, n: int, log: str, text: str) -> float:
+        self.must(n, f"(timeout 120 tail -n 0 -s 0.1 -F {log} 2> /dev/null &) | grep -qF '{text}'", timeout=150)
         return time.monotonic()
 
     def measure(self) -> list[float]:
         """The seconds of each part."""
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            ends = [pool.submit(self.await_line, log, text) for _, log, text in PARTS]
-            self.wait_writers(time.monotonic() + 2, bool)  # until the readers of the logs have started
-            times = [time.monotonic()]
-            node.power_cut(self.lab, 3)
-            copies = self.wait_writers(times[0], lambda on: on != "n3")
-            times += [end.result() for end in ends] + [max(c.first_write for c in copies)]
+        pool = concurrent.futures.ThreadPoolExecutor(2 * len(PARTS))
+        ends = [[pool.submit(self.await_line, n, log, text) for n in (1, 2)] for _, log, text in PARTS]
+        pool.shutdown(wait=False)  # the other survivor's readers end with the lab
+        self.wait_writers(time.monotonic() + 2, bool)  # until the readers of the logs have started
+        times = [time.monotonic()]
+        node.power_cut(self.lab, 3)
+        copies = self.wait_writers(times[0], lambda on: on != "n3")
+        for pair in ends:
+            times.append(min(end.result() for end in concurrent.futures.wait(pair, return_when="FIRST_COMPLETED").done))
+        times.append(max(c.first_write for c in copies))
         return [end - begin for begin, end in zip(times, times[1:], strict=False)]
 
 
