@@ -57,7 +57,8 @@ class HaNode(FsNode):
             self.start_corosync()
         self.start_fs()
         with open(os.path.join(self.root, "guard.log"), "ab") as log:
-            self.guard = subprocess.Popen([*self.in_network(), os.path.join(BUILD, "storaged-guard"), "--root", self.root], env={**os.environ, **self.lab.env},
+            self.guard = subprocess.Popen([*self.in_network(), os.path.join(BUILD, "storaged-guard"), "--root", self.root],
+                                          env={**os.environ, **self.lab.env},
                                           stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
         self.is_on = True
 
@@ -137,7 +138,8 @@ class HaCase(ClusterfsTest):
         for n in self.nodes:
             n.start(*self.arguments)
         for n in self.nodes:
-            wait_until(lambda n=n: all(n.d.request("GET", f"/nodes/{m.name}/clock").status == 200 for m in self.nodes), f"{n.name} reaches all", PATIENCE)
+            wait_until(lambda n=n: all(n.d.request("GET", f"/nodes/{m.name}/clock").status == 200 for m in self.nodes),
+                       f"{n.name} reaches all", PATIENCE)
 
     def be_hardware(self):
         while not self.ending.wait(0.1):

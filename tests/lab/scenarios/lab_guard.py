@@ -14,7 +14,8 @@ W = 15
 SET_UP = """set -e
 install /share/storaged-guard /usr/sbin
 sed s,@sbindir@,/usr/sbin, /share/storaged-guard.service > /etc/systemd/system/storaged-guard.service
-echo 'totem {;version: 2;cluster_name: lab;};quorum {;provider: corosync_votequorum;};nodelist {;node {;name: n1;nodeid: 1;ring0_addr: 10.77.1.1;};}' |
+echo 'totem {;version: 2;cluster_name: lab;};quorum {;provider: corosync_votequorum;};'\
+'nodelist {;node {;name: n1;nodeid: 1;ring0_addr: 10.77.1.1;};}' |
     tr ';' '\\n' > /etc/corosync/corosync.conf
 modprobe softdog nowayout=0
 systemctl daemon-reload

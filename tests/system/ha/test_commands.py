@@ -119,7 +119,8 @@ class Commands(HaCase):
         self.assertIn("If n1 fails:\n\tunit:db goes to n2\n", self.as_printed("plan --fail").out)
         self.assertIn("the other nodes would have no quorum", self.ha("plan", "--fail", "n1,n2").out)
         self.ha("rules", "set", "node-affinity", "fast", "--nodes", "n1")
-        self.assertEqual(self.doctor(), {"HA_FAILURE_NOT_ABSORBED": "if node 'n1' failed, unit:db would not restart: 'fast' restricts it to other nodes"})
+        self.assertEqual(self.doctor(),
+                         {"HA_FAILURE_NOT_ABSORBED": "if node 'n1' failed, unit:db would not restart: 'fast' restricts it to other nodes"})
         self.as_printed("--disable 1")
         self.as_printed("groupadd")
         self.as_printed("--group front")

@@ -123,7 +123,8 @@ class Configure(AccessTest):
         nobody, auditor, admin = self.account("nn", "/storage PVEAdmin"), self.account("au", "/ PVEAuditor"), self.account("ad", "/ PVESysAdmin")
         admin.post(f"{HA}/groups", group="g", nodes="n1")
         admin.post(f"{HA}/rules", rule="r", type="node-affinity", resources="vm:100", nodes="n1")
-        for path in ("", "/status/current", "/status/manager_status", "/plan", "/resources", "/resources/100", "/groups", "/groups/g", "/rules", "/rules/r"):
+        for path in ("", "/status/current", "/status/manager_status", "/plan", "/resources", "/resources/100",
+                     "/groups", "/groups/g", "/rules", "/rules/r"):
             self.denied(nobody, "GET", HA + path, text="Sys.Audit")
             openapi.watch(auditor).get(HA + path)
         before = self.files()
@@ -145,8 +146,10 @@ class Configure(AccessTest):
         text = "# ours\nkeyboard: de\nmigration_unsecure: 0\nha: shutdown_policy=migrate\nmigration: secure,network=10.0.0.0/24\n"
         self.assertEqual(path.read_text(), text)
         self.assertIn("ha: shutdown_policy=migrate\nmigration: type=secure,network=10.0.0.0/24\n", self.d.pvesm("option", "list").out)
-        for key, value in (("ha", "migrate"), ("ha", "shutdown_policy=never"), ("migration", "secure,netwrok=10.0.0.0/24"), ("migration", "network=10.0.0.1"),
-                           ("migration", "secure,insecure"), ("bwlimit", "fast"), ("bwlimit", "move=1\nkeyboard: fr"), ("max_workers", 0), ("delete", "keyboard")):
+        for key, value in (("ha", "migrate"), ("ha", "shutdown_policy=never"), ("migration", "secure,netwrok=10.0.0.0/24"),
+                           ("migration", "network=10.0.0.1"),
+                           ("migration", "secure,insecure"), ("bwlimit", "fast"), ("bwlimit", "move=1\nkeyboard: fr"),
+                           ("max_workers", 0), ("delete", "keyboard")):
             self.refused(self.d.request("PUT", "/cluster/options", {key: value}), 400, key)
         self.assertEqual(path.read_text(), text)
         self.d.pvesm("option", "set", "--bwlimit", "migration=1024", "--max_workers", "4", "--delete", "ha,migration")

@@ -123,7 +123,8 @@ class Faults(Case):
         self.add_guests(has_volume=False, web=self.n1)
         pid = self.n1.pid_of("web")
         Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nwatchdog-timeout: 5\n")
-        self.wait(lambda: all(5 < self.node_record(n).get("watchdog", 0) < self.watchdog_s for n in self.nodes), "all use the shortest that is safe", 20)
+        self.wait(lambda: all(5 < self.node_record(n).get("watchdog", 0) < self.watchdog_s for n in self.nodes),
+                  "all use the shortest that is safe", 20)
         for n in self.nodes:
             n.stop_network()
         self.wait(lambda: not self.running("web"), "the guest is paused")
@@ -197,7 +198,8 @@ class Requests(Case):
         self.add_guests(web=self.n3)
         pid = self.n3.pid_of("web")
         self.ha("crm-command", "disarm-ha", "freeze")
-        self.wait(lambda: all(not self.node_record(n).get("watchdog") and n.watchdog.read_bytes().endswith(b"V") for n in self.nodes), "all are disarmed")
+        self.wait(lambda: all(not self.node_record(n).get("watchdog") and n.watchdog.read_bytes().endswith(b"V") for n in self.nodes),
+                  "all are disarmed")
         self.wait_state("web", "freeze")
         self.assertIn(("HA_DISARMED", "ha"), self.problems(self.n1))
         self.n3.stop_network()

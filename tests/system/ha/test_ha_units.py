@@ -57,7 +57,8 @@ class SystemdNode(HaNode):
             text = Path(REPO, "dist", name).read_text().replace("@libdir@", str(self.bin))
             (self.files / name).write_text(text + f"Environment=PATH={self.bin}:/usr/bin:/bin\n")
         (self.files / "libvirt-guests.service").write_text(
-            f"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStop=sh -c '{self.bin}/systemctl is-active web > {self.root}/seen-by-libvirt-guests; true'\n")
+            "[Service]\nType=oneshot\nRemainAfterExit=yes\n"
+            f"ExecStop=sh -c '{self.bin}/systemctl is-active web > {self.root}/seen-by-libvirt-guests; true'\n")
 
     def systemctl(self, *words, check=True):
         return run(self.bin / "systemctl", *words, check=check)
@@ -70,7 +71,8 @@ class SystemdNode(HaNode):
         with open(f"{self.root}/systemd.log", "ab") as log:
             self.systemd = subprocess.Popen(["unshare", "-m", "sh", "-c", ROOM.format(cgroup=self.cgroup, systemd=SYSTEMD)], env=env,
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
-        wait_until(lambda: self.systemctl("start", "storaged-ha-shutdown", "storaged-ha-leave", "libvirt-guests", check=False).rc == 0, "systemd runs", pause=0.1)
+        wait_until(lambda: self.systemctl("start", "storaged-ha-shutdown", "storaged-ha-leave", "libvirt-guests", check=False).rc == 0,
+                   "systemd runs", pause=0.1)
 
     def pid_of(self, name):
         with contextlib.suppress(OSError, IndexError):

@@ -80,10 +80,12 @@ class ThreeNodes(SetupCase):
             ("all", "\tshared 1\n"), ("two", "\tshared 1\n\tnodes n1,n2\n"), ("own", ""))))
         disks = {100: "all", 101: "two", 102: "two", 103: "own", 104: "own", 105: "own", 106: "own"}
         for vmid, storage in disks.items():
-            self.write(f"nodes/n1/qemu-server/{vmid}.conf", f"scsi0: {storage}:{vmid}/vm-{vmid}-disk-0.raw\nide2: none,media=cdrom\nunused0: own:{vmid}/vm-{vmid}-disk-1.raw\n")
+            self.write(f"nodes/n1/qemu-server/{vmid}.conf",
+                       f"scsi0: {storage}:{vmid}/vm-{vmid}-disk-0.raw\nide2: none,media=cdrom\nunused0: own:{vmid}/vm-{vmid}-disk-1.raw\n")
         self.write("nodes/n1/qemu-server/107.conf", "scsi0: /dev/disk/by-id/a,shared=1\nscsi1: /dev/disk/by-id/b\n")
         self.write("nodes/n1/lxc/108.conf", "rootfs: own:108/vm-108-disk-0.raw,size=1G\n")
-        self.write("ha/resources.cfg", "vm: 100\n\nvm: 101\n\nvm: 102\n\tgroup pair\n\nvm: 103\n\nvm: 104\n\nvm: 105\n\tstate ignored\n\nvm: 107\n\nct: 108\n")
+        self.write("ha/resources.cfg",
+                   "vm: 100\n\nvm: 101\n\nvm: 102\n\tgroup pair\n\nvm: 103\n\nvm: 104\n\nvm: 105\n\tstate ignored\n\nvm: 107\n\nct: 108\n")
         self.write("ha/groups.cfg", "group: pair\n\tnodes n1,n2\n\trestricted 1\n")
         self.write("ha/rules.cfg", "node-affinity: far\n\tresources vm:104,ct:108\n\tnodes n1,n3\n\tstrict 1\n")
         self.write("replication.cfg", "local: 104-0\n\ttarget n3\n")
@@ -123,7 +125,8 @@ class QuorumDevice(SetupCase):
         witness.start()
         for n in self.nodes:
             touch(n, "dev/watchdog")
-            wait_until(lambda n=n: run("ip", "netns", "exec", n.netns, "corosync-cmapctl", "-g", "quorum.provider", check=False).rc == 0, "Corosync runs")
+            wait_until(lambda n=n: run("ip", "netns", "exec", n.netns, "corosync-cmapctl", "-g", "quorum.provider", check=False).rc == 0,
+                       "Corosync runs")
             witness.serve(n)
         self.wait_reachable(*self.start_all())
         self.write("cluster.cfg", "fencing: auto\nwatchdog-timeout: 7\n")  # enough without the device
