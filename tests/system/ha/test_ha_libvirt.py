@@ -20,6 +20,7 @@ DOMAIN = """<domain type='qemu'>
   <name>{name}</name>
   <memory unit='MiB'>16</memory>
   <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/><boot dev='hd'/></os>
+  <features><acpi/></features>
   <devices>
     <emulator>{emulator}</emulator>
     <disk type='file' device='floppy'><driver type='raw'/><source file='{image}'/><target dev='fda'/><readonly/></disk>
@@ -128,7 +129,7 @@ class Libvirt(HaCase):
         self.n1.d.pvesm("move", self.volid, "other", "--delete", timeout=300)
         self.volid, = [r["volid"] for r in self.n1.d.get(self.n1.d.at("other", "/content"))]
         self.guests["web"] = self.n1.d.path(self.volid)
-        self.assertEqual(self.stored("profiles/vm%3Aweb")["storages"], ["other"])
+        self.assertEqual(self.stored("profiles/vm%3Aweb")["storages"], ["shared", "other"], "of the floppy, and of the disk")
 
         self.n1.wait_unlocked()
         self.n1.lose_power()
