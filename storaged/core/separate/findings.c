@@ -13,11 +13,9 @@ static const struct {
         [FINDING_NODE_NOT_READY] = { "NODE_NOT_READY", "every node must run this release of storaged and be able to "
                                                        "control its services" },
         [FINDING_OTHER_SEPARATION] = { "OTHER_SEPARATION", "finish or abort that one first" },
-        [FINDING_AUTOMATIC_FENCING] = { "AUTOMATIC_FENCING",
-                                        "turn fencing off in cluster.cfg until the node is separated" },
+        [FINDING_AUTOMATIC_FENCING] = { "AUTOMATIC_FENCING", "turn fencing off in cluster.cfg until the node is "
+                                                             "separated, and disarm HA if you use it" },
         [FINDING_HA] = { "HA", "remove the node and its guests from the HA configuration" },
-        [FINDING_HA_ARMED] = { "HA_ARMED",
-                               "run `ha-manager crm-command disarm-ha freeze`, and arm it when the node has left" },
         [FINDING_REPLICATION] = { "REPLICATION", "delete the job now: it can't be deleted once the node has left" },
         [FINDING_CEPH_DAEMON] = { "CEPH_DAEMON", "drain and destroy the node's Ceph daemons" },
         [FINDING_GUEST_LOCKED] = { "GUEST_LOCKED", "wait for its task, or unlock it" },

@@ -89,12 +89,13 @@ static int add_ha_resources(Job *j, SeparatePlan *plan, struct storaged_error *e
 {
         AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
         AUTO(ha_store_deinit) HaStore store = { 0 };
-        int r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
+        int node, r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
 
         if (r < 0 || store.policy.n_resources == 0)
                 return r;
-        if (store.mode == HA_ARMED)
-                finding_add(plan, FINDING_HA_ARMED, "HA would fence node '%s' when it leaves", plan->node);
+        node = ha_policy_find_node(&store.policy, plan->node);
+        if (store.mode == HA_ARMED && node != HA_NONE && store.nodes[node].watchdog_s > 0)
+                finding_add(plan, FINDING_AUTOMATIC_FENCING, "HA would fence node '%s' when it leaves", plan->node);
         r = ha_store_list_owned(&store, plan->node, &owned) < 0 ? error_oom(err) : 0;
         for (size_t i = 0; r >= 0 && i < owned.n; i++) {
                 finding_add(plan, FINDING_HA, "the node has the HA resource %s", owned.items[i]);

@@ -58,7 +58,7 @@ class Awareness(HaCase):
             return [(b["code"], b["text"]) for b in json.loads(r.out)["blockers"]]
         self.add_guests(web=self.n3)
         self.assertIn(("HA", "the node has the HA resource unit:web"), blockers("n3"))
-        self.assertIn(("HA_ARMED", "HA would fence node 'n2' when it leaves"), blockers("n2"))
+        self.assertIn(("AUTOMATIC_FENCING", "HA would fence node 'n2' when it leaves"), blockers("n2"))
 
 
 if __name__ == "__main__":
