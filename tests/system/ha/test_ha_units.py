@@ -12,6 +12,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from hacase import PATIENCE, HaCase, HaNode
 from harness import BUILD, REPO, die_with_parent, main, run, wait_until
+from qemuguest import QEMU
 
 SYSTEMD = "/lib/systemd/systemd"
 CGROUPS = next((Path(p) for p in ("/sys/fs/cgroup/unified", "/sys/fs/cgroup") if os.access(p + "/cgroup.controllers", os.F_OK)), None)
@@ -145,7 +146,12 @@ class Units(HaCase):
 
         self.n1.wait_unlocked()
         self.n1.lose_power()
-        with subprocess.Popen(["qemu-io", "-f", "raw", self.guests["web"]], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL):
+        # qemu-io would share the right to write; only a guest's disk has the lock that a dead node leaves.
+        locker = subprocess.Popen([QEMU, "-S", "-m", "16", "-nodefaults", "-display", "none",
+                                   "-drive", f"if=virtio,format=raw,file={self.guests['web']}"])
+        with locker, contextlib.ExitStack() as stack:
+            stack.callback(locker.kill)
+
             def is_blocked():
                 row = self.stored("reports/" + self.record("web")["owner"]).get("resources", [{}])[0]
                 return row.get("outcome") == "blocked" and "image lock" in row["error"] and row["order"]
