@@ -156,6 +156,6 @@ static void on_event(Core *c, const DutyEvent *e)
 
 const Duty monitor_duty = {
         .wake_on = DUTY_ON_CONFIG | DUTY_ON_MEMBERS | DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_LUNS,
-        .files = DUTY_FILES("user.cfg", NOTIFY_FILE),
+        .files = DUTY_FILES("user.cfg", NOTIFY_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*"),
         .on_event = on_event,
 };
