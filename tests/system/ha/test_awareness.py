@@ -27,8 +27,9 @@ class Awareness(HaCase):
         self.refuses("belongs to HA resource unit:web", "free", volume)
         self.refuses("storaged can't edit a unit", "move", volume, "other")
         self.refuses("storaged can't edit a unit", "drain", "shared", "other", "--dry-run", "1")
+        conf = Path(self.n1.root, "etc/corosync/corosync.conf").read_text()
+        Path(self.n1.pve, "corosync.conf").write_text(conf)
         self.refuses("add --force", "cluster", "expected", "3")
-        conf = Path(self.n1.pve, "corosync.conf").read_text()
         self.refuses("node 'n3' has the HA resource unit:web", "cluster", "delnode", "n3", "--force", "1")
         self.assertEqual(Path(self.n1.pve, "corosync.conf").read_text(), conf)
 
