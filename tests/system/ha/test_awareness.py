@@ -30,7 +30,7 @@ class Awareness(HaCase):
         conf = Path(self.n1.root, "etc/corosync/corosync.conf").read_text()
         Path(self.n1.pve, "corosync.conf").write_text(conf)
         self.refuses("add --force", "cluster", "expected", "3")
-        self.refuses("node 'n3' has the HA resource unit:web", "cluster", "delnode", "n3", "--force", "1")
+        self.refuses("node 'n3' has the HA resource unit:web", "cluster", "node", "remove", "n3", "--force", "1")
         self.assertEqual(Path(self.n1.pve, "corosync.conf").read_text(), conf)
 
         self.n1.d.pvesm("ha", "set", "unit:web", "--state", "started")
