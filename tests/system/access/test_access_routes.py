@@ -277,7 +277,8 @@ class Hidden(AccessTest):
         for name in "auditor", "admin":
             self.events[name].expect("storage", storage="last")
             self.assertIn("task", dict(self.events[name].seen))
-            self.assertNotRegex(json.dumps(self.events[name].seen), both if name == "auditor" else self.STORAGE)
+            pattern = both if name == "auditor" else self.STORAGE
+            self.assertFalse([e for e in self.events[name].seen if re.search(pattern, json.dumps(e))], name)
 
         self.d.stop()
         self.start_daemon()
