@@ -157,9 +157,14 @@ static bool group_has_commands(const char *group)
 /* The commands whose names begin with the words of `group`. A group of aliases shows even the hidden ones. */
 static void print_members(FILE *f, const char *group)
 {
+        static const char folded[] = "Move or stop a resource; maintenance; disarming";
+        bool is_folding = str_eq(group, "ha"); /* all of it would not fit a screen */
+
         VERB_EACH (v)
-                if (verb_is_in_group(v->name, group))
+                if (verb_is_in_group(v->name, group) && !(is_folding && verb_is_in_group(v->name, "ha crm-command")))
                         print_summary(f, v);
+        if (is_folding)
+                print_row(f, "ha crm-command ...", folded, strlen(folded));
         ALIAS_EACH(a)
         {
                 char text[WIDTH];
