@@ -104,6 +104,22 @@ class Pve(Moving, DaemonTest):
         hold.unlink()
         self.ends_on(self.new)
 
+    def killed_at(self, point):
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": point + "=kill"})
+        self.begin(self.old, "two")
+        self.d.wait_dead(PATIENCE)
+        self.start_daemon()
+
+    def test_storaged_is_killed_when_qm_has_started(self):
+        self.killed_at("guest.pve.started")
+        self.wait_settled()
+        self.ends_on(self.new if self.new in self.conf.read_text() else self.old)  # the copy is cancelled unless it has ended
+
+    def test_storaged_is_killed_when_qm_has_ended(self):
+        self.killed_at("guest.pve.ended")
+        self.ends_on(self.new)
+
     def test_qm_is_killed_before_the_switch(self):
         upid, hold = self.hold_at("ready")
         os.kill(int(hold.read_text()), signal.SIGKILL)
