@@ -22,6 +22,7 @@
 typedef struct View {
         const Request *request;
         bool sees_disks; /* within a volume that the caller may see, names of disks hide nothing */
+        bool is_step;    /* what a job is waiting for: any word may be the id of a storage, and any number a guest's */
 } View;
 
 static bool is_one_of(const char *word, const char *const *words)
@@ -158,7 +159,9 @@ static bool names_hidden(View v, const char *text)
                 p += n;
                 if (p <= shown_end)
                         continue;
-                if (n_volname > 0 && is_hidden_storage(v.request, w.now))
+                if ((n_volname > 0 || v.is_step) && is_hidden_storage(v.request, w.now))
+                        return true;
+                if (v.is_step && !v.sees_disks && strspn(w.now, DIGITS) == len && is_hidden_guest(v.request, w.now))
                         return true;
                 if (n_volname > 0 && config_find(v.request->core->config, w.now) && sees_all_volumes(v.request, w.now))
                         p = volname + n_volname;
@@ -288,6 +291,7 @@ static bool prune(View v, const char *key, json_object *o)
         if (!json_object_is_type(o, json_type_string))
                 return false;
         text = json_object_get_string(o);
+        v.is_step = str_eq(key, "step") && strchr(text, ' ');
         return (IS_ONE_OF(key, "storage", "storages", "object", "id") && is_hidden_storage(v.request, text)) ||
                names_hidden(v, text);
 }
@@ -377,8 +381,9 @@ static View view_of(const Request *r)
         bool is_below_storage = r->route && strstr(r->route->path, "/{storage}");
 
         /* The route's permission has admitted the caller to that volume. */
-        return (View) { r, is_below_storage &&
-                                   (request_get(r, "volume") || sees_all_volumes(r, request_get(r, "storage"))) };
+        return (View) { .request = r,
+                        .sees_disks = is_below_storage &&
+                                      (request_get(r, "volume") || sees_all_volumes(r, request_get(r, "storage"))) };
 }
 
 bool hidden_applies(const Request *r)

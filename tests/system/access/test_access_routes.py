@@ -284,6 +284,20 @@ class Hidden(AccessTest):
         self.start_daemon()
         self.assertNotRegex(str(Https(self.d, token="auditor@pve!all=" + SECRET).get("/nodes/n1/tasks")), both)
 
+    def test_a_running_task_does_not_name_a_hidden_storage(self):
+        volid = self.d.alloc("st", 103)
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "dir.alloc.created=stop@1"})
+        upid = self.d.post(self.d.at("st", f"/content/{volid}/move"), **{"target-storage": "vault"})
+        status = self.d.task(upid) + "/status"
+        wait_until(lambda: "'alloc' on vault" in self.d.get(status).get("step", ""), "the move waits for its target")
+        auditor = Https(self.d, token="auditor@pve!all=" + SECRET)
+        self.assertEqual(auditor.get(status)["status"], "running")
+        self.connections.clear()
+        self.routes = [r for r in self.routes if "{storage}" not in r["path"] and re.search("tasks|status|work", r["path"])]
+        self.values["upid"] = [upid]
+        self.assertEqual(self.shown(auditor, self.STORAGE), {})
+
     def test_the_rest_is_still_shown(self):
         auditor, admin = self.clients["auditor"], self.clients["admin"]
         self.assertEqual([(g["id"], g["volumes"]) for g in auditor.get("/nodes/n1/guests")], [("100", self.values["volume"][:1])])
