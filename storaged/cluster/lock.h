@@ -63,6 +63,7 @@ int cluster_lock_acquire(ClusterLocks *l, const char *name, bool is_local, const
 void cluster_lock_couple(ClusterLock *first, ClusterLock *second);
 /* Releases the lock, or leaves the queue. NULL is fine. */
 ClusterLock *cluster_lock_release(ClusterLock *lock);
+DEFINE_CLEANUP(ClusterLock *, cluster_lock_release)
 /*
  * 0 while the lock holds: the directory is still ours, it has not expired, and there is quorum. Else -ESTALE or -EROFS.
  * Check this right before a commit.

@@ -4,8 +4,6 @@
 #include "core/job/job.h"
 #include "wire/guest.h"
 
-DEFINE_CLEANUP(ClusterLock *, cluster_lock_release)
-
 typedef struct GuestSwitch {
         const char *from, *to;        /* volume ids */
         const char *to_path, *format; /* as `pvesm path` prints it; raw or qcow2 */

@@ -10,8 +10,6 @@
 #define FENCEABLE_LOCK "ha-fenceable"
 #define FENCEABLE_LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
-DEFINE_CLEANUP(ClusterLock *, cluster_lock_release)
-
 /* False on a node without HA. It does not wait. */
 bool fenceable_needs_check(const Core *c);
 /* After this node has entered a lease on the storage, and before it uses the volume. Copies the id. */

@@ -7,8 +7,6 @@
 #include "core/volume/migrate.h"
 #include "wire/guest.h"
 
-DEFINE_CLEANUP(ClusterLock *, cluster_lock_release)
-
 /* --- parts.c */
 
 /* Never NULL. Without high availability, it has no guest and admits all. */
