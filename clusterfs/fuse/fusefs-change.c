@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/fence.h"
 #include "base/lock-break.h"
 #include "clusterfs/fuse/fusefs-parts.h"
@@ -389,6 +390,11 @@ static void ioctl_put(fuse_req_t req, fuse_ino_t dir, Op *op, const FencePut *ca
                 submit_ioctl(req, op);
 }
 
+static bool is_idle(const Node *lock, uint32_t seconds)
+{
+        return seconds > 0 && now_usec() - lock->seen_usec >= seconds * USEC_PER_SEC;
+}
+
 /* To the other members this is the removal of an expired lock, which all versions understand. */
 static void ioctl_break(fuse_req_t req, fuse_ino_t ino, const LockBreak *call)
 {
@@ -401,7 +407,7 @@ static void ioctl_break(fuse_req_t req, fuse_ino_t ino, const LockBreak *call)
         if (r >= 0 && (!n || !node_is_lock(n)))
                 r = -ENOENT;
         else if (r >= 0 && (n->n_children > 0 || (call->holder != 0 && call->holder != n->writer) ||
-                            !engine_is_lock_abandoned(fs->engine, n)))
+                            !(is_idle(n, call->idle_s) || engine_is_lock_abandoned(fs->engine, n))))
                 r = -EBUSY;
         if (r < 0)
                 (void) fuse_reply_err(req, -r);

@@ -12,6 +12,7 @@
 typedef struct LockBreak {
         uint32_t holder;     /* a node id; 0: any */
         uint32_t is_dry_run; /* only tell whether it would be removed */
+        uint32_t idle_s;     /* unless 0: the holder may be a member, if it has not renewed the lock for so long */
         char name[256];
 } LockBreak;
 

@@ -129,10 +129,9 @@ static void shared_expire(const char *path)
 }
 
 /* 1: it was removed, or would be; 0: it is not that holder's, or can't be broken here. */
-static int break_one(const char *parent, const char *name, uint32_t holder, bool is_dry_run)
+static int break_one(const char *parent, const char *name, LockBreak call)
 {
         AUTO(closep) int dir = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        LockBreak call = { .holder = holder, .is_dry_run = is_dry_run };
 
         if (snprintf(call.name, sizeof(call.name), "%s", name) >= (int) sizeof(call.name))
                 return 0;
@@ -146,22 +145,31 @@ int cluster_locks_break(const char *cluster_dir, uint32_t holder, const char *on
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *parent = NULL;
+        const LockBreak call = { .holder = holder, .is_dry_run = is_dry_run };
         int r = str_printf(&parent, "%s/priv/lock", cluster_dir) ?: fs_list_dir(parent, &names);
 
         if (r < 0 || !is_fuse(parent))
                 return r == -ENOENT ? 0 : r;
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                r = !only || str_eq(only, names.items[i]) ? break_one(parent, names.items[i], holder, is_dry_run) : 0;
+                r = !only || str_eq(only, names.items[i]) ? break_one(parent, names.items[i], call) : 0;
                 if (r > 0)
                         r = strlist_adds(ret, names.items[i]);
         }
         return r;
 }
 
+int cluster_lock_break_idle(const char *cluster_dir, uint32_t holder, const char *name, unsigned idle_s)
+{
+        AUTO(freep) char *parent = NULL;
+        int r = str_printf(&parent, "%s/priv/lock", cluster_dir);
+
+        return r < 0 || !is_fuse(parent) ? r : break_one(parent, name, (LockBreak) { holder, .idle_s = idle_s });
+}
+
 /* Asks for the removal of another holder's expired lock. The next mkdir() shows whether it worked. */
 static void lock_dir_expire(const LockDir *d)
 {
-        if (d->is_shared && d->may_break && break_one(d->parent, strrchr(d->path, '/') + 1, 0, false) > 0)
+        if (d->is_shared && d->may_break && break_one(d->parent, strrchr(d->path, '/') + 1, (LockBreak) { 0 }) > 0)
                 return;
         if (d->is_shared)
                 shared_expire(d->path);

@@ -89,3 +89,5 @@ json_object *cluster_locks_to_json(const ClusterLocks *l);
  * NULL. Finds none unless the directory is on clusterfs. Blocks.
  */
 int cluster_locks_break(const char *cluster_dir, uint32_t holder, const char *only, bool is_dry_run, StrList *ret);
+/* The same for one lock whose holder may be a member, if it was not renewed for `idle_s`. 1 if it was removed, or 0. */
+int cluster_lock_break_idle(const char *cluster_dir, uint32_t holder, const char *name, unsigned idle_s);

@@ -4,6 +4,7 @@
 
 #include "cluster/membership.h"
 #include "core/failover/manager.h"
+#include "core/fencing/locks.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/upkeep.h"
 #include "core/ha-store/store.h"
@@ -168,6 +169,24 @@ static int forget_last_resources(Job *j, struct storaged_error *err)
         return job_ha_store_lock(j, &s, err) ?: job_ha_store_forget_orphans(j, &s, err);
 }
 
+/* They would stop every failover until they expire. A node that never had a sign of life runs an older release. */
+static int break_locks_of_silent(Job *j, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r = 0;
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online && get_beat(c, m->name) && !ha_presence_is_alive(c, m->name) &&
+                    strlist_adds(&silent, m->name) < 0)
+                        return error_oom(err);
+        for (size_t i = 0; r >= 0 && i < silent.n; i++)
+                r = job_locks_break_hung(j, silent.items[i], err);
+        return r;
+}
+
 static int beat(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -190,9 +209,10 @@ static int beat(Job *j, void *data, struct storaged_error *err)
         duty_want(c, &ha_presence_duty, BEAT_USEC);
         r = (get_beat(c, c->node) ? 0 : read_beats(j, c->ha, err)) ?: write_beat(j, c->ha, err)
                 ?: read_beats(j, c->ha, err);
-        if (r >= 0)
-                elect(c);
-        return r;
+        if (r < 0)
+                return r;
+        elect(c);
+        return c->ha->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
 }
 
 static void on_event(Core *c, const DutyEvent *e)

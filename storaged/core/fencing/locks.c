@@ -10,6 +10,8 @@
 #include "cluster/lock.h"
 #include "cluster/membership.h"
 
+#define IDLE_S 5 /* a storaged that has just started may take a lock before it is heard */
+
 typedef struct Breaking {
         uint32_t holder;
         const char *only; /* or NULL */
@@ -61,15 +63,20 @@ int job_locks_list_holders(Job *j, StrList *ret, struct storaged_error *err)
         return r;
 }
 
+static void log_broken(Job *j, const char *node, const StrList *names)
+{
+        for (size_t i = 0; i < names->n; i++) {
+                log_warning("broke cluster lock '%s' of node '%s'", names->items[i], node);
+                job_log(j, "broke cluster lock %s of node %s", names->items[i], node);
+        }
+}
+
 static int job_break(Job *j, const char *node, const char *only, struct storaged_error *err)
 {
         AUTO(breaking_deinit) Breaking b = { .only = only };
         int r = job_visit(j, node, &b, err);
 
-        for (size_t i = 0; i < b.found.n; i++) {
-                log_warning("broke cluster lock '%s' of node '%s'", b.found.items[i], node);
-                job_log(j, "broke cluster lock %s of node %s", b.found.items[i], node);
-        }
+        log_broken(j, node, &b.found);
         return r;
 }
 
@@ -83,4 +90,29 @@ int job_locks_break_storage(Job *j, const char *node, const char *storage, struc
         AUTO(freep) char *name = NULL;
 
         return str_printf(&name, "storage-%s", storage) < 0 ? error_oom(err) : job_break(j, node, name, err);
+}
+
+static int break_idle(Core *c, void *data, struct storaged_error *err)
+{
+        static const char *const names[] = { "storaged-ha", "storaged-fence" };
+        Breaking *b = data;
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(names); i++) {
+                r = cluster_lock_break_idle(c->paths.cluster, b->holder, names[i], IDLE_S);
+                if (r > 0)
+                        r = strlist_adds(&b->found, names[i]);
+        }
+        return r < 0 ? error_set(err, r, "can't break cluster locks: %s", fs_strerror(r)) : 0;
+}
+
+int job_locks_break_hung(Job *j, const char *node, struct storaged_error *err)
+{
+        const Membership *members = job_get_core(j)->members;
+        const Member *m = membership_find(members, node);
+        AUTO(breaking_deinit) Breaking b = { .holder = m ? m->id : 0 };
+        int r = b.holder != 0 && membership_is_majority(members) ? job_aside(j, break_idle, &b, err) : 0;
+
+        log_broken(j, node, &b.found);
+        return r;
 }

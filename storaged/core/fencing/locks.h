@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The cluster locks of a node that has left the cluster. Only a majority breaks them, and only on clusterfs; elsewhere
- * none are found, and they expire.
+ * The cluster locks of a node that has left the cluster, or whose storaged hangs. Only a majority breaks them, and only
+ * on clusterfs; elsewhere none are found, and they expire.
  */
 #include "base/str.h"
 #include "core/job/job.h"
@@ -13,3 +13,5 @@ int job_locks_list_holders(Job *j, StrList *ret, struct storaged_error *err);
 int job_locks_break(Job *j, const char *node, struct storaged_error *err);
 /* Only the lock of that storage, which has fenced the node. */
 int job_locks_break_storage(Job *j, const char *node, const char *storage, struct storaged_error *err);
+/* Only those that a failover needs, of a member whose storaged is silent. A holder checks them with each step. */
+int job_locks_break_hung(Job *j, const char *node, struct storaged_error *err);

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from hacase import PATIENCE, HaCase
+from hacase import PATIENCE, HaCase, process_state
 from harness import main, run
 from qemuguest import counts, numbers
 
@@ -85,6 +85,27 @@ class Faults(Case):
         for name in "abc":
             self.wait_runs(name, *self.others(dead))  # sooner than the locks expire
         self.assertEqual(self.read_failover(self.manager())[0]["exitstatus"], "OK")
+
+    def test_a_manager_that_hangs_loses_the_locks_of_a_failover_and_writes_nothing_later(self):
+        self.add_guests(web=self.n3)
+        self.n2.d.stop()  # so that n1 is the manager
+        self.n1.d.stop()
+        self.n3.lose_power()
+        self.n1.start(env={"STORAGED_FAULTS": "ha.manager.locked=stop@1"})
+        pid = self.n1.d.process.pid
+        self.wait(lambda: process_state(pid) == "T", "n1 hangs under the lock")
+        try:
+            locks = Path(self.n1.pve, "priv/lock")
+            for name in ("storaged-fence", "storage-other"):
+                (locks / name).mkdir()
+            self.n2.start()
+            self.wait_runs("web", self.n2)  # sooner than the locks expire
+            self.assertEqual([(locks / name).exists() for name in ("storaged-fence", "storage-other")], [False, True])
+            record = self.node_record(self.n3)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        self.wait(lambda: "'storaged-ha' was lost" in self.n1.d.log, "n1's old decision is refused")
+        self.assertEqual((self.node_record(self.n3), self.record("web")["owner"]), (record, "n2"))
 
     def test_a_node_that_is_cut_off_is_paused_and_never_thaws_what_was_replaced(self):
         self.add_guests(has_volume=False, web=self.n3)
