@@ -39,12 +39,12 @@ static void add_encoded(StrBuf *b, const char *text)
 static int add_pairs(const HaEdit *edit, StrBuf *b, struct storaged_error *err)
 {
         for (const struct storaged_pair *p = edit->pairs; p && p < edit->pairs + edit->n_pairs; p++) {
-                bool is_comment = str_eq(p->key, "comment");
+                bool is_comment = strcmp(p->key, "comment") == 0;
 
                 if (!is_comment && str_has_control(p->value))
                         return error_set_param(err, -EINVAL, p->key, "%s has a control character: remove it", p->key);
                 /* Proxmox VE takes a rule with any `disable` for disabled. */
-                if ((is_comment && !*p->value) || (str_eq(p->key, "disable") && str_eq(p->value, "0")))
+                if ((is_comment && !*p->value) || (strcmp(p->key, "disable") == 0 && str_eq(p->value, "0")))
                         continue;
                 strbuf_addf(b, "\t%s ", p->key);
                 if (is_comment)
