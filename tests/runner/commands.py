@@ -13,12 +13,17 @@ PLAIN, SANITIZED = "build", "build-asan"
 # What a need makes. Images come first: they wait for the network while the compiler runs.
 GOALS = {"lab": "lab-node", "ceph": "lab-ceph", "systemd": "lab-systemd", "debian": "other-debian-root", "web": "web web-types",
          "clients": "clients", "release": "first-release", "valgrind": "build/tests/pidfd.so", "libfuzzer": "fuzzers"}
+PACKAGES = {"web": ["web", "browser"], "clients": ["web", "clients"], "lintian": ["lintian"]}  # groups of tools/packages
 VALGRIND = ["valgrind", "-q", "--leak-check=full", "--errors-for-leak-kinds=definite", "--error-exitcode=99", "--child-silent-after-fork=yes",
             "--fair-sched=yes"]  # else a spinning thread starves the others
 
 
 def build_of(part: Part) -> str:
     return SANITIZED if part.is_sanitized else PLAIN
+
+
+def packages(parts: list[Part]) -> list[str]:
+    return sorted({"unit", "lab", "test", *(group for part in parts for need in part.needs for group in PACKAGES.get(need, []))})
 
 
 def make(parts: list[Part], lanes: int) -> bool:

@@ -146,6 +146,19 @@ class Project(DaemonTest):
         r = self.call("tools/lint", "--changed", "c", rc=1, PATH=self.programs("git", "grep", "dirname", "sort"))
         self.assertIn("clang-format-19 is not installed", r.out)
 
+    def test_large_packages_are_installed_only_for_tests_that_need_them(self):
+        def wanted(*groups):
+            return set(self.call("tools/deps", *groups, rc=1, PATH=f"{self.tmp}:{os.environ['PATH']}").err.split())
+        for program, answer in ("dpkg-query", "unknown"), ("id", "1000"):
+            pathlib.Path(self.tmp, program).write_text(f"#!/bin/sh\necho {answer}\n")
+            pathlib.Path(self.tmp, program).chmod(0o755)
+        always, every = (wanted(*run(f"{REPO}/tests/run", "--packages", plan).out.split()) for plan in ("always", "all"))
+        self.assertEqual(every, wanted())
+        self.assertLessEqual({"ansible", "lintian", "chromium-headless-shell"}, every - always)
+        self.assertEqual(len([name for name in always if name.startswith("fence-agents")]), 1)
+        self.assertIn("corosync", always - wanted("web"))
+        self.assertIn("unknown group 'webb': use build, web,", self.call("tools/deps", "webb", rc=2).err)
+
     def test_the_scripts_refuse_on_proxmox_ve(self):
         path = self.programs("qm!", "apt-get!") + ":" + os.environ["PATH"]
         for script in "deps", "test", "demo", "demo-one-machine":
