@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Runs a program. Everything that allocates memory is done before fork(): the child only moves descriptors and
+ * Runs a program. Everything that allocates memory is done before vfork(): the child only moves descriptors and
  * executes, and reports a failure over a close-on-exec pipe. The parent waits in one poll() loop for the process
  * (pidfd), its output and the timeouts. The child leads a process group of its own, so that its children end with it,
  * and it dies with us: a killed worker must not leave a qemu-img behind that keeps writing.
@@ -93,7 +93,7 @@ static int pipe_above_stdio(int ret[2])
         return r;
 }
 
-/* --- in the child, between fork and exec: async-signal-safe calls only */
+/* --- in the child, which shares our memory until exec: system calls only */
 
 static int child_set_stdio(const int from[3])
 {
@@ -152,6 +152,26 @@ static _Noreturn void child_run(const ProcSpec *spec, const int stdio[3], char *
 
 /* --- in the parent */
 
+/*
+ * fork() would copy the page tables, and all our threads would then fault on each page that they write. Signals are
+ * blocked so that no handler of ours runs in the child. Returns its pid.
+ */
+static __attribute__((noinline)) pid_t child_start(const ProcSpec *spec, const int stdio[3], char **env, int status_fd)
+{
+        pid_t parent = getpid(), pid;
+        sigset_t all, before;
+
+        (void) sigfillset(&all);
+        (void) pthread_sigmask(SIG_SETMASK, &all, &before);
+        pid = vfork();
+        if (pid == 0)
+                child_run(spec, stdio, env, parent, status_fd);
+        if (pid < 0)
+                pid = -errno;
+        (void) pthread_sigmask(SIG_SETMASK, &before, NULL);
+        return pid;
+}
+
 /* 0 once the program runs, or why it could not be started. */
 static int start_status(int fd)
 {
@@ -169,7 +189,6 @@ static int run_start(Run *run)
         const ProcSpec *spec = run->spec;
         AUTO(closep) int out_end = -EBADF, err_end = -EBADF, status_read = -EBADF, status_write = -EBADF;
         AUTO(freep) char **env = environment_make();
-        pid_t parent = getpid();
         int ends[2], stdio[3];
         int r;
 
@@ -196,12 +215,9 @@ static int run_start(Run *run)
         stdio[0] = spec->stdin_fd;
         stdio[1] = spec->stdout_fd >= 0 ? spec->stdout_fd : out_end;
         stdio[2] = err_end;
-        run->pid = fork();
+        run->pid = child_start(spec, stdio, env, status_write);
         if (run->pid < 0)
-                return -errno;
-        if (run->pid == 0)
-                child_run(spec, stdio, env, parent, status_write);
-        (void) setpgid(run->pid, run->pid); /* the child does the same: whoever comes first */
+                return run->pid;
         closep(&status_write);
         status_write = -EBADF;
         r = start_status(status_read);
