@@ -172,6 +172,8 @@ static int make_line(const LvmCmd *c, const char *fmt, va_list ap, char **ret)
         if (!f)
                 return -ENOMEM;
         (void) vfprintf(f, fmt, ap);
+        if (c->skips_locks)
+                (void) fputs(" --nolocking", f);
         if (c->is_hosts) {
                 if (fclose(f) != 0)
                         return -ENOMEM;

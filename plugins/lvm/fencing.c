@@ -291,7 +291,10 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
 
         if (str_eq(f->action, "fence-lockspaces"))
                 return dlm_check_lockspaces(fencing_get(f, "groups"), err);
+        /* A command that waits in DLM for this very fence may hold the group's local lock. */
+        l->cmd.skips_locks = true;
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        l->cmd.skips_locks = false;
         if (r == -ENOENT && str_eq(f->action, "fence-try"))
                 return fencing_answer(f, true, "search for the volume group", "no LUN of volume group %s is visible",
                                       l->vg);
