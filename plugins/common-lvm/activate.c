@@ -151,6 +151,14 @@ static int refuse_open_copy(Lvm *l, const char *name, DmDevice *d, struct storag
                          l->storage, name, l->host->node);
 }
 
+/* A refresh suspends the device, so it is left out under a running guest, and for a table that we have just loaded. */
+static bool needs_refresh(const Lvm *l, const VgLv *lv, const DmDevice *d)
+{
+        if (d->bytes != lv->bytes)
+                return true;
+        return d->n_open == 0 && (!lv->is_loaded || d->is_suspended || !vg_is_beneath(&l->state, d));
+}
+
 int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error *err)
 {
         const VgLv *lv = NULL;
@@ -175,8 +183,9 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
                 if (r < 0)
                         return say_locked(l, name, r, err);
         }
-        /* An existing table may be outdated. If a guest is running, refresh it only if the size has changed. */
-        if (before.exists && (before.n_open == 0 || before.bytes != lv->bytes)) {
+        if (!before.exists) {
+                l->state.lvs[lv - l->state.lvs].is_loaded = true;
+        } else if (needs_refresh(l, lv, &before)) {
                 r = lvm_cmd(&l->cmd, "refresh a volume's table", err, "lvchange --refresh %s/%s", l->vg, name);
                 if (r < 0)
                         return r;

@@ -32,6 +32,7 @@ typedef struct VgLv {
         const char *pool, *origin; /* thin; "" */
         uint64_t bytes;
         int64_t ctime;
+        bool is_loaded; /* this process has loaded its table since the report */
 } VgLv;
 
 typedef struct Vg {
