@@ -351,10 +351,21 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         return r < 0 || !a->has_joined ? r : write_report(j, a, err);
 }
 
+/* A guest that no node guards yet may have been started or moved by hand. False if there is none. */
+static bool doubt_unguarded(HaAgent *a)
+{
+        bool has_any = false;
+        Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (!r->record.is_guarded)
+                        r->is_stale = has_any = true;
+        return has_any;
+}
+
 static void on_event(Core *c, const DutyEvent *e)
 {
         const StorageConfig *s = e->trigger == DUTY_ON_STATUS && c->config ? config_find(c->config, e->storage) : NULL;
-        Resident *r;
 
         if (!ha_is_used(c) && !c->ha_agent && e->trigger != DUTY_ON_READY)
                 return;
@@ -362,9 +373,8 @@ static void on_event(Core *c, const DutyEvent *e)
         if (s && c->ha_agent && c->ha_agent->has_reported &&
             storage_get_status(c, s)->since_usec + USEC_PER_SEC < now_usec())
                 return;
-        if (e->trigger == DUTY_ON_VOLUME && c->ha_agent)
-                LIST_FOREACH (r, &c->ha_agent->residents, entry)
-                        r->is_stale |= !r->record.is_guarded; /* it may have been started or moved by hand */
+        if (e->trigger == DUTY_ON_VOLUME && c->ha_agent && !doubt_unguarded(c->ha_agent))
+                return;
         duty_want(c, &ha_agent_duty, 0);
 }
 
@@ -378,4 +388,5 @@ const Duty ha_agent_duty = {
         .retry_first_usec = USEC_PER_SEC / 2,
         .retry_max_usec = 2 * USEC_PER_SEC,
         .failure = "HA agent",
+        .is_paced = true,
 };

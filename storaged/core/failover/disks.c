@@ -31,7 +31,12 @@ static int call(Job *j, enum volume_op op, const char *volid, json_object *args,
                        ?: job_volume(j, &(VolumeCall) { op, storage, volname, args, .is_part = true }, &answer, err);
 }
 
-static int take(Job *j, const HaStore *s, const VolumeRecords *v, struct storaged_error *err)
+typedef struct Taking {
+        const StrList *volumes;
+        StrList *active;
+} Taking;
+
+static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *active, struct storaged_error *err)
 {
         const char *holders[] = { v->lease.node, v->lease.partner }, *volname;
         AUTO_JSON *args = json_object_new_object();
@@ -62,7 +67,10 @@ static int take(Job *j, const HaStore *s, const VolumeRecords *v, struct storage
                                   0))
                         r = error_oom(err);
         }
-        return r < 0 || !json_get(args, "force") ? r : call(j, VOLUME_ACTIVATE, v->volid, args, err);
+        if (r < 0 || !json_get(args, "force"))
+                return r;
+        r = call(j, VOLUME_ACTIVATE, v->volid, args, err);
+        return r >= 0 && strlist_adds(active, v->volid) < 0 ? error_oom(err) : r;
 }
 
 static bool is_elsewhere(const Lease *l, const char *node)
@@ -74,18 +82,18 @@ static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(freep) VolumeRecords *v = NULL;
-        const StrList *volumes = data;
-        int none, r = job_read_records(j, volumes->items[i], &v, err);
+        const Taking *t = data;
+        int none, r = job_read_records(j, t->volumes->items[i], &v, err);
 
         if (r < 0 || !is_elsewhere(&v->lease, job_get_core(j)->node))
                 return r;
         /* The nodes' records are read anew each time, since a takeover may take long. */
-        return job_ha_store_load_one(j, "", &s, &none, err) ?: take(j, &s, v, err);
+        return job_ha_store_load_one(j, "", &s, &none, err) ?: take(j, &s, v, t->active, err);
 }
 
-int job_ha_disks_take(Job *j, const StrList *volumes, struct storaged_error *err)
+int job_ha_disks_take(Job *j, const StrList *volumes, StrList *ret_active, struct storaged_error *err)
 {
-        return job_each(j, volumes->n, TAKEOVERS_AT_ONCE, take_one, (void *) volumes, err);
+        return job_each(j, volumes->n, TAKEOVERS_AT_ONCE, take_one, &(Taking) { volumes, ret_active }, err);
 }
 
 /* If the storage can't tell, the start will. */
@@ -119,12 +127,13 @@ int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_
         return job_check_stop(j, err);
 }
 
-int job_ha_disks_activate(Job *j, const StrList *volumes, struct storaged_error *err)
+int job_ha_disks_activate(Job *j, const StrList *volumes, const StrList *except, struct storaged_error *err)
 {
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < volumes->n; i++)
-                r = call(j, VOLUME_ACTIVATE, volumes->items[i], NULL, err);
+                if (!strlist_has(except, volumes->items[i]))
+                        r = call(j, VOLUME_ACTIVATE, volumes->items[i], NULL, err);
         return r;
 }
 

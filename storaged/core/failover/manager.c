@@ -100,4 +100,5 @@ const Duty ha_manager_duty = {
         .retry_first_usec = USEC_PER_SEC / 2,
         .retry_max_usec = 4 * USEC_PER_SEC,
         .failure = "HA: the manager can't decide",
+        .is_paced = true,
 };

@@ -33,7 +33,8 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         n = job_ha_gate(j, name, entry, err);
         r->n_at_gate--;
         r->is_stale = r->is_admitted = true;
-        duty_want(c, &ha_agent_duty, 0);
+        if (!r->is_busy) /* else the end of its job wakes the agent */
+                duty_want(c, &ha_agent_duty, 0);
         if (n >= 0 && r->is_managed && c->ha_agent->is_stopping)
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
                                  c->node);

@@ -240,15 +240,15 @@ static bool is_image_locked(const struct storaged_error *why)
 
 static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
 {
-        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, active = STRLIST_INIT;
         const HaRunner *runner = r->guest.runner;
 
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, why) < 0)
                 return HA_OUTCOME_FAILED;
-        if (job_ha_disks_take(j, &volumes, why) < 0 || job_ha_disks_check_unlocked(j, &volumes, why) < 0 ||
+        if (job_ha_disks_take(j, &volumes, &active, why) < 0 || job_ha_disks_check_unlocked(j, &volumes, why) < 0 ||
             job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
                 return HA_OUTCOME_BLOCKED;
-        if (runner->start(j, &r->guest, why) < 0)
+        if (runner->start(j, &r->guest, &active, why) < 0)
                 return is_image_locked(why) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
         return HA_OUTCOME_FAILED; /* unless it has a process */
@@ -258,8 +258,10 @@ static int start(Job *j, Resident *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum ha_outcome failure = try_start(j, r, &why);
-        int n = job_check_stop(j, err) ?: refresh(j, r, err) ?: clean_up(j, r, err);
+        int n;
 
+        r->is_stale = r->is_admitted = false; /* the gate has asked for the search that follows */
+        n = job_check_stop(j, err) ?: refresh(j, r, err) ?: clean_up(j, r, err);
         if (n < 0 || r->is_starting)
                 return n;
         if (r->pid > 0)

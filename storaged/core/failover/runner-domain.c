@@ -117,8 +117,9 @@ static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct sto
         return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
 }
 
-static int start(Job *j, const HaGuest *g, struct storaged_error *err)
+static int start(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
 {
+        (void) active; /* libvirt's hook activates them all */
         return job_domain_do(j, g->name, DOMAIN_START, err);
 }
 

@@ -146,9 +146,10 @@ static int sync_profile(Job *j, const HaGuest *g, bool is_guarded, struct storag
                                        ?: job_ha_profile_write(j, g->id, &profile, err);
 }
 
-static int start(Job *j, const HaGuest *g, struct storaged_error *err)
+static int start(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
 {
-        return job_ha_disks_activate(j, &g->volumes, err) ?: job_unit(j, "start", g->name, START_TIMEOUT_S, NULL, err);
+        return job_ha_disks_activate(j, &g->volumes, active, err)
+                       ?: job_unit(j, "start", g->name, START_TIMEOUT_S, NULL, err);
 }
 
 static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err)

@@ -13,6 +13,9 @@
 #include "base/timer.h"
 
 #define REFUSED_USEC USEC_PER_SEC
+#define PACE_FACTOR 5
+#define PACE_CREDIT_USEC (2 * USEC_PER_SEC) /* a short burst is not delayed at all */
+#define PACE_DELAY_MAX_USEC USEC_PER_SEC
 
 typedef struct DutyState {
         LIST_ENTRY(DutyState) entry;
@@ -22,7 +25,9 @@ typedef struct DutyState {
         void *data;
         sd_event_source *timer;
         uint64_t pause_usec;
-        char *logged; /* the reason in the last warning */
+        uint64_t begun_usec;
+        uint64_t paid_usec; /* if it is paced: when it has rested enough for all its runs */
+        char *logged;       /* the reason in the last warning */
         bool is_running;
         bool is_refused;    /* its job has not begun: the node is at its limit of jobs */
         bool is_wanted;     /* it became due during this run */
@@ -92,8 +97,17 @@ static int on_due(sd_event_source *timer, uint64_t usec, void *userdata);
 
 static void run_after(DutyState *s, uint64_t usec)
 {
+        uint64_t credit = now_usec() + PACE_CREDIT_USEC;
+
         if (may_run(s->core))
-                timer_arm(s->core->event, &s->timer, usec, on_due, s);
+                timer_arm(s->core->event, &s->timer, MAX(usec, MAX(s->paid_usec, credit) - credit), on_due, s);
+}
+
+static void charge(DutyState *s)
+{
+        uint64_t now = now_usec(), paid = MAX(s->paid_usec, s->begun_usec) + PACE_FACTOR * (now - s->begun_usec);
+
+        s->paid_usec = MIN(paid, now + PACE_CREDIT_USEC + PACE_DELAY_MAX_USEC);
 }
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -129,6 +143,8 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
         (void) reply;
         s->is_running = false;
         log_result(s, err);
+        if (d->is_paced)
+                charge(s);
         if (!s->is_refused)
                 s->pause_usec = is_done ? 0 : MAX(d->retry_first_usec, MIN(2 * s->pause_usec, d->retry_max_usec));
         if (s->is_refused) /* its event won't come again, and the watchdog can't wait for a long pause */
@@ -152,6 +168,7 @@ static void begin(DutyState *s)
         if (s->is_running)
                 return;
         s->is_running = s->is_refused = true;
+        s->begun_usec = now_usec();
         job_begin(s->core, &(JobSpec) { .name = s->duty->name, .id = state_get_id(s), .run = run, .data = s }, on_ended,
                   s);
 }

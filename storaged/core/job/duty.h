@@ -64,6 +64,11 @@ typedef struct Duty {
         uint64_t retry_first_usec, retry_max_usec; /* 0: a failure waits for the next event or period */
         /* "FAILURE: reason" is logged as a warning, once while the reason stays. "%s" is the id. NULL: no warning. */
         const char *failure;
+        /*
+         * For a duty that rereads many files on each event. In a long burst of events it runs only a fifth of the time,
+         * so that the work which causes them gets done. That delays a run by a second at most.
+         */
+        bool is_paced;
 } Duty;
 
 /* Runs the duty after `usec`, unless it is due earlier. */

@@ -58,7 +58,7 @@ static int read_leases(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static const Duty holders_duty = { "read", "leases", .run = read_leases };
+static const Duty holders_duty = { "read", "leases", .run = read_leases, .is_paced = true };
 
 /* The storages of the old result and of the new one have changed. */
 static void replace(Monitor *m, DeadHolders *new)

@@ -24,13 +24,27 @@ static struct {
         unsigned n_runs, n_done, n_freed, n_events;
         const char *path; /* of the last event */
         StrBuf log;
+        uint64_t now_usec;  /* if it is set, the clock stands still at this time */
+        uint64_t wait_usec; /* for which the last timer was armed */
 } seen;
+
+int __real_clock_gettime(clockid_t id, struct timespec *ret);
+int __wrap_clock_gettime(clockid_t id, struct timespec *ret);
+int __wrap_clock_gettime(clockid_t id, struct timespec *ret)
+{
+        if (seen.now_usec == 0)
+                return __real_clock_gettime(id, ret);
+        *ret = (struct timespec) { (time_t) (seen.now_usec / USEC_PER_SEC),
+                                   (long) (seen.now_usec % USEC_PER_SEC) * 1000 };
+        return 0;
+}
 
 void __real_timer_arm(sd_event *event, sd_event_source **timer, uint64_t usec, sd_event_time_handler_t fn, void *data);
 void __wrap_timer_arm(sd_event *event, sd_event_source **timer, uint64_t usec, sd_event_time_handler_t fn, void *data);
 void __wrap_timer_arm(sd_event *event, sd_event_source **timer, uint64_t usec, sd_event_time_handler_t fn, void *data)
 {
         seen.timer = timer;
+        seen.wait_usec = usec;
         __real_timer_arm(event, timer, usec, fn, data);
 }
 
@@ -217,6 +231,33 @@ static void wakeups_during_a_run_lead_to_one_more(void **state)
         assert_int_equal(hours_until_due(), NEVER);
 }
 
+/* Plays one run, and returns how many ms the next one has to wait. They have passed then. */
+static uint64_t rest_after(const Duty *d, uint64_t run_ms)
+{
+        duty_begin(&play->core, d);
+        (void) settle();
+        seen.now_usec += run_ms * USEC_PER_MSEC;
+        end_run();
+        duty_want(&play->core, d, 0);
+        seen.now_usec += seen.wait_usec;
+        return seen.wait_usec / USEC_PER_MSEC;
+}
+
+static void a_paced_duty_rests_only_in_a_long_burst(void **state)
+{
+        static const Duty paced = { "try", .run = run, .is_paced = true };
+
+        (void) state;
+        seen.waits = true;
+        seen.now_usec = now_usec() + HOUR_USEC;
+        for (unsigned i = 0; i < 10; i++)
+                assert_int_equal(rest_after(&paced, 100), i < 5 ? 0 : 400);
+        assert_int_equal(rest_after(&paced, 60000), 1000);
+        seen.now_usec += 2 * USEC_PER_SEC;
+        assert_int_equal(rest_after(&paced, 100), 0);
+        assert_int_equal(rest_after(&duty, 60000), 0);
+}
+
 static void a_delay_and_a_period(void **state)
 {
         static const Duty periodic = { "try", .wake_on = DUTY_ON_START, .delay_usec = HOUR_USEC,
@@ -365,6 +406,7 @@ int main(void)
                 TEST(its_own_function_gets_each_event_once_instead),
                 TEST(the_earliest_wish_wins),
                 TEST(wakeups_during_a_run_lead_to_one_more),
+                TEST(a_paced_duty_rests_only_in_a_long_burst),
                 TEST(a_delay_and_a_period),
                 TEST(pauses_double_until_a_run_succeeds),
                 TEST(a_job_that_is_refused_is_retried),
