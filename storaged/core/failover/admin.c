@@ -3,11 +3,14 @@
 #include "core/failover/admin.h"
 
 #include "base/macro.h"
+#include "cluster/membership.h"
 #include "core/config/cluster-file.h"
 #include "core/failover/adopt.h"
 #include "core/failover/setup.h"
 #include "core/ha/command.h"
 #include "wire/json.h"
+
+#define REMOVAL_PATIENCE_S 2
 
 typedef struct Texts {
         StrBuf of[HA_FILE_MAX];
@@ -104,15 +107,37 @@ static int check_set(const HaStore *s, const HaEdit *edit, struct storaged_error
         return 0;
 }
 
+static int break_lock(Core *c, void *data, struct storaged_error *err)
+{
+        (void) data, (void) err;
+        (void) cluster_lock_break_idle(c->paths.cluster, 0, HA_LOCK, REMOVAL_PATIENCE_S); /* else the caller waits */
+        return 0;
+}
+
+/* A storaged that hangs must not keep a resource under HA. Once it has lost the lock, its writes fail. */
+static int lock_for_removal(Job *j, HaStore *s, struct storaged_error *err)
+{
+        int r = job_lock(j, HA_LOCK, false, REMOVAL_PATIENCE_S * USEC_PER_SEC, &s->lock, err);
+
+        if (r != -ETIMEDOUT)
+                return r < 0 ? r : job_ha_store_load(j, s, err);
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        r = membership_is_majority(job_get_core(j)->members) ? job_aside(j, break_lock, NULL, err) : 0;
+        return r ?: job_ha_store_lock(j, s, err);
+}
+
 int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
 {
         bool is_resource = edit->file == HA_FILE_RESOURCES, is_new = is_resource && edit->kind == HA_EDIT_ADD;
+        bool is_removal = is_resource && edit->kind == HA_EDIT_REMOVE;
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
-        int r = (is_new || get_pair(edit, "volumes") ? adopt(j, edit, err) : 0) ?: job_ha_store_lock(j, &s, err);
+        int r = is_new || get_pair(edit, "volumes") ? adopt(j, edit, err) : 0;
 
+        if (r >= 0)
+                r = is_removal ? lock_for_removal(j, &s, err) : job_ha_store_lock(j, &s, err);
         /* A damaged record must not keep a resource under HA. The files are read before the records. */
-        if (r == -EBADMSG && is_resource && edit->kind == HA_EDIT_REMOVE && s.policy.n_resources > 0) {
+        if (r == -EBADMSG && is_removal && s.policy.n_resources > 0) {
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;
                 r = 0;
         }
@@ -122,7 +147,7 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         if (r >= 0 && is_new)
                 r = job_ha_store_forget(j, &s, edit->id, err);
         r = r ?: write_texts(j, &s, &t, err);
-        if (r >= 0 && is_resource && edit->kind == HA_EDIT_REMOVE) {
+        if (r >= 0 && is_removal) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT; /* what is left is an orphan, and goes later */
 
                 (void) job_ha_store_forget(j, &s, edit->id, &ignored);

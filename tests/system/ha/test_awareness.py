@@ -8,7 +8,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from hacase import HaCase
-from harness import main
+from harness import main, run
 
 
 class Awareness(HaCase):
@@ -52,6 +52,14 @@ class Awareness(HaCase):
         self.refuses("belongs to HA resource vm:web", "free", volume)
         self.refuses("whose node is down", "move", volume, "other")
         self.assertTrue(os.path.exists(self.guests["web"]))
+
+    def test_a_removal_does_not_wait_for_a_held_lock(self):
+        def take_lock():
+            return run("mkdir", f"{self.n2.pve}/priv/lock/storaged-ha", check=False).rc == 0
+        self.write_ha("resources.cfg", "vm: web\n\tstate disabled\n")
+        self.wait(lambda: self.node_record(self.n2).get("state") == "up" and take_lock(), "n2 holds the lock")
+        self.n1.d.pvesm("ha", "remove", "vm:web")
+        self.assertEqual(self.n1.d.get("/cluster/ha/resources"), [])
 
     def test_a_node_is_not_separated_from_its_guests(self):
         def blockers(node):
