@@ -78,14 +78,6 @@ static int adopt(Job *j, const HaEdit *edit, struct storaged_error *err)
         resource = ha_config_find(&after, HA_FILE_RESOURCES, edit->id);
         if (edit->kind == HA_EDIT_SET)
                 return job_ha_adopt(j, resource, NULL, err);
-        for (int i = 0; i < s.policy.n_resources; i++) {
-                const HaSection *other = s.policy.resources[i].section;
-
-                if (other->type == resource->type &&
-                    str_eq(ha_resource_get_name(other), ha_resource_get_name(resource)))
-                        return error_set(err, -EEXIST, "'%s' is already the HA resource %s",
-                                         ha_resource_get_name(other), other->id);
-        }
         (void) snprintf(what, sizeof(what), "add %s", edit->id);
         return job_ha_check_setup(j, what, err) ?: job_ha_adopt(j, resource, NULL, err);
 }

@@ -161,6 +161,28 @@ static int purge_rules(const char *id, const char *text, StrBuf *ret)
         return is_changed ? section_edit_finish(&e, ret) : 0;
 }
 
+static const char *get_guest_name(const HaSection *s)
+{
+        return s->domain ?: strchr(s->id, ':') + 1;
+}
+
+/* systemd knows `web` and `web.service` as one unit. */
+static bool is_same_guest(const HaSection *a, const HaSection *b)
+{
+        const char *x = get_guest_name(a), *y = get_guest_name(b), *rest = str_skip(x, y) ?: str_skip(y, x);
+
+        return a->type == b->type && rest && (!*rest || (a->type == HA_TYPE_UNIT && str_eq(rest, ".service")));
+}
+
+static int check_guest_is_new(const HaPolicy *before, const HaSection *added, struct storaged_error *err)
+{
+        for (int i = 0; i < before->n_resources; i++)
+                if (is_same_guest(before->resources[i].section, added))
+                        return error_set(err, -EEXIST, "'%s' is already the HA resource %s", get_guest_name(added),
+                                         before->resources[i].section->id);
+        return 0;
+}
+
 static int check_result(const HaEdit *edit, const HaPolicy *before, const StrBuf *texts, struct storaged_error *err)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
@@ -174,6 +196,8 @@ static int check_result(const HaEdit *edit, const HaPolicy *before, const StrBuf
         r = r ?: ha_section_check(edit->file, s, err);
         for (enum ha_file i = 0; i < HA_FILE_MAX; i++)
                 r = r ?: ha_config_parse(&config, i, texts[i].data, texts[i].len);
+        if (r >= 0 && edit->file == HA_FILE_RESOURCES && edit->kind == HA_EDIT_ADD)
+                r = check_guest_is_new(before, ha_config_find(&config, edit->file, edit->id), err);
         return r ?: ha_policy_init(&after, &config, before->nodes, (size_t) before->n_nodes, err)
                 ?: ha_policy_check_change(before, &after, err);
 }

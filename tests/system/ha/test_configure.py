@@ -64,6 +64,7 @@ class Configure(AccessTest):
         before = self.files()
         for line, text in (("add vm:100", "already defined"),
                            ("add web", "already the HA resource vm:100"),
+                           ("add unit:db", "already the HA resource unit:db.service"),
                            ("add ct:102", "invalid resource 'ct:102'"),
                            ("add vm:../x", "invalid resource"),
                            ("add vm:102", "not in a cluster"),
