@@ -21,6 +21,7 @@ enum value_kind { VALUE_AGENT, VALUE_WORD, VALUE_NUMBER, VALUE_FLAG, VALUE_SECRE
 typedef struct Property {
         const char *name;
         enum value_kind kind;
+        bool is_harmless; /* it has no say in where the secrets go, or how they are protected */
 } Property;
 
 /* An agent knows them with underscores. */
@@ -29,8 +30,8 @@ static const Property properties[] = {
         { "ip", VALUE_WORD },
         { "ipport", VALUE_NUMBER },
         { "username", VALUE_WORD },
-        { "password", VALUE_SECRET },
-        { "plug", VALUE_WORD },
+        { "password", VALUE_SECRET, .is_harmless = true },
+        { "plug", VALUE_WORD, .is_harmless = true },
         { "lanplus", VALUE_FLAG },
         { "cipher", VALUE_NUMBER },
         { "privlvl", VALUE_WORD },
@@ -40,11 +41,11 @@ static const Property properties[] = {
         { "ssl-insecure", VALUE_FLAG },
         { "systems-uri", VALUE_WORD },
         { "snmp-version", VALUE_WORD },
-        { "community", VALUE_SECRET },
-        { "login-timeout", VALUE_NUMBER },
-        { "power-timeout", VALUE_NUMBER },
-        { "power-wait", VALUE_NUMBER },
-        { "comment", VALUE_COMMENT },
+        { "community", VALUE_SECRET, .is_harmless = true },
+        { "login-timeout", VALUE_NUMBER, .is_harmless = true },
+        { "power-timeout", VALUE_NUMBER, .is_harmless = true },
+        { "power-wait", VALUE_NUMBER, .is_harmless = true },
+        { "comment", VALUE_COMMENT, .is_harmless = true },
 };
 
 /* When these report `off`, the node may still run: they cut a link, or only watch. */
@@ -187,15 +188,40 @@ static int check_edit(const DeviceEdit *edit, const Section *s, struct storaged_
         return 0;
 }
 
-static int check_result(const DeviceEdit *edit, const StrBuf *text, struct storaged_error *err)
+static bool is_equal(json_object *a, json_object *b, const char *key)
 {
-        AUTO_JSON *devices = NULL;
+        return str_eq(json_get_string(a, key) ?: "", json_get_string(b, key) ?: "");
+}
 
-        if (devices_parse(text->data, text->len, &devices) < 0)
+/* Whoever may change a device must not be able to send its stored secrets to another host. */
+static int check_secrets(const DeviceEdit *edit, json_object *before, json_object *device, struct storaged_error *err)
+{
+        const char *changed = NULL, *kept = NULL;
+
+        for (const Property *p = properties; p < properties + ELEMENTSOF(properties); p++) {
+                if (!p->is_harmless && !is_equal(before, device, p->name))
+                        changed = p->name;
+                if (p->kind == VALUE_SECRET && json_get(device, p->name) && !json_get(edit->pairs, p->name))
+                        kept = p->name;
+        }
+        if (changed && kept)
+                return error_set_param(err, -EINVAL, kept, "to change '%s', give the %s again, or delete it", changed,
+                                       kept);
+        return 0;
+}
+
+static int check_result(const DeviceEdit *edit, const char *old, size_t len, const StrBuf *text,
+                        struct storaged_error *err)
+{
+        AUTO_JSON *before = NULL, *devices = NULL;
+        json_object *device;
+
+        if (devices_parse(old, len, &before) < 0 || devices_parse(text->data, text->len, &devices) < 0)
                 return error_oom(err);
-        if (!json_get(devices, edit->node))
+        device = json_get(devices, edit->node);
+        if (!device)
                 return error_set_param(err, -EINVAL, "member", "invalid node name '%s'", edit->node);
-        return device_check(json_get(devices, edit->node), err);
+        return device_check(device, err) ?: check_secrets(edit, json_get(before, edit->node), device, err);
 }
 
 int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err)
@@ -222,7 +248,7 @@ int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *t
                 if (value)
                         strbuf_addf(lines, "\t%s %s\n", key, json_object_get_string(value));
         }
-        return section_edit_finish(&e, to) < 0 ? error_oom(err) : check_result(edit, to, err);
+        return section_edit_finish(&e, to) < 0 ? error_oom(err) : check_result(edit, text, len, to, err);
 }
 
 /* --- one device */

@@ -66,7 +66,10 @@ class Power(HaCase):
         for key, value in (("agent", "sh"), ("agent", "fence_x/../y"), ("agent", "fence_scsi"), ("ip", "a -I b"), ("username", "-x"),
                            ("password", "a\naction=off"), ("password", "a "), ("ipmitool-path", "/bin/true")):
             self.assertEqual(self.n1.d.request("PUT", "/cluster/ha/fence-devices/n3", {key: value}).status, 400, (key, value))
+        for change in (("--ip", "127.0.0.1"), ("--ipport", "9624"), ("--agent", "fence_ilo4"), ("--delete", "lanplus")):
+            self.refused("give the password again", "set", "n3", *change)
         self.assertEqual(file.read_text(), before)
+        self.device("set", "n3", "--ip", ADDRESS, "--comment", "rack 2", "--power-timeout", "30")
 
         self.assertIn("power: on", self.device("test", "n3").out)
         self.assertRegex(self.device("list").out, f"n3 +fence_ipmilan +{ADDRESS}")
@@ -77,7 +80,7 @@ class Power(HaCase):
         self.device("set", "n3", "--password", "wrong")
         self.refused("fence_ipmilan status failed", "test", "n3")
         self.wait(lambda: self.failures() == ["n3"], "the device is a problem")
-        self.device("set", "n3", "--agent", "fence_missing")
+        self.device("set", "n3", "--agent", "fence_missing", "--password", PASSWORD)
         self.refused("install the package fence-agents", "test", "n3")
         file.write_text(before + "\tpassword_script /bin/true\n")
         self.refused("unknown property", "test", "n3")
