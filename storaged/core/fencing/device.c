@@ -210,6 +210,18 @@ static int check_secrets(const DeviceEdit *edit, json_object *before, json_objec
         return 0;
 }
 
+/* It would switch one node off, and that would count as the proof for the other. */
+static int check_unique(json_object *devices, json_object *device, struct storaged_error *err)
+{
+        json_object_object_foreach (devices, node, other)
+                if (other != device && is_equal(other, device, "ip") && is_equal(other, device, "ipport") &&
+                    is_equal(other, device, "plug") && is_equal(other, device, "systems-uri") &&
+                    (json_get(device, "ip") || is_equal(other, device, "agent")))
+                        return error_set(err, -EEXIST, "node '%s' has the same fence device: give another ip or plug",
+                                         node);
+        return 0;
+}
+
 static int check_result(const DeviceEdit *edit, const char *old, size_t len, const StrBuf *text,
                         struct storaged_error *err)
 {
@@ -221,7 +233,8 @@ static int check_result(const DeviceEdit *edit, const char *old, size_t len, con
         device = json_get(devices, edit->node);
         if (!device)
                 return error_set_param(err, -EINVAL, "member", "invalid node name '%s'", edit->node);
-        return device_check(device, err) ?: check_secrets(edit, json_get(before, edit->node), device, err);
+        return device_check(device, err) ?: check_secrets(edit, json_get(before, edit->node), device, err)
+                                         ?: check_unique(devices, device, err);
 }
 
 int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err)

@@ -61,6 +61,7 @@ class Power(HaCase):
         before = file.read_text()
         self.refused("already has a fence device", "add", "n3", "--agent", "fence_ilo4")
         self.refused("no such node 'n9'", "add", "n9", "--agent", "fence_ilo4")
+        self.refused("node 'n3' has the same fence device", "add", "n2", "--agent", "fence_ilo4", "--ip", ADDRESS, "--ipport", "9623")
         self.refused("has no fence device", "test", "n2")
         self.refused("has no agent", "set", "n3", "--delete", "agent")
         for key, value in (("agent", "sh"), ("agent", "fence_x/../y"), ("agent", "fence_scsi"), ("ip", "a -I b"), ("username", "-x"),
