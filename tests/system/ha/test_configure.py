@@ -171,6 +171,7 @@ class Configure(AccessTest):
         self.start_daemon()
         for line in ("status", "add 102", "remove 100", "groupadd g --nodes n1", "crm-command disarm-ha freeze"):
             self.assertIn("use its own ha-manager", self.ha(*line.split(), check=False).err)
+        self.assertIn("would not use a fence device", self.d.pvesm("fence-device", "add", "n1", "--agent", "fence_ilo4", check=False).err)
         self.assertEqual(self.files(), {"resources.cfg": RESOURCES})
 
 
