@@ -16,6 +16,7 @@
 
 #define AGENT_TIMEOUT_S 90u
 #define STATUS_OFF 2 /* the exit status of `status` */
+#define ON_PAUSE_MAX_S 32u
 #define CHECKS_AT_ONCE 4
 #define CHECK_PERIOD_USEC (3600 * USEC_PER_SEC)
 
@@ -147,7 +148,7 @@ int job_power_off(Job *j, const char *node, struct storaged_error *err)
         return 0;
 }
 
-int job_power_on(Job *j, const char *node, struct storaged_error *err)
+static int switch_on(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *device = NULL;
         int r = read_device(j, node, &device, err) ?: run_agent(j, device, "on", err);
@@ -155,6 +156,24 @@ int job_power_on(Job *j, const char *node, struct storaged_error *err)
         if (r >= 0)
                 job_log(j, "%s has switched node %s on", json_get_string(device, "agent"), node);
         return r;
+}
+
+/* A BMC may refuse commands for a while after it has cut the power. */
+int job_power_on(Job *j, const char *node, struct storaged_error *err)
+{
+        for (unsigned pause_s = 2;; pause_s *= 2) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int r = switch_on(j, node, &why);
+
+                if (r >= 0)
+                        return 0;
+                if (r == -ECANCELED || r == -ENOENT || pause_s > ON_PAUSE_MAX_S)
+                        return error_set(err, r, "%s; switch node '%s' on by hand", why.text, node);
+                job_log(j, "%s; trying again in %u s", why.text, pause_s);
+                r = job_sleep(j, pause_s * USEC_PER_SEC, err);
+                if (r < 0)
+                        return r;
+        }
 }
 
 /* --- requests */

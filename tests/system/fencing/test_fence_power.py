@@ -20,13 +20,14 @@ USERS = "none md2 md5 straight"
 @needs_program("ipmi_sim")
 class Power(HaCase):
     def start_bmc(self):
-        """The file `power` is the state of the chassis, and `switched` lists each change."""
+        """The file `power` is the state of the chassis, and `switched` lists each change. With the file `busy`, it ignores `on`."""
         bmc = Path(self.tmp, "bmc")
         bmc.mkdir()
         self.power, self.switched = bmc / "power", bmc / "switched"
         self.power.write_text("1\n")
         self.switched.touch()
         (bmc / "chassis").write_text(f'#!/bin/sh\n[ $1 = get ] && exec echo power:$(cat {self.power})\n'
+                                     f'[ "$2 $3" = "power 1" ] && [ -e {bmc}/busy ] && exit 0\n'
                                      f'[ $2 = power ] && echo $3 | tee -a {self.switched} > {self.power}\nexit 0\n')
         (bmc / "chassis").chmod(0o755)
         (bmc / "lan.conf").write_text(f'name "bmc"\nset_working_mc 0x20\nstartlan 1\naddr {ADDRESS} 9623\npriv_limit admin\n'
@@ -93,12 +94,18 @@ class Power(HaCase):
     def test_a_lost_node_is_switched_off_and_on(self):
         self.start_bmc()
         self.add("n3")
+        self.device("set", "n3", "--power-timeout", "1")
+        Path(self.tmp, "bmc/busy").touch()
         self.add_guests(web=self.n3)
         Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nfence-delay: 1\nwatchdog-timeout: 100\n")
         self.wait(lambda: self.node_record(self.n3).get("watchdog") == 100, "only the device can prove anything in time")
         self.n3.lose_power()
         self.wait_runs("web", self.n1, self.n2)
         self.assertEqual(self.node_record(self.n3)["proof"], "power")
+        d = self.manager().d
+        task, = d.get("/nodes/localhost/tasks", typefilter="powercycle", source="all")
+        self.wait(lambda: "trying again" in str(d.task_log(task["upid"])), "the agent has failed to switch it on")
+        Path(self.tmp, "bmc/busy").unlink()
         self.wait(lambda: self.switched.read_text().split() == ["0", "1"], "it is switched on again")
 
 
