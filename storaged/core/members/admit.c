@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/ha-store/store.h"
 #include "core/job/record.h"
 #include "core/members/address.h"
 #include "core/members/command.h"
@@ -190,6 +191,17 @@ static int hand_out(Job *j, json_object **ret, struct storaged_error *err)
         return 0;
 }
 
+/* `pvecm addnode` gives no version, because it does not run on the new node. */
+static int check_release(const Core *c, const Admission *a, struct storaged_error *err)
+{
+        if (!ha_is_used(c) || coroconf_get_number(a->args, "apiversion", JOIN_API_VERSION_HA) >= JOIN_API_VERSION_HA)
+                return 0;
+        return error_set(err, -EBUSY,
+                         "node '%s' runs an older release, which could start a second copy of an HA guest: upgrade "
+                         "storaged on it first",
+                         a->name);
+}
+
 static int admit(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         const char *secret = json_get_string(args, "secret");
@@ -200,7 +212,7 @@ static int admit(Job *j, json_object *args, json_object **ret, struct storaged_e
         int r = secret ? job_token_check(j, secret, err) : 0; /* strangers must not take the lock */
 
         if (r >= 0)
-                r = link_set_parse(args, &a.links, err);
+                r = check_release(job_get_core(j), &a, err) ?: link_set_parse(args, &a.links, err);
         if (r >= 0)
                 r = job_conf_change(j, edit, &a, err);
         if (r < 0)

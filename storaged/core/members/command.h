@@ -7,6 +7,7 @@
 #include "core/nodes/everywhere.h"
 
 #define JOIN_API_VERSION 1
+#define JOIN_API_VERSION_HA 2 /* sent by a node that obeys HA. Members of every release accept it */
 
 typedef struct MemberCommand {
         const char *name; /* of its job or task */

@@ -139,7 +139,7 @@ static int describe_node(Job *j, json_object *args, StrBuf *form, struct storage
         LinkSet links;
         int r = job_link_set_resolve(j, args, &links, err);
 
-        strbuf_addf(form, "apiversion=%d&staged=1&force=%d", JOIN_API_VERSION, member_get_flag(args, "force"));
+        strbuf_addf(form, "apiversion=%d&staged=1&force=%d", JOIN_API_VERSION_HA, member_get_flag(args, "force"));
         if (json_get(args, "nodeid"))
                 everywhere_add_param(form, "nodeid", json_get_string(args, "nodeid"));
         for (unsigned i = 0; i < COROCONF_LINKS; i++)

@@ -163,6 +163,17 @@ class Growing(MachinesTest):
         self.pvecm_refused(n1, f"addnode n3 --link0 {n2.ip}", "both use the address", rc=2)
         self.pvecm_refused(n1, "addnode n2 --force", "is online")
 
+    def test_with_ha_an_older_release_cannot_join(self):
+        n1, n2, _ = self.nodes
+        n1.pvecm("create", "depot")
+        n1.path("etc/pve/ha").mkdir(exist_ok=True)
+        n1.path("etc/pve/ha/resources.cfg").write_text("vm: web\n\tstate ignored\n")
+        wait_until(n1.path("etc/pve/priv/storaged/ha/beats/n1.json").exists, "HA is in use")
+        old = {"apiversion": 1, "staged": 1, "new_node_ip": n2.ip}
+        self.assertIn("node 'n2' runs an older release", n1.d.request("POST", "/cluster/config/nodes/n2", old).message)
+        self.assertEqual(n1.path("etc/pve/corosync.conf").read_text(), CREATED)
+        n2.pvecm("add", "--token", n1.token())
+
     def test_removed_and_reinstalled_nodes_join_again(self):
         n1, n2, n3 = self.nodes
         n1.pvecm("create", "depot", "--link0", n1.ip, "--link1", f"{n1.ip2},priority=5")
