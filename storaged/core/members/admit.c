@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/fencing/power.h"
 #include "core/ha-store/store.h"
 #include "core/job/record.h"
 #include "core/members/address.h"
@@ -13,10 +14,12 @@
 #include "core/members/token.h"
 #include "wire/join.h"
 
+#define DEVICE_WARNING "the fence device of a former node of this name was removed: run `pvesm fence-device add`"
+
 typedef struct Admission {
         json_object *args;
         const char *name;
-        bool is_forced;
+        bool is_forced, had_device;
         LinkSet links;
         uint64_t id, votes;
 } Admission;
@@ -132,6 +135,20 @@ static int spend_token(Job *j, json_object *conf, const char *secret, struct sto
         return r < 0 ? r : job_token_spend(j, secret, err);
 }
 
+/* The device of a former node of this name may switch another machine off, and HA would take that as a proof. */
+static int drop_fence_device(Job *j, Admission *a, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO_JSON *none = json_object_new_object();
+        int r = none ? job_power_list_nodes(j, &nodes, err) : error_oom(err);
+
+        if (r < 0 || !strlist_has(&nodes, a->name))
+                return r;
+        a->had_device = true;
+        log_warning("removing the fence device of the former node '%s'", a->name);
+        return job_power_edit(j, &(DeviceEdit) { DEVICE_REMOVE, a->name, none }, err);
+}
+
 static int edit(Job *j, json_object *conf, void *data, struct storaged_error *err)
 {
         Admission *a = data;
@@ -167,10 +184,12 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                                  "the cluster would lose its quorum until node '%s' has joined: run pvecm add there, "
                                  "which gives it its vote last",
                                  a->name);
+        if (r >= 0)
+                r = drop_fence_device(j, a, err);
         return r >= 0 && secret ? spend_token(j, conf, secret, err) : r;
 }
 
-static int hand_out(Job *j, json_object **ret, struct storaged_error *err)
+static int hand_out(Job *j, const Admission *a, json_object **ret, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
         AUTO_JSON *answer = json_object_new_object();
@@ -184,6 +203,7 @@ static int hand_out(Job *j, json_object **ret, struct storaged_error *err)
         if (json_add_string(answer, "corosync_conf", text) < 0 ||
             json_add_new(answer, "corosync_authkey", join_key_to_json(key.data, key.len)) < 0 ||
             json_add_new(answer, "warnings", json_object_new_array()) < 0 ||
+            (a->had_device && json_push(json_get(answer, "warnings"), json_object_new_string(DEVICE_WARNING)) < 0) ||
             (key.len == 0 &&
              json_push(json_get(answer, "warnings"), json_object_new_string("the cluster has no authkey")) < 0))
                 return error_oom(err);
@@ -218,7 +238,7 @@ static int admit(Job *j, json_object *args, json_object **ret, struct storaged_e
         if (r < 0)
                 return r;
         log_info("node '%s' was added to the cluster by %s", a.name, secret ? "a token" : "root@pam");
-        return hand_out(j, ret, err);
+        return hand_out(j, &a, ret, err);
 }
 
 /* Not a task: its record would keep the key. */

@@ -179,10 +179,11 @@ class Growing(MachinesTest):
         n1.pvecm("create", "depot", "--link0", n1.ip, "--link1", f"{n1.ip2},priority=5")
 
         def join(n, *args):
-            n.pvecm("add", "--token", n1.token(), "--link0", n.ip, "--link1", n.ip2, *args)
+            return n.pvecm("add", "--token", n1.token(), "--link0", n.ip, "--link1", n.ip2, *args)
 
         join(n2)
         join(n3)
+        n1.d.pvesm("fence-device", "add", "n3", "--agent", "fence_missing")
         self.pvecm_refused(n1, "delnode n1", "can't remove itself")
         self.pvecm_refused(n1, "delnode n9", "no such node")
         with writing(n1):
@@ -191,7 +192,8 @@ class Growing(MachinesTest):
         self.assertFalse(n3.is_writable())
         self.wait_cluster([n1, n2])
         self.pvecm_refused(n3, f"add --token {n1.token()}", "authkey exists")
-        join(n3, "--force")
+        self.assertIn("fence device of a former node", join(n3, "--force").out)
+        self.assertEqual(n1.d.get("/cluster/ha/fence-devices"), [])
 
         n2.power_off()
         run("rm", "-r", n2.path("var/lib/storaged"), n2.authkey)
