@@ -35,6 +35,7 @@
 #include "core/guest/agent.h"
 #include "core/failover/manager.h"
 #include "core/failover/presence.h"
+#include "core/failover/setup.h"
 #include "core/fencing/power.h"
 #include "core/fencing/pve-ha.h"
 #include "core/fencing/roster.h"
@@ -430,6 +431,11 @@ static void on_luns_changed(Core *c, json_object *inventory)
         duties_notify(c, &(DutyEvent) { DUTY_ON_LUNS, .inventory = inventory });
 }
 
+static int on_defining(Job *j, Defining *d, struct storaged_error *err)
+{
+        return job_ha_check_storage(j, d, err) ?: manage_on_defining(j, d, err);
+}
+
 /* Proxmox VE's own code would never give a lease back. */
 static void on_defined(Job *j, Defining *d, bool is_written)
 {
@@ -457,7 +463,7 @@ static const CoreEvents events = {
         .repair_offered = ceph_auto_repair,
         .status_known = on_status_known,
         .volume_changed = on_volume_changed,
-        .defining = manage_on_defining,
+        .defining = on_defining,
         .defined = on_defined,
         .luns_changed = on_luns_changed,
 };

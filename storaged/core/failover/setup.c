@@ -7,8 +7,11 @@
 
 #include "base/macro.h"
 #include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
 #include "core/pve/host.h"
+#include "core/storage/definition.h"
 
 static bool exists(const Core *c, const char *name)
 {
@@ -93,6 +96,33 @@ int job_ha_check_setup(Job *j, const char *what, struct storaged_error *err)
         if (r < 0 || hazards.n == 0)
                 return r;
         return error_set(err, -EBUSY, "can't %s: %s; %s", what, hazards.items[0].text, hazards.items[0].action);
+}
+
+static bool is_withdrawn(const StorageConfig *now, const StorageConfig *next)
+{
+        return !next || (next->is_disabled && !now->is_disabled) || (now->is_shared && !next->is_shared) ||
+               (now->contents & ~next->contents & STORAGED_CONTENT_IMAGES);
+}
+
+int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        const Core *c = job_get_core(j);
+        const StorageConfig *now = config_find(c->config, d->id), *next = d->storage;
+        bool is_lost = now && is_withdrawn(now, next);
+        int r;
+
+        if (!now || d->is_forced || !membership_is_cluster(c->members) || !(is_lost || pairs_get(d->given, "nodes")))
+                return 0;
+        r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .storage = d->id }, &v, err);
+        VEC_EACH (ha, &v.ha_volumes)
+                if (is_lost || (*ha->owner && next->nodes.n > 0 && !strlist_has(&next->nodes, ha->owner)))
+                        return error_set(err, -EBUSY,
+                                         "HA resource %s would lose its volume '%s': move the %s first, or run "
+                                         "`ha-manager set %s --state ignored`%s",
+                                         ha->resource, ha->volid, is_lost ? "volume" : "guest", ha->resource,
+                                         next ? ". --force skips this check" : "");
+        return r;
 }
 
 int ha_check_host(const Core *c, struct storaged_error *err)

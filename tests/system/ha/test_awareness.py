@@ -53,6 +53,17 @@ class Awareness(HaCase):
         self.refuses("whose node is down", "move", volume, "other")
         self.assertTrue(os.path.exists(self.guests["web"]))
 
+    def test_a_stopped_guest_keeps_its_storage(self):
+        self.write_ha("resources.cfg", f"unit: web\n\tstate stopped\n\tvolumes {self.make_unit('web')}\n")
+        self.wait(lambda: self.record("web").get("owner") == "n1", "n1 owns the guest")
+        self.refuses("HA resource unit:web would lose", "remove", "shared")
+        for change in (("--disable", "1"), ("--shared", "0"), ("--content", "iso"), ("--nodes", "n2,n3")):
+            self.refuses("HA resource unit:web would lose", "set", "shared", *change)
+        self.n1.d.pvesm("set", "shared", "--nodes", "n1,n2", "--content", "images,iso")
+        self.n1.d.pvesm("set", "shared", "--shared", "0", "--force", "1")
+        self.n1.d.pvesm("ha", "set", "unit:web", "--state", "ignored")
+        self.n1.d.pvesm("remove", "shared")
+
     def test_a_removal_does_not_wait_for_a_held_lock(self):
         def take_lock():
             return run("mkdir", f"{self.n2.pve}/priv/lock/storaged-ha", check=False).rc == 0
