@@ -13,6 +13,7 @@
 #include "core/backup/rules.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
+#include "core/guest/ha-volumes.h"
 #include "core/guest/inventory.h"
 #include "core/job/thread.h"
 #include "core/nodes/removed.h"
@@ -290,6 +291,22 @@ static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *er
         return 0;
 }
 
+/* The inventory lacks a stopped unit, and a domain whose node is down. */
+static int check_no_ha_guests(Job *j, const Losses *lost, struct storaged_error *err)
+{
+        VEC_EACH (loss, lost) {
+                const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .storage = loss->id };
+                AUTO(inventory_deinit) Inventory v = { 0 };
+                int r = loss->contents & STORAGED_CONTENT_IMAGES ? job_add_ha_volumes(j, &query, &v, err) : 0;
+
+                if (r < 0)
+                        return r;
+                if (v.ha_volumes.n > 0)
+                        return refuse_loss(loss, v.ha_volumes.items[0].resource, err);
+        }
+        return 0;
+}
+
 /* The old definitions would give each side the storages of the other. */
 static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
 {
@@ -347,7 +364,7 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
                         return error_oom(err);
         }
         r = job_aside(j, check_unused, &lost, err) ?: check_no_separation(j, x, err);
-        return r < 0 || !with_guests ? r : check_no_guests(j, &lost, err);
+        return r < 0 || !with_guests ? r : check_no_guests(j, &lost, err) ?: check_no_ha_guests(j, &lost, err);
 }
 
 /* --- one file */

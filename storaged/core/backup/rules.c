@@ -83,6 +83,8 @@ bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX])
 
         if (kind < RECORD_KIND_MAX)
                 return snprintf(ret, BACKUP_LOCK_MAX, "%s", record_kinds[kind].lock ?: "") > 0;
+        if (matches("ha/*.cfg", file))
+                return snprintf(ret, BACKUP_LOCK_MAX, "storaged-ha") > 0;
         if (!str_ends_with(file, ".cfg") || file[strspn(file, "abcdefghijklmnopqrstuvwxyz-_./")] ||
             snprintf(ret, BACKUP_LOCK_MAX, "file-%s", file) >= BACKUP_LOCK_MAX)
                 return false;

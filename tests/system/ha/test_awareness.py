@@ -4,6 +4,7 @@
 import json
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
@@ -63,6 +64,25 @@ class Awareness(HaCase):
         self.n1.d.pvesm("set", "shared", "--shared", "0", "--force", "1")
         self.n1.d.pvesm("ha", "set", "unit:web", "--state", "ignored")
         self.n1.d.pvesm("remove", "shared")
+
+    def test_a_restore_keeps_the_storage_and_takes_the_lock(self):
+        backup, lock = os.path.join(self.tmp, "pve.tar.gz"), Path(self.n2.pve, "priv/lock/storaged-ha")
+        self.write_ha("groups.cfg", "group: old\n\tnodes n1\n")
+        self.n1.d.pvesm("config", "backup", backup)
+        self.write_ha("groups.cfg", "")
+        lock.mkdir()
+        with ThreadPoolExecutor() as pool:
+            restore = pool.submit(self.n1.d.pvesm, "config", "restore", backup, "--only", "ha")
+            self.wait(lambda: restore.done() or any(row["name"] == lock.name and row.get("waiting") for row in self.n1.d.get("/nodes/n1/locks")),
+                      "the restore waits")
+            self.assertEqual(self.n1.d.get("/cluster/ha/groups"), [])
+            lock.rmdir()
+            restore.result()
+
+        self.n1.d.add_dir("late", shared=1)
+        self.write_ha("resources.cfg", f"unit: web\n\tstate stopped\n\tvolumes {self.n1.d.alloc('late')}\n")
+        self.wait(lambda: self.node_record(self.n1).get("state") == "up", "HA is in use")
+        self.refuses("storage 'late' is in use by guest unit:web", "config", "restore", backup)
 
     def test_a_removal_does_not_wait_for_a_held_lock(self):
         def take_lock():
