@@ -4,6 +4,7 @@
 
 #include "base/macro.h"
 #include "cluster/membership.h"
+#include "core/config/config.h"
 #include "core/failover/admin.h"
 #include "core/failover/setup.h"
 #include "core/ha/plan.h"
@@ -13,10 +14,19 @@
 
 typedef struct Outlook {
         const HaView *view;
+        const Core *core;
         StrBuf json;
         unsigned detect_s, restart_s;
         char obstacle[640]; /* the first one */
 } Outlook;
+
+/* `add` refuses a local disk, but a guest may get one later. Its storage is active on other nodes, without the disk. */
+static bool is_local(const Outlook *o, size_t storage)
+{
+        const StorageConfig *s = config_find(o->core->config, o->view->storages[storage].id);
+
+        return s && !s->is_shared;
+}
 
 static void write_fate(Outlook *o, const HaFate *fate, const char *nodes, bool has_quorum)
 {
@@ -24,7 +34,10 @@ static void write_fate(Outlook *o, const HaFate *fate, const char *nodes, bool h
         const char *id = p->resources[fate->resource].section->id;
         char why[256] = "the other nodes would have no quorum";
 
-        if (has_quorum)
+        if (fate->status.reason == HA_REASON_STORAGE && is_local(o, (size_t) fate->status.subject))
+                (void) snprintf(why, sizeof(why), "its storage '%s' is not shared",
+                                o->view->storages[fate->status.subject].id);
+        else if (has_quorum)
                 (void) ha_status_describe(&o->view->cluster, fate->resource, fate->status, why, sizeof(why));
         jsonw_object_begin(&o->json);
         jsonw_add_string(&o->json, "sid", id);
@@ -118,11 +131,14 @@ int job_ha_outlook(Job *j, const char *failing, json_object **ret, struct storag
         const Core *c = job_get_core(j);
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
-        Outlook o = { .view = &v };
+        Outlook o = { .view = &v, .core = c };
         int r = job_ha_view_load(j, &v, err) ?: job_ha_find_hazards(j, &v, &hazards, err);
 
         if (r < 0)
                 return r;
+        for (size_t i = 0; i < v.storage_ids.n; i++)
+                if (is_local(&o, i))
+                        v.storages[i].active = 0;
         o.detect_s = (unsigned) ((membership_get_stall_usec(c->members) + USEC_PER_SEC - 1) / USEC_PER_SEC);
         (void) snprintf(o.obstacle, sizeof(o.obstacle), "%s", find_standstill(c, &v.store));
         jsonw_object_begin(&o.json);

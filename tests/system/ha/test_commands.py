@@ -134,6 +134,9 @@ class Commands(HaCase):
         self.assertEqual((r.rc != 0, "HA_PACEMAKER" in r.out, "HA_READY" in r.out), (True, True, False), r)
         self.assertIn("HA is not safe: node 'n2' uses Pacemaker", self.as_printed("plan").out)
         sign.unlink()
+        self.d.pvesm("set", "shared", "--shared", "0", "--force", "1")
+        self.assertIn("its storage 'shared' is not shared", self.doctor().get("HA_FAILURE_NOT_ABSORBED", ""))
+        self.d.pvesm("set", "shared", "--shared", "1")
 
     def lose_a_node(self):
         self.assertIn("is not off", self.as_printed("confirm-off", check=False).err)
