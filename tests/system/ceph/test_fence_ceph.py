@@ -63,6 +63,20 @@ class Pool(Base):
         self.n1.pvesm("unfence", "n2", "--force")
         wait_until(lambda: self.trial(self.n2) == "accepted", "n2 writes")
 
+    def test_a_fence_is_confirmed_once_for_each_storage(self):
+        self.add_rbd(pool="rbd")
+        self.add_rbd("other")
+        self.wait_recorded()
+        first, second, other = (self.n2.alloc(storage, size="8192") for storage in ("kube", "kube", "other"))
+        for volume in (first, second, other):
+            self.n2.pvesm("activate", volume)
+        self.n1.pvesm("fence", "n2")
+        self.n1.pvesm("activate", first, "--force")
+        self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)  # from now on, a takeover fails if it asks
+        self.n1.pvesm("activate", second, "--force")
+        for _ in range(2):  # a refusal is not kept as a confirmation
+            self.denied("the storage does not confirm the fence", "activate", other, "--force")
+
     def test_a_crash_leaves_no_false_proof_and_can_be_undone(self):
         self.add_rbd(pool="rbd")
         self.wait_recorded()
