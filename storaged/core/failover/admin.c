@@ -82,6 +82,26 @@ static int adopt(Job *j, const HaEdit *edit, struct storaged_error *err)
         return job_ha_check_setup(j, what, err) ?: job_ha_adopt(j, resource, NULL, err);
 }
 
+/* A failover would not wait for the fence of a volume that the unit still has open, and nobody would release it. */
+static int check_volumes(const HaStore *s, int resource, const HaEdit *edit, struct storaged_error *err)
+{
+        const StrList *old = &s->policy.resources[resource].section->volumes;
+        const char *volumes = get_pair(edit, "volumes") ?: strstr(edit->unset ?: "", "volumes") ? "" : NULL;
+        enum ha_state state = s->records[resource].state;
+        AUTO(strlist_deinit) StrList kept = STRLIST_INIT;
+
+        if (!volumes || !ha_store_is_managed(s, resource) || state == HA_STATE_NEW || state == HA_STATE_STOPPED ||
+            state == HA_STATE_RECOVERY || state == HA_STATE_ERROR)
+                return 0;
+        if (strlist_split(&kept, volumes, ",; ") < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < old->n; i++)
+                if (!strlist_has(&kept, old->items[i]))
+                        return error_set(err, -EBUSY, "%s may still use volume '%s': set its state to stopped first",
+                                         edit->id, old->items[i]);
+        return 0;
+}
+
 static int check_set(const HaStore *s, const HaEdit *edit, struct storaged_error *err)
 {
         int i = ha_policy_find_resource(&s->policy, edit->id);
@@ -96,7 +116,7 @@ static int check_set(const HaStore *s, const HaEdit *edit, struct storaged_error
             (edit->unset && strstr(edit->unset, "domain")))
                 return error_set_param(err, -EINVAL, "domain", "the domain of %s is fixed: remove it and add it again",
                                        edit->id);
-        return 0;
+        return check_volumes(s, i, edit, err);
 }
 
 static int break_lock(Core *c, void *data, struct storaged_error *err)

@@ -36,6 +36,9 @@ class Awareness(HaCase):
 
         self.n1.d.pvesm("ha", "set", "unit:web", "--state", "started")
         self.wait_runs("web", self.n3)
+        for change in (("--delete", "volumes"), ("--volumes", "shared:100/vm-100-disk-1.raw")):
+            self.refuses(f"may still use volume '{volume}'", "ha", "set", "unit:web", *change)
+        self.n1.d.pvesm("ha", "set", "unit:web", "--volumes", volume)
         self.n1.d.pvesm("ha", "set", "unit:web", "--state", "stopped")
         self.wait(lambda: self.record("web").get("state") == "stopped" and not self.running("web"), "the guest has stopped again")
         self.n1.d.pvesm("ha", "remove", "unit:web")
