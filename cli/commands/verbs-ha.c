@@ -89,8 +89,10 @@ static const char *enabled_cell(json_object *row, char buf[OUTPUT_CELL_SIZE])
 
 static const char *state_cell(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
+        const char *error = json_get_string(json_get(row, "errors"), "resources");
+
         (void) buf;
-        return json_get(row, "errors") ? "ignored (conflicts)" : "in use";
+        return !error ? "in use" : str_skip(error, "rule '") ? "ignored (conflicts)" : "partly in use";
 }
 
 static void show_rules(Cli *c, json_object *data)

@@ -44,21 +44,21 @@ static void write_pair(const HaSection *s, const SectionPair *pair, StrBuf *b)
                 jsonw_add_uint(b, pair->key, s->max_relocate);
 }
 
+/* If a rule is ignored as a whole, the last line about it says so. */
 static void write_errors(const HaStore *store, enum ha_file file, const HaSection *s, StrBuf *b)
 {
-        VEC_EACH (line, &store->policy.ignored[file]) {
-                if (line->line != s->line)
-                        continue;
-                jsonw_key(b, "errors");
-                jsonw_object_begin(b);
-                jsonw_add_string(b,
-                                 file == HA_FILE_RESOURCES ? "group"
-                                 : file == HA_FILE_GROUPS  ? "nodes"
-                                                           : "resources",
-                                 line->text);
-                jsonw_object_end(b);
+        static const char *const keys[HA_FILE_MAX] = { "group", "nodes", "resources" };
+        const char *text = NULL;
+
+        VEC_EACH (line, &store->policy.ignored[file])
+                if (line->line == s->line)
+                        text = line->text;
+        if (!text)
                 return;
-        }
+        jsonw_key(b, "errors");
+        jsonw_object_begin(b);
+        jsonw_add_string(b, keys[file], text);
+        jsonw_object_end(b);
 }
 
 static int compare_with_line(const void *line, const void *section)

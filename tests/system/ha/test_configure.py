@@ -164,6 +164,10 @@ class Configure(AccessTest):
         self.ha("rules", "remove", "b")
         self.assertEqual(self.doctor("CONFIG"), [])
 
+    def test_a_rule_with_a_former_node_is_still_in_use(self):
+        (self.pve / "ha/rules.cfg").write_text("".join(f"node-affinity: {name}\n\tresources vm:100\n\tnodes n1,n9\n\n" for name in "ab"))
+        self.assertRegex(self.ha("rules", "list").out, r"partly in use +a .*\n.*ignored \(conflicts\) +b ")
+
     def test_beside_proxmox_nothing_is_written(self):
         self.d.stop()
         Path(self.root, "usr/bin").mkdir(parents=True, exist_ok=True)
