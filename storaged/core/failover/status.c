@@ -40,7 +40,8 @@ static void write_head(const Core *c, const HaView *v, StrBuf *b)
         bool is_quorate = membership_is_quorate(c->members), is_disarmed = v->store.mode != HA_ARMED;
         const char *manager = get_node_name(v, v->manager);
         const char *mode = v->store.mode == HA_DISARMED_FREEZE ? "freeze" : "ignore";
-        const char *armed = is_disarmed ? "disarmed" : manager ? "armed" : "standby";
+        bool has_watchdog = v->store.self != HA_NONE && v->store.nodes[v->store.self].watchdog_s > 0;
+        const char *armed = is_disarmed ? "disarmed" : manager || has_watchdog ? "armed" : "standby";
         char text[TEXT_SIZE], time[32];
 
         (void) snprintf(text, sizeof(text), "No quorum on node '%s'!", c->node);

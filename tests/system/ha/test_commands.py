@@ -150,6 +150,9 @@ class Commands(HaCase):
         pid = self.n1.pid_of("db")
         self.as_printed("remove")
         self.assertEqual((self.d.get("/cluster/ha/rules"), self.n1.pid_of("db"), self.resets), ([], pid, []))
+        self.d = self.n1.d
+        self.n2.lose_power()
+        self.wait(lambda: re.match(r"quorum No quorum .*\nfencing armed\n", self.ha("status", check=False).out), "it is armed without quorum")
 
     def test_the_commands_of_the_manual(self):
         for step in (self.set_up, self.move_and_stop, self.clear_an_error, self.maintain, self.place, self.meet_later_hazards, self.lose_a_node):
