@@ -176,7 +176,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
         [RECORD_RESERVATION_KEY] = { .place = RECORD_IN_RUN, .path = "reservation-key", .flags = RECORD_OPAQUE },
         [RECORD_FENCE_DEVICES] = { .path = OURS "fence-devices.cfg",
                                    .flags = RECORD_OPAQUE,
-                                   .restore = RESTORE_ALWAYS,
+                                   .restore = RESTORE_NAMED, /* an old address may be another machine's now */
                                    .lock = "storaged-fence-devices" },
         [RECORD_DEVICE_FAILURES] = { .place = RECORD_IN_RUN, .path = "fence-devices.json", .flags = RECORD_DISPOSABLE },
 
