@@ -360,7 +360,7 @@ int act_settle(Act *a)
                         return error_set(a->err, -ECANCELED, "stopped");
                 (void) usleep(50000);
         }
-        if (access("/run/udev/queue", F_OK) == 0) /* multipathd learns of new disks from udev */
+        if (work_now_ms() >= end) /* multipathd learns of new disks from udev */
                 json_add_text(a->reply, "unsettled",
                               "udev was still busy after 30 s: some maps may be incomplete until it has finished");
         (void) a->host->progress(a->host->handle, 0, 0); /* restart the timeout for multipathd */
