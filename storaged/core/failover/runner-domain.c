@@ -3,8 +3,6 @@
  */
 #include "core/failover/runner.h"
 
-#include <fcntl.h>
-
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
 #include "core/guest/portable.h"
@@ -29,26 +27,10 @@ FsSeen ha_domain_look_live(const Core *c, const char *name)
         return look(c, "run", name);
 }
 
-/* QEMU inherits a lock on its pid file, so a stale file can't name the wrong process. */
-static int read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err)
-{
-        struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
-        AUTO(freep) char *path = NULL;
-        AUTO(closep) int fd = -EBADF;
-
-        if (str_printf(&path, "%s/run/libvirt/qemu/%s.pid", c->paths.root, name) < 0)
-                return error_oom(err);
-        fd = open(path, O_RDONLY | O_CLOEXEC);
-        if (fd < 0 ? errno != ENOENT : fcntl(fd, F_GETLK, &lock) < 0)
-                return error_set(err, -errno, "can't tell whether guest %s runs: %s: %m", name, path);
-        *ret = fd >= 0 && lock.l_type != F_UNLCK ? lock.l_pid : 0;
-        return 0;
-}
-
 static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
-        int r = read_pid(job_get_core(j), g->name, &ret->pid, err);
+        int r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
 
         if (r < 0 || ret->pid > 0 || !is_thorough)
                 return r;
@@ -56,7 +38,7 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
         r = job_domain_get(j, g->name, &d, err);
         if (r < 0 && r != -ESRCH && r != -ECONNREFUSED && r != -ENOPKG)
                 return r;
-        r = read_pid(job_get_core(j), g->name, &ret->pid, err);
+        r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
         ret->is_starting = d.is_active && ret->pid == 0;
         ret->is_destroyed = !d.is_active && d.end == DOMAIN_END_DESTROYED;
         return r;

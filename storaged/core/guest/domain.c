@@ -2,6 +2,9 @@
 /* The other side of these calls is guest/libvirt/lifecycle.c. */
 #include "core/guest/domain.h"
 
+#include <fcntl.h>
+
+#include "base/fs.h"
 #include "core/guest/agent.h"
 #include "wire/json-struct.h"
 
@@ -25,6 +28,22 @@ static const JsonField domain_fields[] = {
 void domain_deinit(Domain *d)
 {
         json_struct_deinit(domain_fields, d);
+}
+
+/* QEMU inherits a lock on its pid file, so a stale file can't name the wrong process. */
+int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err)
+{
+        struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
+        AUTO(freep) char *path = NULL;
+        AUTO(closep) int fd = -EBADF;
+
+        if (str_printf(&path, "%s/run/libvirt/qemu/%s.pid", c->paths.root, name) < 0)
+                return error_oom(err);
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+        if (fd < 0 ? errno != ENOENT : fcntl(fd, F_GETLK, &lock) < 0)
+                return error_set(err, -errno, "can't tell whether guest %s runs: %s: %m", name, path);
+        *ret = fd >= 0 && lock.l_type != F_UNLCK ? lock.l_pid : 0;
+        return 0;
 }
 
 int job_domain_call(Job *j, const char *op, const char *name, json_object *args, json_object **ret,

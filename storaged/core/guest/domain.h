@@ -36,6 +36,8 @@ typedef struct Domain {
 } Domain;
 
 void domain_deinit(Domain *d);
+/* Its QEMU, or 0. It does not ask libvirt. */
+int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err);
 
 /* These replace *ret, which is zeroed or an earlier result. */
 int job_domain_get(Job *j, const char *name, Domain *ret, struct storaged_error *err);
