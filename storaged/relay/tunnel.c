@@ -158,10 +158,17 @@ static int copy_in(Tunnel *t)
         return n == 0 ? 0 : -ECONNRESET;
 }
 
+static void pass_fault_point(const char *when, const uint8_t *message)
+{
+        char point[40];
+
+        (void) snprintf(point, sizeof(point), "migration.relay.%s.%u", when, libvirt_rpc_get_procedure(message));
+        (void) fault_point(point);
+}
+
 static int copy_calls_in(Tunnel *t, const char *uuid)
 {
         uint8_t start[LIBVIRT_RPC_LENGTH_SIZE];
-        char point[40];
 
         while (tunnel_receive(t, start, sizeof(start))) {
                 size_t size = libvirt_rpc_get_size(start);
@@ -174,10 +181,10 @@ static int copy_calls_in(Tunnel *t, const char *uuid)
                         break;
                 if (!libvirt_rpc_is_for_migration(message, size, uuid))
                         return -EPERM;
+                pass_fault_point("before", message);
                 if (fs_write_all(t->near, message, size) < 0)
                         break;
-                (void) snprintf(point, sizeof(point), "migration.relay.call.%u", libvirt_rpc_get_procedure(message));
-                (void) fault_point(point);
+                pass_fault_point("call", message);
         }
         return -ECONNRESET;
 }

@@ -4,6 +4,7 @@
 import contextlib
 import ctypes
 import os
+import pathlib
 import re
 import signal
 import socket
@@ -115,6 +116,57 @@ class Storaged(Faulty):
             if point != "migration.handing.before":
                 self.source, self.target = self.target, self.source
             self.assertEqual(self.states(), ["shut off" if n is self.source else "" for n in self.nodes], point)
+
+
+class Hangs(Faulty):
+    def test_the_guest_runs_while_the_source_cleans_up(self):
+        for operation in ("stopped", "release"):
+            with self.libvirtds[self.source].hanging_in(operation) as wait_hanging:
+                upid = self.begin(self.source, bwlimit=1024)
+                self.wait_copying(self.source)
+                xml = pathlib.Path(self.tmp, "edited.xml")
+                old = self.virsh(self.source, "dumpxml", "--inactive", "web").out
+                xml.write_text(old.replace("</name>", f"</name><title>{operation}</title>", 1), "utf-8")
+                self.virsh(self.source, "define", str(xml))
+                wait_hanging()
+                wait_until(lambda: "running" in self.virsh(self.target, "domstate", "web").out, "the target runs", 30, 0.2)
+            self.assertEqual(self.finish(upid), "OK")
+            self.check(operation, True)
+            self.assertIn(operation, self.virsh(self.source, "desc", "web", "--config", "--title").out)
+
+    def test_libvirt_forgets_why_the_source_has_ended(self):
+        libvirtd = self.libvirtds[self.source]
+        with libvirtd.hanging_in("release") as wait_hanging:
+            self.begin(self.source, bwlimit=1024)
+            self.wait_copying(self.source)
+            self.source.d.kill()
+            wait_hanging()
+            libvirtd.kill()
+        libvirtd.start()
+        self.restart(self.source)
+        self.check("forgotten", True)
+
+    def test_a_target_that_hangs_does_not_prevent_a_cancel(self):
+        with self.libvirtds[self.target].hanging_in("migrate") as wait_hanging:
+            upid = self.begin(self.source)
+            wait_hanging()
+            self.source.d.delete(self.source.d.task(upid))
+            self.assertNotEqual(self.source.d.wait_task(upid, 40)["exitstatus"], "OK")
+        wait_until(lambda: len(list(pathlib.Path(self.tmp).glob("states-web-*"))) == 2, "the target starts its copy late", PATIENCE, 0.2)
+        wait_until(lambda: not self.states()[1], "that has ended", PATIENCE, 0.2)
+        self.check("cancelled", False)
+
+    def test_a_target_that_hangs_at_the_end_does_not_keep_the_guest_paused(self):
+        """Its libvirtd answers keepalives, but waits for QEMU."""
+        self.restart(self.target, "migration.relay.before.306=stop")
+        upid = self.begin(self.source)
+        wait_until(lambda: any(map(is_stopped, self.relays(self.target))), "the memory is copied", PATIENCE, 0.2)
+        os.kill(self.qemu_pid(self.target), signal.SIGSTOP)
+        os.kill(self.relays(self.target)[0], signal.SIGCONT)
+        wait_until(lambda: len(self.runs()) == 2, "the guest runs again", 90, 0.5)
+        self.kill_qemu(self.target)
+        self.assertIn("paused for a minute", self.finish(upid))
+        self.check("stalled", False)
 
 
 class Others(Faulty):

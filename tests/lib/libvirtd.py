@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A real libvirtd beside a storaged, with our hook installed."""
+import contextlib
+import fcntl
 import os
+import pathlib
 import shutil
 import subprocess
 from harness import REPO, die_with_parent, run, wait_until
@@ -78,6 +81,17 @@ class Libvirtd:
 
     def virsh(self, *words, check=True):
         return run("virsh", "-c", self.uri, *words, check=check, timeout=PATIENCE)
+
+    @contextlib.contextmanager
+    def hanging_in(self, operation):
+        """Another hook, which runs before ours, hangs in that operation. Yields a function that waits until it does."""
+        hook, mark = pathlib.Path(self.top, "../etc/libvirt/hooks/qemu.d/slow"), pathlib.Path(self.top, "hanging")
+        hook.write_text(f'#!/bin/sh\ncat > /dev/null\n[ "$2" != {operation} ] || flock "$0" true > {mark}\n', "ascii")
+        hook.chmod(0o755)
+        mark.unlink(missing_ok=True)
+        with hook.open("rb") as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
+            yield lambda: wait_until(mark.exists, f"libvirt hangs in {operation}", PATIENCE)
 
     def stop(self):
         self.process.terminate()

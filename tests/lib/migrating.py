@@ -94,9 +94,12 @@ class Migrating(ClusterTest):
     def wait_copying(self, source, name="web"):
         wait_until(lambda: re.search(r"Data processed: +[1-9]", self.virsh(source, "domjobinfo", name).out), "memory is copied", PATIENCE, 0.1)
 
+    def qemu_pid(self, node, name="web"):
+        return int(pathlib.Path(self.libvirtds[node].top, f"run/libvirt/qemu/{name}.pid").read_text("ascii"))
+
     def kill_qemu(self, node, name="web"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            pid = int(pathlib.Path(self.libvirtds[node].top, f"run/libvirt/qemu/{name}.pid").read_text("ascii"))
+            pid = self.qemu_pid(node, name)
             os.kill(pid, signal.SIGKILL)
             self.killed[pid] = time.time()
 

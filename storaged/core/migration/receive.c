@@ -129,6 +129,7 @@ int job_receive_end(Job *j, Migration *m, struct storaged_error *err)
 {
         if (m->state <= MIGRATION_RESUMING)
                 return discard(j, m, err);
+        free(relay_stop(job_get_core(j), m));
         return m->state == MIGRATION_TAKEN ? migration_forget(job_get_core(j), m, err) : 0;
 }
 
@@ -196,7 +197,6 @@ static int commit(Job *j, Migration *m, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int defined = m->is_online ? define(j, m, &why) : 0, r = job_migration_decide(j, m, MIGRATE_COMMIT, err);
 
-        free(relay_stop(job_get_core(j), m));
         if (r >= 0 && defined < 0)
                 return error_set(err, defined, "%s", why.text);
         return r < 0 ? r : migration_enter(job_get_core(j), m, MIGRATION_SETTLING, err);

@@ -37,7 +37,7 @@ static int make_directory(const Core *c, const Migration *m, const RelaySpec *sp
         if (r >= 0 &&
             (chmod(top, 0711) < 0 || chmod(own, 0711) < 0 || (spec->uid != 0 && chown(qemu, spec->uid, spec->gid) < 0)))
                 r = -errno;
-        return r < 0 ? r : fs_write_atomic(running, "", 0, 0600);
+        return r < 0 ? r : fs_write_atomic(running, m->uuid, strlen(m->uuid), 0600);
 }
 
 static int add_libvirt_socket(const Core *c, json_object *args)

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Starts and ends a migration's storaged-relay. It works in RELAY_DIRECTORY/ID, which has its sockets for libvirt and
- * for the memory, and runs while the file `running` exists there.
+ * for the memory, and runs while the file `running` exists there. That has the guest's UUID, for libvirt's hook.
  */
 #include "core/migration/journal.h"
 

@@ -11,11 +11,9 @@
  */
 enum source_verdict migration_judge(const SourceFacts *f)
 {
-        if (f->has_succeeded)
+        if (f->has_succeeded || (!f->is_active && f->end == DOMAIN_END_MIGRATED))
                 return VERDICT_HAND_OVER;
-        if (f->is_migrating)
-                return VERDICT_WAIT;
-        return !f->is_active && f->end == DOMAIN_END_MIGRATED ? VERDICT_HAND_OVER : VERDICT_ABORT;
+        return f->is_migrating ? VERDICT_WAIT : VERDICT_ABORT;
 }
 
 bool migration_restarts(enum domain_end end)

@@ -6,7 +6,7 @@
 
 /* What the source knows about an online migration. */
 typedef struct SourceFacts {
-        bool has_succeeded; /* libvirt's call */
+        bool has_succeeded; /* by libvirt's call, or by its files */
         bool is_migrating;
         bool is_active;
         enum domain_end end;

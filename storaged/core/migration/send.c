@@ -11,11 +11,15 @@
 #include "core/migration/parts.h"
 #include "core/migration/relay.h"
 #include "core/migration/rules.h"
+#include "core/migration/traces.h"
 #include "core/storage/limit.h"
 #include "wire/json-rows.h"
 
 #define PATIENCE_USEC (20 * USEC_PER_SEC) /* of the task, with a node or a libvirtd that does not answer */
 #define PAUSE_USEC (200 * USEC_PER_MSEC)
+#define TRACES_USEC (20 * USEC_PER_MSEC)
+#define STALL_USEC (60 * USEC_PER_SEC)
+#define CANCEL_USEC (5 * USEC_PER_SEC)
 #define LOG_USEC (5 * USEC_PER_SEC)
 #define LOCK_USEC USEC_PER_SEC
 
@@ -25,7 +29,10 @@ typedef struct Sender {
         Limit *limit;
         uint64_t rate; /* that libvirt has */
         uint64_t logged_usec;
-        bool is_cancelled;
+        uint64_t stalled_usec; /* since when the guest is paused, or the migration cancelled */
+        bool is_cancelled, is_looking;
+        enum source_verdict verdict;  /* of the last look */
+        struct storaged_error unseen; /* why that has failed */
         enum migration_outcome outcome;
         struct storaged_error failure; /* why it is aborted: the first reason */
 } Sender;
@@ -209,57 +216,114 @@ static void steer(Job *j, Sender *s, json_object *news)
         }
 }
 
-/* *d is empty unless libvirt's job has ended. */
-static int look(Job *j, Sender *s, Domain *d, enum source_verdict *ret, struct storaged_error *err)
+static int look(Job *j, Sender *s, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *news = NULL;
         SourceFacts f = { 0 };
         int r = ask_libvirt(j, s, "migrate-look", NULL, &news, err);
 
-        if (r < 0)
+        if (r < 0 || s->m->state != MIGRATION_SENDING)
                 return r;
         if (json_get_string(news, "error"))
                 note_failure(s, -EIO, json_get_string(news, "error"));
         f.has_succeeded = str_eq(json_get_string(news, "call"), "succeeded");
         f.is_migrating = str_eq(json_get_string(news, "call"), "running") || json_get_bool(news, "migrating", false);
-        if (f.is_migrating)
+        if (json_get_bool(news, "migrating", false))
                 steer(j, s, news);
-        else
-                r = job_domain_read(j, s->m->name, d, f.has_succeeded ? &ignored : err);
-        if (r < 0 && r != -ESRCH && !f.has_succeeded)
+        else if (!f.has_succeeded)
+                r = job_domain_get(j, s->m->name, &d, err);
+        if (r < 0 && r != -ESRCH)
                 return r;
-        f.is_active = d->is_active;
-        f.end = d->end;
-        *ret = migration_judge(&f);
-        return *ret == VERDICT_WAIT && !json_get(news, "call") ? job_sleep(j, PAUSE_USEC, err) : 0;
+        f.has_succeeded |= traces_show_departure(job_get_core(j), s->m);
+        f.is_active = d.is_active;
+        f.end = d.end;
+        s->verdict = migration_judge(&f);
+        return s->verdict == VERDICT_WAIT && !json_get(news, "call") ? job_sleep(j, PAUSE_USEC, err) : 0;
+}
+
+static void stop_relay(Job *j, Sender *s)
+{
+        AUTO(freep) char *relay_error = relay_stop(job_get_core(j), s->m);
+
+        if (relay_error && s->failure.code != -ECANCELED)
+                (void) error_set(&s->failure, -EIO, "%s", relay_error);
+}
+
+/*
+ * libvirt waits for the target without a limit, and can't be cancelled meanwhile. Without the relay, it gives up and
+ * resumes the guest.
+ */
+static void end_stall(Job *j, Sender *s)
+{
+        if (!s->is_cancelled && !traces_show_pause(job_get_core(j), s->m)) {
+                s->stalled_usec = 0;
+                return;
+        }
+        s->stalled_usec = s->stalled_usec ?: now_usec();
+        if (now_usec() < s->stalled_usec + (s->is_cancelled ? CANCEL_USEC : STALL_USEC))
+                return;
+        note_failure(s, -ETIMEDOUT, "the guest was paused for a minute, and the target has not taken it");
+        stop_relay(j, s);
+}
+
+static int enter_handing(Job *j, Sender *s, struct storaged_error *err)
+{
+        traces_read_definition(job_get_core(j), s->m);
+        return migration_enter(job_get_core(j), s->m, MIGRATION_HANDING, err);
+}
+
+static int hand_over(Job *j, Sender *s, struct storaged_error *err);
+
+/* Its failure must not cancel watch_traces(). */
+static int watch_libvirt(Job *j, void *sender, struct storaged_error *err)
+{
+        Sender *s = sender;
+
+        (void) err;
+        s->unseen.code = look(j, s, &s->unseen);
+        s->is_looking = false;
+        return 0;
+}
+
+/* libvirt answers nobody while it cleans up and runs its hooks. The guest is paused, and must not wait for that. */
+static int watch_traces(Job *j, void *sender, struct storaged_error *err)
+{
+        Sender *s = sender;
+        int r = 0;
+
+        job_undo(j); /* a stopped task waits for libvirt's answer, too */
+        while (r >= 0 && !traces_show_departure(job_get_core(j), s->m)) {
+                if (!s->is_looking)
+                        return 0;
+                end_stall(j, s);
+                r = job_sleep(j, TRACES_USEC, err);
+        }
+        return r < 0 ? r : enter_handing(j, s, err) ?: hand_over(j, s, err);
 }
 
 static int watch(Job *j, Sender *s, struct storaged_error *err)
 {
-        enum source_verdict verdict = VERDICT_ABORT;
-        AUTO(domain_deinit) Domain d = { 0 };
-        AUTO(freep) char *relay_error = NULL;
         Migration *m = s->m;
-        int r = m->is_online ? look(j, s, &d, &verdict, err) : 0;
+        int r;
 
-        if (r < 0 || verdict == VERDICT_WAIT)
+        if (!m->is_online)
+                return migration_enter(job_get_core(j), m, MIGRATION_ABORTING, err);
+        s->is_looking = true;
+        r = job_both(j, watch_libvirt, watch_traces, s, err);
+        if (r < 0 || m->state != MIGRATION_SENDING)
                 return r;
-        relay_error = relay_stop(job_get_core(j), m);
-        if (relay_error && s->failure.code != -ECANCELED)
-                (void) error_set(&s->failure, -EIO, "%s", relay_error);
+        if (s->unseen.code < 0)
+                return error_set(err, s->unseen.code, "%s", s->unseen.text);
         /* The call of a killed process may have reached libvirtd only now. Without the relay, no later one succeeds. */
-        if (verdict == VERDICT_ABORT && m->is_online)
-                r = look(j, s, &d, &verdict, err);
-        if (r < 0 || verdict == VERDICT_WAIT)
-                return r;
-        if (d.xml) { /* it may have been edited meanwhile */
-                freep(&m->xml);
-                m->xml = TAKE(d.xml);
-                m->has_autostart = d.has_autostart;
+        if (s->verdict == VERDICT_ABORT) {
+                stop_relay(j, s);
+                r = look(j, s, err);
         }
-        return migration_enter(job_get_core(j), m, verdict == VERDICT_ABORT ? MIGRATION_ABORTING : MIGRATION_HANDING,
-                               err);
+        if (r < 0 || s->verdict == VERDICT_WAIT)
+                return r;
+        return s->verdict == VERDICT_ABORT ? migration_enter(job_get_core(j), m, MIGRATION_ABORTING, err)
+                                           : enter_handing(j, s, err);
 }
 
 /* --- the end */
@@ -297,7 +361,10 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
         if (!json_get_bool(answer, "taken", false))
                 return error_set(err, -EPROTO, "node %s does not say whether it has the guest", m->target);
         job_reach(j, "commit");
-        r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err) ?: migration_forget(c, m, err);
+        r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err); /* it waits for the end of libvirt's job */
+        stop_relay(j, s);
+        if (r >= 0)
+                r = migration_forget(c, m, err);
         if (r < 0)
                 return r;
         s->outcome = MIGRATION_MOVED;
@@ -313,6 +380,7 @@ static int take_back(Job *j, Sender *s, struct storaged_error *err)
         int r = m->was_running ? job_domain_get(j, m->name, &d, err) : 0;
 
         job_undo(j);
+        stop_relay(j, s);
         if (r < 0 && r != -ESRCH)
                 return r;
         tell_end(j, m); /* first, since its QEMU may have locked the images */

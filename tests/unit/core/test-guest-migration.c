@@ -19,6 +19,8 @@ static void the_source_gives_its_word_only_for_a_migrated_copy(void **state)
         (void) state;
         assert_int_equal(JUDGE(.has_succeeded = true), VERDICT_HAND_OVER);
         assert_int_equal(JUDGE(.is_migrating = true, .is_active = true), VERDICT_WAIT);
+        assert_int_equal(JUDGE(.is_migrating = true), VERDICT_WAIT);
+        assert_int_equal(JUDGE(.is_migrating = true, .end = DOMAIN_END_MIGRATED), VERDICT_HAND_OVER);
         assert_int_equal(JUDGE(.is_active = true, .end = DOMAIN_END_MIGRATED), VERDICT_ABORT);
         for (enum domain_end end = 0; end <= DOMAIN_END_SAVED; end++)
                 assert_int_equal(JUDGE(.end = end), end == DOMAIN_END_MIGRATED ? VERDICT_HAND_OVER : VERDICT_ABORT);

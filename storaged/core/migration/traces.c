@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt stores the phase `confirm3` in the domain's status file once the target has all of the memory. From then on
+ * it never resumes the copy here, not even after a restart. It ends QEMU, runs the hook, and removes the file; so the
+ * hook leaves a note of what it has seen there.
+ */
+#include "core/migration/traces.h"
+
+#include <sys/stat.h>
+
+#include "base/fs.h"
+#include "core/guest/domain.h"
+#include "core/migration/relay.h"
+
+#define XML_MAX (10u << 20)
+
+static char *read_xml(const Core *c, const char *top, const Migration *m)
+{
+        AUTO(freep) char *path = NULL;
+        char *text = NULL;
+
+        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, m->name) >= 0)
+                (void) fs_read_file(path, XML_MAX, &text, NULL);
+        return text;
+}
+
+static bool status_has(const Core *c, const Migration *m, const char *words)
+{
+        AUTO(freep) char *status = read_xml(c, "run", m);
+
+        return status && strstr(status, words);
+}
+
+bool traces_show_departure(const Core *c, const Migration *m)
+{
+        AUTO(freep) char *note = NULL;
+        pid_t pid = 0;
+
+        if (domain_read_pid(c, m->name, &pid, NULL) < 0 || pid != 0)
+                return false;
+        return status_has(c, m, " async='migration out' phase='confirm3'") ||
+               (str_printf(&note, "%s" RELAY_DIRECTORY "/%s/departed", c->paths.root, m->id) >= 0 &&
+                fs_exists(note) > 0);
+}
+
+bool traces_show_pause(const Core *c, const Migration *m)
+{
+        return status_has(c, m, "<domstatus state='paused' reason='migration'");
+}
+
+void traces_read_definition(const Core *c, Migration *m)
+{
+        AUTO(freep) char *xml = read_xml(c, "etc", m), *link = NULL;
+
+        if (!xml || str_printf(&link, "%s/etc/libvirt/qemu/autostart/%s.xml", c->paths.root, m->name) < 0)
+                return;
+        free(m->xml);
+        m->xml = TAKE(xml);
+        m->has_autostart = lstat(link, &(struct stat) { 0 }) == 0;
+}
