@@ -68,7 +68,9 @@ static int abandon(Job *j, const char *id, struct storaged_error *err)
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         if (!migration_is_outgoing(&m))
-                return m.state <= MIGRATION_RESUMING ? job_receive_end(j, &m, err) : 0;
+                return m.state <= MIGRATION_RESUMING ? job_receive_end(j, &m, err)
+                       : m.state == MIGRATION_TAKEN  ? 0
+                                                     : error_set(err, -EBUSY, "its migration has not ended yet");
         free(relay_stop(c, &m));
         /* The target may have our word and run the guest, even if it has not committed the tickets yet. */
         r = job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err);

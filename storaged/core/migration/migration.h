@@ -46,7 +46,7 @@ enum migration_role {
 enum migration_role migration_get_role(Core *c, const char *name);
 /*
  * For whoever has decided the guest's place by other evidence: ends this node's part without asking the other node. On
- * the target, a copy that was not resumed is killed. -EBUSY: a task is still working on it.
+ * the target, a copy that was not resumed is killed. -EBUSY: a task or the duty is still working on it.
  */
 int job_migration_abandon(Job *j, const char *name, struct storaged_error *err);
 

@@ -230,7 +230,8 @@ static int take_word(Job *j, Receiver *v, json_object *answer, struct storaged_e
         if (r == RECEIVE_E_REFUSED)
                 r = json_add_string(answer, "refused", err->text);
         else if (m.state > MIGRATION_RESUMING) /* the duty does what is left */
-                r = json_add_bool01(answer, "taken", true);
+                r = json_add_string(answer, "unfinished", r < 0 ? err->text : NULL)
+                            ?: json_add_bool01(answer, "taken", true);
         else
                 return r;
         (void) fault_point("migration.answer");

@@ -35,11 +35,13 @@ typedef struct Sender {
         struct storaged_error unseen; /* why that has failed */
         enum migration_outcome outcome;
         struct storaged_error failure; /* why it is aborted: the first reason */
+        char *unfinished;              /* why the target has not completed its part */
 } Sender;
 
 static void sender_deinit(Sender *s)
 {
         qmp_hold_deinit(&s->hold);
+        free(s->unfinished);
         s->limit = limit_free(s->limit);
 }
 
@@ -360,6 +362,8 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
         }
         if (!json_get_bool(answer, "taken", false))
                 return error_set(err, -EPROTO, "node %s does not say whether it has the guest", m->target);
+        if (str_set(&s->unfinished, json_get_string(answer, "unfinished")) < 0)
+                return error_oom(err);
         job_reach(j, "commit");
         r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err); /* it waits for the end of libvirt's job */
         stop_relay(j, s);
@@ -465,6 +469,11 @@ static int report(Job *j, Sender *s, const char *guest, struct storaged_error *e
 
         if (job_migration_await_disks(j, m, err) == MIGRATE_E_UNSETTLED)
                 job_log(j, "a node has not released the disks yet: see 'pvesm work list'");
+        if (s->outcome == MIGRATION_MOVED && s->unfinished)
+                return error_set(err, -EIO,
+                                 "guest %s is on node %s, but its migration is unfinished: %s. That node keeps trying: "
+                                 "see 'pvesm work list'",
+                                 m->name, m->target, s->unfinished);
         if (s->outcome == MIGRATION_MOVED) {
                 job_log(j, "guest %s is on node %s", m->name, m->target);
                 return 0;

@@ -108,6 +108,16 @@ class GuestMigrate(Migrating):
         self.assert_runs_on(self.n2)
         self.assertEqual(self.boots(), 1)
 
+    def test_a_target_that_cannot_define_the_guest_fails_the_task_and_keeps_trying(self):
+        self.start_guest()
+        obstacle = pathlib.Path(self.n2.root, "etc/libvirt/qemu/web.xml.new")
+        obstacle.mkdir(parents=True)
+        self.assert_refused("is on node n2, but its migration is unfinished: libvirt can't store the definition", "web", "n2", "--online")
+        self.assertEqual(self.states(), ["", "running"])
+        obstacle.rmdir()
+        self.assert_runs_on(self.n2)
+        self.assertEqual(self.virsh(self.n2, "list", "--persistent", "--name").out.split(), ["web"])
+
     def test_all_guests_move_in_their_order(self):
         d = self.n1.d
         d.add_dir("own")
