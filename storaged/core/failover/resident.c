@@ -321,19 +321,18 @@ static int migrate(Job *j, Resident *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum migration_outcome outcome = MIGRATION_STAYED;
-        int n = synchronize(j, r, &why);
+        int n = 0, result = synchronize(j, r, &why);
 
-        if (n >= 0)
-                (void) job_migrate_guest(j, &(MigrationRequest) { r->guest.name, r->target, .is_online = true },
-                                         &outcome, &why);
+        if (result >= 0)
+                result = job_migrate_guest(j, &(MigrationRequest) { r->guest.name, r->target, .is_online = true },
+                                           &outcome, &why);
         job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
-        n = 0;
         while (n >= 0 && is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
                 n = job_sleep(j, POLL_USEC, err);
         if (n >= 0)
                 n = refresh(j, r, err);
         if (n < 0 || outcome == MIGRATION_MOVED)
-                return n < 0 ? n : answer(r, HA_OUTCOME_MOVED, NULL);
+                return n < 0 ? n : answer(r, HA_OUTCOME_MOVED, result < 0 ? &why : NULL);
         job_log(j, "the migration has failed: %s", why.text);
         if (outcome == MIGRATION_UNSETTLED && r->pid == 0)
                 return 0; /* the target may still resume it; the agent reports when its patience has ended */

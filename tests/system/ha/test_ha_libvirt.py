@@ -177,13 +177,27 @@ class Libvirt(HaCase):
         self.wait_runs("web", self.n3)
         self.assertEqual(self.node_record(self.n3).get("fences", 0), 0)
 
-    def test_a_source_that_gives_up_waiting_leaves_the_disk_to_the_target(self):
+    def migrate_to_n2(self, faults="", options=()):
         self.n2.d.stop()
-        self.n2.start(env={"STORAGED_FAULTS": "migration.committing.after=kill"})
+        self.n2.start(env={"STORAGED_FAULTS": faults})
         self.n1.virsh("start", "web")
-        self.wait(lambda: self.ha("add", "vm:web", check=False).rc == 0, "web is a resource")
+        self.wait(lambda: self.ha("add", "vm:web", *options, check=False).rc == 0, "web is a resource")
         self.wait(lambda: self.record("web").get("state") == "started", "it is adopted")
         self.wait(lambda: self.ha("migrate", "vm:web", "n2", check=False).rc == 0, "the migration is accepted")
+
+    def results(self, n, kind):
+        return [t["status"] for t in n.d.get("/nodes/localhost/tasks", typefilter=kind) if t.get("endtime")]
+
+    def test_a_target_that_cannot_define_the_guest_fails_the_task(self):
+        Path(self.n2.root, "etc/libvirt/qemu/web.xml.new").mkdir(parents=True)
+        self.migrate_to_n2()
+        self.wait(lambda: self.results(self.n1, "hamigrate"), "the task has ended")
+        self.assertIn("can't store the definition", self.results(self.n1, "hamigrate")[0])
+        self.wait(lambda: "vm:web: its migration has not ended yet" in self.n2.d.log, "n2's agent waits")
+        counts(self.disk)
+
+    def test_a_source_that_gives_up_waiting_leaves_the_disk_to_the_target(self):
+        self.migrate_to_n2("migration.committing.after=kill")
         self.assertEqual(self.n2.d.wait_dead(90), -signal.SIGKILL)
         pid = self.n2.pid_of("web")
         self.wait(lambda: not self.n1.has("web"), "n1 has dropped the guest")
