@@ -42,8 +42,12 @@ int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_e
                 return refuse(&s, i, err);
         if (record->state == HA_STATE_NEW || record->is_released)
                 return 0;
-        return job_guard_admit(j, entry == HA_ENTRY_RESUME ? NULL : s.policy.resources[i].section->id, NULL, asked_usec,
-                               err);
+        r = job_guard_admit(j, entry == HA_ENTRY_RESUME ? NULL : s.policy.resources[i].section->id, NULL, asked_usec,
+                            err);
+        /* A gap in the pulse passes, and a refusal for good would cost the guest its memory. */
+        if (r == -EPERM && entry == HA_ENTRY_INCOMING)
+                r = err->code = -EAGAIN;
+        return r;
 }
 
 static bool is_unit_of(const HaSection *resource, const Guest *g)

@@ -7,7 +7,7 @@
 
 /*
  * `name` is the id of a resource, or the name of a domain. 0 also if HA does not manage it. -EPERM: the records or
- * the guard forbid it; another error: it can't be told now.
+ * the guard forbid it; another error: it can't be told now. To an incoming copy, the guard's refusal is -EAGAIN.
  */
 int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err);
 /* HA_ENTRY_RESUME for a guest of the inventory. A unit is known by its volumes. */

@@ -7,6 +7,7 @@ import shutil
 import signal
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -205,6 +206,19 @@ class Libvirt(HaCase):
         self.n2.start()
         self.wait(lambda: not self.n2.d.get("/nodes/n2/guests/migrations") and not self.n2.d.get("/cluster/migrate"), "it has ended")
         self.assertEqual((self.holders(), self.n2.pid_of("web")), (["n2"], pid))
+
+    def test_a_gap_in_the_pulse_of_the_target_does_not_cost_the_memory(self):
+        self.migrate_to_n2("migration.resuming.after=stop")
+        self.wait(lambda: process_state(self.n2.d.process.pid) == "T", "n2 is about to resume it")
+        pid = self.n2.pid_of("web")
+        self.n2.guard.send_signal(signal.SIGSTOP)
+        time.sleep(2)  # the gap
+        os.kill(self.n2.d.process.pid, signal.SIGCONT)
+        time.sleep(1.5)
+        self.n2.guard.send_signal(signal.SIGCONT)
+        self.wait(lambda: self.results(self.n1, "hamigrate"), "the task has ended")
+        self.assertEqual((self.results(self.n1, "hamigrate"), self.n2.pid_of("web")), (["OK"], pid))
+        counts(self.disk)
 
     def status(self, n):
         with contextlib.suppress(OSError):
