@@ -184,7 +184,9 @@ static HaLocal describe(Resident *r)
         r->is_stale |= r->is_migrating && role == MIGRATION_NONE;
         r->is_migrating = role != MIGRATION_NONE;
         local.is_busy |= r->n_at_gate > 0; /* it may be admitted by a record from before the present order */
-        if (role == MIGRATION_TARGET)
+        /* The manager may give it back to a source that still waits for a dead target. That migration is over, too. */
+        if (role == MIGRATION_TARGET ||
+            (r->orphan_usec > 0 && r->is_owner && r->record.is_guarded && r->record.target == HA_NONE))
                 local.copy = HA_COPY_INCOMING;
         else if (role == MIGRATION_SOURCE && r->is_owner)
                 local.is_busy |= r->pid > 0 || now_usec() < r->orphan_usec + RESUME_PATIENCE_USEC;

@@ -62,7 +62,8 @@ class LibvirtNode(HaNode):
         for pid in filter(None, (self.pid_of(path.stem) for path in self.statuses.glob("*.pid"))):
             os.kill(pid, signal.SIGKILL)
             wait_until(lambda pid=pid: not process_state(pid), "the guest has ended")
-        shutil.rmtree(self.statuses, ignore_errors=True)
+        for folder in (self.statuses, *Path(self.root, "run/libvirt/storaged").iterdir()):  # the relays end with theirs
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 @unittest.skipUnless(has_libvirt(), "needs root, libvirtd and QEMU")
@@ -219,6 +220,26 @@ class Libvirt(HaCase):
         self.wait(lambda: self.results(self.n1, "hamigrate"), "the task has ended")
         self.assertEqual((self.results(self.n1, "hamigrate"), self.n2.pid_of("web")), (["OK"], pid))
         counts(self.disk)
+
+    def test_the_source_starts_a_guest_whose_target_has_died_with_it(self):
+        self.migrate_to_n2("migration.resuming.after=stop", ("--max_relocate", "0"))
+        self.wait(lambda: process_state(self.n2.d.process.pid) == "T", "n2 is about to resume it")
+        self.n2.lose_power()
+        self.guests["web"] = self.disk
+        self.wait_runs("web", self.n1)
+        self.wait_only_on(self.n1)
+
+    def test_the_target_starts_a_guest_whose_source_has_died_during_the_copy(self):
+        with self.n2.libvirtd.hanging_in("started") as wait_hanging:
+            self.migrate_to_n2()
+            wait_hanging()
+            self.n1.stop_network()  # so that nothing closes its connections
+            self.n1.lose_power()
+        self.guests["web"] = self.disk
+        self.wait(lambda: self.results(self.n2, "hastart"), "n2 starts it")
+        self.assertEqual(self.results(self.n2, "hastart"), ["OK"])
+        self.wait_runs("web", self.n2)
+        self.wait_only_on(self.n2)
 
     def status(self, n):
         with contextlib.suppress(OSError):
