@@ -85,6 +85,8 @@ static int migrate_one(Job *j, void *data, json_object **ret, struct storaged_er
                 return r < 0 ? r : job_migrate_guest(j, request, &outcome, err);
         if (g->is_running && !request->is_online)
                 return error_set(err, -EBUSY, "can't migrate the running guest %s without --online", g->name);
+        if (request->type || request->network || request->has_bwlimit)
+                job_log(j, "WARN: HA takes the type, network and bandwidth limit only from datacenter.cfg");
         job_log(j, "Requesting HA migration for VM %s to node %s", g->name, request->target);
         return manager->migrate(j, g->name, request->target, err);
 }

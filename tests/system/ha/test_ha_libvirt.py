@@ -151,8 +151,9 @@ class Libvirt(HaCase):
         for n in self.nodes:  # the target's QEMU runs beside the source's, paused
             n.runs = lambda name, n=n: bool(n.pid_of(name)) and "<domstatus state='running'" in self.status(n)
         for target, command in ((self.n2, lambda: self.ha("migrate", "vm:web", "n2")),
-                                (self.n3, lambda: self.n2.d.pvesm("guest", "migrate", "web", "n3", "--online"))):
-            command()
+                                (self.n3, lambda: self.n2.d.pvesm("guest", "migrate", "web", "n3", "--online", "--bwlimit", "0"))):
+            r = command()
+            self.assertEqual("only from datacenter.cfg" in r.out + r.err, target is self.n3)
             self.wait_runs("web", target)
             self.wait_only_on(target)
             self.assertNotIn("booted", target.virsh("domstate", "--reason", "web").out)
