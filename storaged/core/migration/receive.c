@@ -92,6 +92,10 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
         if (r < 0)
                 return r;
         migration_watch(c, m->id);
+        /* If libvirt can't store the first definition of a guest that runs, it forgets the guest, and may start it
+         * again. */
+        if (m->is_online && !m->is_transient)
+                r = job_domain_define(j, m->xml ?: "", err);
         for (size_t i = 0; r >= 0 && i < m->volumes.n; i++)
                 r = job_migration_on_volume(j, m->volumes.items[i], true, err);
         if (r < 0 || !m->is_online)
@@ -120,7 +124,7 @@ static int discard(Job *j, const Migration *m, struct storaged_error *err)
                 log_warning("guest %s: the relay of its migration: %s", m->name, relay_error);
         if (m->is_online)
                 r = job_domain_do(j, m->name, DOMAIN_KILL, err);
-        else if (m->state == MIGRATION_RESUMING)
+        if (r >= 0 && (m->is_online || m->state == MIGRATION_RESUMING))
                 r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err);
         return r < 0 ? r : migration_forget(job_get_core(j), m, err);
 }

@@ -192,8 +192,10 @@ class Libvirt(HaCase):
         return [t["status"] for t in n.d.get("/nodes/localhost/tasks", typefilter=kind) if t.get("endtime")]
 
     def test_a_target_that_cannot_define_the_guest_fails_the_task(self):
-        Path(self.n2.root, "etc/libvirt/qemu/web.xml.new").mkdir(parents=True)
-        self.migrate_to_n2()
+        with self.n2.libvirtd.hanging_in("started") as wait_hanging:
+            self.migrate_to_n2()
+            wait_hanging()
+            Path(self.n2.root, "etc/libvirt/qemu/web.xml.new").mkdir()
         self.wait(lambda: self.results(self.n1, "hamigrate"), "the task has ended")
         self.assertIn("can't store the definition", self.results(self.n1, "hamigrate")[0])
         self.wait(lambda: "vm:web: its migration has not ended yet" in self.n2.d.log, "n2's agent waits")
