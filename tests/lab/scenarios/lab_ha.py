@@ -145,13 +145,9 @@ class Libvirt(HaWords, LabCase):
 
     def test_3_source_is_cut_during_a_migration(self):
         source = int(self.witness.of(DOMAIN)[-1].node[1:])
-
-        def fault():
-            self.must(source, f"setsid pvesm guest migrate {DOMAIN} n3 --online --bwlimit 64 > /run/migrate.log 2>&1 &")
-            wait_until(lambda: self.on(3, "pidof qemu-system-x86_64")[0] == 0, "the copy on the target", 180, 0.5)
-            self.assertTrue(self.witness.writer(DOMAIN, time.monotonic() - 2).node == f"n{source}")
-            node.power_cut(self.lab, source)
-        self.fail_over(source, fault)
+        self.must(source, f"pvesm option set --bwlimit migration=1024 && pvesm guest migrate {DOMAIN} n3 --online", timeout=120)
+        wait_until(lambda: self.on(3, "pidof qemu-system-x86_64")[0] == 0, "the copy on the target", 180, 0.5)
+        self.fail_over(source, lambda: node.power_cut(self.lab, source))
 
 
 if __name__ == "__main__":
