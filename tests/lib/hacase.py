@@ -244,4 +244,5 @@ class HaCase(ClusterfsTest):
             wait_until(condition, what, patience, 0.1)
         except AssertionError as e:
             logs = "".join(f"\n--- {n.name}: {self.node_record(n)}\n" + "\n".join(n.d.log.splitlines()[-20:]) for n in self.nodes)
-            raise AssertionError(f"{e}\n{ {name: self.record(name) for name in self.guests} }{logs}") from None
+            records = {name: self.record(name) for name in self.guests}
+            raise AssertionError(f"{e}\n{records}{logs}") from None
