@@ -144,12 +144,26 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
                 f->start_order = UINT32_MAX + profile->order; /* after those that the policy names */
 }
 
-/* Its index in storage_ids, to which it is added if need be; or -ENOMEM. */
-static int add_storage(HaView *v, const char *id)
+/* `add` refuses a local disk, but a guest may get one later. An ISO image of the same name will do on any node. */
+static bool has_local_disk(const Core *c, const HaView *v, int resource, const char *storage)
+{
+        const StrList *of_unit = &v->store.policy.resources[resource].section->volumes;
+        const StrList *volumes = of_unit->n > 0 ? of_unit : &v->profiles[resource].volumes;
+        const StorageConfig *s = config_find(c->config, storage);
+
+        for (size_t i = 0; s && !s->is_shared && i < volumes->n; i++)
+                if (volid_is_on(volumes->items[i], storage) && !strstr(volumes->items[i], ":iso/"))
+                        return true;
+        return false;
+}
+
+/* Its index in storage_ids, to which it is added if need be; or -ENOMEM. It counts as active only on `nodes`. */
+static int add_storage(HaView *v, const char *id, HaNodeSet nodes)
 {
         for (size_t i = 0; i < v->storage_ids.n; i++)
-                if (str_eq(v->storage_ids.items[i], id))
+                if (str_eq(v->storage_ids.items[i], id) && v->storages[i].active == nodes)
                         return (int) i;
+        v->storages[v->storage_ids.n].active = nodes;
         return strlist_adds(&v->storage_ids, id) ?: (int) v->storage_ids.n - 1;
 }
 
@@ -161,7 +175,7 @@ static const StrList *get_storages(const HaView *v, int i)
         return v->profiles[i].is_known || owner == HA_NONE ? &v->profiles[i].storages : &v->store.can_fence[owner];
 }
 
-static int observe_storages(HaView *v)
+static int observe_storages(const Core *c, HaView *v)
 {
         const HaPolicy *p = &v->store.policy;
         size_t n = 0;
@@ -175,19 +189,23 @@ static int observe_storages(HaView *v)
         n = 0;
         for (int i = 0; i < p->n_resources; i++) {
                 const StrList *ids = get_storages(v, i);
+                HaNodeSet owner = ha_node_bit(v->store.records[i].owner);
 
                 v->facts[i].storages = v->storage_indexes + n;
                 v->facts[i].n_storages = ids->n;
-                for (size_t k = 0; k < ids->n; k++)
-                        if ((v->storage_indexes[n++] = add_storage(v, ids->items[k])) < 0)
+                for (size_t k = 0; k < ids->n; k++) {
+                        HaNodeSet nodes = has_local_disk(c, v, i, ids->items[k]) ? owner : UINT64_MAX;
+
+                        if ((v->storage_indexes[n++] = add_storage(v, ids->items[k], nodes)) < 0)
                                 return -ENOMEM;
+                }
         }
         for (size_t k = 0; k < v->storage_ids.n; k++) {
                 HaStorage *s = &v->storages[k];
 
                 s->id = v->storage_ids.items[k];
                 for (int i = 0; i < p->n_nodes; i++) {
-                        s->active |= strlist_has(&v->reports[i].storages, s->id) ? ha_node_bit(i) : 0;
+                        s->active &= strlist_has(&v->reports[i].storages, s->id) ? UINT64_MAX : ~ha_node_bit(i);
                         s->can_fence |= strlist_has(&v->store.can_fence[i], s->id) ? ha_node_bit(i) : 0;
                         s->fenced |= fenced_is_proven(v->roster.fenced, p->nodes[i], s->id) ? ha_node_bit(i) : 0;
                 }
@@ -233,7 +251,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         }
         for (int i = 0; i < p->n_resources; i++)
                 observe_resource(c, v, &order, i);
-        if (observe_storages(v) < 0)
+        if (observe_storages(c, v) < 0)
                 return error_oom(err);
         manager = ha_presence_get_manager(c);
         v->manager = manager ? ha_policy_find_node(p, manager) : HA_NONE;

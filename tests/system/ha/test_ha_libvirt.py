@@ -244,6 +244,21 @@ class Libvirt(HaCase):
         self.wait_runs("web", self.n2)
         self.wait_only_on(self.n2)
 
+    def test_a_guest_that_got_a_local_disk_waits_for_its_node(self):
+        self.add()
+        Path(self.tmp, "own").mkdir()  # all nodes see it, as if each had a volume of that name
+        self.n1.d.post("/storage", type="dir", storage="own", path=os.path.join(self.tmp, "own"), content="images")
+        self.n1.virsh("attach-disk", "web", self.n1.d.path(self.n1.d.alloc("own", 100, size="1M")), "vdb", "--config")
+        self.wait(lambda: "own" in self.stored("profiles/vm%3Aweb")["storages"], "the profile has the new disk")
+        self.wait(lambda: "own" in self.stored("reports/n2")["storages"], "n2 has the storage")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: self.record("web").get("state") == "recovery" or self.running("web"), "n1 is given up")
+        self.assertIn("storage 'own' is not active where it could run", self.ha("status").out)
+        self.n1.power_on()
+        self.wait_runs("web", self.n1)
+        self.cli_refused(self.ha("relocate", "vm:web", "n2", check=False), text="storage 'own'")
+
     def status(self, n):
         with contextlib.suppress(OSError):
             return (n.statuses / "web.xml").read_text()
