@@ -32,6 +32,7 @@
 #include "core/doctor/problem-checks.h"
 #include "core/failover/agent.h"
 #include "core/failover/can-fence.h"
+#include "core/failover/disks.h"
 #include "core/guest/agent.h"
 #include "core/failover/manager.h"
 #include "core/failover/presence.h"
@@ -114,6 +115,7 @@ static const Duty *const duties[] = {
         &resume_duty,           /* core/guest/resume.c */
         &ha_agent_duty,         /* core/failover/agent.c */
         &ha_can_fence_duty,     /* core/failover/can-fence.c */
+        &ha_tickets_duty,       /* core/failover/disks.c */
         NULL,
 };
 

@@ -3,6 +3,7 @@
 #include "core/failover/disks.h"
 
 #include "core/config/config.h"
+#include "core/fencing/roster.h"
 #include "core/guest/records.h"
 #include "core/job/each.h"
 #include "core/nodes/node-call.h"
@@ -95,6 +96,69 @@ int job_ha_disks_take(Job *j, const StrList *volumes, StrList *ret_active, struc
 {
         return job_each(j, volumes->n, TAKEOVERS_AT_ONCE, take_one, &(Taking) { volumes, ret_active }, err);
 }
+
+static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
+{
+        int r = ticket_list(&c->paths, volumes);
+
+        return r < 0 ? error_set(err, r, "can't read the migration tickets: %s", strerror(-r)) : 0;
+}
+
+static int end_ticket(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList active = STRLIST_INIT;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(freep) VolumeRecords *v = NULL;
+        const char *here = job_get_core(j)->node, *other;
+        int none, node, r = job_read_records(j, volid, &v, err);
+
+        if (r < 0 || !lease_holds(&v->lease, here))
+                return r;
+        other = str_eq(v->lease.node, here) ? v->lease.partner : v->lease.node;
+        if (ticket_next(&v->ticket, &v->lease, other, NULL, 0) != TICKET_LEAVE)
+                return 0;
+        r = job_ha_store_load_one(j, "", &s, &none, err);
+        node = r < 0 ? HA_NONE : ha_policy_find_node(&s.policy, other);
+        if (node == HA_NONE || roster_is_online(job_get_core(j), other) ||
+            ha_judge_holder(&s.nodes[node], true) == HA_HOLDER_ASK)
+                return r;
+        return take(j, &s, v, &active, err);
+}
+
+/* Continues after a failure. */
+static int end_tickets(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        int r = job_aside(j, list_tickets, &volumes, err);
+
+        (void) data;
+        for (size_t i = 0; r != -ECANCELED && i < volumes.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (end_ticket(j, volumes.items[i], &why) < 0)
+                        r = error_set(err, why.code, "%s", why.text);
+        }
+        return r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (ha_is_used(c))
+                duty_want(c, &ha_tickets_duty, 0);
+}
+
+const Duty ha_tickets_duty = {
+        .name = "ha",
+        .id = "tickets",
+        .wake_on = DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("priv/storaged/tickets*", "priv/storaged/ha/nodes*"), /* the latter also when we join */
+        .on_event = on_event,
+        .run = end_tickets,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 30 * USEC_PER_SEC,
+        .failure = "can't end a migration with a dead node yet",
+};
 
 /* If the storage can't tell, the start will. */
 static bool is_locked(Job *j, const char *storage, const char *volname)

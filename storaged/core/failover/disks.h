@@ -2,6 +2,7 @@
 #pragma once
 /* The volumes of an HA guest that this node is about to start, or has stopped. */
 #include "core/ha-store/store.h"
+#include "core/job/duty.h"
 
 enum ha_holder {
         HA_HOLDER_ASK,    /* it may be alive: only it can release the volume */
@@ -27,3 +28,6 @@ enum ha_disks_place {
 };
 
 int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret, struct storaged_error *err);
+
+/* Takes over the volumes whose migration only waits for a dead node to leave. No other node could get them. */
+extern const Duty ha_tickets_duty;

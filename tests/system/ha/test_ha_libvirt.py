@@ -244,6 +244,19 @@ class Libvirt(HaCase):
         self.wait_runs("web", self.n2)
         self.wait_only_on(self.n2)
 
+    def test_a_dead_target_does_not_block_the_next_migration(self):
+        with self.n2.libvirtd.hanging_in("started") as wait_hanging:
+            self.migrate_to_n2()
+            wait_hanging()
+            self.n2.lose_power()
+        self.wait(lambda: self.record("web").get("state") == "started" and self.node_record(self.n2).get("proof") == "watchdog", "n2 is given up")
+        self.wait(lambda: not self.n1.d.get("/cluster/migrate"), "the ticket has ended", 30)
+        self.ha("migrate", "vm:web", "n3")
+        self.wait(lambda: self.record("web").get("owner") == "n3" and self.n3.runs("web"), "it has moved")
+        self.wait_only_on(self.n3)
+        self.assertNotIn("booted", self.n3.virsh("domstate", "--reason", "web").out)
+        counts(self.disk)
+
     def test_a_guest_that_got_a_local_disk_waits_for_its_node(self):
         self.add()
         Path(self.tmp, "own").mkdir()  # all nodes see it, as if each had a volume of that name
