@@ -25,6 +25,7 @@
 #define PERIOD_USEC (10 * USEC_PER_SEC)
 #define MIGRATION_POLL_USEC (500 * USEC_PER_MSEC)
 #define RESUME_PATIENCE_USEC (15 * USEC_PER_SEC)
+#define REMOVAL_PATIENCE_USEC (5 * USEC_PER_SEC)
 #define MEASURE_USEC (60 * USEC_PER_SEC)
 #define HOST_MEMORY_MAX (UINT64_C(2) << 30) /* or an eighth */
 #define MEMORY_STEP (UINT64_C(64) << 20)    /* so that the report does not change all the time */
@@ -120,6 +121,8 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
                 r->is_defined =
                         r->is_owner || (record->owner == HA_NONE && (r->is_held_here || is_first_online(r->core, s)));
         r->is_stale |= r->is_defined != was_defined;
+        if (!r->is_defined || !is_managed || r->outcome != HA_OUTCOME_MOVED)
+                r->moved_usec = 0;
         return n;
 }
 
@@ -264,6 +267,16 @@ static uint64_t measure_memory(const HaAgent *a)
         return (total - MIN(used, total)) / MEMORY_STEP * MEMORY_STEP;
 }
 
+static bool is_libvirt_stuck(const HaAgent *a)
+{
+        const Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->moved_usec > 0 && now_usec() > r->moved_usec + REMOVAL_PATIENCE_USEC)
+                        return true;
+        return false;
+}
+
 static int add_row(HaNodeReport *report, const Resident *r)
 {
         HaReportRow row = { NULL,
@@ -299,7 +312,7 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
                 a->measured_usec = now_usec();
         }
         memcpy(report.boot_id, a->boot_id, sizeof(report.boot_id));
-        report.memory = a->memory;
+        report.memory = is_libvirt_stuck(a) ? 0 : a->memory; /* so that no guest is sent here to wait */
         for (size_t i = 0; n >= 0 && i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 

@@ -317,15 +317,26 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
         return answer(r, HA_OUTCOME_FAILED, &why);
 }
 
+/* Until the manager knows the new owner, it would not recover the guest from there. */
+static void on_taken(void *resident)
+{
+        Resident *r = resident;
+
+        r->moved_usec = r->moved_usec ?: now_usec();
+        (void) answer(r, HA_OUTCOME_MOVED, NULL);
+        duty_want(r->core, &ha_agent_duty, 0);
+}
+
 static int migrate(Job *j, Resident *r, struct storaged_error *err)
 {
+        const MigrationRequest request = { r->guest.name, r->target, .is_online = true, .on_taken = on_taken,
+                                           .userdata = r };
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum migration_outcome outcome = MIGRATION_STAYED;
         int n = 0, result = synchronize(j, r, &why);
 
         if (result >= 0)
-                result = job_migrate_guest(j, &(MigrationRequest) { r->guest.name, r->target, .is_online = true },
-                                           &outcome, &why);
+                result = job_migrate_guest(j, &request, &outcome, &why);
         job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
         while (n >= 0 && is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
                 n = job_sleep(j, POLL_USEC, err);

@@ -37,6 +37,7 @@ typedef struct Resident {
         enum ha_step step;    /* of its job; HA_STEP_WAIT: it only looks */
         uint64_t retry_usec;  /* its job has failed, and no other begins before this */
         uint64_t orphan_usec; /* since when an unfinished migration has had no process here */
+        uint64_t moved_usec;  /* when a migration took it away, until libvirt here has removed it */
         char *logged;         /* the last warning */
 } Resident;
 

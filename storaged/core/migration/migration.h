@@ -18,6 +18,9 @@ typedef struct MigrationRequest {
         bool is_forced;      /* without it, a guest with devices of this node is refused */
         bool has_bwlimit;
         uint64_t bwlimit_kib; /* 0: none */
+        /* The target has the guest, though libvirt here may hang before it has cleaned up. May be NULL, or repeated. */
+        void (*on_taken)(void *userdata);
+        void *userdata;
 } MigrationRequest;
 
 enum migration_outcome {

@@ -25,7 +25,8 @@
 
 typedef struct Sender {
         Migration *m;
-        QmpHold hold; /* the process that has called libvirt */
+        const MigrationRequest *request; /* NULL after a crash */
+        QmpHold hold;                    /* the process that has called libvirt */
         Limit *limit;
         uint64_t rate; /* that libvirt has */
         uint64_t logged_usec;
@@ -364,6 +365,8 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
                 return error_set(err, -EPROTO, "node %s does not say whether it has the guest", m->target);
         if (str_set(&s->unfinished, json_get_string(answer, "unfinished")) < 0)
                 return error_oom(err);
+        if (s->request && s->request->on_taken)
+                s->request->on_taken(s->request->userdata);
         job_reach(j, "commit");
         r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err); /* it waits for the end of libvirt's job */
         stop_relay(j, s);
@@ -490,7 +493,7 @@ int job_migrate_guest(Job *j, const MigrationRequest *request, enum migration_ou
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(migration_deinit) Migration m = { 0 };
-        AUTO(sender_deinit) Sender s = { .m = &m, .outcome = MIGRATION_UNSETTLED };
+        AUTO(sender_deinit) Sender s = { .m = &m, .request = request, .outcome = MIGRATION_UNSETTLED };
         int r;
 
         *ret = MIGRATION_STAYED;

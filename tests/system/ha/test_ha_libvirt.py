@@ -244,6 +244,19 @@ class Libvirt(HaCase):
         self.wait_runs("web", self.n2)
         self.wait_only_on(self.n2)
 
+    def test_a_guest_fails_over_while_the_libvirt_that_it_has_left_hangs(self):
+        with self.n1.libvirtd.hanging_in("release") as wait_hanging:
+            self.migrate_to_n2()
+            wait_hanging()
+            self.guests["web"] = self.disk
+            self.wait(lambda: self.record("web").get("owner") == "n2", "n2 owns it", 30)
+            self.n2.lose_power()
+            pid = self.wait_runs("web", self.n3).pid_of("web")
+        self.wait_only_on(self.n3)
+        self.wait(lambda: not self.n1.d.get("/nodes/n1/guests/migrations"), "n1 has no journal")
+        self.wait(lambda: self.stored("reports/n1").get("memory"), "n1 takes guests again")
+        self.assertEqual(self.n3.pid_of("web"), pid)
+
     def test_a_dead_target_does_not_block_the_next_migration(self):
         with self.n2.libvirtd.hanging_in("started") as wait_hanging:
             self.migrate_to_n2()
