@@ -19,7 +19,8 @@ cd /etc/storaged/export-hooks && install /share/storaged-export-knfsd default
 printf '#!/bin/sh\\nexec /etc/storaged/export-hooks/default "$1" "$2" "$3" /srv/a\\n' > four && chmod 755 four
 """
 # As on a real node, DLM waits until a lost node is fenced. Its own agent never succeeds.
-DLM = """for p in $(pidof lvmlockd dlm_controld); do kill $p; while kill -0 $p 2> /dev/null; do sleep 0.2; done; done
+# dlm_controld misses a signal that comes while it is busy.
+DLM = """for p in $(pidof lvmlockd dlm_controld); do while kill $p 2> /dev/null; do sleep 0.2; done; done
 printf 'enable_fencing=1\\nenable_startup_fencing=0\\nprotocol=tcp\\nfence_all /bin/false\\n' > /etc/dlm/dlm.conf
 dlm_controld; until dlm_tool status > /dev/null 2>&1; do sleep 0.2; done
 lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.2; done
