@@ -140,14 +140,34 @@ class Libvirt(HaWords, LabCase):
 
     def test_2_power_cut(self):
         self.fail_over(3, lambda: node.power_cut(self.lab, 3))
-        self.fault("boot", 3)
-        wait_until(lambda: self.fencing()["n3"]["state"] != "fenced" and self.state(3)[0] == "active", "n3 is back", 300, 2)
+        self.boot(3)
 
     def test_3_source_is_cut_during_a_migration(self):
-        source = int(self.witness.of(DOMAIN)[-1].node[1:])
-        self.must(source, f"pvesm option set --bwlimit migration=1024 && pvesm guest migrate {DOMAIN} n3 --online", timeout=120)
-        wait_until(lambda: self.on(3, "pidof qemu-system-x86_64")[0] == 0, "the copy on the target", 180, 0.5)
+        source, _ = self.begin_migration()
         self.fail_over(source, lambda: node.power_cut(self.lab, source))
+        self.boot(source)
+
+    def test_4_target_is_cut_during_a_migration(self):
+        copies = self.wait_writers(time.monotonic(), bool)
+        source, target = self.begin_migration()
+        node.power_cut(self.lab, target)
+        wait_until(lambda: not self.must(source, "ls /etc/pve/priv/storaged/tickets"), "the ticket has ended", 300, 2)
+        self.assertNotIn(f"n{target}", self.must(source, f"pvesm holders {self.guests[DOMAIN]}", timeout=120))
+        self.assertIn("LK LV ex", self.must(source, "lvmlockctl -i"))
+        self.assertEqual(self.wait_writers(time.monotonic(), bool), copies)
+
+    def boot(self, n):
+        self.fault("boot", n)
+        wait_until(lambda: self.fencing()[f"n{n}"]["state"] != "fenced" and self.state(n)[0] == "active", f"n{n} is back", 300, 2)
+
+    def begin_migration(self):
+        """(source, target), once the target has a QEMU."""
+        source = int(self.witness.of(DOMAIN)[-1].node[1:])
+        target = 2 if source == 3 else 3
+        self.must(source, "pvesm option set --bwlimit migration=1024")
+        wait_until(lambda: self.on(source, f"pvesm guest migrate {DOMAIN} n{target} --online", timeout=120)[0] == 0, "the target is ready", 180, 2)
+        wait_until(lambda: self.on(target, "pidof qemu-system-x86_64")[0] == 0, "the copy on the target", 180, 0.5)
+        return source, target
 
 
 if __name__ == "__main__":
