@@ -285,6 +285,20 @@ class Libvirt(HaCase):
         self.wait_runs("web", self.n1)
         self.cli_refused(self.ha("relocate", "vm:web", "n2", check=False), text="storage 'own'")
 
+    def test_a_local_file_that_add_accepts_does_not_tie_a_guest_to_its_node(self):
+        ignition, xml = Path(self.tmp, "own/snippets/web.ign"), Path(self.tmp, "web.xml")
+        ignition.parent.mkdir(parents=True)
+        ignition.write_text("{}")
+        self.n1.d.post("/storage", type="dir", storage="own", path=os.path.join(self.tmp, "own"), content="snippets")
+        entry = f"<sysinfo type='fwcfg'><entry name='opt/com.coreos/config' file='{ignition}'/></sysinfo>"
+        xml.write_text(self.n1.virsh("dumpxml", "web").out.replace("<os>", entry + "<os>"))
+        self.n1.virsh("define", xml)
+        self.add()
+        self.assertIn("own:snippets/web.ign", self.stored("profiles/vm%3Aweb")["volumes"])
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait_runs("web", self.n2, self.n3)
+
     def status(self, n):
         with contextlib.suppress(OSError):
             return (n.statuses / "web.xml").read_text()
