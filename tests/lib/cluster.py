@@ -194,6 +194,7 @@ class ClusterTest(DaemonTest):
         super().setUp()
         self.shared = os.path.join(self.tmp, "shared")
         os.makedirs(os.path.join(self.shared, "priv"), mode=0o700)
+        self.assertEqual(os.environ.get("STORAGED_TEST_NAMESPACE"), "1", "this would change the machine's network: use main(namespace=True)")
         run("ip", "link", "add", "br0", "type", "bridge")
         run("ip", "link", "set", "br0", "up")
         self.nodes = []

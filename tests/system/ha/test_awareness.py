@@ -105,4 +105,4 @@ class Awareness(HaCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(namespace=True)

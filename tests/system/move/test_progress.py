@@ -110,4 +110,4 @@ class Separation(SeparateTest):
 
 
 if __name__ == "__main__":
-    main()
+    main(namespace=True)
