@@ -20,7 +20,6 @@ typedef struct Outlook {
         char obstacle[640]; /* the first one */
 } Outlook;
 
-/* `add` refuses a local disk, but a guest may get one later. Its storage is active on other nodes, without the disk. */
 static bool is_local(const Outlook *o, size_t storage)
 {
         const StorageConfig *s = config_find(o->core->config, o->view->storages[storage].id);
@@ -136,9 +135,6 @@ int job_ha_outlook(Job *j, const char *failing, json_object **ret, struct storag
 
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < v.storage_ids.n; i++)
-                if (is_local(&o, i))
-                        v.storages[i].active = 0;
         o.detect_s = (unsigned) ((membership_get_stall_usec(c->members) + USEC_PER_SEC - 1) / USEC_PER_SEC);
         (void) snprintf(o.obstacle, sizeof(o.obstacle), "%s", find_standstill(c, &v.store));
         jsonw_object_begin(&o.json);
