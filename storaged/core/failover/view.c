@@ -10,6 +10,7 @@
 #include "core/fencing/power.h"
 #include "core/fencing/step.h"
 #include "core/guest/policy.h"
+#include "core/guest/portable.h"
 
 void ha_view_deinit(HaView *v)
 {
@@ -144,7 +145,7 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
                 f->start_order = UINT32_MAX + profile->order; /* after those that the policy names */
 }
 
-/* `add` refuses a local disk, but a guest may get one later. Any node's copy of an ISO image or a snippet will do. */
+/* `add` refuses a local disk, but a guest may get one later. */
 static bool has_local_disk(const Core *c, const HaView *v, int resource, const char *storage)
 {
         const StrList *of_unit = &v->store.policy.resources[resource].section->volumes;
@@ -152,8 +153,7 @@ static bool has_local_disk(const Core *c, const HaView *v, int resource, const c
         const StorageConfig *s = config_find(c->config, storage);
 
         for (size_t i = 0; s && !s->is_shared && i < volumes->n; i++)
-                if (volid_is_on(volumes->items[i], storage) && !strstr(volumes->items[i], ":iso/") &&
-                    !strstr(volumes->items[i], ":snippets/"))
+                if (volid_is_on(volumes->items[i], storage) && !portable_is_interchangeable(volumes->items[i]))
                         return true;
         return false;
 }

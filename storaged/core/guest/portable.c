@@ -60,6 +60,11 @@ static bool has_shared(const Guest *g, enum need_role role, const StrList *share
         return false;
 }
 
+bool portable_is_interchangeable(const char *volid)
+{
+        return strstr(volid, ":iso/") || strstr(volid, ":snippets/");
+}
+
 /* Firmware, kernels and other files that are only read come from packages, so every node may have them. */
 static int check_need(const Need *n, const StrList *shared, struct storaged_error *err)
 {
@@ -72,7 +77,7 @@ static int check_need(const Need *n, const StrList *shared, struct storaged_erro
         if (n->is_cdrom)
                 return error_set(err, -EINVAL, "its medium '%s' in %s is not on a shared storage: eject it", what,
                                  n->slot);
-        if (has_data || (n->is_drive && n->volid))
+        if (has_data || (n->volid && (n->is_drive || !portable_is_interchangeable(n->volid))))
                 return error_set(err, -EINVAL, "'%s' of its device %s is not on a shared storage: move it to one", what,
                                  n->slot);
         return 0;

@@ -14,6 +14,8 @@ typedef struct Portable {
 void portable_deinit(Portable *p);
 /* Fills a zeroed one. -ESRCH: there is no such domain. */
 int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err);
+/* Whether any node's copy of this local volume will do: it is an ISO image or a snippet. */
+bool portable_is_interchangeable(const char *volid);
 /* Pure. -EINVAL, with the reason and the remedy, if something ties it to its node. `shared`: the ids of storages. */
 int portable_check(const Portable *p, const StrList *shared, struct storaged_error *err);
 /* Pure. Fills a zeroed profile. 0 or -ENOMEM. */

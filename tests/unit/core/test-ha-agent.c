@@ -35,6 +35,9 @@ static void disks_must_be_shared(void **state)
                                "'/srv/base'"));
         assert_non_null(strstr(check("", (Need) { NEED_DISK, "hdc", .path = "/a.iso", .is_cdrom = true }), "eject it"));
         assert_string_equal(check("", (Need) { NEED_FILE, "kernel", .path = "/boot/vmlinuz" }), "");
+        assert_string_equal(check("", (Need) { NEED_FILE, "kernel", .volid = "local:snippets/vmlinuz" }), "");
+        assert_non_null(strstr(check("", (Need) { NEED_FILE, "kernel", .volid = "local:1/vmlinuz" }), "move it"));
+        assert_non_null(strstr(check("", (Need) { NEED_ARGUMENT, "arg", .volid = "local:1/a.raw" }), "move it"));
         assert_string_equal(check("", (Need) { NEED_DISK, "vdb", "old", .path = "/srv/a", .is_drive = true }), "");
 }
 
