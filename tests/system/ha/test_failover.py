@@ -104,7 +104,7 @@ class Faults(Case):
             record = self.node_record(self.n3)
         finally:
             os.kill(pid, signal.SIGCONT)
-        self.wait(lambda: "'storaged-ha' was lost" in self.n1.d.log, "n1's old decision is refused")
+        self.wait(lambda: "nodes/n3.json: the cluster lock for it was lost" in self.n1.d.log, "n1's old decision is refused")
         self.assertEqual((self.node_record(self.n3), self.record("web")["owner"]), (record, "n2"))
 
     def test_a_node_that_is_cut_off_is_paused_and_never_thaws_what_was_replaced(self):
