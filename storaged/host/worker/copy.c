@@ -81,6 +81,8 @@ struct Engine {
         uint64_t unflushed;
         bool is_written;
         Pace pace;
+        uint64_t room; /* that the target was asked for */
+        struct storaged_error no_room;
 
         Pace check_pace; /* with check.take_mutex */
 };
@@ -301,11 +303,25 @@ static bool grain_differs(const Thread *t, const Piece *k, size_t n, size_t at)
         return c->content != COPY_TO_EARLIER || memcmp(t->data + at, t->old + at, n) != 0;
 }
 
-static int write_range(Disk *d, const uint8_t *data, size_t n, uint64_t offset)
+/* With the mutex, because the plugin talks to the daemon on the socket that also carries the progress. */
+static int make_room(Engine *e, const Disk *d, size_t n)
+{
+        int r;
+
+        if (!d->needs_room)
+                return 0;
+        (void) pthread_mutex_lock(&e->mutex);
+        e->room += roundup(n, COPY_BLOCK);
+        r = e->result ?: e->no_room.code ?: d->plugin->make_room(d->plugin->self, e->room, &e->no_room);
+        (void) pthread_mutex_unlock(&e->mutex);
+        return r;
+}
+
+static int write_range(Engine *e, Disk *d, const uint8_t *data, size_t n, uint64_t offset)
 {
         if (d->ops->zero && bytes_are_zero(data, n) && d->ops->zero(d, n, offset) >= 0)
                 return 0;
-        return d->ops->write(d, data, n, offset);
+        return make_room(e, d, n) ?: d->ops->write(d, data, n, offset);
 }
 
 static int wait_for_turn(Thread *t)
@@ -338,7 +354,7 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
                 for (end = at; end < part && grain_differs(t, k, MIN(grain, part - end), end);)
                         end = MIN(end + grain, part);
                 if (end > at)
-                        r = write_range(d, t->data + at, end - at, offset + at);
+                        r = write_range(e, d, t->data + at, end - at, offset + at);
         }
         return fail(e, r, d, true, offset);
 }
@@ -547,9 +563,12 @@ int copy_run(Copy *c, struct storaged_error *err)
 {
         Engine e = { .copy = c,
                      .unit = MAX(c->grain, COPY_BLOCK),
+                     .no_room = STORAGED_ERROR_INIT,
                      .mutex = PTHREAD_MUTEX_INITIALIZER,
                      .check_goes = PTHREAD_COND_INITIALIZER };
 
+        if (c->target && c->target->needs_room) /* or a cluster could be counted twice */
+                c->grain = e.unit;
         pass_init(&e.write, &e, c->source, c->target);
         pass_init(&e.check, &e, c->target, NULL);
         e.write.wants_checksum = c->wants_checksum;
@@ -565,5 +584,7 @@ int copy_run(Copy *c, struct storaged_error *err)
         c->source->failure = NULL;
         c->sum = (CopySum) { e.write.end, e.write.checksum };
         c->read_back = (CopySum) { e.check.next, e.check.checksum };
+        if (e.no_room.code < 0)
+                return error_set(err, e.no_room.code, "%s", e.no_room.text);
         return e.result < 0 ? explain(c, e.result, err) : 0;
 }

@@ -48,6 +48,7 @@ struct Disk {
         bool is_sequential; /* it takes one read or write at a time, with growing offsets */
         bool is_device, is_file;
         bool has_metadata; /* which is cached until it is closed */
+        bool needs_room;   /* its plugin has make_room */
 
         /* disk-file.c */
         int fd, direct_fd;

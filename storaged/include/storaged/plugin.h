@@ -83,6 +83,11 @@ struct storaged_disk {
          * `is_hole` must ask the storage, not a cache.
          */
         int (*flush)(void *self);
+        /*
+         * For a target that has to be extended; or NULL. Called before each write, by one thread at a time. `bytes`:
+         * all data up to and including that write, in whole blocks of 128 KiB. It may use the host's services.
+         */
+        int (*make_room)(void *self, uint64_t bytes, struct storaged_error *err);
 };
 
 typedef int (*storaged_disk_fn)(void *userdata, const struct storaged_disk *disk);
@@ -585,8 +590,8 @@ struct storaged_plugin {
         /* NULL: only the standard properties `vgname` and `path` say where the volumes are. */
         const struct storaged_traits *traits;
         /*
-         * Opens an active raw volume whose `path` is not a local file, and returns what `fn` returns. A move writes and
-         * verifies a new volume in this way; without this operation it does so through qemu-nbd.
+         * Opens an active volume, and returns what `fn` returns: a thin one, or a raw one whose `path` is not a local
+         * file. A move writes a new volume in this way; without this operation it does so through qemu-nbd.
          */
         int (*use_disk)(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata, STORAGED_ERR);
         /* append only */

@@ -271,6 +271,41 @@ static void sparse_streams_are_checked(void **state)
         }
 }
 
+static uint64_t room, room_limit;
+
+static int make_room(void *self, uint64_t bytes, struct storaged_error *why)
+{
+        if (((Memory *) self)->n_written > room)
+                return error_set(why, -EIO, "too late");
+        if (bytes > room_limit)
+                return error_set(why, -ENOSPC, "the group is full");
+        room = bytes;
+        return 0;
+}
+
+static void a_thin_target_gets_its_room_before_each_write(void **state)
+{
+        (void) state;
+        for (room_limit = 4 * MIB; room_limit >= 3 * MIB; room_limit -= MIB) {
+                Memory from, to;
+                const struct storaged_disk plugin = { .self = &to, .make_room = make_room };
+                Copy c = { &from.disk, &to.disk, COPY_TO_ZEROES, 4096 };
+
+                memory_init(&from, 32 * MIB, 32 * MIB);
+                memory_init(&to, 32 * MIB, 0);
+                to.disk.plugin = &plugin;
+                to.disk.needs_room = true;
+                for (uint64_t at = room = 0; at < 32 * MIB; at += MIB)
+                        from.data[at] = from.data[at + 64 * KIB] = 1;
+                assert_int_equal(run(&c), room_limit == 4 * MIB ? 0 : -ENOSPC);
+                assert_int_equal(room, room_limit);
+                assert_int_equal(to.n_written, room);
+                memory_deinit(&from);
+                memory_deinit(&to);
+        }
+        assert_string_equal(err.text, "the group is full");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -279,6 +314,7 @@ int main(void)
                 cmocka_unit_test(damage_is_found_before_and_after_the_end_of_writing),
                 cmocka_unit_test(failures_end_all_threads),
                 cmocka_unit_test(sparse_streams_are_checked),
+                cmocka_unit_test(a_thin_target_gets_its_room_before_each_write),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
