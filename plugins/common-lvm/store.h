@@ -37,6 +37,8 @@ struct Lvm {
         uint64_t (*used_by)(Lvm *l, const VgLv *lv); /* NULL: as in LVM's report */
         bool is_tagged_only;                         /* tagged_only: list only volumes with the tag pve-vm-VMID */
         bool has_chain;                              /* snapshot-as-volume-chain */
+        bool is_thin;                                /* new qcow2 volumes are thin */
+        uint64_t thin_step;                          /* bytes */
         bool is_saferemove;
         bool is_shared;           /* the property `shared`: other nodes use the VG, too */
         uint64_t saferemove_bps;  /* 0: no limit */

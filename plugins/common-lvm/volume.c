@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common-lvm/reserve.h"
 #include "common-lvm/store.h"
 #include "common-lvm/unfinished.h"
 
@@ -106,8 +107,7 @@ static bool qcow2_bytes_noted(const Lvm *l, const VgLv *lv, uint64_t *ret)
         uint64_t bytes = tag ? strtoull(tag + strlen(LVM_SIZE_TAG), NULL, 10) : 0;
         uint64_t full = lvm_qcow2_bytes(bytes);
 
-        if (bytes == 0 || l->state.extent == 0 ||
-            (full + l->state.extent - 1) / l->state.extent * l->state.extent != lv->bytes)
+        if (bytes == 0 || (!thin_is(lv) && lvm_round_up(l, full) != lv->bytes))
                 return false;
         *ret = bytes;
         return true;
@@ -273,7 +273,7 @@ uint64_t lvm_qcow2_bytes(uint64_t bytes)
 int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err, const char *fmt,
                ...)
 {
-        char options[UNFINISHED_TAG_MAX + LVM_NAME_MAX + 128];
+        char options[UNFINISHED_TAG_MAX + LVM_NAME_MAX + 256];
         va_list ap;
         int r;
 
@@ -286,6 +286,8 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
                                "lvcreate -y -an -ky -n %s -V %llub --addtag pve-vm-%u %s --thinpool "
                                "%s %s",
                                name, (unsigned long long) bytes, vmid, options, l->pool, l->vg);
+        if (r == 0 && thin_spare_reserve(l, name, bytes, err) < 0)
+                return -ENOSPC;
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "create a volume", err,
                             "lvcreate -y %s -Wy -Zy -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s",

@@ -24,6 +24,7 @@
 #include "lvm/cutoff.h"
 #include "lvm/dlm.h"
 #include "lvm/fencing.h"
+#include "lvm/grow.h"
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
 #include "lvm/lock-daemons.h"
@@ -403,6 +404,21 @@ static int forget(Act *a)
         return r < 0 ? r : lvm_deactivate(a->l, vol.name, a->err);
 }
 
+static int list_thin(Act *a)
+{
+        return grow_list(a->l, &a->answer, a->err);
+}
+
+static int measure_thin(Act *a)
+{
+        return grow_measure(a->l, arg(a, "volume"), &a->answer, a->err);
+}
+
+static int grow_thin(Act *a)
+{
+        return grow_extend(a->l, a->args, &a->answer, a->err);
+}
+
 static void on_cut_off(void *userdata, const char *lv, const struct storaged_error *err)
 {
         Act *a = userdata;
@@ -546,6 +562,9 @@ static const struct {
         { "forget", forget },
         { "wipe", wipe },
         { "reap", reap },
+        { "thin-list", list_thin },
+        { "thin-measure", measure_thin },
+        { "thin-grow", grow_thin },
 };
 
 const struct storaged_action lvm_actions[] = {
@@ -572,6 +591,9 @@ const struct storaged_action lvm_actions[] = {
         { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
           p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },
+        { "thin-list", "List the thin disks that are active on this node.", STORAGE | READ, p_none },
+        { "thin-measure", "Show where the image of an active thin disk ends.", STORAGE | READ, p_volume },
+        { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
         GROUP_ACTIONS,
         FENCING_ACTIONS,
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),

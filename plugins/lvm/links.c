@@ -58,7 +58,8 @@ static ssize_t read_bytes(void *userdata, void *buf, size_t n, uint64_t offset)
         return (ssize_t) n;
 }
 
-static int read_image(const Place *p, ImageInfo *ret)
+/* Reads the header, or else the end of the image. */
+static int read_place(const Place *p, ImageInfo *ret, uint64_t *ret_end)
 {
         AUTO(closep) int fd = open(p->device, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
         AUTO(freep) void *window = NULL;
@@ -69,7 +70,17 @@ static int read_image(const Place *p, ImageInfo *ret)
         if (posix_memalign(&window, ALIGNMENT, WINDOW) != 0)
                 return -ENOMEM;
         reader.window = window;
-        return image_qcow2_read(read_bytes, &reader, ret);
+        return ret ? image_qcow2_read(read_bytes, &reader, ret) : image_qcow2_end(read_bytes, &reader, ret_end);
+}
+
+static int read_image(const Place *p, ImageInfo *ret)
+{
+        return read_place(p, ret, NULL);
+}
+
+int links_read_end(const char *device, uint64_t *ret)
+{
+        return read_place(&(Place) { .device = device, .bytes = INT64_MAX }, NULL, ret);
 }
 
 static int read_active(Lvm *l, const char *lv, uint64_t bytes, ImageInfo *ret, struct storaged_error *err)

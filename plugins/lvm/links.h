@@ -27,6 +27,8 @@ typedef struct Links {
 int links_read(Lvm *l, STORAGED_VOL, Links **ret, STORAGED_ERR);
 /* The LV of the backing file of one image, or ""; false: unknown. */
 bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX]);
+/* image_qcow2_end() of a device, past the page cache. */
+int links_read_end(const char *device, uint64_t *ret);
 /* -EIO if the chain is damaged, so nothing may be changed. */
 int links_need_sound(const Lvm *l, STORAGED_VOL, const Links *all, STORAGED_ERR);
 /* -EIO unless all backing files of this snapshot are snapshots of the volume. It may lie outside the volume's chain. */

@@ -21,6 +21,7 @@
 #include "lvm/chain.h"
 #include "lvm/fencing.h"
 #include "lvm/lost.h"
+#include "lvm/thin.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define STEP_DEFAULT_MIB 32
@@ -65,6 +66,7 @@ static int lvm_start(const struct storaged_host *host, const struct storaged_con
         const char *rate = storaged_config_get(config, "saferemove_throughput");
         const char *step = storaged_config_get(config, "saferemove-stepsize");
         const char *base = storaged_config_get(config, "base");
+        const char *thin_step = storaged_config_get(config, "thin-step");
         Lvm *l = calloc(1, sizeof(*l));
         int r;
 
@@ -72,6 +74,8 @@ static int lvm_start(const struct storaged_host *host, const struct storaged_con
                 return error_set(err, -ENOMEM, "out of memory");
         l->is_tagged_only = storaged_config_get_bool(config, "tagged_only");
         l->has_chain = storaged_config_get_bool(config, "snapshot-as-volume-chain");
+        l->is_thin = storaged_config_get_bool(config, "thin");
+        l->thin_step = (thin_step ? strtoull(thin_step, NULL, 10) : THIN_STEP_DEFAULT_MIB) * MIB;
         l->is_shared = storaged_config_get_bool(config, "shared");
         l->is_saferemove = storaged_config_get_bool(config, "saferemove");
         l->saferemove_bps = rate ? parse_rate(rate) : 0;
@@ -306,6 +310,16 @@ static const struct storaged_property properties[] = {
         { .name = "shared" },
         { .name = "snapshot-as-volume-chain" },
         { .name = "tagged_only" },
+        { .name = "thin",
+          .type = STORAGED_PROPERTY_BOOLEAN,
+          .dflt = "0",
+          .description = "New disks are qcow2 images on logical volumes that start small and grow with their data." },
+        { .name = "thin-step",
+          .type = STORAGED_PROPERTY_INTEGER,
+          .min = 8,
+          .max = 65536,
+          .dflt = "1024",
+          .description = "The least by which a thin disk grows, in MiB. A new disk has twice as much." },
         { 0 },
 };
 

@@ -15,6 +15,7 @@
 #include "common/qemu-img.h"
 #include "common-lvm/dm.h"
 #include "lvm/chain.h"
+#include "lvm/thin.h"
 #include "common-lvm/unfinished.h"
 
 int lvm_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, struct storaged_error *err)
@@ -89,8 +90,12 @@ int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volna
                 r = lvm_before(l, "alloc.before", err);
         if (r < 0)
                 return r;
-        r = is_qcow2 ? unfinished_make(l, name, spec->vmid, spec->bytes, name, err)
-                     : lvm_make(l, name, spec->vmid, spec->bytes, err);
+        if (!is_qcow2)
+                r = lvm_make(l, name, spec->vmid, spec->bytes, err);
+        else if (l->is_thin)
+                r = thin_make(l, name, spec->vmid, spec->bytes, name, 2 * l->thin_step, err);
+        else
+                r = unfinished_make(l, name, spec->vmid, spec->bytes, name, err);
         vg_forget(&l->state);
         if (r < 0)
                 return r;
@@ -201,6 +206,9 @@ int lvm_extend(Lvm *l, const VgLv *lv, uint64_t bytes, struct storaged_error *er
 
         if (lv->bytes >= bytes)
                 return 0;
+        r = thin_spare_reserve(l, lv->name, bytes - lv->bytes, err);
+        if (r < 0)
+                return r;
         r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y -L %llub %s/%s", (unsigned long long) bytes, l->vg,
                     lv->name);
         vg_forget(&l->state);
@@ -228,7 +236,7 @@ int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *
                 r = find_chain(l, vol, &all, err);
         if (r == 0)
                 r = lvm_before(l, "resize.before", err);
-        if (r == 0)
+        if (r == 0 && !thin_is(lv))
                 r = lvm_extend(l, lv, lv_bytes, err);
         if (r == 0)
                 r = lvm_fault(l, "resize.extended", err);

@@ -18,6 +18,7 @@
 #define QCOW2_EXTENSIONS_MAX 1024
 #define QCOW2_L1_MAX (32u << 20)
 #define QCOW2_REFTABLE_MAX (8u << 20)
+#define QCOW2_EMPTY_BLOCKS_MAX 64
 #define QCOW2_SNAP_HEAD 40
 #define QCOW2_SNAP_EXTRA_MAX 1024u
 #define QCOW2_SNAP_TABLE_MAX (1024ull * 65536)
@@ -81,18 +82,22 @@ typedef struct Head {
         size_t n;
 } Head;
 
+static int read_all(ImageReadFn read, void *userdata, void *buf, size_t n, uint64_t offset)
+{
+        ssize_t k = read(userdata, buf, n, offset);
+
+        if (k < 0)
+                return (int) k;
+        return (size_t) k == n ? 0 : -EBADMSG;
+}
+
 static int head_copy(const Head *h, void *buf, size_t n, uint64_t offset)
 {
-        ssize_t k;
-
         if (offset <= h->n && n <= h->n - offset) {
                 memcpy(buf, h->data + offset, n);
                 return 0;
         }
-        k = h->read(h->userdata, buf, n, offset);
-        if (k < 0)
-                return (int) k;
-        return (size_t) k == n ? 0 : -EBADMSG;
+        return read_all(h->read, h->userdata, buf, n, offset);
 }
 
 /* The header extensions. As in QEMU, they end where the backing file's name begins, or with the first cluster. */
@@ -254,5 +259,65 @@ int image_qcow2_snapshots(ImageReadFn read, void *userdata, ImageSnapshotFn fn, 
                 if (r != 0)
                         return r;
         }
+        return 0;
+}
+
+/* The offset just after the last byte of a range that is not zero; 0: there is none. */
+static int find_last_set(ImageReadFn read, void *userdata, uint64_t begin, uint64_t n, uint64_t *ret)
+{
+        uint8_t part[QCOW2_HEAD];
+
+        while (n > 0) {
+                size_t k = n < sizeof(part) ? (size_t) n : sizeof(part);
+                int r = read_all(read, userdata, part, k, begin + n - k);
+
+                if (r < 0)
+                        return r;
+                for (; k > 0 && part[k - 1] == 0; k--)
+                        n--;
+                if (k > 0)
+                        break;
+        }
+        *ret = n;
+        return 0;
+}
+
+int image_qcow2_end(ImageReadFn read, void *userdata, uint64_t *ret)
+{
+        uint8_t header[104];
+        uint64_t cluster, table, n_entries, used = 0;
+        uint32_t order;
+        ImageInfo info;
+        int r = read_all(read, userdata, header, sizeof(header), 0);
+
+        if (r < 0)
+                return r;
+        order = be32(header + 4) == 3 ? be32(header + 96) : 4; /* a reference count has 2^order bits */
+        if (be32(header) != QCOW2_MAGIC || be32(header + 20) < 9 || be32(header + 20) > 21 || order > 6 ||
+            check_tables(header, be32(header + 20), &info) < 0)
+                return -EBADMSG;
+        cluster = 1ull << be32(header + 20);
+        table = be64(header + 48);
+        n_entries = be32(header + 56) * cluster / 8;
+        /* Each block is counted in itself or in a neighbour, so only a few at the end can be empty. */
+        for (unsigned i = 0; used == 0; i++) {
+                uint8_t entry[8];
+
+                r = find_last_set(read, userdata, table, n_entries * 8, &used);
+                if (r < 0 || used == 0 || i == QCOW2_EMPTY_BLOCKS_MAX)
+                        return r ?: -EBADMSG;
+                n_entries = (used - 1) / 8;
+                r = read_all(read, userdata, entry, sizeof(entry), table + n_entries * 8);
+                if (r == 0)
+                        r = table_end(be64(entry), cluster, cluster)
+                                    ? find_last_set(read, userdata, be64(entry), cluster, &used)
+                                    : -EBADMSG;
+                if (r < 0)
+                        return r;
+        }
+        used = (((n_entries * cluster + used) * 8 - 1) >> order) + 1;
+        if (used > INT64_MAX / cluster)
+                return -EBADMSG;
+        *ret = used * cluster;
         return 0;
 }

@@ -45,6 +45,8 @@ typedef int (*ImageExtentFn)(void *userdata, const char *name);
 /* 0; -EBADMSG: not a valid image of that format; else the error of `read`. */
 int image_qcow2_read(ImageReadFn read, void *userdata, ImageInfo *ret);
 int image_vmdk_read(ImageReadFn read, void *userdata, ImageInfo *ret);
+/* Where the last cluster in use ends, according to the reference counts. */
+int image_qcow2_end(ImageReadFn read, void *userdata, uint64_t *ret);
 /* For a VMDK with `has_extents`: passes the name of each extent's file to `fn`, as it is in the descriptor. */
 int image_vmdk_extents(ImageReadFn read, void *userdata, ImageExtentFn fn, void *fn_userdata);
 /* Passes each entry of the snapshot table to `fn`; -EBADMSG at the first invalid one. */

@@ -62,8 +62,12 @@ static void check(int r, const ImageInfo *info)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
         Input in = { .data = data, .n = n, .read_max = READ_MAX };
+        uint64_t end = 0;
         ImageInfo info;
 
+        if (image_qcow2_end(read_input, &in, &end) == 0 && (end == 0 || end > INT64_MAX))
+                abort();
+        in.n_reads = 0;
         check(image_qcow2_read(read_input, &in, &info), &info);
         check(image_vmdk_read(read_input, &in, &info), &info);
         check(image_probe(read_input, &in, &info), &info);

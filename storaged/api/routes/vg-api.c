@@ -52,7 +52,7 @@ static const char *get_or(const Request *r, const char *name, const char *dflt)
 
 static json_object *plan_of(const Request *r, const char *wwid)
 {
-        static const char *const keys[] = { "content", "nodes", "saferemove", "snapshot-as-volume-chain" };
+        static const char *const keys[] = { "content", "nodes", "saferemove", "snapshot-as-volume-chain", "thin" };
         AUTO_JSON *plan = json_object_new_object();
         json_object *properties = json_ensure(plan, "properties", json_object_new_object);
         const char *vg = request_get(r, "vgname");
@@ -156,6 +156,7 @@ static const ParamSpec setup_params[] = {
         { .name = "nodes", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Nodes that use it. Default: all." },
         { .name = "saferemove", .type = PARAM_BOOLEAN, .description = "Overwrite volumes that are removed." },
         { .name = "snapshot-as-volume-chain", .type = PARAM_BOOLEAN, .description = "Allow snapshots, with qcow2." },
+        { .name = "thin", .type = PARAM_BOOLEAN, .description = "New disks start small, and grow with their data." },
         { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only check all fields and each node." },
         { 0 },
 };

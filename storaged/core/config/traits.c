@@ -43,9 +43,14 @@ const char *storage_get_server(const StorageConfig *s)
         return last ? storage_config_get(s, last + 1) : NULL;
 }
 
+bool storage_is_thin(const StorageConfig *s)
+{
+        return storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY) && str_eq(storage_config_get(s, "thin"), "1");
+}
+
 bool storage_has_chains(const StorageConfig *s)
 {
-        return s && str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1");
+        return s && (str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1") || storage_is_thin(s));
 }
 
 bool storage_can_hold_snapshots(const StorageConfig *s)

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The metadata does not say which guests run on other nodes, so each thin disk that can still grow counts. */
+#include "common-lvm/reserve.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "base/str.h"
+
+#define RESERVE_PERCENT_MAX 5
+
+uint64_t lvm_round_up(const Lvm *l, uint64_t bytes)
+{
+        return l->state.extent ? roundup(bytes, l->state.extent) : bytes;
+}
+
+uint64_t thin_limit(const Lvm *l, const VgLv *lv)
+{
+        const char *tag = strstr(lv->tags, LVM_SIZE_TAG);
+
+        if (!tag || !thin_is(lv))
+                return lv->bytes;
+        return MAX(lv->bytes, lvm_round_up(l, lvm_qcow2_bytes(strtoull(tag + strlen(LVM_SIZE_TAG), NULL, 10))));
+}
+
+uint64_t thin_reserve(const Lvm *l)
+{
+        uint64_t sum = 0;
+
+        for (const VgLv *lv = l->state.lvs; lv && lv < l->state.lvs + l->state.n_lvs; lv++)
+                if (str_skip(lv->name, "vm-"))
+                        sum += MIN(l->thin_step, thin_limit(l, lv) - lv->bytes);
+        return MIN(sum, l->state.bytes / 100 * RESERVE_PERCENT_MAX);
+}
+
+int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
+{
+        uint64_t reserve = thin_reserve(l), needed = lvm_round_up(l, bytes);
+
+        if (needed > l->state.free || l->state.free - needed >= reserve) /* LVM refuses the former */
+                return 0;
+        return error_set(err, -ENOSPC,
+                         "storage \"%s\": volume %s needs %" PRIu64 " MiB, but of the %" PRIu64
+                         " MiB that are free in volume group \"%s\", %" PRIu64
+                         " MiB are reserved for running guests with thin disks; free volumes, or extend the group",
+                         l->storage, name, needed >> 20, l->state.free >> 20, l->vg, MIN(reserve, l->state.free) >> 20);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The free space that a volume group keeps for the growth of its thin disks. */
+#include "common-lvm/store.h"
+
+#define THIN_TAG "storaged-thin" /* the LV has a qcow2 image, and grows with it */
+
+static inline bool thin_is(const VgLv *lv)
+{
+        return vg_has_tag(lv->tags, THIN_TAG);
+}
+/* The size at which the LV holds the full image, and stops growing. Its present size if it is not thin. */
+uint64_t thin_limit(const Lvm *l, const VgLv *lv);
+/* The free bytes that only running guests may take. */
+uint64_t thin_reserve(const Lvm *l);
+/* -ENOSPC if `bytes` more for the LV `name` would fit only by taking from the reserve. */
+int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
+/* Rounds up to whole extents. */
+uint64_t lvm_round_up(const Lvm *l, uint64_t bytes);

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A guest may be waiting for this, so the usual case is one lvextend and no report, which would take as long again.
+ * That is safe because sizes are absolute and lvextend never reduces. Whatever goes wrong with it is tried once more
+ * with the current metadata.
+ */
+#include "lvm/grow.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/param.h>
+#include <sys/sysmacros.h>
+
+#include "common-lvm/disk.h"
+#include "lvm/thin.h"
+#include "wire/json-rows.h"
+
+#define PLENTY 8 /* times the extension: with that much free in the last report, no new one is needed */
+
+const struct storaged_property grow_params[] = {
+        { .name = "volume",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The volume's name." },
+        { .name = "size",
+          .type = STORAGED_PROPERTY_INTEGER,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .max = INT64_MAX / 2,
+          .description = "The size that its logical volume should have, in bytes." },
+        { .name = "uuid", .type = STORAGED_PROPERTY_STRING, .description = "The UUID that its device must have." },
+        { .name = "for-guest", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Use the reserve if necessary." },
+        { .name = "shared", .type = STORAGED_PROPERTY_BOOLEAN, .description = "The volume is being migrated." },
+        { .name = "unlocked",
+          .type = STORAGED_PROPERTY_BOOLEAN,
+          .description = "The caller lacks the storage's lock." },
+        { 0 },
+};
+
+typedef struct Listing {
+        Lvm *l;
+        json_object *disks;
+} Listing;
+
+/* The thin LV that has this name and this device, as of the last report; or NULL. */
+static const VgLv *find_thin(const Lvm *l, const char *name, const DmDevice *d)
+{
+        const VgLv *lv = vg_find(&l->state, name);
+        const char *uuid;
+
+        if (!lv || !thin_is(lv) || !d->exists || d->is_error || !dm_is_of_vg(d, l->state.uuid, &uuid))
+                return NULL;
+        return vg_find_uuid(&l->state, uuid) == lv ? lv : NULL;
+}
+
+/* The other node of a migration has extended it, or an lvextend was killed. */
+static bool is_behind(const VgLv *lv, const DmDevice *d)
+{
+        return d->bytes < lv->bytes || d->is_suspended;
+}
+
+static int add_disk(void *userdata, const char *name, const DmDevice *d)
+{
+        const Listing *list = userdata;
+        const VgLv *lv = str_skip(name, "vm-") ? find_thin(list->l, name, d) : NULL;
+        json_object *row = lv ? json_push_object(list->disks) : NULL;
+
+        if (lv && (json_add_string(row, "volume", name) < 0 || json_add_string(row, "uuid", d->uuid) < 0 ||
+                   json_add_uint(row, "device", makedev(d->major, d->minor)) < 0 ||
+                   json_add_bool01(row, "behind", is_behind(lv, d)) < 0 || json_add_uint(row, "size", d->bytes) < 0 ||
+                   json_add_uint(row, "limit", thin_limit(list->l, lv)) < 0))
+                return -ENOMEM;
+        return 0;
+}
+
+int grow_list(Lvm *l, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = json_object_new_object();
+        Listing list = { l, json_ensure(answer, "disks", json_object_new_array) };
+        int r = vg_reload(&l->state, &l->cmd, l->vg, err);
+
+        if (r == 0)
+                r = json_add_uint(answer, "step", l->thin_step)
+                            ?: json_add_bool01(answer, "locks", vg_is_shared(&l->state));
+        if (r == 0)
+                r = dm_each(l->vg, l->state.uuid, add_disk, &list, err);
+        if (r == 0)
+                *ret = TAKE(answer);
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}
+
+static int answer_with(const char *key, uint64_t value, json_object **ret, struct storaged_error *err)
+{
+        *ret = json_object_new_object();
+        return json_add_uint(*ret, key, value) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+int grow_measure(Lvm *l, const char *volume, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        uint64_t end = 0;
+        int r = l->host->parse_volname(l->host->handle, volume ?: "", &vol, err) ?: thin_end(l, vol.name, &end, err);
+
+        return r < 0 ? r : answer_with("end", end, ret, err);
+}
+
+/* --- extending */
+
+typedef struct Growth {
+        Lvm *l;
+        const char *name;
+        DmDevice device;
+        uint64_t bytes;
+        bool is_for_guest, is_shared, is_unlocked;
+} Growth;
+
+uint64_t grow_share(uint64_t wanted, uint64_t free_bytes, uint64_t least)
+{
+        return MIN(MIN(wanted, free_bytes), MAX(free_bytes / 4, least));
+}
+
+static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
+{
+        Lvm *l = g->l;
+        int r = lvm_before(l, "thin.locked", err);
+
+        if (r < 0)
+                return r;
+        /* LVM's own refresh of the other node does not work, so the daemon does that. */
+        r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y %s -L %" PRIu64 "b %s/%s",
+                    g->is_shared && vg_is_shared(&l->state) ? "--lockopt shupdate,norefresh" : "", bytes, l->vg,
+                    g->name);
+        vg_forget(&l->state);
+        if (r < 0 && strstr(err->text, "incompatible mode"))
+                return error_set(err, -EUSERS, "volume %s:%s can't grow while its lock is shared", l->storage, g->name);
+        return r < 0 ? r : lvm_fault(l, "thin.extended", err);
+}
+
+/* An array's snapshot may have got the name of one of the group's devices. */
+static bool has_same_luns(const Vg *v)
+{
+        for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++) {
+                char lun[WWID_SIZE];
+
+                disk_get_lun(pv->device, lun);
+                if (!str_eq(lun, pv->lun))
+                        return false;
+        }
+        return true;
+}
+
+/* -EAGAIN: the last report is not enough to go by. */
+static int extend_at_once(const Growth *g, struct storaged_error *err)
+{
+        Lvm *l = g->l;
+        const VgLv *lv = find_thin(l, g->name, &g->device);
+        uint64_t bytes = lv ? lvm_round_up(l, MIN(g->bytes, thin_limit(l, lv))) : 0;
+
+        if (!g->is_for_guest || g->is_shared || g->device.is_suspended || bytes <= g->device.bytes ||
+            l->state.free / PLENTY < bytes - g->device.bytes || !has_same_luns(&l->state))
+                return -EAGAIN;
+        l->state.free -= bytes - g->device.bytes;
+        return extend(g, bytes, err);
+}
+
+static int extend_by_report(const Growth *g, struct storaged_error *err)
+{
+        Lvm *l = g->l;
+        int r = vg_reload(&l->state, &l->cmd, l->vg, err);
+        const VgLv *lv = vg_find(&l->state, g->name);
+        uint64_t bytes;
+
+        if (r < 0 || (lv && !thin_is(lv)))
+                return r;
+        if (!find_thin(l, g->name, &g->device))
+                return error_set(err, -ESTALE, "the device of volume %s:%s on node %s is cut off or outdated",
+                                 l->storage, g->name, l->host->node);
+        bytes = lvm_round_up(l, MIN(g->bytes, thin_limit(l, lv)));
+        if (is_behind(lv, &g->device)) {
+                if (g->is_unlocked)
+                        return error_set(err, -EUSERS, "volume %s:%s may be migrating", l->storage, g->name);
+                r = lvm_fault(l, "thin.refresh", err)
+                            ?: lvm_cmd(&l->cmd, "refresh a volume's table", err, "lvchange --refresh %s/%s", l->vg,
+                                       g->name);
+                if (r < 0 || g->is_for_guest)
+                        return r;
+        }
+        if (bytes <= lv->bytes)
+                return 0;
+        if (!g->is_for_guest)
+                return thin_spare_reserve(l, g->name, bytes - lv->bytes, err) ?: extend(g, bytes, err);
+        if (l->state.free == 0)
+                return error_set(err, -ENOSPC, "volume group \"%s\" is full", l->vg);
+        return extend(g, lv->bytes + lvm_round_up(l, grow_share(bytes - lv->bytes, l->state.free, l->thin_step / 4)),
+                      err);
+}
+
+int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        const char *uuid = storaged_config_get(args, "uuid");
+        Growth g = { .l = l,
+                     .name = vol.name,
+                     .bytes = strtoull(storaged_config_get(args, "size") ?: "", NULL, 10),
+                     .is_for_guest = storaged_config_get_bool(args, "for-guest"),
+                     .is_shared = storaged_config_get_bool(args, "shared"),
+                     .is_unlocked = storaged_config_get_bool(args, "unlocked") };
+        int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err)
+                        ?: dm_lookup(l->vg, g.name, &g.device, err);
+
+        if (r < 0)
+                return r;
+        if (!g.device.exists || (uuid && !str_eq(uuid, g.device.uuid)))
+                return error_set(err, -ESTALE, "volume %s:%s is no longer active on node %s", l->storage, g.name,
+                                 l->host->node);
+        r = extend_at_once(&g, err);
+        if (r < 0 && r != -EUSERS)
+                r = extend_by_report(&g, err);
+        if (r == 0)
+                r = dm_lookup(l->vg, g.name, &g.device, err);
+        return r < 0 ? r : answer_with("size", g.device.bytes, ret, err);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The actions with which the daemon watches and grows thin disks (core/thin). */
+#include "lvm/lvm.h"
+
+extern const struct storaged_property grow_params[];
+
+/* {"step", "locks", "disks": [{"volume", "uuid", "device", "size", "limit", "behind"}]}: those that are active on this
+ * node. */
+int grow_list(Lvm *l, json_object **ret, STORAGED_ERR);
+/* {"end"} of the image. */
+int grow_measure(Lvm *l, const char *volume, json_object **ret, STORAGED_ERR);
+/*
+ * {"size"} of the device afterwards, which is less than asked for if space is short. -ENOSPC: there is none at all;
+ * -EUSERS: the volume may be migrating, so take the storage's lock.
+ */
+int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
+/* Pure. How much of `wanted` one guest gets: at most a quarter of what is free, so that the others get some, too. */
+uint64_t grow_share(uint64_t wanted, uint64_t free_bytes, uint64_t least);

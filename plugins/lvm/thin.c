@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Sizes are absolute, so each change can be repeated after a crash, and LVM's metadata is the only record. */
+#include "lvm/thin.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "common-lvm/unfinished.h"
+#include "lvm/links.h"
+#include "wire/json.h"
+
+#define CHECK_LEAKS 3 /* exit status of qemu-img check: clusters are lost, as after a crash, but no data is */
+
+int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, uint64_t room,
+              struct storaged_error *err)
+{
+        char tag[UNFINISHED_TAG_MAX];
+
+        unfinished_tag(l, tag);
+        return lvm_create(l, name, vmid, MIN(lvm_round_up(l, room), lvm_qcow2_bytes(bytes)), err,
+                          "--addtag %s --addtag " THIN_TAG " --addtag " LVM_SIZE_TAG "%" PRIu64
+                          " --addtag " LVM_CHAIN_TAG "%s",
+                          tag, bytes, image_of);
+}
+
+int thin_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
+{
+        char path[PATH_MAX];
+        int r = lvm_device_path(l, name, path, sizeof(path), err);
+
+        if (r < 0)
+                return r;
+        r = links_read_end(path, ret);
+        return r < 0 ? error_set(err, r, "cannot read the qcow2 image in %s: %s", path, strerror(-r)) : 0;
+}
+
+/* Also finds an LV that is unfinished. */
+static int find_current(Lvm *l, const char *name, const VgLv **ret, struct storaged_error *err)
+{
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+
+        if (r < 0)
+                return r;
+        *ret = vg_find(&l->state, name);
+        return *ret ? 0 : lvm_find(l, name, ret, err);
+}
+
+int thin_need(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
+{
+        const VgLv *lv = NULL;
+        int r = find_current(l, name, &lv, err);
+
+        if (r == 0)
+                r = lvm_extend(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err);
+        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+}
+
+/* Unlike thin_end(), this does not trust the reference counts: it compares them with all tables. */
+static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
+{
+        char image[2 * LVM_NAME_MAX + 128];
+        const char *const argv[] = { "qemu-img", "check", "-U", "-T", "none", "--output=json", image, NULL };
+        const struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1 };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        AUTO_JSON *report = NULL;
+        int r;
+
+        (void) snprintf(image, sizeof(image),
+                        "json:{\"driver\":\"qcow2\",\"backing\":null,"
+                        "\"file\":{\"driver\":\"host_device\",\"filename\":\"/dev/%s/%s\"}}",
+                        l->vg, name);
+        r = l->host->proc_run(l->host->handle, &proc, &result, err);
+        if (r < 0)
+                return r;
+        if (result.out && (result.status == 0 || result.status == CHECK_LEAKS))
+                report = json_tokener_parse(result.out);
+        free(result.out);
+        if (json_get_uint(report, "image-end-offset", 0) == 0)
+                return error_set(err, -EIO, "volume %s:%s keeps its size, because `qemu-img check` fails on it: %s",
+                                 l->storage, name, result.last_error);
+        *ret = json_get_uint(report, "image-end-offset", 0);
+        return 0;
+}
+
+int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *err)
+{
+        const VgLv *lv = NULL;
+        uint64_t end = 0, counted = 0;
+        int r = find_current(l, name, &lv, err);
+
+        if (r < 0 || !thin_is(lv))
+                return r;
+        r = thin_end(l, name, &counted, err);
+        if (r < 0 || lvm_round_up(l, counted + spare) >= lv->bytes)
+                return r;
+        r = check_end(l, name, &end, err);
+        end = lvm_round_up(l, MAX(end, counted) + spare);
+        if (r < 0 || end >= lv->bytes)
+                return r;
+        r = lvm_before(l, "thin.trim", err);
+        if (r == 0)
+                r = lvm_cmd(&l->cmd, "reduce a volume", err, "lvreduce -y -f -L %" PRIu64 "b %s/%s", end, l->vg, name);
+        vg_forget(&l->state);
+        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+}

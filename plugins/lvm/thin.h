@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Thin layers: qcow2 images on LVs that are only as large as their data, plus some room. */
+#include "common-lvm/reserve.h"
+#include "lvm/lvm.h"
+
+#define THIN_STEP_DEFAULT_MIB 1024
+
+/*
+ * Like unfinished_make() for an image of `bytes`, but the LV is thin, and has only `room` bytes or its limit.
+ * A new disk gets 2 * l->thin_step, an overlay l->thin_step.
+ */
+int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, uint64_t room,
+              STORAGED_ERR);
+
+/* For the following, the LV is active here, exclusively if it changes. Those that change it refresh l->state. */
+
+/* Where its last cluster in use ends. Exact if nobody writes to it; else QEMU may have more in its cache. */
+int thin_end(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
+/* Extends it to `bytes`, or to its limit, without touching the reserve. Does nothing if it is not thin. */
+int thin_need(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
+/*
+ * Reduces it to the end of its image plus `spare`. The caller makes sure that nobody writes to it. Does nothing if it
+ * is not thin; -EIO if the image is damaged.
+ */
+int thin_trim(Lvm *l, const char *name, uint64_t spare, STORAGED_ERR);

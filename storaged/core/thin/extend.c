@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * QEMU reads the size of a device when a guest arrives. Whatever the guest has written beyond that size then reads as
+ * zeroes, without an error. So during a migration the target extends the volume, and the source follows only after
+ * that has succeeded. The storage's lock keeps a target from joining in between.
+ *
+ * Outside a migration, lvmlockd's locks are enough. They also tell us of one: LVM refuses to extend a shared volume.
+ */
+#include "core/thin/extend.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/guest/records.h"
+#include "core/storage/action.h"
+#include "core/storage/call-lock.h"
+#include "core/storage/storage.h"
+#include "core/thin/thin.h"
+#include "wire/json-rows.h"
+
+#define ACTION_GROW "thin-grow"
+#define TIMEOUT_USEC (300 * USEC_PER_SEC)
+#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+#define LOCK_WAIT_SHORT_USEC (5 * USEC_PER_SEC) /* other disks, which need no lock, are waiting behind this one */
+
+static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
+{
+        (void) userdata, (void) w;
+        log_debug("%s", why->text); /* the next call replaces it */
+}
+
+static int on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
+{
+        const ClusterLock *lock = ((const JobCall *) userdata)->place;
+
+        (void) question;
+        return lock ? cluster_lock_check(lock, err) ?: cluster_lock_identify(lock, ret) : 0;
+}
+
+static int start_worker(Core *c, const ThinCall *call, struct storaged_error *err)
+{
+        /* Also one that is disabled: its guests may still run. */
+        const StorageConfig *s = config_find(c->config, call->storage);
+        AUTO_JSON *start = s ? storage_start_args(c, s) : NULL;
+
+        if (!start)
+                return s ? error_oom(err) : error_set(err, -ENOENT, "storage '%s' does not exist", call->storage);
+        *call->worker = worker_free(*call->worker);
+        return worker_new(c->workers,
+                          &(WorkerSpec) { .plugin_path = s->type->plugin_path,
+                                          .label = s->id,
+                                          .is_essential = true,
+                                          .start = start,
+                                          .gone = on_gone },
+                          call->worker, err);
+}
+
+static enum job_stop kill_at_end(void *data, bool is_end)
+{
+        Worker **w = data;
+
+        if (!is_end)
+                return JOB_STOP_FOLLOW;
+        *w = worker_free(*w);
+        return JOB_STOP_OVER;
+}
+
+static int act_here(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
+                    struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        json_object *params = json_ensure(args, "params", json_object_new_object);
+        WorkerCall request = { .op = "act",
+                               .args = args,
+                               .fd = -1,
+                               .timeout_usec = TIMEOUT_USEC,
+                               .done = job_call_on_body,
+                               .ask = on_ask };
+        int r = json_add_string(args, "action", a->action);
+        JobCall *wait;
+
+        for (const struct storaged_pair *p = a->args; r >= 0 && p->key; p++)
+                r = json_add_string(params, p->key, p->value);
+        if (r < 0)
+                return error_oom(err);
+        if ((!*call->worker || !worker_is_idle(*call->worker)) && start_worker(job_get_core(j), call, err) < 0)
+                return err->code;
+        request.userdata = wait = job_call_new(j, err, "running '%s' on storage '%s'", a->action, call->storage);
+        if (!wait)
+                return err->code;
+        wait->place = lock;
+        if (worker_call(*call->worker, &request, err) < 0)
+                job_call_done(wait, NULL, err);
+        return job_call_wait(wait, kill_at_end, call->worker, ret, err);
+}
+
+int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object **ret, struct storaged_error *err)
+{
+        return act_here(j, call, &(JobAction) { .action = action, .args = { { "volume", call->volname } } }, NULL, ret,
+                        err);
+}
+
+typedef struct Extension {
+        const ThinCall *call;
+        ClusterLock *lock; /* or NULL */
+        bool is_shared;
+        uint64_t bytes; /* wanted; after each node, what that one has */
+} Extension;
+
+static int extend_on(Job *j, Extension *e, const char *node, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, e->call->storage);
+        AUTO(answers_deinit) Answers answers = { 0 };
+        AUTO_JSON *own = NULL;
+        char size[24];
+        const JobAction action = { .type = s ? s->type->name : "",
+                                   .action = ACTION_GROW,
+                                   .node = node,
+                                   .storage = e->call->storage,
+                                   .args = { { "volume", e->call->volname },
+                                             { "size", size },
+                                             { "uuid", e->call->uuid },
+                                             { "unlocked", e->lock ? NULL : "1" },
+                                             { "for-guest", e->call->is_for_guest ? "1" : NULL },
+                                             { "shared", e->is_shared ? "1" : NULL } } };
+        int r;
+
+        (void) snprintf(size, sizeof(size), "%" PRIu64, e->bytes);
+        r = str_eq(node, c->node) ? act_here(j, e->call, &action, e->lock, &own, err)
+                                  : job_act(j, &action, &answers, err);
+        if (r < 0)
+                return r;
+        e->bytes = json_get_uint(answers.n > 0 ? answers.items[0].data : own, "size", 0);
+        return e->bytes > 0 ? 0 : error_set(err, -EPROTO, "node %s did not report the new size", node);
+}
+
+/* -ENOLCK: a guest's volume has no lease under this storage's id, so we can't know who else has it. */
+static int extend_under_lock(Job *j, Extension *e, const char *storage, struct storaged_error *err)
+{
+        const ThinCall *call = e->call;
+        const char *here = job_get_core(j)->node;
+        uint64_t wait_usec = call->has_locks ? LOCK_WAIT_SHORT_USEC : LOCK_WAIT_USEC;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) VolumeRecords *v = NULL;
+        AUTO(freep) char *volid = NULL;
+        int r = str_printf(&volid, "%s:%s", storage, call->volname) < 0 ? error_oom(err) : 0;
+
+        r = r ?: job_lock_storage(j, storage, wait_usec, &lock, err);
+        r = r ?: job_lock_group(j, storage, &lock, wait_usec, err);
+        r = r ?: job_read_records(j, volid, &v, err);
+        if (r < 0)
+                return r;
+        if (!lease_is_held(&v->lease) && !v->is_local && call->is_for_guest)
+                return error_set(err, -ENOLCK, "this node has no lease of volume '%s': run `pvesm activate`", volid);
+        if (lease_is_held(&v->lease) && !lease_holds(&v->lease, here))
+                return lease_refuse(&v->lease, err);
+        e->lock = lock;
+        e->is_shared = lease_is_held(&v->lease) && (call->has_locks || v->ticket.state != TICKET_NONE);
+        if (lease_is_shared(&v->lease) && !str_eq(v->lease.partner, here))
+                r = extend_on(j, e, v->lease.partner, err);
+        if (r >= 0)
+                (void) fault_point("thin.target-extended");
+        r = r ?: extend_on(j, e, here, err);
+        e->lock = NULL;
+        return r;
+}
+
+/* The guest may know the volume by another storage on the same group. */
+static int extend_under_other_lock(Job *j, Extension *e, struct storaged_error *err)
+{
+        const Config *config = job_get_core(j)->config;
+        const StorageConfig *own = config_find(config, e->call->storage);
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        int r = -ENOLCK;
+
+        for (size_t i = 0; own && i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+
+                if (s != own && s->is_shared && storage_overlaps(own, s) && strlist_adds(&ids, s->id) < 0)
+                        return error_oom(err);
+        }
+        for (size_t i = 0; r == -ENOLCK && i < ids.n; i++)
+                r = extend_under_lock(j, e, ids.items[i], err);
+        return r;
+}
+
+int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Extension e = { .call = call, .bytes = bytes };
+        int r = call->has_locks ? membership_check_quorum(c->members, err) ?: extend_on(j, &e, c->node, err) : -EUSERS;
+
+        if (r == -EUSERS)
+                r = extend_under_lock(j, &e, call->storage, err);
+        if (r == -ENOLCK)
+                r = extend_under_other_lock(j, &e, err);
+        if (r < 0)
+                return r;
+        storage_touch(c, call->storage);
+        *ret = e.bytes;
+        return 0;
+}
+
+int job_thin_grow(Job *j, const char *volid, uint64_t bytes, struct storaged_error *err)
+{
+        AUTO(worker_freep) Worker *worker = NULL;
+        char storage[STORAGE_ID_MAX];
+        ThinCall call = { .worker = &worker, .storage = storage };
+        int r = volid_split(volid, storage, &call.volname, err);
+        const StorageConfig *s = r < 0 ? NULL : core_find_usable(job_get_core(j), storage, err);
+
+        if (!s)
+                return err->code;
+        return type_find_action(s->type, ACTION_GROW) ? job_thin_extend(j, &call, bytes, &bytes, err) : 0;
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Extends one thin volume, on all nodes that have it active. */
+#include "core/job/job.h"
+#include "host/worker.h"
+
+#define THIN_ACTION_LIST "thin-list"
+
+/* Everything is borrowed, and must outlive the waits. */
+typedef struct ThinCall {
+        Worker **worker; /* of the caller's own, so that growth waits for no other call; started if it is NULL */
+        const char *storage, *volname;
+        const char *uuid; /* of its device; or NULL */
+        bool is_for_guest;
+        bool has_locks; /* the storage has its own, so the cluster's lock is needed only during a migration */
+} ThinCall;
+
+/* An action that only reads. `volname` may be NULL. */
+int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object **ret, struct storaged_error *err);
+/* *ret: the size of this node's device afterwards. For a guest that may be less than `bytes`. */
+int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret, struct storaged_error *err);
