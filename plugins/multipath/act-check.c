@@ -13,8 +13,8 @@
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
 #include "multipath/scsi.h"
-#include "multipath/sysfs.h"
-#include "multipath/work.h"
+#include "common/sysfs.h"
+#include "common/work.h"
 
 #define RESCAN_DEADLINE_MS 15000
 #define RESIZE_TRIES 24 /* multipathd answers "timeout" while it reads its configuration */

@@ -20,7 +20,7 @@
 #include "base/str.h"
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
-#include "multipath/work.h"
+#include "common/work.h"
 #include "multipath/writers.h"
 
 #define TOOL_DEADLINE_MS 15000

@@ -20,8 +20,8 @@
 #include "multipath/daemon.h"
 #include "multipath/empty-maps.h"
 #include "multipath/scsi.h"
-#include "multipath/sysfs.h"
-#include "multipath/work.h"
+#include "common/sysfs.h"
+#include "common/work.h"
 
 #define SCAN_DEADLINE_MS 25000
 #define SETTLE_MS 20000

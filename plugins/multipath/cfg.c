@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "multipath/vpd.h"
+#include "common/vpd.h"
 
 enum { IN_DEFAULTS = 1, IN_WWID = 2 };
 

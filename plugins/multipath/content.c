@@ -18,7 +18,7 @@
 
 #include <storaged/cleanup.h>
 
-#include "multipath/work.h"
+#include "common/work.h"
 
 #define PROBES_AT_ONCE 8
 #define PROBE_DEADLINE_MS 4000u

@@ -14,7 +14,7 @@
 
 #include <storaged/cleanup.h>
 
-#include "multipath/work.h"
+#include "common/work.h"
 
 #define LIBRARY "libmpathcmd.so.0"
 #define SETTLE_ASK_MS 4000

@@ -13,7 +13,7 @@
 
 #include "multipath/daemon.h"
 #include "multipath/kmaps.h"
-#include "multipath/work.h"
+#include "common/work.h"
 #include "wire/json-rows.h"
 
 #define CLOSE_WAIT_MS 15000

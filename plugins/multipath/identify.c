@@ -15,7 +15,7 @@
 
 #include <storaged/cleanup.h>
 
-#include "multipath/sysfs.h"
+#include "common/sysfs.h"
 
 #define COMMAND_MS 5000
 #define FORMATS_AT 128u /* offset of the formats, with four bytes each */

@@ -10,7 +10,7 @@
 
 #include "multipath/inventory.h"
 #include "wire/json.h"
-#include "multipath/sysfs.h"
+#include "common/sysfs.h"
 
 typedef struct Ports {
         json_object *rows;

@@ -13,7 +13,7 @@
 
 #include "wire/json.h"
 #include "multipath/lun.h"
-#include "multipath/sysfs.h"
+#include "common/sysfs.h"
 
 typedef struct LunTable {
         Lun *items;

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "multipath/sysfs.h"
+#include "common/sysfs.h"
 
 #define UUID_PREFIX "mpath-"
 

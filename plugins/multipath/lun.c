@@ -10,7 +10,7 @@
 
 #include "wire/json.h"
 #include "multipath/nvme.h"
-#include "multipath/use.h"
+#include "common/use.h"
 
 static const MapPath *map_path_of(const Lun *l, const DiskPath *p)
 {

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "multipath/sysfs.h"
+#include "common/sysfs.h"
 
 bool nvme_may_be_path(const char *name)
 {

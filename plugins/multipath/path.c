@@ -19,7 +19,7 @@
 
 #include "multipath/nvme.h"
 #include "multipath/scsi.h"
-#include "multipath/sysfs.h"
+#include "common/sysfs.h"
 
 #define SECTOR 512u
 

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "multipath/vpd.h"
+#include "common/vpd.h"
 
 typedef struct DiskPath {
         char dev[32];       /* sda, nvme0n1, nvme0c1n1 */

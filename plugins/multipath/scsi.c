@@ -18,8 +18,8 @@
 
 #include "common/scsi-command.h"
 #include "multipath/identify.h"
-#include "multipath/sysfs.h"
-#include "multipath/work.h"
+#include "common/sysfs.h"
+#include "common/work.h"
 
 #define AT_ONCE 32
 #define DEADLINE_MS 8000

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "multipath/vpd.h"
+#include "common/vpd.h"
 
 typedef struct LiveDisk {
         char dev[32];

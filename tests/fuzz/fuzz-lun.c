@@ -10,8 +10,8 @@
 #include "multipath/identify.c"
 #include "multipath/lvmlabel.c"
 #include "multipath/maps.c"
-#include "multipath/sysfs.c"
-#include "multipath/vpd.c"
+#include "common/sysfs.c"
+#include "common/vpd.c"
 
 #include "wire/uevent.h"
 

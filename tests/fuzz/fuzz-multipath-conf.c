@@ -12,7 +12,7 @@
 
 #include "multipath/cfg.c"
 #include "multipath/conf.c"
-#include "multipath/vpd.c"
+#include "common/vpd.c"
 
 #include "core/san/multipath-text.h"
 #include "wire/wwid.h"

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "multipath/act-check.c"
-#include "multipath/sysfs.c"
+#include "common/sysfs.c"
 
 #include "tests/unit/scratch.h"
 

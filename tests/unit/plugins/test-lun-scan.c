@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "multipath/act-scan.c"
-#include "multipath/sysfs.c"
-#include "multipath/vpd.c"
+#include "common/sysfs.c"
+#include "common/vpd.c"
 
 #include "tests/unit/scratch.h"
 

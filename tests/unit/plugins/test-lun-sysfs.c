@@ -18,9 +18,9 @@
 #include "multipath/maps.c"
 #include "multipath/nvme.c"
 #include "multipath/path.c"
-#include "multipath/sysfs.c"
-#include "multipath/use.c"
-#include "multipath/vpd.c"
+#include "common/sysfs.c"
+#include "common/use.c"
+#include "common/vpd.c"
 
 #include "base/fs.h"
 #include "tests/unit/scratch.h"

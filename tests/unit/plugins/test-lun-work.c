@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "multipath/work.c"
+#include "common/work.c"
 
 #include <stdio.h>
 #include <sys/stat.h>

@@ -5,7 +5,7 @@
  * NAA 6, 5 and 2, EUI-64, a SCSI name, T10 vendor, NAA 3, vendor specific (see 55-scsi-sg3_id.rules of sg3-utils; the
  * format is that of `sg_inq --export`). Lengths come from the device, so each is checked.
  */
-#include "multipath/vpd.h"
+#include "common/vpd.h"
 
 #include <ctype.h>
 #include <errno.h>

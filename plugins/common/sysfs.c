@@ -3,7 +3,7 @@
  * Reads sysfs, where each file contains one value, which is read with a single read(2). Entries that vanish meanwhile
  * are skipped. All paths are relative to a descriptor of the tree, so that tests can use a recorded one.
  */
-#include "multipath/sysfs.h"
+#include "common/sysfs.h"
 
 #include <ctype.h>
 #include <dirent.h>

@@ -4,7 +4,7 @@
  * There are partitions of the kernel (sda1, a directory below its disk), and those that kpartx maps on a LUN (UUID
  * "part1-mpath-WWID"), which multipath removes itself.
  */
-#include "multipath/use.h"
+#include "common/use.h"
 
 #include <ctype.h>
 #include <libdevmapper.h>
@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "wire/json.h"
-#include "multipath/sysfs.h"
+#include "common/sysfs.h"
 
 typedef struct Level {
         Use *use;

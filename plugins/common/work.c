@@ -4,7 +4,7 @@
  * can't be interrupted. After its timeout a child gets SIGKILL and is abandoned: it dies when the kernel returns, and
  * is reaped after the worker has exited. Results come over a pipe; a child without a result has failed.
  */
-#include "multipath/work.h"
+#include "common/work.h"
 
 #include <assert.h>
 #include <errno.h>
