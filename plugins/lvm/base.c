@@ -14,8 +14,7 @@
 
 const char *base_wwid(const char *base)
 {
-        const char *volume = strchr(base, ':'), *scsi = volume ? strstr(volume, "scsi-") : NULL;
-        const char *wwid = scsi ? scsi + strlen("scsi-") : volume ? volume + 1 : "";
+        const char *wwid = wwid_in_volid(base);
         size_t n = strlen(wwid);
 
         if (n < 8 || n >= WWID_SIZE)

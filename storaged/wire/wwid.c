@@ -163,6 +163,18 @@ int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_erro
         return 0;
 }
 
+const char *wwid_in_volid(const char *volid)
+{
+        const char *name = strchr(volid, ':');
+        int n = 1;
+
+        if (!name)
+                return "";
+        (void) sscanf(name, ":%*[0-9].%*[0-9].%*[0-9].%n", &n);
+        name += n;
+        return str_skip(name, "scsi-") ?: str_skip(name, "dm-uuid-mpath-") ?: name;
+}
+
 bool wwid_is_same(const char *a, const char *b)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

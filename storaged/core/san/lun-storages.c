@@ -65,12 +65,9 @@ static bool has_group(json_object *lun, const char *vg)
         return false;
 }
 
-/* base: "MULTIPATHSTORE:WWID" */
 static bool is_base(const char *base, const char *wwid)
 {
-        const char *colon = base ? strchr(base, ':') : NULL;
-
-        return colon && wwid && wwid_is_same(colon + 1, wwid);
+        return base && wwid && wwid_is_same(wwid_in_volid(base), wwid);
 }
 
 static int push(json_object *lun, const char *key, const char *storage)

@@ -44,6 +44,7 @@ static void invalid_base_is_refused(void **state)
         (void) state;
         assert_string_equal(base_wwid("san:" LUN), LUN);
         assert_string_equal(base_wwid("iscsi:0.0.1.scsi-" LUN), LUN);
+        assert_string_equal(base_wwid("iscsi:0.0.12.dm-uuid-mpath-" LUN), LUN);
         assert_null(base_wwid("san"));
         assert_null(base_wwid("san:x"));
         assert_null(base_wwid("san:../../etc/passwd"));
