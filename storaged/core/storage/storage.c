@@ -46,7 +46,7 @@ typedef struct StorageRuntime {
         Queue queue;
         bool is_calling, is_activated, is_refreshing;
         bool is_retired;   /* its definition is gone or has changed: ends after the calls that were begun */
-        bool is_lingering; /* retired, but its mount was busy or its server away: the timer tries again */
+        bool is_lingering; /* retired, but it was busy or its server away: the timer tries again */
         bool is_closing;
         bool has_hung;        /* a call has timed out, and the storage has not been active since */
         bool is_repair_tried; /* since the health check was raised */
@@ -603,9 +603,11 @@ static const char *runtime_get_path(const StorageRuntime *rt)
 }
 
 /* By this storage again, or by another one that was defined on its mount. */
-static bool is_mount_in_use(const StorageRuntime *rt)
+static bool is_needed_again(const StorageRuntime *rt)
 {
-        for (size_t i = 0; runtime_get_path(rt) && i < rt->table->items.n; i++) {
+        if (!runtime_get_path(rt))
+                return runtime_find(rt->table, rt->id);
+        for (size_t i = 0; i < rt->table->items.n; i++) {
                 const char *rest = str_skip(runtime_get_path(rt->table->items.items[i]) ?: "", runtime_get_path(rt));
 
                 if (rest && (*rest == '\0' || *rest == '/'))
@@ -620,7 +622,7 @@ static int on_linger_over(sd_event_source *source, uint64_t usec, void *userdata
 
         (void) source, (void) usec;
         rt->is_lingering = false;
-        if (!is_mount_in_use(rt))
+        if (!is_needed_again(rt))
                 runtime_let_go(rt);
         runtime_advance(rt);
         return 0;
@@ -635,7 +637,7 @@ static void on_let_go(void *userdata, const char *body, size_t len, const struct
         if (!err || err->code == -EOPNOTSUPP || err->code == -ECANCELED)
                 return;
         /* An error about the path: the mount is not ours. */
-        if (!rt->is_closing && runtime_get_path(rt) && !str_eq(err->param, "path")) {
+        if (!rt->is_closing && (runtime_get_path(rt) || err->code == -EBUSY) && !str_eq(err->param, "path")) {
                 rt->pause_usec = next_pause(is_first ? 0 : rt->pause_usec, LET_GO_PAUSE_MAX_USEC);
                 rt->timer = sd_event_source_disable_unref(rt->timer);
                 rt->is_lingering = sd_event_add_time_relative(rt->table->core->event, &rt->timer, CLOCK_MONOTONIC,
