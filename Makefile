@@ -107,6 +107,10 @@ $(B)/libcephcommon.a: $(CEPH_COMMON_OBJ)
 $(B)/liblvmcommon.a: $(LVM_COMMON_OBJ)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
+# What the storages on a target's portals share. Their logins outlive a call, so they run programs without the host.
+$(B)/libsancommon.a: $(patsubst %.c,$(B)/obj/%.o,$(wildcard plugins/common-san/*.c) storaged/base/proc.c)
+	$(Q)rm -f $@ && $(AR) rcs $@ $^
+
 define link
 	$(if $(Q),@echo "  LD      $@")
 	$(Q)$(CC) $(LDFLAGS_OURS) $(LDFLAGS) -o $@

@@ -60,10 +60,12 @@ static const Param free_params[] = {
 #define PASSWORD_TEXT "Password; asked for on the terminal if left empty."
 
 #define FLAG(name_) { .name = (name_), .type = PARAM_BOOLEAN, .flags = PARAM_PROPERTY }
+#define PASSWORD(name_) { .name = (name_), .type = PARAM_SECRET, .flags = PARAM_PROPERTY, .text = PASSWORD_TEXT }
 
 /* The properties that pvesm has to know: it reads files, asks for secrets, joins lists and lets flags stand alone. */
 #define P_PROPERTIES                                                                                         \
-        { .name = "password", .type = PARAM_SECRET, .flags = PARAM_PROPERTY, .text = PASSWORD_TEXT },        \
+        PASSWORD("password"), PASSWORD("mutual-password"), PASSWORD("discovery-password"),                   \
+                PASSWORD("discovery-mutual-password"),                                                       \
                 { .name = "encryption-key",                                                                  \
                   .type = PARAM_FILE,                                                                        \
                   .flags = PARAM_AUTOGEN | PARAM_PROPERTY,                                                   \
@@ -142,6 +144,10 @@ static const Param cifs_params[] = {
 
 static const Param portal_params[] = {
         { .name = "portal", .flags = POS, .text = "HOST or HOST:PORT." },
+        { .name = "username", .text = "CHAP name for discovery." },
+        { .name = "password", .type = PARAM_SECRET, .text = PASSWORD_TEXT },
+        { .name = "mutual-username", .text = "The target's CHAP name." },
+        { .name = "mutual-password", .type = PARAM_SECRET, .text = PASSWORD_TEXT },
         P_NODE_END,
 };
 
@@ -271,7 +277,14 @@ const Verb pve_verbs[] = {
           .path = "/storage/{storage}",
           .run = run_withdraw },
         SCAN("cifs", cifs_params, "List shares of an SMB server."),
-        SCAN("iscsi", portal_params, "List targets of an iSCSI portal."),
+        { .name = "scan iscsi",
+          .text = "List targets of an iSCSI portal.",
+          .params = portal_params,
+          .flags = VERB_PVE,
+          .method = "POST",
+          .path = NODE "/scan/iscsi",
+          .run = run_add,
+          .show = show_scan },
         SCAN("lvm", node_params, "List volume groups of this node."),
         SCAN("lvmthin", vg_params, "List thin pools of a volume group."),
         SCAN("nfs", server_params, "List exports of an NFS server."),

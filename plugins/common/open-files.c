@@ -3,9 +3,12 @@
  */
 #include "common/open-files.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -80,6 +83,26 @@ int open_files_read(OpenFiles *ret, struct storaged_error *err)
         *ret = o;
         o.files = NULL;
         return 0;
+}
+
+bool open_files_has_disk(const OpenFiles *o, const char *path)
+{
+        AUTO(globfree) glob_t found = { 0 };
+        char pattern[PATH_MAX];
+        OpenFile f;
+
+        (void) snprintf(pattern, sizeof(pattern), "%s{,%s[0-9]*}", path,
+                        isdigit((unsigned char) path[strlen(path) - 1]) ? "p" : "");
+        if (glob(pattern, GLOB_BRACE, NULL, &found) == GLOB_NOSPACE)
+                return true;
+        for (size_t k = 0; k < found.gl_pathc; k++) {
+                if (!identify(AT_FDCWD, found.gl_pathv[k], &f))
+                        continue;
+                for (size_t i = 0; i < o->n; i++)
+                        if (o->files[i].dev == f.dev && o->files[i].inode == f.inode)
+                                return true;
+        }
+        return false;
 }
 
 int open_files_query(const OpenFiles *o, const char *path, struct storaged_error *err)

@@ -20,6 +20,8 @@ typedef struct OpenFiles {
 /* Without CAP_SYS_PTRACE it sees only some processes. */
 int open_files_read(OpenFiles *ret, STORAGED_ERR);
 void open_files_deinit(OpenFiles *o);
+/* Whether they have that disk or one of its partitions open. Sends it no command, so it may be dead. */
+bool open_files_has_disk(const OpenFiles *o, const char *path);
 /*
  * How they have the file at `path` open: enum HolderState, or a negative errno. What they wrote is flushed, so that a
  * header that is read afterwards is current and survives a crash.

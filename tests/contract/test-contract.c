@@ -398,7 +398,7 @@ static void status_of_an_active_storage(void **state)
         (void) state;
         assert_ok(harness_call(&h, "status", "{}"));
         assert_int_equal(json_get_int(h.reply, "active", -1), 1);
-        assert_true(json_get_uint(h.reply, "total", 0) > 0);
+        assert_true(json_get_uint(h.reply, "total", 0) > 0 || !harness_has(&h, "alloc"));
         assert_true(json_get_uint(h.reply, "avail", UINT64_MAX) <= json_get_uint(h.reply, "total", 0));
         assert_true(json_get_uint(h.reply, "used", UINT64_MAX) <= json_get_uint(h.reply, "total", 0));
         assert_non_null(json_get_string(h.reply, "reason"));
@@ -424,6 +424,8 @@ static void health_gives_sound_findings(void **state)
 static void list_of_an_empty_storage(void **state)
 {
         (void) state;
+        if (!harness_has(&h, "alloc")) /* it has the server's volumes */
+                skip();
         assert_int_equal(list_count("{}"), 0);
 }
 
@@ -678,6 +680,7 @@ static void hostile_volume_names(void **state)
                 "Test-1:vm-100-disk-0",
                 long_name,
         };
+        size_t n_before = list_count("{}");
 
         (void) state;
         memset(long_name, 'a', sizeof(long_name) - 1);
@@ -695,7 +698,7 @@ static void hostile_volume_names(void **state)
         assert_int_equal(harness_call(&h, "path", "{}"), -EINVAL);
         assert_int_equal(harness_call(&h, "path", "{\"volume\":7}"), -EINVAL);
         assert_int_equal(harness_call(&h, "path", "{\"volume\":\"vm-100-disk-0\\u0000\"}"), -EINVAL);
-        assert_int_equal(list_count("{}"), 0);
+        assert_int_equal(list_count("{}"), n_before);
 }
 
 static void hostile_snapshot_names(void **state)

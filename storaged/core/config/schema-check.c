@@ -407,7 +407,7 @@ static const char *check_integer(const Property *p, const char *value, char *buf
 static const char *find_fault(const Property *p, const char *value, char *buf, size_t size)
 {
         /* A password is one line; all other secrets are whole files. */
-        bool is_file = (p->flags & STORAGED_PROPERTY_SECRET) && strcmp(p->name, "password") != 0;
+        bool is_file = (p->flags & STORAGED_PROPERTY_SECRET) && !str_ends_with(p->name, "password");
         size_t max = p->max_length ? p->max_length : LENGTH_DEFAULT, len = strnlen(value, max + 1);
 
         if (len > max) {

@@ -188,6 +188,47 @@ static void check_unshared(Doctor *d)
         }
 }
 
+/* --- the names by which targets know the nodes */
+
+static void compare_initiator(Doctor *d, const Answers *answers, const NodeAnswer *a)
+{
+        const char *name = json_get_string(a->data, "name");
+        char action[512];
+
+        (void) snprintf(action, sizeof(action),
+                        "put a new name into %s on one of them, allow it on the array, and reboot that node",
+                        json_get_string(a->data, "file") ?: "its configuration");
+        for (const NodeAnswer *other = answers->items; name && other < a; other++) {
+                if (strcasecmp(name, json_get_string(other->data, "name") ?: "") != 0)
+                        continue;
+                next_row(d, a->node, "identity");
+                doctor_row(d, "error", "INITIATOR_NAME_SHARED", name, action,
+                           "nodes '%s' and '%s' have the same initiator name: they push each other off the array, and "
+                           "it can't fence only one",
+                           other->node, a->node);
+                return;
+        }
+}
+
+static void check_initiators(Doctor *d)
+{
+        AUTO(strlist_deinit) StrList asked = STRLIST_INIT;
+
+        for (size_t i = 0; i < d->core->config->n_storages; i++) {
+                const StorageConfig *s = d->core->config->storages[i];
+                AUTO(answers_deinit) Answers answers = { 0 };
+                char path[128];
+
+                if (!s->type || !s->type->has_plugin || !type_find_action(s->type, "initiator") ||
+                    strlist_has(&asked, s->type_name) || strlist_adds(&asked, s->type_name) < 0)
+                        continue;
+                (void) snprintf(path, sizeof(path), "/actions/%s/initiator", s->type_name);
+                doctor_ask_nodes(d->job, path, &answers);
+                for (size_t k = 0; k < answers.n; k++)
+                        compare_initiator(d, &answers, &answers.items[k]);
+        }
+}
+
 static void examine_cluster(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -197,6 +238,7 @@ static void examine_cluster(Doctor *d)
         (void) job_both(d->job, doctor_examine_nodes, compare_clocks, d, &err);
         doctor_drop_repeated_alarms(d);
         check_unshared(d);
+        check_initiators(d);
 }
 
 void doctor_run_all(Core *c, reply_fn fn, void *userdata)

@@ -404,11 +404,33 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
         return r < 0 ? r : write_config(j, e, err);
 }
 
+/* Volumes that the server makes have no owner in their name, so nothing keeps two storages from handing out the same.
+ */
+static void warn_of_twins(const Edit *e, json_object *list)
+{
+        const StorageConfig *s = config_find(e->after, e->id);
+
+        if (e->kind != EDIT_ADD || !s || !s->type || !s->type->has_plugin || type_has_op(s->type, SCHEMA_OP_ALLOC))
+                return;
+        for (size_t i = 0; i < e->after->n_storages; i++) {
+                const StorageConfig *other = e->after->storages[i];
+                AUTO(freep) char *text = NULL;
+
+                if (other != s && storage_overlaps(s, other) &&
+                    str_printf(&text,
+                               "storage '%s' has the same volumes as storage '%s', but its own leases: give guests "
+                               "their disks from only one of them",
+                               s->id, other->id) >= 0)
+                        (void) json_push(list, json_object_new_string(text));
+        }
+}
+
 /* What the administrator should know about a change that was made. */
 static void edit_add_warnings(const Edit *e, json_object *data)
 {
         AUTO_JSON *list = json_object_new_array();
 
+        warn_of_twins(e, list);
         if (list && e->sharing.warning[0] && !e->defining.storage->is_shared)
                 (void) json_object_array_add(list, json_object_new_string(e->sharing.warning));
         for (size_t i = 0; list && i < e->defining.warnings.n; i++)

@@ -50,7 +50,7 @@ def _show(lab, tid, number, file, serial):
          f"vendor_id=LABARRAY,product_id=LUN,scsi_id=LAB{serial:05d},scsi_sn=SN{serial:08d},lbppbe=0", tid=tid)
 
 
-def up(lab):
+def up(lab, is_open=True):
     os.makedirs(os.path.join(lab.share, "luns"), exist_ok=True)
     server.start(lab, SERVER, ["tgtd", "-f", "--iscsi", f"portal={net.PORTALS[0]}:3260"])
 
@@ -62,7 +62,20 @@ def up(lab):
     for portal in net.PORTALS[1:]:
         _admin(lab, "--mode", "portal", "--op", "new", "--param", f"portal={portal}:3260")
     _admin(lab, "--mode", "target", "--op", "new", "--tid", "1", "-T", TARGET)
-    _admin(lab, "--mode", "target", "--op", "bind", "--tid", "1", "-I", "ALL")
+    if is_open:
+        allow(lab)
+
+
+def allow(lab, address="ALL", op="bind"):
+    """Lets initiators with that address log in; "unbind" takes it back."""
+    _admin(lab, "--mode", "target", "--op", op, "--tid", "1", "-I", address)
+
+
+def add_account(lab, user, password, *options):
+    """Requires CHAP, or changes a password. With "--outgoing" it is the target's own account."""
+    _admin(lab, "--mode", "account", "--op", "delete", "--user", user, check=False)
+    _admin(lab, "--mode", "account", "--op", "new", "--user", user, "--password", password)
+    _admin(lab, "--mode", "account", "--op", "bind", "--tid", "1", "--user", user, *options)
 
 
 def mapped(lab):

@@ -157,7 +157,7 @@ class OneNode(DaemonTest):
 
     def test_advice_on_types_without_a_plugin(self):
         text = NO_LOCAL + "zfspool: tank\n\tpool tank\n\nbtrfs: tree\n\tpath /tree\n\n"
-        text += "iscsi: far\n\tportal 127.0.0.1\n\ttarget iqn.2000-01.example:far\n"
+        text += "iscsidirect: far\n\tportal 127.0.0.1\n\ttarget iqn.2000-01.example:far\n"
         self.write_config(text)
         rows = wait_until(lambda: [row for row in self.d.get("/nodes/n1/doctor") if row["code"] == "NO_PLUGIN"], "the doctor has the storages")
         self.assertEqual([row["action_msg"]["code"] for row in rows], ["DO_USE_OWN_TOOLS"] * 3)

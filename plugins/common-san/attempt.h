@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Work on one portal, in a process that outlives the call and the worker: a dead portal must delay nothing, and an
+ * iscsiadm that is killed leaves its database locked. The process locks a file, and leaves its result there. So all
+ * workers of a storage see the same state.
+ */
+#include "common-san/target.h"
+
+typedef struct Attempt {
+        bool is_running;
+        uint64_t end_usec; /* of the last one that has ended; 0: none has */
+        int code;
+        char cause[STORAGED_ERROR_TEXT];
+} Attempt;
+
+/* Must not call the host's functions. */
+typedef int (*attempt_fn)(const Target *t, const Portal *p, STORAGED_ERR);
+
+/* Does nothing while one is running. */
+int attempt_begin(const Target *t, const Portal *p, attempt_fn fn, STORAGED_ERR);
+void attempt_read(const Target *t, const Portal *p, Attempt *ret);
+/* Waits until none is running. */
+void attempt_wait_all(const Target *t);
+/* Waits for other storages that log in at this portal. Returns a descriptor to close, or an error. */
+int attempt_lock_portal(const Target *t, const Portal *p, STORAGED_ERR);

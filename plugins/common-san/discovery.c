@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common-san/discovery.h"
+
+#include "common-san/routes.h"
+#include "common/work.h"
+
+#define TRIAL_MS 6500 /* the daemon waits 8 s for `identify` */
+
+/* Some targets announce all their addresses, also those that mean something else on this node. */
+static bool is_usable(const Portal *announced, const Portal *asked)
+{
+        const char *host = announced->host;
+
+        if (str_skip(host, "127.") || str_eq(host, "::1"))
+                return str_skip(asked->host, "127.") || str_eq(asked->host, "::1");
+        return !str_skip(host, "fe80:") && !str_eq(host, "0.0.0.0") && !str_eq(host, "::");
+}
+
+int discovery_ask(const Target *t, const Portal *p, Offers *ret, Offer *ret_here, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(offers_deinit) Offers all = { 0 };
+        Offer here = { .portal = *p, .group = 1 };
+
+        if (t->transport->discover(t, p, &all, &why) == -EHOSTUNREACH)
+                return error_set(err, why.code, "%s", why.text);
+        (void) snprintf(here.target, sizeof(here.target), "%s", t->name);
+        VEC_EACH (o, &all) {
+                if (strcasecmp(o->target, t->name) != 0 || !is_usable(&o->portal, p))
+                        continue;
+                if (str_eq(o->portal.text, p->text))
+                        here = *o;
+                if (VEC_PUSH(ret, *o) < 0)
+                        return error_oom(err);
+        }
+        *ret_here = here;
+        return 0;
+}
+
+/* --- scan */
+
+static int compare_offers(const void *a, const void *b)
+{
+        const Offer *x = a, *y = b;
+
+        return strcmp(x->target, y->target) ?: strverscmp(x->portal.text, y->portal.text);
+}
+
+static int give_rows(Offers *offers, storaged_scan_fn fn, void *userdata)
+{
+        int r = 0;
+
+        qsort(offers->items, offers->n, sizeof(Offer), compare_offers);
+        for (size_t i = 0; r == 0 && i < offers->n;) {
+                AUTO(strbuf_deinit) StrBuf portals = STRBUF_INIT;
+                const char *target = offers->items[i].target;
+
+                for (; i < offers->n && str_eq(offers->items[i].target, target); i++)
+                        strbuf_addf(&portals, "%s%s", portals.len ? "," : "", offers->items[i].portal.text);
+                r = strbuf_error(&portals)
+                            ?: fn(userdata,
+                                  (struct storaged_pair[]) { { "target", target }, { "portal", portals.data } }, 2);
+        }
+        return r;
+}
+
+int discovery_scan(const Target *t, storaged_scan_fn fn, void *userdata, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(offers_deinit) Offers offers = { 0 };
+        char initiator[TARGET_NAME_MAX];
+        Portal given, address;
+        int r = t->transport->get_initiator(t->host, initiator, err);
+
+        if (r < 0)
+                return r;
+        if (portal_parse(target_get(t, "portal") ?: "", t->transport->port, &given) < 0)
+                return error_set_param(err, -EINVAL, "portal", "the scan needs one portal");
+        r = portal_resolve(&given, &address, &why) ?: t->transport->discover(t, &address, &offers, &why);
+        if (r < 0)
+                return error_set_param(err, r, why.param[0] ? why.param : "portal", "portal %s: %s", given.text,
+                                       why.text);
+        if (offers.n == 0)
+                return error_set_param(err, -ENODEV, "portal",
+                                       "portal %s shows no target to this node: allow the initiator %s on the array",
+                                       given.text, initiator);
+        return give_rows(&offers, fn, userdata);
+}
+
+/* --- identify */
+
+typedef struct Trial {
+        const Target *target;
+        const Portal *portal;
+} Trial;
+
+static int try_portal(void *arg, int fd)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(offers_deinit) Offers offers = { 0 };
+        const Trial *trial = arg;
+        const Target *t = trial->target;
+        Portal address;
+        Offer here;
+        int r = portal_resolve(trial->portal, &address, &why) ?: discovery_ask(t, &address, &offers, &here, &why);
+
+        r = r ?: t->transport->try_login(t, &here, &why);
+        (void) dprintf(fd, "%s", why.text);
+        return r;
+}
+
+/* Replaces the state of each route with the result of a trial. */
+static int try_routes(const Target *t, Routes *routes)
+{
+        Trial trials[ROUTES_MAX];
+        Work works[ROUTES_MAX];
+        int r;
+
+        for (size_t i = 0; i < routes->n; i++) {
+                trials[i] = (Trial) { t, &routes->items[i].portal };
+                works[i] = (Work) { try_portal, &trials[i] };
+        }
+        r = work_run(works, routes->n, ROUTES_MAX, TRIAL_MS);
+        for (size_t i = 0; r >= 0 && i < routes->n; i++) {
+                Route *route = &routes->items[i];
+
+                route->state = works[i].result < 0 ? ROUTE_DOWN : ROUTE_UP;
+                route->last.code = works[i].result == -ETIMEDOUT ? -EHOSTUNREACH : works[i].result;
+                (void) snprintf(route->last.cause, sizeof(route->last.cause), "%s", works[i].out ?: "no answer");
+                free(works[i].out);
+        }
+        return r;
+}
+
+/* A session of our own is no proof: the secret may have been changed since. Those of others have their own secrets. */
+static int check_access(const Target *t, STORAGED_ERR)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        AUTO(routes_deinit) Routes routes = { 0 };
+        char text[STORAGED_ERROR_TEXT];
+        int r = target_list_sessions(t, &sessions, err);
+        const Session *s = sessions_find(&sessions, NULL);
+
+        if (r < 0 || (s && s->is_live && !s->is_ours))
+                return r;
+        r = s && s->is_live ? VEC_PUSH(&routes, (Route) { s->portal }) : routes_read(t, &routes, err);
+        r = r ?: try_routes(t, &routes);
+        if (r < 0)
+                return r == -ENOMEM ? error_oom(err) : r;
+        r = routes_explain(&routes, text, sizeof(text));
+        return routes_count(&routes, ROUTE_UP) > 0 ? 0 : error_set(err, r, "%s", text);
+}
+
+int discovery_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
+                       STORAGED_ERR)
+{
+        const Target *t = self;
+        char initiator[TARGET_NAME_MAX];
+        int r = t->transport->get_initiator(t->host, initiator, err) ?: check_access(t, err);
+
+        (void) spec;
+        if (r < 0)
+                return r;
+        (void) snprintf(ret->kind, sizeof(ret->kind), "%s-target", t->transport->type);
+        (void) snprintf(ret->id, sizeof(ret->id), "%s", t->name);
+        (void) snprintf(ret->detail, sizeof(ret->detail), "%s", target_get(t, "portal"));
+        return 0;
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What can be asked of a target without a lasting session. */
+#include "common-san/target.h"
+
+/*
+ * Asks a portal, given by its address, for the portals of the storage's target. *ret_here is how to log in at this
+ * one. Fails only if the portal does not answer: a target may refuse discovery and still accept a login.
+ */
+int discovery_ask(const Target *t, const Portal *p, Offers *ret, Offer *ret_here, STORAGED_ERR);
+
+/* The operations of the plugin contract. A row of the scan has `target`, and `portal` as a list. */
+int discovery_scan(const Target *t, storaged_scan_fn fn, void *userdata, STORAGED_ERR);
+int discovery_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
+                       STORAGED_ERR);

@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common-san/luns.h"
+
+#include <fcntl.h>
+#include <limits.h>
+
+#include "base/clock.h"
+#include "common-san/dirs.h"
+#include "common/open-files.h"
+#include "common/stream.h"
+#include "common/sysfs.h"
+#include "common/use.h"
+#include "wire/json-rows.h"
+
+#define SECTOR 512u
+#define RELINK_USEC (5 * USEC_PER_SEC)
+
+const struct storaged_feature_row luns_features[] = {
+        { .format = "raw", .current = STORAGED_FEATURE_COPY, .exports = "raw+size", .snapshot_method = "storage" },
+        { 0 },
+};
+
+/* --- finding them */
+
+static int take_map(void *userdata, int dir, const char *name, uint64_t inode)
+{
+        char path[64], uuid[256];
+        Disk *d = userdata;
+
+        (void) inode;
+        (void) snprintf(path, sizeof(path), "%.31s/dm/uuid", name);
+        if (sysfs_text(dir, path, uuid, sizeof(uuid)) < 0 || !str_skip(uuid, "mpath-"))
+                return 0;
+        (void) snprintf(d->block, sizeof(d->block), "%.31s", name);
+        (void) snprintf(d->link, sizeof(d->link), "/dev/disk/by-id/dm-uuid-%s", uuid);
+        return 1;
+}
+
+int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks)
+{
+        char path[64];
+
+        (void) snprintf(d->block, sizeof(d->block), "%.31s", dev);
+        (void) snprintf(path, sizeof(path), "block/%s/holders", d->block);
+        (void) sysfs_each(t->sys, path, take_map, d);
+        (void) snprintf(path, sizeof(path), "block/%s/size", d->block);
+        d->bytes = sysfs_number(t->sys, path, 0) * SECTOR;
+        return VEC_PUSH(disks, *d);
+}
+
+static int read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORAGED_ERR)
+{
+        VEC_EACH (s, sessions) {
+                int r = t->transport->list_disks(t, s, ret);
+
+                if (r < 0 && r != -ENOENT)
+                        return error_set(err, r, "storage '%s': can't read the disks of %s: %s", t->storage, s->name,
+                                         strerror(-r));
+        }
+        return 0;
+}
+
+/* A map ("dm-0") comes before a path that is not in it yet. */
+static int compare_disks(const void *a, const void *b)
+{
+        const Disk *x = a, *y = b;
+
+        return strcmp(x->volname, y->volname) ?: strcmp(x->block, y->block);
+}
+
+/* Each volume once. */
+static int read_volumes(const Target *t, Disks *ret, STORAGED_ERR)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        int r = target_list_sessions(t, &sessions, err) ?: read_disks(t, &sessions, ret, err);
+        size_t n = 0;
+
+        if (r < 0 || ret->n == 0)
+                return r;
+        qsort(ret->items, ret->n, sizeof(Disk), compare_disks);
+        VEC_EACH (d, ret)
+                if (d->volname[0] && (n == 0 || !str_eq(ret->items[n - 1].volname, d->volname)))
+                        ret->items[n++] = *d;
+        ret->n = n;
+        return 0;
+}
+
+static int find_volume(const Target *t, STORAGED_VOL, Disk *ret, STORAGED_ERR)
+{
+        AUTO(disks_deinit) Disks disks = { 0 };
+        int r = read_volumes(t, &disks, err);
+
+        if (r < 0)
+                return r;
+        VEC_EACH (d, &disks)
+                if (str_eq(d->volname, vol->volname)) {
+                        *ret = *d;
+                        return 0;
+                }
+        (void) error_set(err, -ENOENT,
+                         "storage '%s' has no LUN %s on node '%s': map it on the array, then run `pvesm lun scan`",
+                         t->storage, vol->volname, t->host->node);
+        return -ENOENT;
+}
+
+/* --- links */
+
+static int make_link(const Target *t, const Disk *d)
+{
+        char path[PATH_MAX], temporary[PATH_MAX], old[sizeof(d->link)] = "";
+        int r;
+
+        (void) snprintf(path, sizeof(path), "%s/%s", t->link_dir, d->volname);
+        if (readlink(path, old, sizeof(old) - 1) > 0 && str_eq(old, d->link))
+                return 0;
+        (void) snprintf(temporary, sizeof(temporary), "%s/.%d", t->link_dir, getpid());
+        r = dirs_make(t->link_dir, 0755); /* QEMU may not be root */
+        return r ?: symlink(d->link, temporary) < 0 || rename(temporary, path) < 0 ? -errno : 0;
+}
+
+void luns_keep_links(Target *t)
+{
+        AUTO(disks_deinit) Disks disks = { 0 };
+        uint64_t stamp;
+
+        (void) luns_list_stamp(t, &stamp, NULL);
+        if (str_eq(target_get(t, "content"), "none") || stamp == t->linked_stamp ||
+            now_usec() < t->linked_usec + RELINK_USEC || read_volumes(t, &disks, NULL) < 0)
+                return;
+        VEC_EACH (d, &disks)
+                (void) make_link(t, d); /* luns_activate() reports a failure */
+        t->linked_stamp = stamp;
+        t->linked_usec = now_usec();
+}
+
+/* --- who uses them */
+
+/* Only device-mapper counts its users. Other disks are claimed by mounts, swap and RAID, or opened by processes. */
+static bool is_used(const Target *t, const Disk *d, const OpenFiles *files)
+{
+        AUTO_JSON *holders = json_object_new_array();
+        AUTO(closep) int fd = -EBADF;
+        Use use = { t->sys, .holders = holders };
+        char path[PATH_MAX];
+
+        if (!holders)
+                return true;
+        use_add(&use, d->block);
+        if (use.n_open > 0 || json_count_rows(holders) > 0)
+                return true;
+        if (str_skip(d->block, "dm-"))
+                return false;
+        (void) snprintf(path, sizeof(path), "%s/dev/%s", t->host->root, d->block);
+        if (open_files_has_disk(files, path))
+                return true;
+        fd = open(path, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
+        return fd < 0 && errno != ENXIO && errno != ENOENT;
+}
+
+int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR)
+{
+        AUTO(open_files_deinit) OpenFiles files = { 0 };
+        AUTO(disks_deinit) Disks disks = { 0 };
+        int r = read_disks(t, sessions, &disks, err);
+
+        if (r >= 0 && disks.n > 0)
+                r = open_files_read(&files, err);
+        VEC_EACH (d, &disks)
+                if (r >= 0 && is_used(t, d, &files))
+                        r = error_set(err, -EBUSY,
+                                      "storage '%s': this node stays logged in while LUN %s (%s) is in use", t->storage,
+                                      d->volname, d->block);
+        return r;
+}
+
+/* --- the operations */
+
+static int give_row(const Disk *d, storaged_volume_fn fn, void *userdata)
+{
+        return fn(userdata, &(struct storaged_volume) { .size = sizeof(struct storaged_volume),
+                                                        .content = STORAGED_CONTENT_IMAGES,
+                                                        .volname = d->volname,
+                                                        .format = "raw",
+                                                        .bytes = d->bytes,
+                                                        .used_bytes = STORAGED_SIZE_UNKNOWN });
+}
+
+int luns_list(void *self, const struct storaged_list_filter *filter, storaged_volume_fn fn, void *userdata,
+              STORAGED_ERR)
+{
+        AUTO(disks_deinit) Disks disks = { 0 };
+        int r = (filter->contents & STORAGED_CONTENT_IMAGES) && filter->vmid == 0 ? read_volumes(self, &disks, err) : 0;
+
+        for (size_t i = 0; r == 0 && i < disks.n; i++)
+                r = give_row(&disks.items[i], fn, userdata);
+        return r;
+}
+
+/* The kernel sends an event for each disk that comes, goes or changes its size. */
+int luns_list_stamp(void *self, uint64_t *ret, STORAGED_ERR)
+{
+        const Target *t = self;
+
+        (void) err;
+        *ret = sysfs_number(t->sys, "kernel/uevent_seqnum", 0);
+        return 0;
+}
+
+int luns_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, STORAGED_ERR)
+{
+        Disk d;
+
+        return find_volume(self, vol, &d, err) ?: give_row(&d, fn, userdata);
+}
+
+int luns_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR)
+{
+        const Target *t = self;
+
+        if (snap)
+                return error_set(err, -EOPNOTSUPP, "storage '%s' has no snapshots; create them on the array",
+                                 t->storage);
+        if ((size_t) snprintf(ret, ret_size, "%s/%s", t->link_dir, vol->volname) >= ret_size)
+                return error_set(err, -ENAMETOOLONG, "the path of %s is too long", vol->volname);
+        return 0;
+}
+
+int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR)
+{
+        char path[PATH_MAX];
+        Disk d;
+        int r = luns_path(self, vol, snap, path, sizeof(path), err) ?: find_volume(self, vol, &d, err);
+
+        (void) mode;
+        if (r < 0)
+                return r;
+        if (access(d.link, F_OK) < 0)
+                return error_set(err, -ENOENT, "udev has not created %s; run `udevadm settle` and try again", d.link);
+        r = make_link(self, &d);
+        return r < 0 ? error_set(err, r, "can't create %s: %s", path, strerror(-r)) : 0;
+}
+
+int luns_deactivate(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
+{
+        (void) self, (void) vol, (void) snap, (void) err;
+        return 0;
+}
+
+int luns_export(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots, int fd,
+                STORAGED_ERR)
+{
+        const Target *t = self;
+        struct storaged_stream stream = STREAM_OF(t->storage, fd);
+        struct storaged_disk disk = { .size = sizeof(disk), .name = vol->volname };
+        AUTO(closep) int device = -EBADF;
+        Disk d;
+        int r;
+
+        if (snap || with_snapshots || !str_eq(stream_format, "raw+size"))
+                return error_set(err, -EINVAL, "storage '%s' exports only raw+size, without snapshots", t->storage);
+        r = find_volume(t, vol, &d, err);
+        if (r < 0)
+                return r;
+        disk.fd = device = open(d.link, O_RDONLY | O_CLOEXEC);
+        if (device < 0)
+                return error_set(err, -errno, "storage '%s': can't open %s: %m", t->storage, d.link);
+        return t->host->stream_send(t->host->handle, &stream, &disk, err);
+}

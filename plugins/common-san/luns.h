@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The LUNs of a target as volumes. They are created and removed on the array. */
+#include "common-san/target.h"
+
+/* Adds the block device `dev`, or the multipath map that has it as a path. `d` has its name and its own link. */
+int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks);
+/* The daemon finds out by these links which volume a guest's device is. */
+void luns_keep_links(Target *t);
+/* -EBUSY if anything on this node uses a LUN of these sessions. */
+int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR);
+
+/* Operations of the plugin contract; `self` is a Target. */
+extern const struct storaged_feature_row luns_features[];
+int luns_list(void *self, const struct storaged_list_filter *filter, storaged_volume_fn fn, void *userdata,
+              STORAGED_ERR);
+int luns_list_stamp(void *self, uint64_t *ret, STORAGED_ERR);
+int luns_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, STORAGED_ERR);
+int luns_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR);
+int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR);
+int luns_deactivate(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+int luns_export(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots, int fd,
+                STORAGED_ERR);

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* A portal as HOST:PORT or [IPv6]:PORT, in one spelling, so that portals can be compared and can name files. */
+#include <stdbool.h>
+
+#include <storaged/error.h>
+
+#define PORTAL_HOST_MAX 232
+
+typedef struct Portal {
+        char text[PORTAL_HOST_MAX + 16];
+        char host[PORTAL_HOST_MAX];
+        unsigned port;
+        bool is_name; /* not an address */
+} Portal;
+
+/* `port` applies if the text has none. Pure; fuzzed, as targets announce portals. -EINVAL. */
+int portal_parse(const char *text, unsigned port, Portal *ret);
+/* The portal's first address. May wait for a name server. */
+int portal_resolve(const Portal *p, Portal *ret, struct storaged_error *err);

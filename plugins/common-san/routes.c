@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common-san/routes.h"
+
+#include <limits.h>
+
+#include "base/clock.h"
+#include "common-san/dirs.h"
+#include "common/text.h"
+
+#define RETRY_USEC (3 * USEC_PER_SEC)
+#define REFUSED_RETRY_USEC (10 * USEC_PER_SEC) /* arrays log each refusal */
+#define DISCOVERY_USEC (30 * USEC_PER_SEC)
+#define FILE_MAX (ROUTES_MAX * sizeof(Portal))
+
+void routes_deinit(Routes *routes)
+{
+        VEC_DEINIT(routes);
+}
+
+void routes_remember(const Target *t, const Portal *from, const Offers *offers)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO(freep) char *old = NULL;
+        char path[PATH_MAX];
+
+        for (size_t i = 0; i < offers->n && i < ROUTES_MAX; i++)
+                strbuf_addf(&text, "%s\n", offers->items[i].portal.text);
+        (void) snprintf(path, sizeof(path), "%s/%s", t->state_dir, from->text);
+        (void) text_read(path, FILE_MAX, &old);
+        if (text.len > 0 && !text.error && !str_eq(old, text.data) && dirs_make(t->state_dir, 0700) == 0)
+                (void) text_write(path, text.data); /* the next discovery tries again */
+}
+
+static int add(const Target *t, Routes *routes, const char *portal)
+{
+        Route route = { 0 };
+
+        if (routes->n == ROUTES_MAX || portal_parse(portal, t->transport->port, &route.portal) < 0)
+                return 0;
+        VEC_EACH (other, routes)
+                if (str_eq(other->portal.text, route.portal.text))
+                        return 0;
+        attempt_read(t, &route.portal, &route.last);
+        return VEC_PUSH(routes, route);
+}
+
+static int add_announced(const Target *t, Routes *routes, size_t i)
+{
+        AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
+        AUTO(freep) char *text = NULL;
+        Route *from = &routes->items[i];
+        char path[PATH_MAX];
+        int r;
+
+        if (!from->portal.is_name && target_get(t, "portals"))
+                return 0;
+        (void) snprintf(path, sizeof(path), "%s/%s", t->state_dir, from->portal.text);
+        (void) text_read(path, FILE_MAX, &text);
+        r = strlist_split(&lines, text ?: "", "\n");
+        if (from->portal.is_name && lines.n > 0)
+                from->state = ROUTE_RESOLVED;
+        for (size_t k = 0; r >= 0 && k < lines.n; k++)
+                r = add(t, routes, lines.items[k]);
+        return r;
+}
+
+int routes_read(const Target *t, Routes *ret, STORAGED_ERR)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        int r = target_list_sessions(t, &sessions, err);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; r >= 0 && i < t->portals.n; i++)
+                r = add(t, ret, t->portals.items[i]);
+        for (size_t i = 0; r >= 0 && i < sessions.n; i++)
+                r = add(t, ret, sessions.items[i].portal.text);
+        for (size_t i = 0; r >= 0 && i < ret->n; i++) {
+                const Session *s = sessions_find(&sessions, ret->items[i].portal.text);
+
+                if (s && s->is_live)
+                        ret->items[i].state = ROUTE_UP;
+                r = add_announced(t, ret, i);
+        }
+        return r < 0 ? error_oom(err) : 0;
+}
+
+size_t routes_count(const Routes *routes, enum route_state state)
+{
+        size_t n = 0;
+
+        VEC_EACH (route, routes)
+                n += route->state == state;
+        return n;
+}
+
+bool route_is_due(const Route *route, uint64_t now)
+{
+        const Attempt *last = &route->last;
+        uint64_t pause = last->code == -EKEYREJECTED ? REFUSED_RETRY_USEC : RETRY_USEC;
+
+        if (route->state != ROUTE_DOWN && last->code == 0)
+                pause = DISCOVERY_USEC;
+        return !last->is_running && (last->end_usec == 0 || now - last->end_usec >= pause);
+}
+
+const char *route_get_cause(const Route *route)
+{
+        return route->last.code < 0 ? route->last.cause : "connecting";
+}
+
+static bool fail_alike(const Route *a, const Route *b)
+{
+        return a->state == ROUTE_DOWN && b->state == ROUTE_DOWN && str_eq(route_get_cause(a), route_get_cause(b));
+}
+
+/* Adds nothing unless the route is the first with its cause. */
+static void add_group(StrBuf *text, const Routes *routes, const Route *route)
+{
+        VEC_EACH (other, routes) {
+                if (!fail_alike(route, other))
+                        continue;
+                if (other < route)
+                        return;
+                strbuf_addf(text, "%s%s",
+                            other > route ? ", "
+                            : text->len   ? "; portal "
+                                          : "portal ",
+                            other->portal.text);
+        }
+        strbuf_addf(text, ": %s", route_get_cause(route));
+}
+
+int routes_explain(const Routes *routes, char *ret, size_t size)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        int code = 0;
+
+        VEC_EACH (route, routes) {
+                if (route->state != ROUTE_DOWN)
+                        continue;
+                add_group(&text, routes, route);
+                if (route->last.code < 0 && (code == 0 || code == -EHOSTUNREACH))
+                        code = route->last.code;
+        }
+        (void) str_show(text.data ?: "", text.len, ret, size);
+        return code;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common-san/store.h"
+
+#include "wire/json.h"
+
+static const struct storaged_property no_params[] = { { 0 } };
+
+const struct storaged_action san_store_actions[] = {
+        { "initiator", "Show the name by which targets know this node.", STORAGED_ACTION_READ, no_params },
+        { 0 },
+};
+
+const char *const san_store_scan_columns[] = { "target", "portal", NULL };
+
+int san_store_act(const struct storaged_host *host, const Transport *transport, const char *action, storaged_json_fn fn,
+                  void *userdata, STORAGED_ERR)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        char name[TARGET_NAME_MAX];
+        int r = str_eq(action, "initiator") ? transport->get_initiator(host, name, err)
+                                            : error_set(err, -EOPNOTSUPP, "unknown action '%s'", action);
+
+        if (r < 0)
+                return r;
+        jsonw_object_begin(&b);
+        jsonw_add_string(&b, "name", name);
+        jsonw_add_string(&b, "file", transport->initiator_file);
+        jsonw_object_end(&b);
+        return strbuf_error(&b) < 0 ? error_oom(err) : fn(userdata, b.data, b.len);
+}

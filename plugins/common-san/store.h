@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The part of a plugin's table that is the same for all transports. */
+#include "common-san/discovery.h"
+#include "common-san/luns.h"
+#include "common-san/reconcile.h"
+
+extern const struct storaged_action san_store_actions[];
+extern const char *const san_store_scan_columns[];
+
+int san_store_act(const struct storaged_host *host, const Transport *transport, const char *action, storaged_json_fn fn,
+                  void *userdata, STORAGED_ERR);
+
+#define SAN_STORE_PROPERTIES                                                             \
+        { .name = "portals",                                                             \
+          .type = STORAGED_PROPERTY_STRING,                                              \
+          .format = "storage-portal-dns-list",                                           \
+          .description = "More portals, in place of those that the target announces." }, \
+                { .name = "bwlimit" }, { .name = "content" }, { .name = "disable" }, { .name = "nodes" }
+
+/* The capabilities are for the transport's module and its secrets in sysfs, and to see who has a disk open. */
+#define SAN_STORE_MEMBERS                                                                                             \
+        .flags = STORAGED_PLUGIN_PROBED, .sharing = STORAGED_SHARED_ALWAYS,                                           \
+        .contents = STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_NONE, .default_contents = STORAGED_CONTENT_IMAGES,     \
+        .formats = STORAGED_FORMAT_RAW, .default_format = STORAGED_FORMAT_RAW, .features = luns_features,             \
+        .stop = target_free, .activate_storage = reconcile_activate, .deactivate_storage = reconcile_deactivate,      \
+        .status = reconcile_status, .identify = discovery_identify, .list = luns_list, .list_stamp = luns_list_stamp, \
+        .stat = luns_stat, .path = luns_path, .activate_volume = luns_activate, .deactivate_volume = luns_deactivate, \
+        .export_stream = luns_export, .actions = san_store_actions,                                                   \
+        .capabilities = "CAP_DAC_OVERRIDE CAP_SYS_ADMIN CAP_SYS_MODULE CAP_SYS_PTRACE"

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common-san/target.h"
+
+#include <ctype.h>
+#include <fcntl.h>
+
+#include "common/text.h"
+
+#define SECRET_FILE_MAX 8192
+
+bool target_name_is_valid(const char *name)
+{
+        for (const char *c = name; *c; c++)
+                if (!isgraph((unsigned char) *c) || strchr("/,\\*?[", *c))
+                        return false;
+        return isalnum((unsigned char) name[0]) && strlen(name) < TARGET_NAME_MAX;
+}
+
+/* FNV-1a, including the NUL. */
+static uint32_t hash_add(uint32_t hash, const char *text)
+{
+        do
+                hash = (hash ^ (unsigned char) *text) * 16777619u;
+        while (*text++);
+        return hash;
+}
+
+uint32_t target_hash(const Target *t, const char *text)
+{
+        return hash_add(hash_add(2166136261u, t->storage), text);
+}
+
+const char *target_get(const Target *t, const char *key)
+{
+        for (size_t i = 0; i + 1 < t->config.n; i += 2)
+                if (str_eq(t->config.items[i], key))
+                        return t->config.items[i + 1];
+        return NULL;
+}
+
+static int add_portals(Target *t, const char *key, STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        Portal p;
+
+        if (strlist_split(&words, target_get(t, key) ?: "", ",; \t") < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < words.n; i++) {
+                if (portal_parse(words.items[i], t->transport->port, &p) < 0)
+                        return error_set_param(err, -EINVAL, key,
+                                               "invalid portal '%.80s': use HOST, HOST:PORT or [IPv6]:PORT",
+                                               words.items[i]);
+                if (!strlist_has(&t->portals, p.text) && strlist_adds(&t->portals, p.text) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+/* With the hash, a storage does not inherit the portals of an earlier one with the same id. */
+static int set_directories(Target *t)
+{
+        uint32_t hash = target_hash(t, t->name ?: "");
+        const char *root = t->host->root;
+
+        return str_printf(&t->run_dir, "%s/portals/%s.%08x", t->host->run_dir, t->storage, hash) ?:
+                str_printf(&t->state_dir, "%s/var/lib/storaged/portals/%s.%08x", root, t->storage, hash) ?:
+                str_printf(&t->link_dir, "%s/dev/storaged/%s/%s", root, t->transport->type, t->storage);
+}
+
+int target_new(const struct storaged_host *host, const Transport *transport, const struct storaged_config *config,
+               Target **ret, STORAGED_ERR)
+{
+        AUTO(target_freep) Target *t = malloc(sizeof(*t));
+        AUTO(freep) char *sys = NULL;
+        int r;
+
+        if (!t)
+                return error_oom(err);
+        *t = (Target) { host, transport, .sys = -EBADF };
+        r = str_set(&t->storage, config->storage) ?: str_printf(&sys, "%s/sys", host->root);
+        for (size_t i = 0; r >= 0 && i < config->n_pairs; i++)
+                r = strlist_adds(&t->config, config->pairs[i].key) ?: strlist_adds(&t->config, config->pairs[i].value);
+        t->name = target_get(t, "target");
+        if (r < 0 || set_directories(t) < 0)
+                return error_oom(err);
+        if (t->name && !target_name_is_valid(t->name))
+                return error_set_param(err, -EINVAL, "target",
+                                       "invalid target '%.230s': use a name that `pvesm scan %s` prints", t->name,
+                                       transport->type);
+        r = add_portals(t, "portal", err) ?: add_portals(t, "portals", err);
+        if (r < 0)
+                return r;
+        t->sys = open(sys, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* may be missing below --root */
+        *ret = TAKE(t);
+        return 0;
+}
+
+void target_free(void *self)
+{
+        Target *t = self;
+
+        closep(&t->sys);
+        strlist_deinit(&t->config);
+        strlist_deinit(&t->portals);
+        free(t->storage);
+        free(t->run_dir);
+        free(t->state_dir);
+        free(t->link_dir);
+        free(t);
+}
+
+int target_read_secret(const Target *t, const char *key, char *ret, size_t size, STORAGED_ERR)
+{
+        const char *path = target_get(t, key);
+        AUTO(freep) char *text = NULL;
+        int r = path ? text_read(path, SECRET_FILE_MAX, &text) : 0;
+        size_t n = text ? strcspn(text, "\r\n") : 0;
+
+        if (r < 0)
+                return error_set_param(err, r, key, "can't read the %s: %s", key, strerror(-r));
+        if (n >= size || (text && text[n + strspn(text + n, "\r\n")]))
+                return error_set_param(err, -EINVAL, key, "the %s must be one line of at most %zu bytes", key,
+                                       size - 1);
+        (void) snprintf(ret, size, "%.*s", (int) n, text ?: "");
+        return 0;
+}
+
+int target_list_sessions(const Target *t, Sessions *ret, STORAGED_ERR)
+{
+        int r = t->sys < 0 ? 0 : t->transport->list_sessions(t, ret);
+
+        /* -ENOENT: the transport's module is not loaded yet. */
+        return r < 0 && r != -ENOENT ? error_set(err, r, "can't read the sessions in /sys: %s", strerror(-r)) : 0;
+}
+
+const Session *sessions_find(const Sessions *sessions, const char *portal)
+{
+        const Session *found = NULL;
+
+        VEC_EACH (s, sessions)
+                if ((!portal || str_eq(s->portal.text, portal)) && (!found || s->is_live))
+                        found = s;
+        return found;
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Storage type iscsi: the sessions to one target, and its LUNs as raw volumes. */
+#include "common-san/store.h"
+#include "iscsi/login.h"
+#include "iscsi/probe.h"
+#include "iscsi/session.h"
+#include "iscsi/settings.h"
+
+#define SLOW_FAILOVER_S 30
+
+static const Transport transport = {
+        .type = "iscsi",
+        .port = ISCSI_PORT,
+        .initiator_file = INITIATOR_FILE,
+        .get_initiator = settings_get_initiator,
+        .list_sessions = session_list,
+        .list_disks = session_list_disks,
+        .discover = probe_discover,
+        .try_login = probe_login,
+        .login = login_begin,
+        .logout = login_end,
+        .is_outdated = session_is_outdated,
+        .forget = login_forget,
+};
+
+static int start(const struct storaged_host *host, const struct storaged_config *config, void **ret_self, STORAGED_ERR)
+{
+        return target_new(host, &transport, config, (Target **) ret_self, err);
+}
+
+static int check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
+{
+        AUTO(target_freep) Target *t = NULL;
+
+        return target_new(host, &transport, config, &t, err);
+}
+
+static int scan(const struct storaged_host *host, const struct storaged_config *args, storaged_scan_fn fn,
+                void *userdata, STORAGED_ERR)
+{
+        AUTO(target_freep) Target *t = NULL;
+
+        return target_new(host, &transport, args, &t, err) ?: discovery_scan(t, fn, userdata, err);
+}
+
+static int act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
+               storaged_json_fn fn, void *userdata, STORAGED_ERR)
+{
+        (void) self, (void) args;
+        return san_store_act(host, &transport, action, fn, userdata, err);
+}
+
+static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        char summary[512];
+        const struct storaged_finding f = { sizeof(f), "ISCSI_SLOW_FAILOVER", "warning", summary,
+                                            "give its LUNs multipath maps (`pvesm lun allow`), or lower "
+                                            "node.session.timeo.replacement_timeout and log in again" };
+        int r = target_list_sessions(self, &sessions, err);
+
+        for (size_t i = 0; r == 0 && sessions.n > 1 && i < sessions.n; i++) {
+                unsigned long seconds = session_get_timeout(self, &sessions.items[i]);
+
+                (void) snprintf(summary, sizeof(summary),
+                                "if portal %s fails, I/O waits for %lu s before it takes another path",
+                                sessions.items[i].portal.text, seconds);
+                if (seconds > SLOW_FAILOVER_S)
+                        r = fn(userdata, &f);
+        }
+        return r;
+}
+
+#define CHAP(name_, flags_, text_)          \
+        { .name = (name_),                  \
+          .type = STORAGED_PROPERTY_STRING, \
+          .flags = (flags_),                \
+          .max_length = CHAP_MAX - 1,       \
+          .description = (text_) }
+#define SECRET STORAGED_PROPERTY_SECRET
+
+static const struct storaged_property properties[] = {
+        { .name = "portal", .flags = STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED },
+        { .name = "target", .flags = STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED },
+        { .name = "username" },
+        { .name = "password", .flags = SECRET },
+        CHAP("mutual-username", 0, "CHAP name by which the target proves its identity."),
+        CHAP("mutual-password", SECRET, "CHAP secret by which the target proves its identity."),
+        CHAP("discovery-username", 0, "CHAP name for discovery, if that has its own account."),
+        CHAP("discovery-password", SECRET, "CHAP secret of discovery-username."),
+        CHAP("discovery-mutual-username", 0, "The target's CHAP name in a discovery."),
+        CHAP("discovery-mutual-password", SECRET, "The target's CHAP secret in a discovery."),
+        SAN_STORE_PROPERTIES,
+        { 0 },
+};
+
+static const struct storaged_property scan_params[] = {
+        { .name = "portal",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .format = "storage-portal-dns",
+          .description = "Address of a portal, with a port if it is not 3260." },
+        CHAP("username", 0, "CHAP name for discovery."),
+        CHAP("password", SECRET, "Its secret."),
+        CHAP("mutual-username", 0, "The target's CHAP name."),
+        CHAP("mutual-password", SECRET, "Its secret."),
+        { 0 },
+};
+
+static const struct storaged_scan scan_schema = { scan_params, san_store_scan_columns, .key_padding = 1 };
+
+static const struct storaged_field form[] = {
+        { .property = "portal" },
+        { .property = "username" },
+        { .property = "password" },
+        { .property = "target",
+          .scan = "iscsi",
+          .column = "target",
+          .params = "portal=portal username=username password=password" },
+        { .property = "storage" },
+        { .property = "content" },
+        { .property = "nodes" },
+        { 0 },
+};
+
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_HOST_STREAMS,
+        .location = "/dev/storaged/iscsi/{storage}",
+        .source = "target",
+        .revoke_remedy = "remove that node's initiator name from the target on the array",
+        .health_remedy = "check the network and the array's port; to do without a portal, name the others in 'portals'",
+};
+
+static struct storaged_plugin iscsi_plugin = {
+        .name = "iscsi",
+        .version = "1",
+        .summary = "LUNs of an iSCSI target",
+        .naming = STORAGED_NAMING_ISCSI,
+        .properties = properties,
+        .form = form,
+        .traits = &traits,
+        .scan_schema = &scan_schema,
+        .check_config = check_config,
+        .scan = scan,
+        .start = start,
+        .health = health,
+        .act = act,
+        SAN_STORE_MEMBERS,
+};
+
+STORAGED_REGISTER(iscsi_plugin)

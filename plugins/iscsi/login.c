@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Each login has an interface of its own, so it neither reads nor changes the records of others. We write its record
+ * ourselves, as iscsiadm takes secrets only on its command line. The interface's file names no transport, or
+ * somebody else's discovery would bind its targets to it. Both stay: a logout and a restart of iscsid need them.
+ */
+#include "iscsi/login.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
+
+#include "base/proc.h"
+#include "common-san/dirs.h"
+#include "common/text.h"
+#include "iscsi/probe.h"
+#include "iscsi/session.h"
+#include "iscsi/settings.h"
+
+#define ISCSIADM_MS 45000
+#define ISCSIADM(err, ...) run((const char *const[]) { "iscsiadm", __VA_ARGS__, NULL }, err)
+#define EXIT_SESSION_EXISTS 15
+
+/* Which one applies was chosen when open-iscsi was built. */
+static const char *const databases[] = { "/etc/iscsi", "/var/lib/iscsi" };
+
+static int run(const char *const *argv, STORAGED_ERR)
+{
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        int r = proc_run(&(ProcSpec) { argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = ISCSIADM_MS }, &result,
+                         err);
+
+        if (r < 0 || result.status == 0 || result.status == EXIT_SESSION_EXISTS)
+                return r;
+        return error_set(err, -EIO, "%s", result.previous_error[0] ? result.previous_error : result.last_error);
+}
+
+/* The administrator's tuning applies, as it does to the records that iscsiadm makes. */
+static int add_defaults(const Target *t, StrBuf *record, STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
+        AUTO(freep) char *text = NULL;
+        int r = settings_read(t->host, ISCSID_FILE, &text, err);
+
+        if (strlist_split(&lines, text ?: "", "\n") < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < lines.n; i++) {
+                const char *line = lines.items[i] + strspn(lines.items[i], " \t");
+
+                if (str_skip(line, "node.") && !strstr(line, ".auth.username") && !strstr(line, ".auth.password"))
+                        strbuf_addf(record, "%s\n", line);
+        }
+        return r;
+}
+
+static int make_record(const Target *t, const Offer *o, const char *iface, bool has_other_portals, StrBuf *ret,
+                       STORAGED_ERR)
+{
+        Chap chap;
+        int r = settings_get_chap(t, CHAP_SESSION, &chap, err) ?: add_defaults(t, ret, err);
+
+        if (r < 0)
+                return r;
+        strbuf_addf(ret,
+                    "node.name = %s\nnode.tpgt = %u\nnode.conn[0].address = %s\nnode.conn[0].port = %u\n"
+                    "iface.iscsi_ifacename = %s\niface.transport_name = tcp\nnode.discovery_type = static\n"
+                    "node.startup = manual\nnode.conn[0].startup = manual\nnode.session.scan = auto\n"
+                    "node.session.initial_login_retry_max = 1\nnode.session.reopen_max = 0\n"
+                    "node.session.auth.authmethod = %s\n",
+                    o->target, o->group, o->portal.host, o->portal.port, iface,
+                    chap.parts[CHAP_USER][0] ? "CHAP" : "None");
+        for (size_t i = 0; i < N_CHAP_PARTS; i++)
+                if (chap.parts[i][0])
+                        strbuf_addf(ret, "node.session.auth.%s = %s\n", chap_keys[i], chap.parts[i]);
+        /* With a single portal, waiting is better than an I/O error. */
+        if (has_other_portals)
+                strbuf_adds(ret, "node.session.timeo.replacement_timeout = 15\n");
+        return strbuf_error(ret) < 0 ? error_oom(err) : 0;
+}
+
+/* `dir` and `iface` are patterns. Also removes `n_parents` directories above each file, if they are empty. */
+static void remove_files(const Target *t, const char *dir, const char *iface, unsigned n_parents)
+{
+        for (size_t i = 0; i < ELEMENTSOF(databases); i++) {
+                AUTO(globfree) glob_t found = { 0 };
+                char pattern[PATH_MAX];
+
+                (void) snprintf(pattern, sizeof(pattern), "%s%s/%s/%s", t->host->root, databases[i], dir, iface);
+                (void) glob(pattern, 0, NULL, &found);
+                for (size_t k = 0; k < found.gl_pathc; k++)
+                        for (unsigned level = 0; level <= n_parents && remove(found.gl_pathv[k]) == 0; level++)
+                                *strrchr(found.gl_pathv[k], '/') = '\0';
+        }
+}
+
+static void remove_records(const Target *t, const char *iface)
+{
+        remove_files(t, "nodes/*/*", iface, 2);
+        remove_files(t, "ifaces", iface, 0);
+}
+
+/* iscsiadm reads every file in a portal's directory, so the temporary one is made elsewhere. */
+static int write_record(const char *database, const Offer *o, const char *iface, const char *text, STORAGED_ERR)
+{
+        AUTO(freep) char *dir = NULL, *path = NULL, *temporary = NULL;
+        int r = str_printf(&dir, "%s/nodes/%s/%s,%u,%u", database, o->target, o->portal.host, o->portal.port, o->group);
+
+        r = r ?: str_printf(&path, "%s/%s", dir, iface) ?: str_printf(&temporary, "%s/%s", database, iface);
+        r = r ?: text_write_private(temporary, text) ?: dirs_make(dir, 0700);
+        if (r == 0 && rename(temporary, path) < 0)
+                r = -errno;
+        if (r < 0 && temporary)
+                (void) unlink(temporary);
+        return r < 0 ? error_set(err, r, "can't write a record in %s/nodes: %s", database, strerror(-r)) : 0;
+}
+
+/* Returns the index of the database in which iscsiadm has created it. */
+static int define_iface(const char *iface, STORAGED_ERR)
+{
+        int r = ISCSIADM(err, "-m", "iface", "-I", iface, "-o", "new");
+
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(databases); i++) {
+                AUTO(closep) int fd = -EBADF;
+                char path[PATH_MAX];
+
+                (void) snprintf(path, sizeof(path), "%s/ifaces/%s", databases[i], iface);
+                fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
+                if (fd >= 0 && dprintf(fd, "iface.iscsi_ifacename = %s\n", iface) > 0)
+                        return (int) i;
+        }
+        return r ?: error_set(err, -ENOPKG, "can't write to its database in %s or %s", databases[0], databases[1]);
+}
+
+static int log_in(const Offer *o, const char *iface, const char *record, STORAGED_ERR)
+{
+        int r = define_iface(iface, err);
+
+        if (r >= 0)
+                r = write_record(databases[r], o, iface, record, err);
+        return r ?: ISCSIADM(err, "-m", "node", "-T", o->target, "-p", o->portal.text, "-I", iface, "--login");
+}
+
+int login_begin(const Target *t, const Offer *o, bool has_other_portals, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf record = STRBUF_INIT;
+        char iface[IFACE_MAX];
+        int r;
+
+        if (t->host->root[0])
+                return error_set(err, -EOPNOTSUPP, "a storaged with --root makes no sessions");
+        session_name_iface(t, &o->portal, iface);
+        r = make_record(t, o, iface, has_other_portals, &record, err);
+        if (r < 0)
+                return r;
+        remove_records(t, iface);
+        if (log_in(o, iface, record.data, &why) == 0)
+                return 0;
+        remove_records(t, iface);
+        return probe_login(t, o, err)
+                       ?: error_set(err, -EKEYREJECTED,
+                                    "the target accepts this node, but open-iscsi can't log in (%s); see the log of "
+                                    "iscsid",
+                                    why.text);
+}
+
+int login_end(const Target *t, const Session *s, STORAGED_ERR)
+{
+        (void) t;
+        return ISCSIADM(err, "-m", "session", "-r", s->name + strlen("session"), "--logout");
+}
+
+void login_forget(const Target *t)
+{
+        char iface[IFACE_MAX];
+
+        session_name_iface(t, &(Portal) { 0 }, iface);
+        for (char *hash = strrchr(iface, '-') + 1; *hash; hash++)
+                *hash = '?';
+        remove_records(t, iface);
+}

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Makes and ends the kernel's sessions, by open-iscsi. */
+#include "common-san/target.h"
+
+int login_begin(const Target *t, const Offer *o, bool has_other_portals, STORAGED_ERR);
+int login_end(const Target *t, const Session *s, STORAGED_ERR);
+/* Removes the storage's records from open-iscsi's database. */
+void login_forget(const Target *t);

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "iscsi/probe.h"
+
+#include <iscsi/iscsi.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+#include "base/clock.h"
+#include "iscsi/settings.h"
+
+#define STEP_USEC (4 * USEC_PER_SEC)
+#define OFFERS_MAX 65536u
+
+typedef struct Probe {
+        struct iscsi_context *context;
+        char initiator[TARGET_NAME_MAX];
+        Offers *offers;
+        bool is_done;
+        int status;
+        char error[256]; /* the library overwrites its own when the target hangs up */
+} Probe;
+
+/* The library has the status of a login (RFC 7143, 11.13.5) only in its message. The initiator's name follows `cause`.
+ */
+static const struct {
+        const char *sign, *param, *cause;
+} refusals[] = {
+        { "(513)", "password", "wrong or missing CHAP account; check username and password for the initiator" },
+        { "(514)", NULL, "this node is not allowed; on the array, allow the initiator" },
+        { "(515)", NULL, "no such target, or this node is not allowed; check the name, and allow the initiator" },
+        { "CHAP_", "mutual-password",
+          "the target did not prove its identity; check mutual-username and mutual-password for the initiator" },
+};
+
+static void on_done(struct iscsi_context *context, int status, void *data, void *userdata)
+{
+        const char *error = iscsi_get_error(context) ?: "";
+        Probe *p = userdata;
+
+        (void) data;
+        if (p->is_done)
+                return;
+        p->is_done = true;
+        p->status = status;
+        (void) str_show(error, strlen(error), p->error, sizeof(p->error));
+}
+
+/* `begun`: the result of the call that has sent the request. -EPROTO: see p->error. */
+static int finish(Probe *p, int begun)
+{
+        uint64_t end = now_usec() + STEP_USEC;
+
+        for (p->is_done = false; begun >= 0 && !p->is_done;) {
+                struct pollfd fd = { iscsi_get_fd(p->context), (short) iscsi_which_events(p->context) };
+                uint64_t now = now_usec();
+                socklen_t size = sizeof(int);
+                int error = 0;
+
+                if (now >= end || poll(&fd, 1, (int) ((end - now) / USEC_PER_MSEC)) == 0)
+                        return -ETIMEDOUT;
+                if ((fd.revents & POLLERR) && getsockopt(fd.fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error)
+                        return -error;
+                begun = iscsi_service(p->context, fd.revents);
+        }
+        on_done(p->context, SCSI_STATUS_ERROR, NULL, p);
+        return p->status == SCSI_STATUS_GOOD || p->status == SCSI_STATUS_REDIRECT ? 0 : -EPROTO;
+}
+
+static void probe_deinit(Probe *p)
+{
+        if (!p->context)
+                return;
+        if (p->is_done && p->status == SCSI_STATUS_GOOD && iscsi_is_logged_in(p->context))
+                (void) finish(p, iscsi_logout_async(p->context, on_done, p));
+        (void) iscsi_destroy_context(p->context);
+}
+
+static int explain(const Probe *p, int r, STORAGED_ERR)
+{
+        if (r == -ETIMEDOUT)
+                return error_set(err, -EHOSTUNREACH, "the target does not answer");
+        for (size_t i = 0; r == -EPROTO && i < ELEMENTSOF(refusals); i++)
+                if (strstr(p->error, refusals[i].sign))
+                        return error_set_param(err, -EKEYREJECTED, refusals[i].param, "login refused: %s %s",
+                                               refusals[i].cause, p->initiator);
+        return error_set(err, -EKEYREJECTED, "login of the initiator %s failed: %s", p->initiator,
+                         r == -EPROTO && p->error[0] ? p->error : "the target closed the connection");
+}
+
+/* `name` NULL: for discovery. */
+static int log_in(Probe *p, const Target *t, const Portal *portal, const char *name, const Chap *chap, STORAGED_ERR)
+{
+        int r = settings_get_initiator(t->host, p->initiator, err);
+
+        if (r < 0)
+                return r;
+        p->context = iscsi_create_context(p->initiator);
+        if (!p->context)
+                return error_oom(err);
+        iscsi_set_noautoreconnect(p->context, 1);
+        /* A login with the id of another session would end that one. The kernel's ids have another format. */
+        (void) iscsi_set_isid_random(p->context, (uint32_t) getpid(), 0);
+        (void) iscsi_set_session_type(p->context, name ? ISCSI_SESSION_NORMAL : ISCSI_SESSION_DISCOVERY);
+        (void) iscsi_set_targetname(p->context, name ?: "");
+        (void) iscsi_set_initiator_username_pwd(p->context, chap->parts[CHAP_USER], chap->parts[CHAP_PASSWORD]);
+        (void) iscsi_set_target_username_pwd(p->context, chap->parts[CHAP_MUTUAL_USER],
+                                             chap->parts[CHAP_MUTUAL_PASSWORD]);
+        r = finish(p, iscsi_connect_async(p->context, portal->text, on_done, p));
+        if (r < 0)
+                return error_set(err, -EHOSTUNREACH, "can't connect (%s)", r == -EPROTO ? p->error : strerror(-r));
+        r = finish(p, iscsi_login_async(p->context, on_done, p));
+        return r < 0 ? explain(p, r, err) : 0;
+}
+
+int probe_login(const Target *t, const Offer *o, STORAGED_ERR)
+{
+        AUTO(probe_deinit) Probe p = { 0 };
+        Chap chap;
+
+        return settings_get_chap(t, CHAP_SESSION, &chap, err) ?: log_in(&p, t, &o->portal, o->target, &chap, err);
+}
+
+/* `address`: "HOST:PORT,GROUP". */
+static void add_offer(Offers *offers, const char *name, const char *address)
+{
+        size_t n = strcspn(address, ",");
+        AUTO(freep) char *portal = strndup(address, n);
+        Offer o = { .group = address[n] ? (uint16_t) strtoul(address + n + 1, NULL, 10) : 1 };
+
+        if (offers->n == OFFERS_MAX || !portal || !target_name_is_valid(name) ||
+            portal_parse(portal, ISCSI_PORT, &o.portal) < 0)
+                return;
+        (void) snprintf(o.target, sizeof(o.target), "%s", name);
+        (void) VEC_PUSH(offers, o);
+}
+
+static void on_targets(struct iscsi_context *context, int status, void *data, void *userdata)
+{
+        Probe *p = userdata;
+
+        for (const struct iscsi_discovery_address *a = data; status == SCSI_STATUS_GOOD && a; a = a->next)
+                for (const struct iscsi_target_portal *portal = a->portals; portal; portal = portal->next)
+                        add_offer(p->offers, a->target_name, portal->portal);
+        on_done(context, status, NULL, p);
+}
+
+static int discover_with(const Target *t, const Portal *portal, const Chap *chap, Offers *ret, STORAGED_ERR)
+{
+        AUTO(probe_deinit) Probe p = { .offers = ret };
+        int r = log_in(&p, t, portal, NULL, chap, err);
+
+        if (r < 0)
+                return r;
+        r = finish(&p, iscsi_discovery_async(p.context, on_targets, &p));
+        return r < 0 ? error_set(err, -EPROTO, "discovery failed: %s", r == -EPROTO ? p.error : strerror(-r)) : 0;
+}
+
+/* Most arrays ask for less in a discovery than in a session, and some refuse more than they ask for. */
+int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR)
+{
+        Chap chap;
+        int r = settings_get_chap(t, CHAP_DISCOVERY, &chap, err);
+
+        if (r < 0 || chap.parts[CHAP_USER][0])
+                return r ?: discover_with(t, p, &chap, ret, err);
+        r = settings_get_chap(t, CHAP_SESSION, &chap, err) ?: discover_with(t, p, &chap, ret, err);
+        for (int user = CHAP_MUTUAL_USER; r == -EKEYREJECTED && user >= CHAP_USER; user -= 2) {
+                if (!chap.parts[user][0])
+                        continue;
+                chap.parts[user][0] = chap.parts[user + 1][0] = '\0';
+                if (discover_with(t, p, &chap, ret, NULL) == 0)
+                        return 0;
+        }
+        return r;
+}

@@ -1,0 +1,203 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The type iscsi against tgt and LIO. The nodes begin without sessions."""
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labcase import LabCase
+from laboracle import Oracle, finds
+from labtarget import SLOW, TargetStory
+from labkit import cluster, net, node, san
+
+A, B = net.PORTALS[0], net.PORTALS[2]
+CHAP = "--username cluster --password cluster-secret"
+MUTUAL = "--mutual-username array --mutual-password secret-of-array"
+ADD = f"pvesm add iscsi san --portal {A} --portals {B} --target {san.TARGET}"
+VOLUME = f"san:0.0.1.scsi-{san.wwid(1)}"
+N1 = "iqn.2026-01.lab:n1"
+
+
+class IscsiCase(TargetStory, LabCase):
+    KIND = "is"
+
+    def prepare(self, n):
+        """iscsid and multipathd. I/O waits for a server that restarts."""
+        self.sh("NO_PATH_RETRY=150 /share/node/san-up", n)
+
+    def start_tgt(self):
+        san.up(self.lab, is_open=False)
+        san.add_lun(self.lab, 1, megabytes=128)
+        san.add_account(self.lab, "cluster", "cluster-secret")
+        san.add_account(self.lab, "array", "secret-of-array", "--outgoing")
+
+    def sessions(self, n=1):
+        return sorted(self.on(n, "cat /sys/class/iscsi_connection/*/persistent_address 2> /dev/null")[1].split())
+
+    def wait_sessions(self, *portals, n=1):
+        wait_until(lambda: self.sessions(n) == sorted(portals), f"sessions of node {n} to {portals}", SLOW, 0.5)
+
+
+class Tgt(IscsiCase):
+    UP = ("--nodes", "1", "--luns", "0", "--lock", "none", "--storaged")
+
+    def test_story(self):
+        self.prepare(1)
+        self.start_tgt()
+        self.steps(self.refusals, self.one_portal_is_enough, self.outages_under_a_writer, self.new_secret, self.copy_and_move,
+                   self.removal_waits_for_the_user, self.sessions_of_others, self.contract_suite)
+
+    def refusals(self):
+        self.refused(f"pvesm scan iscsi {A}", f"{A}:3260 shows no target.*{N1}")
+        self.refused(f"{ADD} {CHAP}", f"{A}:3260.*not allowed.*{N1}")
+        san.allow(self.lab)
+        self.assertEqual(self.sh(f"pvesm scan iscsi {A}").split()[0], san.TARGET)
+        self.refused(f"pvesm scan iscsi {A}:3261", "Connection refused")
+        self.refused(ADD, f"{A}:3260.*CHAP.*{N1}")
+        self.refused(f"{ADD} {CHAP}x --dry-run", "CHAP")
+        self.refused(f"{ADD} {CHAP} {MUTUAL}x", "did not prove its identity")
+        self.refused(f"{ADD} --username cluster", "'username' needs 'password'")
+        self.refused(f"{ADD[:-1]} {CHAP}", "no such target")
+        self.refused(f"{ADD}/.. {CHAP}", "invalid target")
+        self.sh(f"{ADD} {CHAP} --dry-run")
+        self.assertEqual(self.sessions(), [])
+        self.assertEqual(self.on(1, "grep -rls cluster-secret /etc/iscsi /var/lib/iscsi /etc/pve")[1], "")
+
+    def one_portal_is_enough(self):
+        self.fault("portal-off", A)
+        self.sh(f"{ADD} {CHAP} {MUTUAL}")
+        self.wait_state("degraded", f"{A}:3260: can't connect")
+        self.fault("portal-on", A)
+        self.wait_state("active")
+        san.wait_paths(self.lab, 1, 2)
+        self.assertEqual([(v["volid"], v["size"]) for v in self.data("list san")], [(VOLUME, 128 << 20)])
+        self.assertNotIn("secret", self.sh("cat /etc/pve/storage.cfg /run/storaged.log"))
+        # The administrator's own commands work as before.
+        self.sh("iscsiadm -m session -P 3; iscsiadm -m iface; for s in /sys/class/iscsi_session/*; do iscsiadm -m session -r ${s##*n} -R; done")
+        self.assertIn("Iface Name: default", self.sh(f"iscsiadm -m discovery -t st -p {net.PORTALS[1]} -P 1"))
+        self.sh(f"iscsiadm -m node -p {net.PORTALS[1]} -o delete")
+        self.assertIn("same volumes as storage 'san'", self.sh(ADD.replace(" san ", " twin ") + "; pvesm remove twin"))
+
+    def outages_under_a_writer(self):
+        self.sh(f"udevadm settle; pvesm activate {VOLUME}")
+        oracle = Oracle(self.lab, "tgt", self.sh(f"pvesm path {VOLUME}"), pause=50)
+        writer, alive = oracle.write(1), self.time("pvesm status")
+        self.lab.signal_main(san.SERVER, signal.SIGSTOP)
+        self.wait_state("unresponsive", "does not answer")
+        self.check_status_time(alive)
+        self.lab.signal_main(san.SERVER, signal.SIGCONT)
+        self.wait_state("active")
+        self.lab.kill(san.SERVER)
+        self.wait_state("unresponsive", "Connection refused")
+        self.start_tgt()
+        san.allow(self.lab)
+        self.wait_state("active")
+        self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
+
+    def new_secret(self):
+        """iscsid would go on trying the old one."""
+        san.add_account(self.lab, "cluster", "a new $ecret #=")
+        self.fault("portal-off", B)
+        self.wait_state("degraded")
+        self.fault("portal-on", B)
+        self.wait_state("degraded", "CHAP")
+        self.sh("pvesm set san --password 'a new $ecret #='")
+        self.wait_state("active")
+        san.add_account(self.lab, "cluster", "cluster-secret")
+
+    def copy_and_move(self):
+        self.sh(f"pvesm deactivate {VOLUME}; pvesm add dir files --path /share/files --content images")
+        self.sh(f"pvesm export {VOLUME} raw+size /share/stream; cmp -i 8:0 -n 2M /share/stream {san.device(1)}")
+        self.refused("pvesm alloc san 100 '' 1M", "support")
+        self.refused(f"pvesm free {VOLUME}", "support")
+
+    def removal_waits_for_the_user(self):
+        holder = self.must(1, f"exec 3< {san.device(1)}; setsid sleep 999 > /dev/null 2>&1 & echo $!")
+        self.sh("pvesm remove san")
+        wait_until(lambda: "stays logged in" in self.sh("cat /run/storaged.log"), "the warning", SLOW, 0.5)
+        self.assertEqual(self.sessions(), [A, B])
+        self.sh(f"kill {holder}")
+        self.wait_sessions()
+        wait_until(lambda: not self.on(1, "find /etc/iscsi /var/lib/iscsi -name 'storaged-*' 2> /dev/null")[1], "no records", SLOW, 0.5)
+
+    def sessions_of_others(self):
+        """Set up by hand, with the account in iscsid.conf. The storage names the portal by a host name, and the target in capitals."""
+        self.sh(f"""printf 'node.session.auth.%s\\n' 'authmethod = CHAP' 'username = cluster' 'password = cluster-secret' >> /etc/iscsi/iscsid.conf
+                    echo {A} array >> /etc/hosts; iscsiadm -m discovery -t st -p {A}; iscsiadm -m node -p {A} -l""")
+        theirs = "ls /sys/class/iscsi_session; iscsiadm -m node -o show"
+        before = self.sh(theirs)
+        self.sh(ADD.replace(A, "array").replace(san.TARGET, san.TARGET.upper()))
+        self.wait_state("active")
+        self.assertEqual(self.sessions(), [A, B])
+        san.wait_paths(self.lab, 1, 2)
+        self.sh("echo 120 | tee /sys/class/iscsi_session/*/recovery_tmo")
+        self.assertIn("ISCSI_SLOW_FAILOVER", self.on(1, "pvesm doctor --output-format json")[1])
+        self.sh("pvesm remove san")
+        wait_until(lambda: self.on(1, theirs)[1] == before, "only their session and record", SLOW, 0.5)
+
+    def contract_suite(self):
+        self.run_contract("iscsi", {"portal": A, "target": san.TARGET})
+
+
+class Lio(IscsiCase):
+    """Node 2 is the array."""
+    UP = ("--nodes", "2", "--luns", "0", "--lock", "none")
+    TARGET, FIRST, SECOND = "iqn.2026-01.lab:lio", "10.77.2.2", "10.77.3.2"
+
+    def test_story(self):
+        self.prepare(1)
+        cluster.start_storaged(self.lab, 1)
+        self.steps(self.refusals, self.new_portal, self.outages_under_a_writer, self.start_without_the_named_portal)
+
+    def array(self, *commands):
+        self.sh("\n".join(f"/share/node/lio-array {c}" for c in commands), 2)
+
+    def refusals(self):
+        add = f"pvesm add iscsi san --portal {self.FIRST} --target {self.TARGET}"
+        self.array("start", f"portal {self.FIRST}")
+        self.assertIn(self.TARGET, self.sh(f"pvesm scan iscsi {self.FIRST} {CHAP} {MUTUAL}"))
+        self.refused(f"{add} {CHAP}", f"{self.FIRST}:3260.*not allowed.*{N1}")
+        self.array(f"allow {N1}", "discovery finder finder-secret")
+        self.refused(f"{add} {CHAP}x {MUTUAL}", "CHAP")
+        self.refused(f"{add} {CHAP} {MUTUAL}x", "did not prove its identity")
+        self.refused(f"pvesm scan iscsi {self.FIRST}", "CHAP")
+        self.assertEqual(self.sh(f"pvesm scan iscsi {self.FIRST} --username finder --password finder-secret"), f"{self.TARGET} {self.FIRST}:3260")
+        self.sh(f"{add} {CHAP} {MUTUAL} --discovery-username finder --discovery-password finder-secret")
+
+    def new_portal(self):
+        self.array(f"portal {self.SECOND}")
+        self.wait_sessions(self.FIRST, self.SECOND)
+        wait_until(lambda: list(san.paths(self.lab, 1).values()) == [2], "two paths", SLOW, 0.5)
+
+    def outages_under_a_writer(self):
+        volume = self.data("list san")[0]["volid"]
+        self.sh(f"udevadm settle; pvesm activate {volume}")
+        oracle = Oracle(self.lab, "lio", self.sh(f"pvesm path {volume}"), pause=50)
+        writer = oracle.write(1)
+        self.fault("freeze", 2)
+        self.wait_state("unresponsive")
+        self.fault("thaw", 2)
+        self.wait_state("active")
+        node.power_cut(self.lab, 2)
+        self.wait_state("unresponsive")
+        self.fault("boot", 2)
+        self.array("start", f"allow {N1}", "discovery finder finder-secret", f"portal {self.SECOND}", f"portal {self.FIRST}")
+        self.wait_state("active")
+        self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
+
+    def start_without_the_named_portal(self):
+        self.sh("tar -C / -cf /share/disk.tar etc/pve var/lib/storaged/portals")
+        node.power_cut(self.lab, 1)
+        self.fault("path-down", 2, 2)
+        self.fault("boot", 1)
+        self.prepare(1)
+        self.sh("tar -C / -xf /share/disk.tar")
+        cluster.start_storaged(self.lab, 1)
+        self.wait_state("degraded", f"{self.FIRST}:3260: can't connect")
+        self.assertEqual(self.sessions(), [self.SECOND])
+
+
+if __name__ == "__main__":
+    main()
