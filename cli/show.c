@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "wire/json-rows.h"
+#include "wire/space.h"
 
 #define N(a) (sizeof(a) / sizeof((a)[0]))
 
@@ -89,6 +90,37 @@ static const char *status_percent(json_object *row, char buf[OUTPUT_CELL_SIZE])
         return buf;
 }
 
+static const char *space_cell(uint64_t bytes, char buf[OUTPUT_CELL_SIZE])
+{
+        return bytes > 0 ? output_size(bytes, 1, buf) : "-";
+}
+
+static const char *cell_promised(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        return space_cell(space_read(row).promised, buf);
+}
+
+static const char *cell_allocated(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        return space_cell(space_read(row).allocated, buf);
+}
+
+static const char *cell_used(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        return space_cell(space_read(row).used, buf);
+}
+
+/* Scripts keep their columns. */
+static bool shows_space(json_object *rows)
+{
+        json_object *row;
+
+        for (size_t i = 0; output_is_human() && output_is_for_people() && (row = json_get_row(rows, i)); i++)
+                if (json_get(row, "space"))
+                        return true;
+        return false;
+}
+
 static int by_storage(const void *a, const void *b)
 {
         const char *x = json_get_string(*(json_object *const *) a, "storage");
@@ -136,6 +168,8 @@ void show_status(Cli *c, json_object *data)
                   .is_fixed = true,
                   .is_right = true },
                 { .title = "%", .cell = status_percent, .width = 8, .is_fixed = true, .is_right = true },
+                { .title = "Promised", .cell = cell_promised, .fits_title = true, .is_right = true },
+                { .title = "Data", .cell = cell_used, .fits_title = true, .is_right = true },
         };
         AUTO(freep) json_object **rows = NULL;
         size_t n = 0;
@@ -148,7 +182,7 @@ void show_status(Cli *c, json_object *data)
         qsort(rows, n, sizeof(*rows), by_storage);
         for (size_t i = 0; i < n; i++)
                 warn_about(rows[i]);
-        if (output_table(stdout, columns, N(columns), rows, n, false) < 0)
+        if (output_table(stdout, columns, N(columns) - (shows_space(data) ? 0 : 2), rows, n, false) < 0)
                 (void) cli_oom();
 }
 
@@ -328,16 +362,25 @@ static const char *cell_action(json_object *row, char buf[OUTPUT_CELL_SIZE])
         return s && *s ? s : NULL;
 }
 
+static const char *cell_snapshot_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        (void) buf;
+        return json_get(row, "deleting") ? "deleting" : json_get(row, "current") ? "current" : "-";
+}
+
 void show_snapshots(Cli *c, json_object *data)
 {
         static const Column columns[] = {
                 { .title = "Name", .key = "name", .fits_title = true },
                 { .title = "Created", .cell = cell_ctime, .fits_title = true },
                 { .title = "Parent", .cell = cell_parent, .fits_title = true },
+                { .title = "Allocated", .cell = cell_allocated, .fits_title = true, .is_right = true },
+                { .title = "Data", .cell = cell_used, .fits_title = true, .is_right = true },
+                { .title = "State", .cell = cell_snapshot_state, .fits_title = true },
         };
 
         (void) c;
-        table(columns, N(columns), data, false);
+        table(columns, N(columns) - (shows_space(data) ? 0 : 3), data, false);
 }
 
 void show_holders(Cli *c, json_object *data)

@@ -19,6 +19,7 @@ typedef struct Volume {
         Span volid, format, content; /* ready to be printed */
         Span size;                   /* digits; SPAN_NONE: unknown */
         Span vmid;                   /* digits; SPAN_NONE: no owner */
+        Span space;                  /* an object; SPAN_NONE: not thin */
         bool is_approximate;
 } Volume;
 
@@ -91,6 +92,8 @@ static int read_member(Volumes *v, Volume *row, Span key, Span value)
                 row->size = read_number(value);
         else if (span_is(key, "vmid"))
                 row->vmid = span_is(value, "0") ? SPAN_NONE : read_number(value);
+        else if (span_is(key, "space"))
+                row->space = value;
         else if (span_is(key, "approximate-size"))
                 row->is_approximate = span_is(value, "1") || span_is(value, "true");
         return 0;
@@ -120,6 +123,20 @@ static void add_left(StrBuf *b, Span s, size_t width)
         strbuf_addc(b, ' ');
 }
 
+static void add_space(StrBuf *b, Span space)
+{
+        char buf[OUTPUT_CELL_SIZE];
+        Span key, value;
+        uint64_t bytes;
+        size_t at = 0;
+
+        while (span_next_member(space, &at, &key, &value) > 0)
+                if (span_is(key, "allocated") && span_uint(value, &bytes))
+                        strbuf_addf(b, "  %s allocated", output_size(bytes, 1, buf));
+                else if (span_is(key, "used") && span_uint(value, &bytes))
+                        strbuf_addf(b, ", %s of data", output_size(bytes, 1, buf));
+}
+
 /* Formats all that does not depend on other rows. */
 static Line line_make(StrBuf *b, const Volume *row)
 {
@@ -140,6 +157,8 @@ static Line line_make(StrBuf *b, const Volume *row)
         if (row->vmid.p) {
                 strbuf_addc(b, ' ');
                 strbuf_add(b, row->vmid.p, row->vmid.len);
+                if (row->space.p && output_is_for_people())
+                        add_space(b, row->space);
         }
         l.end = (uint32_t) (b->len - l.at);
         return l;

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define QCOW2_MAGIC 0x514649fbu /* "QFI\xfb" */
 #define QCOW2_HEAD 4096
@@ -320,4 +321,51 @@ int image_qcow2_end(ImageReadFn read, void *userdata, uint64_t *ret)
                 return -EBADMSG;
         *ret = used * cluster;
         return 0;
+}
+
+/* Adds the number of counts in a block that are not 0. */
+static int count_block(ImageReadFn read, void *userdata, uint64_t offset, uint64_t n_counts, uint64_t *sum)
+{
+        uint16_t counts[IMAGE_COUNTS_READ / 2];
+
+        for (uint64_t at = 0; at < n_counts; at += IMAGE_COUNTS_READ / 2) {
+                size_t n = (size_t) MIN(n_counts - at, IMAGE_COUNTS_READ / 2);
+                int r = read_all(read, userdata, counts, n * 2, offset + at * 2);
+
+                if (r < 0)
+                        return r;
+                for (size_t i = 0; i < n; i++)
+                        *sum += counts[i] != 0;
+        }
+        return 0;
+}
+
+int image_qcow2_used(ImageReadFn read, void *userdata, uint64_t length, uint64_t *ret)
+{
+        uint64_t n_clusters, n_blocks, per_block, sum = 0;
+        uint8_t h[104], entry[8];
+        uint32_t bits;
+        int r = read_all(read, userdata, h, sizeof(h), 0);
+
+        if (r < 0)
+                return r;
+        bits = be32(h + 20);
+        if (be32(h) != QCOW2_MAGIC || bits < 9 || bits > 21 || check_tables(h, bits, &(ImageInfo) { 0 }) < 0)
+                return -EBADMSG;
+        if (be32(h + 4) > 2 && be32(h + 96) != 4)
+                return -EOPNOTSUPP;
+        n_clusters = length >> bits;
+        n_blocks = ((uint64_t) be32(h + 56) << bits) / 8;
+        per_block = (UINT64_C(1) << bits) / 2;
+        for (uint64_t i = 0; r == 0 && i < n_blocks && i * per_block < n_clusters; i++) {
+                r = read_all(read, userdata, entry, sizeof(entry), be64(h + 48) + i * 8);
+                if (r == 0 && be64(entry) != 0)
+                        r = table_end(be64(entry), 2 * per_block, 2 * per_block)
+                                    ? count_block(read, userdata, be64(entry),
+                                                  MIN(per_block, n_clusters - i * per_block), &sum)
+                                    : -EBADMSG;
+        }
+        if (r == 0)
+                *ret = sum << bits;
+        return r;
 }

@@ -15,6 +15,7 @@
 #define IMAGE_FORMAT_MAX 16
 #define IMAGE_SNAPSHOT_NAME_MAX 256
 #define IMAGE_SNAPSHOTS_MAX 65536u
+#define IMAGE_COUNTS_READ (128u << 10) /* the largest read of image_qcow2_used() */
 
 /* Reads up to n bytes at the offset; short only at the end of the file; negative errno. */
 typedef ssize_t (*ImageReadFn)(void *userdata, void *buf, size_t n, uint64_t offset);
@@ -56,6 +57,12 @@ int image_qcow2_snapshots(ImageReadFn read, void *userdata, ImageSnapshotFn fn, 
  * begins like one of these, but is not valid.
  */
 int image_probe(ImageReadFn read, void *userdata, ImageInfo *ret);
+
+/*
+ * The bytes of a qcow2 image's clusters that are in use, by their reference counts. `length`: that of its file. Only an
+ * estimate while somebody writes. -EOPNOTSUPP: the counts don't have the usual 16 bits.
+ */
+int image_qcow2_used(ImageReadFn read, void *userdata, uint64_t length, uint64_t *ret);
 
 static inline bool image_refers_to_files(const ImageInfo *info)
 {

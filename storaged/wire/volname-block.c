@@ -87,11 +87,15 @@ static const char *check_lv_name(const char *s)
 
 const char *volname_parse_lvm(struct storaged_volname *v)
 {
-        const char *wrong = check_lv_name(v->volname);
+        bool is_qcow2 = str_ends_with(v->volname, ".qcow2"), has_base = is_qcow2 && str_skip(v->volname, "base-");
+        const char *wrong = has_base ? NULL : check_lv_name(v->volname);
 
-        if (!wrong)
-                wrong = parse_block(v, lvm_prefixes, false, "expected vm-VMID-NAME");
-        if (!wrong && str_ends_with(v->volname, ".qcow2"))
+        wrong = wrong ?: parse_block(v, has_base ? base_prefixes : lvm_prefixes, has_base, "expected vm-VMID-NAME");
+        if (!wrong && has_base)
+                wrong = check_lv_name(v->name);
+        if (!wrong && v->basename[0])
+                wrong = v->is_base ? "a template can't be a linked clone" : check_lv_name(v->basename);
+        if (!wrong && is_qcow2)
                 set_format(v, "", "qcow2");
         return wrong;
 }

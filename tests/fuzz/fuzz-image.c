@@ -64,6 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         Input in = { .data = data, .n = n, .read_max = READ_MAX };
         uint64_t end = 0;
         ImageInfo info;
+        uint64_t used;
 
         if (image_qcow2_end(read_input, &in, &end) == 0 && (end == 0 || end > INT64_MAX))
                 abort();
@@ -72,6 +73,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         check(image_vmdk_read(read_input, &in, &info), &info);
         check(image_probe(read_input, &in, &info), &info);
         (void) image_qcow2_snapshots(read_input, &in, check_snapshot, NULL);
+        in.read_max = IMAGE_COUNTS_READ;
+        if (image_qcow2_used(read_input, &in, n, &used) == 0 && used > n)
+                abort();
         in.read_max = EXTENTS_READ_MAX;
         (void) image_vmdk_extents(read_input, &in, check_extent, NULL);
         return 0;

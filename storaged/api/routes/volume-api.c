@@ -208,6 +208,7 @@ static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
 static const ParamSpec path_params[] = { VOLUME_PARAM, SNAPSHOT, { 0 } };
 static const ParamSpec template_params[] = { VOLUME_PARAM, UPDATE_GUEST, RECLAIM_PARAM, SYNC_PARAM, { 0 } };
 static const ParamSpec snapshot_params[] = { VOLUME_PARAM, SNAPNAME(PARAM_REQUIRED), RECLAIM_PARAM, SYNC_PARAM, { 0 } };
+static const ParamSpec reclaim_params[] = { VOLUME_PARAM, SYNC_PARAM, { 0 } };
 static const ParamSpec resize_params[] = {
         VOLUME_PARAM,
         { .name = "size",
@@ -369,6 +370,10 @@ const Route volume_routes[] = {
             volume_handle),
         ROW("POST", "/rollback", snapshot_params, VOLUME_ROLLBACK, CHANGE, "Rolls the volume back to a snapshot.",
             volume_handle),
+        ROW("POST", "/prepare-merge", snapshot_params, VOLUME_PREPARE_MERGE, CHANGE,
+            "Prepares a thin volume for its running guest to merge a snapshot.", volume_handle),
+        ROW("POST", "/reclaim", reclaim_params, VOLUME_RECLAIM, CHANGE,
+            "Returns the unused space of a thin volume to its storage. The guest must be stopped.", volume_handle),
         ROW("PUT", "/resize", resize_params, VOLUME_RESIZE, CHANGE, "Changes the size.", resize),
         ROW("POST", "/clone", clone_params, VOLUME_CLONE, CHANGE, "Creates a linked clone of a template or snapshot.",
             volume_handle),

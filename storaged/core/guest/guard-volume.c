@@ -146,7 +146,8 @@ static enum guard_intent intent_of(const VolumeJob *request)
                 return GUARD_FREE;
         if (volume_op_has(request->op, OP_ENDS_VOLUME))
                 return GUARD_RENAME;
-        if (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) || is_op(request, VOLUME_RESIZE))
+        if (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
+            is_op(request, VOLUME_RESIZE) || is_op(request, VOLUME_RECLAIM))
                 return GUARD_CHANGE;
         return GUARD_REWRITE;
 }

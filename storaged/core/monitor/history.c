@@ -15,7 +15,9 @@
 #include "core/job/record.h"
 #include "core/monitor/state.h"
 #include "core/monitor/storage-watch.h"
+#include "core/storage/storage.h"
 #include "wire/json.h"
+#include "wire/space.h"
 
 #define WAITING_MAX 16384u
 #define END_WAIT_USEC (5 * USEC_PER_SEC)
@@ -34,6 +36,8 @@ typedef struct FileWork {
         /* a query; without `fn` the sample is written */
         Timeframe timeframe; /* N_TIMEFRAMES: the forecast */
         bool is_max;
+        struct storaged_space space;
+        uint64_t total;
         StrBuf answer;
         reply_fn fn;
         void *userdata;
@@ -71,8 +75,12 @@ static int write_changes(const char *path, const Series *old, const Series *new)
         return 0;
 }
 
-static void format_forecast(const Forecast *f, StrBuf *to)
+static void format_forecast(const FileWork *work, StrBuf *to)
 {
+        const struct storaged_space *space = &work->space;
+        const Forecast *f = &work->forecast;
+        int64_t later = space->allocated > space->used ? forecast_postpone(f, space->allocated - space->used) : 0;
+
         jsonw_object_begin(to);
         if (f->span) {
                 jsonw_add_uint(to, "span", (uint64_t) f->span);
@@ -81,6 +89,11 @@ static void format_forecast(const Forecast *f, StrBuf *to)
         }
         if (f->full)
                 jsonw_add_uint(to, "full", (uint64_t) f->full);
+        space_write(to, space);
+        if (space->promised > work->total)
+                jsonw_add_uint(to, "shortfall", space->promised - work->total);
+        if (later)
+                jsonw_add_uint(to, "full-if-reclaimed", (uint64_t) later);
         jsonw_object_end(to);
 }
 
@@ -98,7 +111,7 @@ static void file_run(OffloadJob *work)
         series_add(series, &f->sample);
         f->forecast = series_forecast(series, now);
         if (f->fn && f->timeframe == N_TIMEFRAMES)
-                format_forecast(&f->forecast, &f->answer);
+                format_forecast(f, &f->answer);
         else if (f->fn)
                 series_format(series, f->timeframe, f->is_max, now, &f->answer);
         f->error = f->fn ? strbuf_error(&f->answer) : write_changes(f->path, old, series);
@@ -193,13 +206,20 @@ void history_query(Monitor *m, const char *storage, Timeframe timeframe, bool is
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const WatchedStorage *w = storage_watch_find(m, storage);
+        const StorageConfig *s = config_find(m->core->config, storage);
+        const StorageStatus *status = s ? storage_get_status(m->core, s) : NULL;
+        FileWork query = { .timeframe = timeframe, .is_max = is_max, .fn = fn, .userdata = userdata };
 
         if (!w) {
                 (void) error_set_param(&err, -ENOENT, "storage", "storage '%s' does not exist", storage);
                 fn(userdata, NULL, &err);
                 return;
         }
-        file_begin(m, w, &(FileWork) { .timeframe = timeframe, .is_max = is_max, .fn = fn, .userdata = userdata });
+        if (status && status->state == STORAGE_ACTIVE) {
+                query.space = status->space;
+                query.total = status->total_bytes;
+        }
+        file_begin(m, w, &query);
 }
 
 void history_query_forecast(Monitor *m, const char *storage, reply_fn fn, void *userdata)

@@ -73,6 +73,9 @@ enum storage_metric {
         SIZE,
         USED,
         AVAILABLE,
+        THIN_PROMISED,
+        THIN_ALLOCATED,
+        THIN_USED,
         LATENCY,
         FULL,
         CHECKS,
@@ -87,6 +90,9 @@ static const char *const storage_metrics[N_STORAGE_METRICS][2] = {
         [SIZE] = { "storage_size_bytes", "Size of the storage." },
         [USED] = { "storage_used_bytes", "Space in use." },
         [AVAILABLE] = { "storage_available_bytes", "Space that can still be used." },
+        [THIN_PROMISED] = { "storage_thin_promised_bytes", "Space that is needed once all thin volumes are full." },
+        [THIN_ALLOCATED] = { "storage_thin_allocated_bytes", "Space that volumes have taken from the group." },
+        [THIN_USED] = { "storage_thin_used_bytes", "The part of the allocated space that holds data." },
         [LATENCY] = { "storage_latency_seconds", "Duration of the last status call." },
         [FULL] = { "storage_full_timestamp_seconds", "When the storage will be full at its recent growth." },
         [CHECKS] = { "storage_health_checks", "Health checks that are raised." },
@@ -97,7 +103,7 @@ static const char *const storage_metrics[N_STORAGE_METRICS][2] = {
 static void add_storage(Page *p, enum storage_metric metric, const StorageConfig *s, const WatchedStorage *w)
 {
         const StorageStatus *status = storage_get_status(p->core, s);
-        bool is_up = status->state == STORAGE_ACTIVE;
+        bool is_up = status->state == STORAGE_ACTIVE, is_thin = is_up && status->space.allocated > 0;
         const char *state = s->broken ? "broken"
                             : is_up && metric == STATE && status_is_degraded(p->core, s)
                                     ? "degraded"
@@ -110,6 +116,9 @@ static void add_storage(Page *p, enum storage_metric metric, const StorageConfig
                 [SIZE] = { is_up, (double) status->total_bytes },
                 [USED] = { is_up, (double) status->used_bytes },
                 [AVAILABLE] = { is_up, (double) status->avail_bytes },
+                [THIN_PROMISED] = { is_thin, (double) status->space.promised },
+                [THIN_ALLOCATED] = { is_thin, (double) status->space.allocated },
+                [THIN_USED] = { is_thin, (double) status->space.used },
                 [LATENCY] = { is_up, (double) status->latency_usec / USEC_PER_SEC },
                 [FULL] = { is_up && w->forecast.full, (double) w->forecast.full },
                 [VOLUMES] = { is_up && w->are_volumes_known, (double) w->n_volumes },

@@ -164,3 +164,10 @@ Forecast series_forecast(const Series *s, int64_t now)
         }
         return (Forecast) { 0 };
 }
+
+int64_t forecast_postpone(const Forecast *f, uint64_t bytes)
+{
+        double seconds = f->full ? (double) bytes / (double) f->growth * DAY_S : 0;
+
+        return seconds < FORECAST_HORIZON_S ? f->full + (int64_t) seconds : 0;
+}

@@ -49,3 +49,5 @@ void series_add(Series *s, const SeriesPoint *sample);
 void series_format(const Series *s, Timeframe timeframe, bool is_max, int64_t now, StrBuf *to);
 /* How fast the usage grows, and when the storage will be full. */
 Forecast series_forecast(const Series *s, int64_t now);
+/* When it would be full with that much more room; 0 as for `full`. */
+int64_t forecast_postpone(const Forecast *f, uint64_t bytes);

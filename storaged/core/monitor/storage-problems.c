@@ -12,6 +12,8 @@
 #include "wire/json-rows.h"
 
 #define FULL_ERROR_PERCENT 95
+#define THIN_WARNING_PERCENT 75u /* earlier, because running guests stop when it is full */
+#define THIN_ERROR_PERCENT 90
 #define FULL_DEGRADED_PERCENT 99
 #define FULL_MARGIN_PERCENT 2 /* the alarm ends this far below its limit, so that it does not flap */
 #define WRITTEN_CONTENTS (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR | STORAGED_CONTENT_BACKUP)
@@ -35,9 +37,34 @@ static double percent_used(Core *c, const StorageConfig *s)
                        : 100.0 * (double) status->used_bytes / (double) status->total_bytes;
 }
 
+static bool has_thin_volumes(Core *c, const StorageConfig *s)
+{
+        return storage_get_status(c, s)->space.allocated > 0;
+}
+
+static double warning_percent(Core *c, const StorageConfig *s)
+{
+        uint64_t percent = c->monitor->config.full_percent;
+
+        return (double) (has_thin_volumes(c, s) && percent > THIN_WARNING_PERCENT ? THIN_WARNING_PERCENT : percent);
+}
+
+static void add_thin_facts(Problems *list, const StorageConfig *s, double percent, Problem *p)
+{
+        const StorageStatus *status = storage_get_status(list->core, s);
+        double one_percent = (double) status->total_bytes / 100;
+
+        p->severity = percent >= THIN_ERROR_PERCENT ? SEVERITY_ERROR : SEVERITY_WARNING;
+        p->remedy = "guests on thin volumes pause when it is full: enlarge it, delete snapshots, run `pvesm reclaim`, "
+                    "or move volumes to another storage";
+        p->alarm.text =
+                problem_text(list, "%s; %.0f%% of its size is promised, and %.0f%% holds data", p->alarm.text,
+                             (double) status->space.promised / one_percent, (double) status->space.used / one_percent);
+}
+
 bool storage_is_nearly_full(Core *c, const StorageConfig *s)
 {
-        return percent_used(c, s) >= (double) c->monitor->config.full_percent;
+        return percent_used(c, s) >= warning_percent(c, s);
 }
 
 static void check_space(Problems *list, const StorageConfig *s, const WatchedStorage *w)
@@ -49,7 +76,7 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
         const char *summary;
 
         if (!storage_is_nearly_full(list->core, s)) {
-                if (percent >= (double) list->core->monitor->config.full_percent - FULL_MARGIN_PERCENT)
+                if (percent >= warning_percent(list->core, s) - FULL_MARGIN_PERCENT)
                         problem_undecided(list, p.alarm.name, s->id);
                 return;
         }
@@ -64,6 +91,8 @@ static void check_space(Problems *list, const StorageConfig *s, const WatchedSto
                 p.alarm.text = problem_text(list, "storage '%s' is %d%% full; %s", s->id, (int) percent,
                                             w->forecast.span ? "it has not grown recently"
                                                              : "there is not enough history for a forecast");
+        if (has_thin_volumes(list->core, s))
+                add_thin_facts(list, s, percent, &p);
         problem_add(list, &p, "%s", summary);
 }
 

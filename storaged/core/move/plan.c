@@ -180,6 +180,7 @@ static void choose_link(Plan *p)
 
         p->is_linked = rest && *rest == ':' && strstr(rest, "base-") && !p->is_running && !p->stream &&
                        !p->source->name.is_template && type_has_op(p->to->type, SCHEMA_OP_CLONE) &&
+                       p->to->type->naming != STORAGED_NAMING_LVM &&
                        (!p->spec->format || str_eq(p->spec->format, format));
         if (p->is_linked)
                 p->format = format;

@@ -9,6 +9,7 @@
 
 #include "base/fault.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/move/name.h"
 #include "wire/guest.h"
 
@@ -241,6 +242,9 @@ int target_make_template(Job *j, Move *m, MoveDisk *d, struct storaged_error *er
 
         if (!s || !type_has_op(s->type, SCHEMA_OP_TEMPLATE))
                 return s ? 0 : err->code;
+        /* Proxmox VE's own code for LVM knows no templates. */
+        if (s->type->naming == STORAGED_NAMING_LVM && (!storage_is_thin(s) || !str_ends_with(own, ".qcow2")))
+                return 0;
         (void) snprintf(name, sizeof(name), "base%s", own + strcspn(own, "-"));
         r = move_do(j, VOLUME_DEACTIVATE, d->to, err);
         if (r >= 0)

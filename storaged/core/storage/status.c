@@ -16,6 +16,7 @@
 #include "core/storage/storage.h"
 #include "wire/message-codes.h"
 #include "wire/json.h"
+#include "wire/space.h"
 #include "wire/volname.h"
 
 #define FRESH_USEC (200 * USEC_PER_MSEC)        /* newer figures are used as they are */
@@ -222,6 +223,8 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
         jsonw_add_uint(row, "avail", active ? known->avail_bytes : 0);
         if (active && known->total_bytes > 0)
                 jsonw_add_double(row, "used_fraction", (double) known->used_bytes / (double) known->total_bytes);
+        if (active)
+                space_write(row, &known->space);
         proof_add_to_row(c, s->id, row);
         add_facts(row, c, s, &trouble.problems);
         if (asked && known->checked_usec)

@@ -18,6 +18,7 @@
 #include "core/storage/storage-queue.h"
 #include "core/storage/survey.h"
 #include "wire/json.h"
+#include "wire/space.h"
 
 #define ACTIVATE_TIMEOUT_USEC (30 * USEC_PER_SEC)
 #define STATUS_TIMEOUT_USEC (3500 * USEC_PER_MSEC)
@@ -385,6 +386,7 @@ static void runtime_set_active(StorageRuntime *rt, json_object *status)
         rt->status.last.total_bytes = rt->status.total_bytes = json_get_uint(status, "total", 0);
         rt->status.last.avail_bytes = rt->status.avail_bytes = json_get_uint(status, "avail", 0);
         rt->status.last.used_bytes = rt->status.used_bytes = json_get_uint(status, "used", 0);
+        rt->status.space = space_read(status);
         rt->status.last.time = (uint64_t) time(NULL);
         (void) snprintf(rt->status.repairs, sizeof(rt->status.repairs), "%s", repairs ? repairs : "");
         runtime_set_state(rt, STORAGE_ACTIVE, json_get_string(status, "reason"));

@@ -20,6 +20,7 @@ enum storage_state {
 typedef struct StorageStatus {
         enum storage_state state;
         uint64_t total_bytes, avail_bytes, used_bytes;
+        struct storaged_space space;
         uint64_t checked_usec;            /* CLOCK_MONOTONIC, 0: never */
         uint64_t since_usec;              /* since when it is in this state */
         char reason[STORAGED_ERROR_TEXT]; /* also of an active one, if something is wrong */

@@ -718,7 +718,7 @@ static void check_writer(Activation *a)
                 lease_done(a);
 }
 
-void activation_check_writer(VolumeJob *j, void (*then)(VolumeJob *j))
+static void with_lease(VolumeJob *j, activation_fn fn, void (*then)(VolumeJob *j))
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
@@ -727,7 +727,42 @@ void activation_check_writer(VolumeJob *j, void (*then)(VolumeJob *j))
                 return;
         }
         j->activation->seen = then;
-        work_begin(j->activation, load_run, work_done_well, check_writer);
+        work_begin(j->activation, load_run, work_done_well, fn);
+}
+
+void activation_check_writer(VolumeJob *j, void (*then)(VolumeJob *j))
+{
+        with_lease(j, check_writer, then);
+}
+
+static void borrow(Activation *a)
+{
+        if (lease_is_held(&a->lease) || a->is_shared_disk) {
+                lease_done(a);
+                return;
+        }
+        lease_take(&a->lease, a->volid, activation_here(a), clock_usec(CLOCK_REALTIME));
+        a->job->merge.is_leased = a->job->merge.is_borrowed = true;
+        a->job->merge.generation = a->lease.generation;
+        activation_store_lease(a, lease_done);
+}
+
+void activation_borrow(VolumeJob *j, void (*then)(VolumeJob *j))
+{
+        with_lease(j, borrow, then);
+}
+
+static void give_back(Activation *a)
+{
+        if (a->lease.generation == a->job->merge.generation && lease_leave(&a->lease, activation_here(a)))
+                activation_store_lease(a, lease_done);
+        else
+                lease_done(a);
+}
+
+void activation_give_back(VolumeJob *j, void (*then)(VolumeJob *j))
+{
+        with_lease(j, give_back, then);
 }
 
 static void forgotten(Activation *a)

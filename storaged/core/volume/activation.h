@@ -12,6 +12,9 @@ Activation *activation_free(Activation *a);
 
 /* Calls `then`, or ends the job with -EBUSY if another node holds the volume or it is being migrated. */
 void activation_check_writer(VolumeJob *j, void (*then)(VolumeJob *j));
+/* Under the lock: takes a free lease for a merge, and returns it. */
+void activation_borrow(VolumeJob *j, void (*then)(VolumeJob *j));
+void activation_give_back(VolumeJob *j, void (*then)(VolumeJob *j));
 /* The volume no longer exists under this name: removes its lease if this node holds it, and calls `then`. */
 void activation_forget(VolumeJob *j, void (*then)(VolumeJob *j));
 

@@ -78,10 +78,10 @@ int volume_use_check_merge(const VolumeJob *j, struct storaged_error *err)
 {
         for (VolumeUse *u = j->core->uses; u; u = u->next)
                 if (u->is_merge && is_on(u, j->storage, j->volname))
-                        return error_set(
-                                err, -EBUSY,
-                                "volume '%s:%s': a task is deleting one of its snapshots: wait for it to finish",
-                                j->storage, j->volname);
+                        return error_set(err, -EBUSY,
+                                         "volume '%s:%s': a task is deleting one of its snapshots, or reclaiming its "
+                                         "space: wait for it to finish",
+                                         j->storage, j->volname);
         return 0;
 }
 

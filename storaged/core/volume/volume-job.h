@@ -20,7 +20,7 @@ enum volume_op_flag {
         OP_GIVES_VOLUME = 1 << 10, /* the result {"volume"} becomes a volume id */
         OP_USAGE = 1 << 11,        /* changes how much of the storage is used */
         OP_LOST = 1 << 12,         /* works on a lost storage: needs activation only if the type has a control plane */
-        OP_LIMITED = 1 << 13,      /* a stream that obeys the bandwidth limit for migrations */
+        OP_LIMITED = 1 << 13,      /* obeys the bandwidth limit for migrations; with OP_MERGES, that for moves */
         OP_LIVE = 1 << 20,         /* with OP_WRITES: meant for a running guest, so this node must hold the lease */
         OP_MERGES = 1 << 21,       /* with OP_LOCKED: its worker may return the lock for a while (volume-merge.c) */
 };
@@ -46,8 +46,10 @@ typedef struct LeaseCheck LeaseCheck;
 typedef struct Task Task;
 
 typedef struct Merge {
-        bool is_leased;      /* this node alone held the lease when the job began */
-        uint64_t generation; /* of that lease */
+        bool is_leased;                /* this node alone held the lease when the job began */
+        uint64_t generation;           /* of that lease */
+        bool is_borrowed;              /* the job has taken the lease for itself */
+        struct storaged_error failure; /* of its worker, while the lease is returned */
         bool is_unlocked;
         LeaseCheck *check;
 } Merge;

@@ -27,7 +27,14 @@ const VolumeOp volume_ops[VOLUME_OP_MAX] = {
         [VOLUME_ROLLBACK] = { "rollback", "rollback", SCHEMA_OP_ROLLBACK, 0,
                               OP_VOLUME | OP_DATA | OP_LOCKED | OP_LONG | OP_WRITES | OP_USAGE },
         [VOLUME_DELETE_SNAPSHOT] = { "delete_snapshot", "delsnapshot", SCHEMA_OP_DELETE_SNAPSHOT, 0,
-                                     OP_VOLUME | OP_DATA | OP_LOCKED | OP_MERGES | OP_LONG | OP_WRITES | OP_USAGE },
+                                     OP_VOLUME | OP_DATA | OP_LOCKED | OP_MERGES | OP_LONG | OP_WRITES | OP_USAGE |
+                                             OP_LIMITED },
+        [VOLUME_PREPARE_MERGE] = { "prepare_merge", "delsnapshot", -1, 0,
+                                   OP_VOLUME | OP_DATA | OP_LOCKED | OP_MERGES | OP_LONG | OP_WRITES | OP_USAGE |
+                                           OP_LIMITED | OP_LIVE },
+        [VOLUME_RECLAIM] = { "reclaim", "reclaim", -1, 0,
+                             OP_VOLUME | OP_DATA | OP_LOCKED | OP_MERGES | OP_LONG | OP_WRITES | OP_USAGE |
+                                     OP_LIMITED },
         [VOLUME_LIST_SNAPSHOTS] = { "list_snapshots", NULL, SCHEMA_OP_LIST_SNAPSHOTS, 20, OP_VOLUME | OP_CONTROL },
         [VOLUME_CLONE] = { "clone", "clone", SCHEMA_OP_CLONE, 120,
                            OP_VOLUME | OP_DATA | OP_LOCKED | OP_GIVES_VOLUME | OP_USAGE },

@@ -117,6 +117,7 @@ static void on_wiped(void *userdata, const char *body, size_t len, const struct 
 static bool removes_data(const VolumeJob *j)
 {
         return j->op == &volume_ops[VOLUME_FREE] || j->op == &volume_ops[VOLUME_DELETE_SNAPSHOT] ||
+               j->op == &volume_ops[VOLUME_RECLAIM] ||
                (j->op == &volume_ops[VOLUME_STEP_CHAIN] && str_eq(json_get_string(j->args, "step"), "drop"));
 }
 

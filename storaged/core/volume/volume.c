@@ -151,11 +151,26 @@ static void on_forgotten(VolumeJob *j)
         job_answered(j, j->body, strlen(j->body), NULL);
 }
 
+static void on_given_back(VolumeJob *j)
+{
+        const char *body = j->body ?: "null";
+
+        job_answered(j, body, strlen(body), j->merge.failure.code < 0 ? &j->merge.failure : NULL);
+}
+
 static void on_done(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
         VolumeJob *j = userdata;
 
         j->oneshot = NULL;
+        if (j->merge.is_borrowed && j->lock) { /* a worker that died while it copied has left the volume active */
+                if (err)
+                        j->merge.failure = *err;
+                else
+                        j->body = strndup(body, len);
+                activation_give_back(j, on_given_back);
+                return;
+        }
         if (!err && volume_op_has(j->op, OP_ENDS_VOLUME))
                 j->body = strndup(body, len);
         if (j->body)
@@ -265,7 +280,19 @@ static void job_work(VolumeJob *j)
         if (j->is_stopped && job_can_stop(j))
                 (void) error_set(&err, -ECANCELED, "storage '%s': '%s' was cancelled", j->storage, j->op->name);
         if (err.code < 0 || volume_job_submit(j, j->op->name, on_done, &err) < 0)
-                volume_job_end(j, NULL, &err);
+                on_done(j, NULL, 0, &err);
+}
+
+/* A merge keeps the storage's lock unless it has the lease. Thin disks can't wait for hours to grow. */
+static void job_change(VolumeJob *j)
+{
+        const StorageConfig *s = config_find(j->core->config, j->storage);
+
+        if (volume_op_has(j->op, OP_MERGES) && !j->merge.is_leased && s && storage_get_volume_group(s) &&
+            str_ends_with(j->volname, ".qcow2"))
+                activation_borrow(j, job_work);
+        else
+                job_work(j);
 }
 
 static void attributes_begin(VolumeJob *j);
@@ -281,7 +308,7 @@ void volume_job_proceed(VolumeJob *j)
         else if (!volume_op_has(j->op, OP_WRITES))
                 job_work(j);
         else
-                volume_leave_elsewhere(j, job_work);
+                volume_leave_elsewhere(j, job_change);
 }
 
 static void job_ask_guard(VolumeJob *j)
@@ -384,7 +411,7 @@ static void on_limit_known(void *userdata)
 static void job_start(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        LimitSpec spec = { .operation = "migration",
+        LimitSpec spec = { .operation = volume_op_has(j->op, OP_MERGES) ? "move" : "migration",
                            .storages = { j->storage },
                            .user = j->user,
                            .requested = json_get_int(j->args, "bwlimit", LIMIT_UNSET) };

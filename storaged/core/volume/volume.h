@@ -39,6 +39,8 @@ enum volume_op {
         VOLUME_PARTIAL_LIST,
         VOLUME_PARTIAL_REMOVE, /* args: key */
         VOLUME_APPLIANCE,      /* args: program → the answer of import-metadata */
+        VOLUME_RECLAIM,        /* task → {"reclaimed"} */
+        VOLUME_PREPARE_MERGE,  /* args: snapshot; task */
         VOLUME_OP_MAX,
 };
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "wire/space.h"
 
 /* --- without a storage */
 
@@ -71,6 +72,7 @@ int call_status(Call *c)
         call_add_uint(c->reply, "total", s.total_bytes);
         call_add_uint(c->reply, "avail", s.avail_bytes);
         call_add_uint(c->reply, "used", s.used_bytes);
+        space_write(c->reply, &s.space);
         call_add_uint(c->reply, "usec", now_usec() - begun);
         call_add_text(c->reply, "reason", s.reason);
         s.repairs[sizeof(s.repairs) - 1] = '\0';

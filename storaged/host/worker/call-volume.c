@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <string.h>
 
+#include "wire/space.h"
 #include "wire/volname.h"
 
 /* --- volumes */
@@ -55,6 +56,22 @@ int call_resize(Call *c)
                 return r;
         jsonw_object_begin(c->reply);
         call_add_uint(c->reply, "size", bytes);
+        jsonw_object_end(c->reply);
+        return 0;
+}
+
+int call_reclaim(Call *c)
+{
+        struct storaged_volname vol;
+        uint64_t bytes = 0;
+        int r = call_volume(c, &vol);
+
+        if (r >= 0)
+                r = c->ops->reclaim(c->self, &vol, &bytes, c->err);
+        if (r < 0)
+                return r;
+        jsonw_object_begin(c->reply);
+        call_add_uint(c->reply, "reclaimed", bytes);
         jsonw_object_end(c->reply);
         return 0;
 }
@@ -208,6 +225,11 @@ int call_delete_snapshot(Call *c)
         return call_with_snapshot(c, c->ops->delete_snapshot);
 }
 
+int call_prepare_merge(Call *c)
+{
+        return call_with_snapshot(c, c->ops->prepare_merge);
+}
+
 static int snapshot_row(void *userdata, const struct storaged_snapshot *s)
 {
         StrBuf *b = userdata;
@@ -218,6 +240,13 @@ static int snapshot_row(void *userdata, const struct storaged_snapshot *s)
         call_add_int(b, "ctime", s->ctime);
         if (s->vm_state_bytes > 0)
                 call_add_uint(b, "vmstate", s->vm_state_bytes);
+        if (s->size > offsetof(struct storaged_snapshot, is_deleting)) {
+                space_write(b, &s->space);
+                if (s->is_current)
+                        call_add_uint(b, "current", 1);
+                if (s->is_deleting)
+                        call_add_uint(b, "deleting", 1);
+        }
         jsonw_object_end(b);
         return strbuf_error(b);
 }

@@ -92,6 +92,8 @@ int call_fence(Call *c);
 int call_snapshot(Call *c);
 int call_rollback(Call *c);
 int call_delete_snapshot(Call *c);
+int call_prepare_merge(Call *c);
+int call_reclaim(Call *c);
 int call_list_snapshots(Call *c);
 int call_clone(Call *c);
 int call_template(Call *c);

@@ -75,6 +75,8 @@ static const struct {
         { CALL(list_snapshots, list_snapshots), true },
         { CALL(list_chain, list_chain), true },
         { CALL(step_chain, step_chain), true },
+        { CALL(prepare_merge, prepare_merge), true },
+        { CALL(reclaim, reclaim), true },
         { CALL(clone, clone), true },
         { CALL(template, template), true },
         { CALL(rename, rename), true },

@@ -66,6 +66,8 @@ const PluginOperation plugin_operations[] = {
         { OP(remove_partial), false, false },
         { OP(open_appliance), false, false },
         { OP(use_disk), false, false },
+        { OP(reclaim), false, false },
+        { OP(prepare_merge), false, false },
         { 0 },
 };
 

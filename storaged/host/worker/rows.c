@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "wire/json.h"
+#include "wire/space.h"
 #include "wire/volname.h"
 
 /* Keys are passed as JSON, with comma and colon, so that ten thousand rows need not escape the same words. */
@@ -71,6 +72,7 @@ void row_write(StrBuf *b, const char *storage, const struct storaged_volume *v, 
                 add_uint(b, ",\"data-file\":", 1);
         if (v->has_inner_snapshots)
                 add_uint(b, ",\"inner-snapshots\":", 1);
+        space_write(b, &v->space);
         add_text(b, ",\"path\":", path);
         jsonw_object_end(b);
 }

@@ -146,6 +146,14 @@ static int service_progress(void *handle, uint64_t done, uint64_t total)
         return r;
 }
 
+static uint64_t service_get_rate(void *handle)
+{
+        Services *s = handle;
+
+        (void) is_cancelled(s); /* reads a new rate */
+        return s->rate;
+}
+
 /* Waits for an answer. While a call runs, the daemon sends only cancels, rates and answers. */
 static int receive_answer(Services *s, StrBuf *ret)
 {
@@ -415,6 +423,7 @@ void services_init(Services *s, int socket, int log_level, uint32_t naming)
                         .stream_send = service_stream_send,
                         .stream_open = service_stream_open,
                         .stream_receive = service_stream_receive,
+                        .get_rate = service_get_rate,
                 },
                 .socket = socket,
                 .log_level = log_level,

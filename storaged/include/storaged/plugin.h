@@ -151,9 +151,9 @@ struct storaged_host {
         int (*may_commit)(void *handle, struct storaged_error *err);
         /*
          * Takes or releases the storage's cluster lock. For import_stream, which may run too long to hold it all the
-         * time, and for delete_snapshot while it merges; for all other calls this does nothing. Taking waits
-         * for the lock: 0, or a negative errno (-ETIMEDOUT; -EROFS without quorum). The lock is released at the end of
-         * the call at the latest.
+         * time, and for delete_snapshot, reclaim and prepare_merge while they copy; for all other calls this does
+         * nothing. Taking waits for the lock: 0, or a negative errno (-ETIMEDOUT; -EROFS without quorum). The lock is
+         * released at the end of the call at the latest.
          */
         int (*lock)(void *handle, bool take, struct storaged_error *err);
         /*
@@ -167,6 +167,8 @@ struct storaged_host {
         int (*stream_open)(void *handle, struct storaged_stream *stream, struct storaged_error *err);
         int (*stream_receive)(void *handle, struct storaged_stream *stream, const struct storaged_disk *disk,
                               struct storaged_error *err);
+        /* The call's bandwidth limit in bytes a second, for a program that paces itself; 0: none. */
+        uint64_t (*get_rate)(void *handle);
         /* append only */
 };
 
@@ -594,6 +596,13 @@ struct storaged_plugin {
          * file. A move writes a new volume in this way; without this operation it does so through qemu-nbd.
          */
         int (*use_disk)(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata, STORAGED_ERR);
+        /* Returns what the volume has allocated and does not use to the storage; *ret_bytes: how much that was. */
+        int (*reclaim)(void *self, STORAGED_VOL, uint64_t *ret_bytes, STORAGED_ERR);
+        /*
+         * Called before a running QEMU merges a snapshot to delete it. Afterwards the merge has room, and only the
+         * volume's own chain depends on the snapshot.
+         */
+        int (*prepare_merge)(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
         /* append only */
 };
 

@@ -67,6 +67,13 @@ struct storaged_volname {
 
 #define STORAGED_SIZE_UNKNOWN UINT64_MAX
 
+/* Of volumes that get their space as they are written, or of a storage with such volumes. Else all 0. */
+struct storaged_space {
+        uint64_t promised;  /* what is needed once the guests have filled their disks */
+        uint64_t allocated; /* taken from the storage */
+        uint64_t used;      /* the part of that which holds data */
+};
+
 /* One row of a listing. Its strings are valid only during the callback. */
 struct storaged_volume {
         uint32_t size;
@@ -82,11 +89,12 @@ struct storaged_volume {
         bool is_protected;
         bool is_approximate; /* `bytes` is an estimate */
         /* What a move has to know about an image file. Only `stat` needs to fill these in. */
-        uint64_t file_bytes;      /* the length of a qcow2 file, including its holes */
-        uint64_t chain_bytes;     /* allocated by the files of its snapshots */
-        bool is_encrypted;        /* in any layer */
-        bool has_data_file;       /* its data is not in the image */
-        bool has_inner_snapshots; /* inside the files of its chain, where `list_snapshots` does not look */
+        uint64_t file_bytes;         /* the length of a qcow2 file, including its holes */
+        uint64_t chain_bytes;        /* allocated by the files of its snapshots */
+        bool is_encrypted;           /* in any layer */
+        bool has_data_file;          /* its data is not in the image */
+        bool has_inner_snapshots;    /* inside the files of its chain, where `list_snapshots` does not look */
+        struct storaged_space space; /* including its snapshots */
 };
 
 struct storaged_snapshot {
@@ -96,6 +104,10 @@ struct storaged_snapshot {
         int64_t ctime;
         uint64_t vm_state_bytes;
         uint64_t bytes; /* virtual size; only for list_chain */
+        struct storaged_space space;
+        uint32_t n_children; /* images that are based on it; only where snapshots may form a tree */
+        bool is_current;     /* the volume is based on it */
+        bool is_deleting;    /* its deletion has begun, so it no longer has its content */
 };
 
 struct storaged_status {
@@ -106,6 +118,7 @@ struct storaged_status {
         uint64_t used_bytes;
         char reason[256];  /* why it is inactive; if it is active: what is degraded, or "" */
         char repairs[128]; /* codes of findings behind `reason` that may be repaired automatically; or "" */
+        struct storaged_space space;
 };
 
 /* Who has a volume open or active, as far as the storage knows. */
