@@ -155,10 +155,10 @@ sub format_of {
 # Returns the reply to a change of one volume.
 sub try_change {
     my ($method, $verb, $storeid, $volname, %params) = @_;
-    my $kind = $verb =~ /^(?:snapshot|rollback|chain)$/ ? 'task' : 'change';
+    my $kind = $verb =~ /^(?:snapshot|rollback|chain|prepare-merge)$/ ? 'task' : 'change';
 
     # Proxmox VE often leaves a volume active on another node.
-    $params{reclaim} = 1 if $verb !~ /^(?:deactivate|chain)$/;
+    $params{reclaim} = 1 if $verb !~ /^(?:deactivate|chain|prepare-merge)$/;
     $params{sync}    = 1 if $verb ne 'chain';
     return change($kind, $method, route($storeid, $verb), volume => "$storeid:$volname", %params);
 }
@@ -464,7 +464,46 @@ sub drop_merged {
     return step_after_merge($builtin, $scfg, $storeid, $volname, \%step);
 }
 
+# The snapshots of a thin volume, on all branches, by name. Empty for any other volume.
+sub thin_snapshots {
+    my ($scfg, $storeid, $volname) = @_;
+
+    return {} if !$scfg->{vgname};
+    my $rows = query(list => route($storeid, 'snapshot'), volume => "$storeid:$volname")
+        // die "can't list the snapshots of '$storeid:$volname': storaged does not answer\n";
+    return { map { $_->{name} => $_ } grep { $_->{space} } @$rows };
+}
+
+# Before a running QEMU merges a snapshot, Proxmox VE only asks for the chain. The name is in its caller's arguments.
+sub snapshot_to_merge {
+
+    package DB; ## no critic (ProhibitMultiplePackages)
+    for (my $depth = 1; my @frame = caller $depth; $depth++) {
+        next if $frame[3] ne 'PVE::Storage::volume_snapshot_info';
+        @frame = caller $depth + 1;
+        return ($frame[3] // '') =~ /::qemu_volume_snapshot_delete\z/ ? $DB::args[-1] : undef;
+    }
+    return undef;
+}
+
 sub volume_snapshot_info {
+    my ($builtin, $scfg, $storeid, $volname) = my @volume = @_;
+    my $merged = snapshot_to_merge();
+
+    return chain_info(@volume) if !defined $merged || !thin_snapshots($scfg, $storeid, $volname)->{$merged};
+    must_change(POST => 'prepare-merge', $storeid, $volname, snapname => $merged);
+    my $info = chain_info(@volume);
+
+    # On another branch there is nothing left to merge. So QEMU gets an empty stream, and then the image is dropped.
+    $info->{$merged} //= {
+        child  => 'current',
+        parent => $info->{current}{parent}
+            // die "to delete snapshot '$merged' of '$storeid:$volname', stop the guest or take another snapshot\n",
+    };
+    return $info;
+}
+
+sub chain_info {
     my ($builtin, $scfg, $storeid, $volname) = @_;
     my $chain = is_chain($builtin, $scfg, $volname)
         && query(list => route($storeid, 'chain'), volume => "$storeid:$volname");
@@ -481,6 +520,9 @@ sub volume_snapshot_info {
         $info{ $image->{name} }{parent}  = $image->{parent};
         $info{ $image->{parent} }{child} = $image->{name};
     }
+
+    # An unprepared commit would damage the other branches. With a child that QEMU does not have, it fails at once.
+    $info{ $chain->[-1]{name} }{child} = 'several branches' if ($chain->[-1]{children} // 0) > 1;
     return \%info;
 }
 
@@ -541,6 +583,10 @@ sub volume_rollback_is_possible {
 
     return $builtin->volume_rollback_is_possible($scfg, $storeid, $volname, $snapname, $blockers)
         if !is_chain($builtin, $scfg, $volname);
+    if (my $snapshot = thin_snapshots($scfg, $storeid, $volname)->{$snapname}) {
+        die "can't roll back '$storeid:$volname' to '$snapname': its deletion has begun\n" if $snapshot->{deleting};
+        return 1;
+    }
     my $info = volume_snapshot_info($builtin, $scfg, $storeid, $volname);
     my @newer;
 
@@ -581,6 +627,33 @@ sub volume_import {
     # LVM has left it active, without a lease.
     deactivate_volume($builtin, $storeid, $scfg, volname_of($volid)) if $scfg->{vgname};
     return $volid;
+}
+
+# The built-in type lvm, with the names of templates and linked clones.
+package PVE::Storage::Custom::Storaged::LvmTemplates;
+
+sub derive_from {
+    our @ISA = @_; ## no critic (ProhibitExplicitISA RequireArgUnpacking)
+    return __PACKAGE__;
+}
+
+sub parse_volname {
+    my ($class, $volname) = @_;
+    my ($base, $basevmid, $name, $vmid) =
+        $volname =~ m{\A(base-(\d+)-[\w.-]+\.qcow2)(?:/(vm-(\d+)-[\w.-]+\.qcow2))?\z}a;
+
+    return $class->SUPER::parse_volname($volname) if !$base || PVE::Storage::APIVER() < 12;
+    return ('images', $name ? ($name, $vmid, $base, $basevmid, undef) : ($base, $basevmid, undef, undef, 1), 'qcow2');
+}
+
+sub volume_has_feature {
+    my ($class, @args) = @_;
+    my ($scfg, $feature, $storeid, $volname, $snapname) = @args;
+    my $is_wanted = $feature eq 'clone' ? $volname =~ m{\Abase-[^/]+\z}
+        : $feature eq 'template' && $scfg->{thin} && $volname =~ /\Avm-.*\.qcow2\z/;
+
+    return 1 if $is_wanted && !$snapname && PVE::Storage::Custom::Storaged::Type::is_managed($storeid);
+    return $class->SUPER::volume_has_feature(@args);
 }
 
 # Puts the subclasses in place.
@@ -689,6 +762,7 @@ sub register {
         push @PVE::Storage::Plugin::SHARED_STORAGE, 'multipath';
         push @types,                                'multipath';
     }
+    $plugins->{lvm} = PVE::Storage::Custom::Storaged::LvmTemplates::derive_from($plugins->{lvm}) if $plugins->{lvm};
     PVE::Storage::Custom::Storaged::Type::replace($plugins, $_) for @types;
     return;
 }

@@ -82,6 +82,13 @@ sub deactivate_volumes {
     return;
 }
 
+sub volume_has_feature {
+    my ($config, $feature, $volid) = @_;
+    my ($class, $id, $section, $volname) = find($config, $volid);
+
+    return $class->volume_has_feature($section, $feature, $id, $volname);
+}
+
 sub volume_import {
     my ($config, undef, $volid) = @_;
     my ($class, $id, $section, $volname) = find($config, $volid);

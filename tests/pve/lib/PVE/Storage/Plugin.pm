@@ -17,6 +17,7 @@ my %ANSWERS = (
     alloc_image          => 'builtin',
     list_images          => [],
     volume_snapshot_info => {},
+    volume_has_feature   => undef,
     map { $_ => 1 } qw(check_connection activate_storage activate_volume deactivate_volume unmap_volume free_image),
     qw(volume_resize volume_size_info volume_snapshot volume_rollback_is_possible on_delete_hook),
     qw(volume_snapshot_delete rename_snapshot),
@@ -55,6 +56,7 @@ sub parse_volname {
 
 sub filesystem_path {
     my (undef, $section, $volname, $snapname) = @_;
+    return "/dev/$section->{vgname}/$volname"   if $section->{vgname};
     return "$section->{path}/template/$volname" if $volname =~ m{^iso/};
     return "$section->{path}/images/" . ($snapname eq 'current' ? $volname : $volname =~ s{/}{/snap-$snapname-}r);
 }
