@@ -13,10 +13,11 @@
 #include "common/stream.h"
 
 #define LVM_SIZE_TAG "storaged-size/" /* + the virtual size in bytes of the qcow2 image in the LV */
-#define LVM_CHAIN_TAG                                                                                             \
-        "pve-"           /* + a qcow2 volume's name: Proxmox VE uses it to activate the volume with its snapshots \
-                          */
-#define LVM_NAME_MAX 128 /* of a VG or LV, including the NUL */
+#define LVM_CHAIN_TAG                                                                                   \
+        "pve-" /* + a qcow2 volume's name: Proxmox VE uses it to activate the volume with its snapshots \
+                */
+#define LVM_REPLACED_PREFIX "storaged-old-" /* + a volume's name: one of its layers, on its way out */
+#define LVM_NAME_MAX 128                    /* of a VG or LV, including the NUL */
 
 /*
  * LVM loads kernel modules with modprobe. While a volume is suspended, it locks its memory and raises its priority.
@@ -39,6 +40,8 @@ struct Lvm {
         bool has_chain;                              /* snapshot-as-volume-chain */
         bool is_thin;                                /* new qcow2 volumes are thin */
         uint64_t thin_step;                          /* bytes */
+        unsigned thin_overcommit;                    /* percent of the group that may be promised; 0: any */
+        struct Usage *usage;                         /* lvm/space.c */
         bool is_saferemove;
         bool is_shared;           /* the property `shared`: other nodes use the VG, too */
         uint64_t saferemove_bps;  /* 0: no limit */

@@ -200,8 +200,11 @@ int lvm_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, st
 
 static bool is_between(const Lvm *l, const char *name)
 {
-        char between[LVM_NAME_MAX + sizeof(BETWEEN_PREFIX)];
+        char between[LVM_NAME_MAX + sizeof(LVM_REPLACED_PREFIX)];
 
+        (void) snprintf(between, sizeof(between), LVM_REPLACED_PREFIX "%s", name);
+        if (vg_find(&l->state, between))
+                return true;
         (void) snprintf(between, sizeof(between), BETWEEN_PREFIX "%s", name);
         return vg_find(&l->state, between) != NULL;
 }
@@ -220,6 +223,8 @@ int lvm_new_name(Lvm *l, uint32_t vmid, uint32_t format, const char *wanted, cha
                 r = l->host->parse_volname(l->host->handle, wanted, &vol, err);
                 if (r < 0)
                         return r;
+                if (!l->pool && !str_skip(wanted, "vm-"))
+                        return error_set_param(err, -EINVAL, "name", "invalid name \"%s\": use vm-VMID-NAME", wanted);
                 if (vol.vmid != vmid)
                         return error_set_param(err, -EINVAL, "name", "volume name \"%s\" doesn't belong to guest %u",
                                                wanted, vmid);
@@ -246,8 +251,7 @@ int lvm_new_name(Lvm *l, uint32_t vmid, uint32_t format, const char *wanted, cha
         for (size_t i = 0; i < l->state.n_lvs; i++) {
                 const char *name = l->state.lvs[i].name;
 
-                if (strncmp(name, BETWEEN_PREFIX, strlen(BETWEEN_PREFIX)) == 0)
-                        name += strlen(BETWEEN_PREFIX);
+                name = str_skip(name, BETWEEN_PREFIX) ?: str_skip(name, LVM_REPLACED_PREFIX) ?: name;
                 if (strncmp(name, "vm-", 3) == 0 || strncmp(name, "base-", 5) == 0)
                         used[n++] = name;
         }

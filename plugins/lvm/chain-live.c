@@ -10,12 +10,16 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common-lvm/owner.h"
 #include "common/chain-step.h"
 #include "common/open-files.h"
 #include "common/qemu-img.h"
 #include "lvm/chain.h"
+#include "lvm/replace.h"
+#include "lvm/space.h"
+#include "lvm/template.h"
 
 #define MERGED_TAG "storaged-merged/"   /* + the UUID of the overlay */
 #define RENAMED_TAG "storaged-renamed/" /* + the snapshot's old name */
@@ -30,14 +34,11 @@ typedef struct Tagged {
 static int match_tag(void *userdata, const VgLv *lv, const char *snap)
 {
         Tagged *t = userdata;
-        const char *tag = lv ? strstr(lv->tags, t->prefix) : NULL;
 
         (void) snap;
-        if (!tag)
+        if (!layer_get_tag(lv, t->prefix, t->value))
                 return 0;
-        tag += strlen(t->prefix);
         (void) snprintf(t->lv, sizeof(t->lv), "%s", lv->name);
-        (void) snprintf(t->value, sizeof(t->value), "%.*s", (int) strcspn(tag, ","), tag);
         return 1;
 }
 
@@ -50,19 +51,7 @@ static bool find_tag(Lvm *l, STORAGED_VOL, Tagged *t)
 /* `option`: addtag or deltag. */
 static int change_tag(Lvm *l, const char *option, const Tagged *t, struct storaged_error *err)
 {
-        int r = lvm_cmd(&l->cmd, "tag a snapshot", err, "lvchange -y --%s %s%s %s/%s", option, t->prefix, t->value,
-                        l->vg, t->lv);
-
-        vg_forget(&l->state);
-        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
-}
-
-static int rename_lv(Lvm *l, const char *from, const char *to, struct storaged_error *err)
-{
-        int r = lvm_cmd(&l->cmd, "rename a snapshot", err, "lvrename %s %s %s", l->vg, from, to);
-
-        vg_forget(&l->state);
-        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+        return layer_change(l, t->lv, err, "--%s %s%s", option, t->prefix, t->value);
 }
 
 /* --- finishing what is half done */
@@ -76,7 +65,9 @@ static int promote(Lvm *l, STORAGED_VOL, const char *lv, struct storaged_error *
 
         if (r == 0 && lvm_qcow2_size(l, lv, &bytes, NULL) == 0)
                 lvm_note_size(l, lv, bytes);
-        return r < 0 ? r : rename_lv(l, lv, vol->name, err);
+        if (r == 0 && layer_is_thin(l, lv))
+                r = layer_change(l, lv, err, "--deltag " DELETING_TAG " --deltag " LOOSE_TAG);
+        return r < 0 ? r : layer_rename(l, lv, vol->name, err);
 }
 
 static int finish_merge(Lvm *l, STORAGED_VOL, Tagged *t, struct storaged_error *err)
@@ -102,38 +93,39 @@ static int finish_merge(Lvm *l, STORAGED_VOL, Tagged *t, struct storaged_error *
         return r < 0 ? r : change_tag(l, "deltag", t, err);
 }
 
-/* Changes only the header: the data is the same. */
-static int set_backing(Lvm *l, const char *child, const char *backing, struct storaged_error *err)
+/* Corrects the headers that name `old`. Returns how many are left, as QEMU has them open. */
+static int redirect(Lvm *l, STORAGED_VOL, const Links *all, const char *old, const char *new,
+                    struct storaged_error *err)
 {
-        enum LvmHold hold = LVM_NOT_HELD;
-        char path[PATH_MAX];
-        int r = lvm_device_path(l, child, path, sizeof(path), err);
+        int r = 0, n_open = 0;
 
-        if (r == 0)
-                r = lvm_hold(l, child, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
-        if (r == 0)
-                r = qemu_img_run(&l->dir,
-                                 (const char *const[]) { "qemu-img", "rebase", "-u", "-f", "qcow2", "-b", backing, "-F",
-                                                         "qcow2", path, NULL },
-                                 "set the backing file of", child, err);
-        lvm_let_go(l, child, hold);
-        return r;
+        for (size_t i = 0; r == 0 && i <= all->n; i++) {
+                const char *child = i < all->n ? all->links[i].lv : vol->name;
+
+                if (!str_eq(i < all->n ? all->links[i].on : all->on, old))
+                        continue;
+                if (lvm_refuse_open(l, child, NULL) < 0)
+                        n_open++;
+                else
+                        r = layer_set_backing(l, child, new, err);
+        }
+        return r ?: n_open;
 }
 
 static int finish_rename(Lvm *l, STORAGED_VOL, const Tagged *t, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
-        const char *child = NULL;
         char old[LVM_NAME_MAX];
         int r = lvm_snapshot_name(vol, t->value, old, err);
 
         if (r == 0)
                 r = links_read(l, vol, &all, err);
-        if (r == 0 && !vg_find(&l->state, old) && links_users(all, old, vol->name, &child) > 0) {
-                if (lvm_refuse_open(l, child, NULL) < 0)
-                        return 0; /* QEMU may still do it */
-                r = set_backing(l, child, t->lv, err);
-        }
+        if (r == 0 && !str_eq(old, t->lv) && layer_has_tag(l, t->lv, DELETING_TAG))
+                r = layer_change(l, t->lv, err, "--deltag " DELETING_TAG);
+        if (r == 0 && !vg_find(&l->state, old))
+                r = redirect(l, vol, all, old, t->lv, err);
+        if (r > 0)
+                return 0; /* QEMU may still do it */
         return r < 0 ? r : change_tag(l, "deltag", t, err);
 }
 
@@ -201,7 +193,8 @@ static int add_header(Lvm *l, STORAGED_VOL, const Links *all, LiveImage *image, 
         if (r < 0)
                 return r;
         image->bytes = k ? k->bytes : all->bytes;
-        if ((k ? k->is_sound : all->bytes > 0) && (!on[0] || chain_is_snapshot_of(on, vol->name, image->on)))
+        if ((k ? k->is_sound : all->bytes > 0) &&
+            (!on[0] || str_eq(on, all->base) || chain_is_snapshot_of(on, vol->name, image->on)))
                 return 0;
         return error_set(err, -EIO, "volume %s:%s: nothing was changed, because its image \"%s\" is damaged: %s",
                          l->storage, vol->name, image->name, all->why[0] ? all->why : "it is based on another volume");
@@ -255,18 +248,35 @@ static int rename_snapshot(Lvm *l, STORAGED_VOL, const char *lv, const struct st
                 r = change_tag(l, "addtag", &t, err);
         if (r == 0)
                 r = lvm_fault(l, "chain.tagged", err);
-        return r < 0 ? r : rename_lv(l, lv, to, err);
+        r = r ?: layer_rename(l, lv, to, err);
+        return r < 0 || !layer_is_thin(l, to) ? r : chain_settle_steps(l, vol, true, err);
 }
 
-static int make_room(Lvm *l, const char *lv, uint64_t bytes, struct storaged_error *err)
+static int resize_top(Lvm *l, STORAGED_VOL, const Links *all, uint64_t bytes, struct storaged_error *err)
 {
-        int r = lvm_extend(l, vg_find(&l->state, lv), lvm_qcow2_bytes(bytes), err);
+        uint64_t promised = MAX(all->bytes, layer_get_size(vg_find(&l->state, vol->name)));
 
-        if (r == 0)
-                r = vg_refresh(&l->state, &l->cmd, l->vg, err);
-        if (r == 0)
-                lvm_note_size(l, lv, bytes);
-        return r;
+        return space_may_promise(l, vol->name, bytes - MIN(bytes, promised), err)
+                       ?: layer_allow_size(l, vol->name, bytes, err);
+}
+
+/*
+ * QEMU has committed a snapshot into its parent if the chain now passes by it: lvm_prepare_merge() has left the parent
+ * no other child. Branches that QEMU does not know still name the snapshot.
+ */
+static int follow_commit(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+        const Link *k = NULL, *parent;
+        int r = links_read(l, vol, &all, err);
+
+        if (r < 0 || all->why[0] || links_find(l, vol, all, snap, &k, NULL) < 0)
+                return r;
+        parent = links_of(all, k->on);
+        if (parent && parent->is_deleting && links_above(all, parent->lv, vol->name) &&
+            !links_above(all, k->lv, vol->name))
+                r = redirect(l, vol, all, k->lv, parent->lv, err);
+        return MIN(r, 0);
 }
 
 static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_chain_spec *spec,
@@ -279,13 +289,13 @@ static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_cha
                 return r;
         if (chain_is_top(spec->image))
                 return spec->step == STORAGED_CHAIN_DROP ? drop_top(l, vol, all, err)
-                                                         : make_room(l, vol->name, spec->bytes, err);
+                                                         : resize_top(l, vol, all, spec->bytes, err);
         if (spec->step == STORAGED_CHAIN_ADD)
                 return chain_add_overlay(l, vol, all, spec->image, err);
         if (spec->step == STORAGED_CHAIN_DROP)
-                return lvm_discard(l, lv, err);
+                return replace_drop(l, vol, lv, err);
         if (spec->step == STORAGED_CHAIN_RESIZE)
-                return make_room(l, lv, spec->bytes, err);
+                return layer_allow_size(l, lv, spec->bytes, err);
         return chain_is_top(spec->target) ? promote(l, vol, lv, err) : rename_snapshot(l, vol, lv, spec, err);
 }
 
@@ -305,9 +315,11 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
         int r = c ? begin(l, vol, err) : error_set(err, -ENOMEM, "out of memory");
 
         if (r == 0)
-                r = owner_need_certain(l, vol->name, err);
+                r = template_refuse(l, vol, err) ?: owner_need_certain(l, vol->name, err);
         if (r == 0)
                 r = chain_settle(l, vol, true, err);
+        if (r == 0 && spec->step == STORAGED_CHAIN_DROP && layer_is_thin(l, vol->name))
+                r = follow_commit(l, vol, spec->image, err);
         if (r == 0)
                 r = survey(l, vol, c, &all, err);
         if (r == 0)
@@ -348,5 +360,7 @@ int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *user
                         return r;
                 row.name = k->snap;
                 row.bytes = k->bytes;
+                if (thin_is(lv))
+                        row.n_children = (uint32_t) links_users(all, k->lv, vol->name, &(const char *) { NULL });
         }
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Snapshots of qcow2 volumes, as a chain of LVs: snap_<volume>_<snapshot>.qcow2 contains the state at the snapshot, and
- * the volume itself is an overlay on the newest of them. Each LV is large enough for a full image, so an overlay never
- * runs out of space.
+ * the volume itself is an overlay on one of them. Its LVs are either all thin, or all large enough for a full image.
+ * Only thin ones may form a tree, because other programs manage the others too, and they expect a line.
  *
  * LVM can't exchange two names in one commit. So taking a snapshot first creates the complete new overlay as
  * new-<volume>, then renames the volume to the snapshot and new-<volume> to the volume. If it is interrupted between
@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "common/qemu-img.h"
@@ -20,6 +21,9 @@
 #include "common-lvm/dm.h"
 #include "common-lvm/owner.h"
 #include "common-lvm/unfinished.h"
+#include "lvm/replace.h"
+#include "lvm/space.h"
+#include "lvm/template.h"
 
 #define NEW_PREFIX "new-"
 #define SUFFIX ".qcow2"
@@ -64,10 +68,19 @@ bool chain_is_snapshot_of(const char *lv, const char *volume, char buf[static LV
 
 int lvm_each_snapshot(Lvm *l, STORAGED_VOL, LvmChainFn fn, void *userdata)
 {
-        char snap[LVM_NAME_MAX];
+        char snap[LVM_NAME_MAX], prefix[LVM_NAME_MAX];
+        size_t stem = 0, i = 0;
         int r = 0;
 
-        for (size_t i = 0; r == 0 && i < l->state.n_lvs; i++)
+        if (stem_of(vol->name, &stem) < 0 ||
+            snprintf(prefix, sizeof(prefix), "snap_%.*s_", (int) stem, vol->name) >= LVM_NAME_MAX)
+                return 0;
+        for (size_t end = l->state.n_lvs; i < end;) /* a listing does this for each volume */
+                if (strcmp(l->state.lvs[(i + end) / 2].name, prefix) < 0)
+                        i = (i + end) / 2 + 1;
+                else
+                        end = (i + end) / 2;
+        for (; r == 0 && i < l->state.n_lvs && str_skip(l->state.lvs[i].name, prefix); i++)
                 if (chain_is_snapshot_of(l->state.lvs[i].name, vol->name, snap) &&
                     owner_may_be(l, &l->state.lvs[i], vol->name))
                         r = fn(userdata, &l->state.lvs[i], snap);
@@ -83,6 +96,7 @@ void chain_let_go(ChainHold *h)
         lvm_let_go(h->l, h->volume, h->own);
         for (size_t i = h->all->n; i > 0; i--)
                 lvm_let_go(h->l, h->all->links[i - 1].lv, h->links[i - 1]);
+        (void) template_let_go(h->l, h->all->base, NULL); /* others may read it */
 }
 
 int chain_hold(Lvm *l, const char *volume, const Links *all, ChainHold *h, struct storaged_error *err)
@@ -94,15 +108,14 @@ int chain_hold(Lvm *l, const char *volume, const Links *all, ChainHold *h, struc
         r = lvm_hold(l, volume, STORAGED_ACTIVATION_EXCLUSIVE, &h->own, err);
         for (size_t i = 0; r == 0 && i < all->n; i++)
                 r = lvm_hold(l, all->links[i].lv, STORAGED_ACTIVATION_EXCLUSIVE, &h->links[i], err);
-        return r;
+        return r ?: template_hold(l, all->base, err);
 }
 
-/* Refreshes the state, finds the volume, and refuses it if it is in use or its chain is unknown. */
-static int begin(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
+int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
         const VgLv *lv = NULL;
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0)
                 r = chain_settle(l, vol, true, err);
@@ -113,7 +126,7 @@ static int begin(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
                                  vol->name);
         if (r == 0)
                 r = owner_need_certain(l, vol->name, err);
-        if (r == 0)
+        if (r == 0 && !is_live)
                 r = lvm_refuse_open(l, vol->name, err);
         if (r == 0)
                 r = links_read(l, vol, &all, err);
@@ -124,37 +137,26 @@ static int begin(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
         return r;
 }
 
-static int make_overlay(Lvm *l, const char *lv, const char *backing, uint64_t bytes, struct storaged_error *err)
-{
-        char path[PATH_MAX], size[32];
-
-        (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, lv);
-        (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
-        /* The backing file is a name without a directory, so it stays valid if the VG is renamed. */
-        return qemu_img_run(&l->dir,
-                            (const char *const[]) { "qemu-img", "create", "-q", "-u", "-f", "qcow2", "-b", backing,
-                                                    "-F", "qcow2", "-o", "cluster_size=128k,extended_l2=on", path, size,
-                                                    NULL },
-                            "make", lv, err);
-}
-
 /* --- operations */
 
 static int prepare_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *name, const char *backing,
                            struct storaged_error *err)
 {
-        ChainHold hold = { 0 };
+        enum LvmHold hold = LVM_NOT_HELD;
+        int r = all->n < LINKS_MAX ? lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err)
+                                   : error_set(err, -EMLINK, "volume %s:%s has %d snapshots; delete some first",
+                                               l->storage, vol->name, LINKS_MAX);
         uint64_t bytes = 0;
-        int r = chain_hold(l, vol->name, all, &hold, err);
 
         if (r == 0)
                 r = lvm_qcow2_size(l, vol->name, &bytes, err);
-        chain_let_go(&hold);
+        lvm_let_go(l, vol->name, hold);
         if (r == 0)
-                r = unfinished_make(l, name, vol->vmid, bytes, vol->name, err);
+                r = layer_is_thin(l, vol->name) ? thin_make(l, name, vol->vmid, bytes, vol->name, l->thin_step, err)
+                                                : unfinished_make(l, name, vol->vmid, bytes, vol->name, err);
         if (r < 0)
                 return r;
-        r = make_overlay(l, name, backing, bytes, err);
+        r = template_pass_on(l, vol->name, name, err) ?: layer_format(l, name, backing, bytes, err);
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "deactivate a volume", err, "lvchange -y -an %s/%s", l->vg, name);
         if (r == 0)
@@ -229,8 +231,9 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, struct
                 return r;
         (void) clock_gettime(CLOCK_REALTIME, &now);
         r = lvm_cmd(&l->cmd, "tag a snapshot", err,
-                    "lvchange -y --addtag " LVM_CHAIN_TAG "%s --addtag " SNAPSHOT_TAG "%lld %s/%s", vol->name,
-                    (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000, l->vg, vol->name);
+                    "lvchange -y --addtag " LVM_CHAIN_TAG "%s --addtag " SNAPSHOT_TAG "%lld %s %s/%s", vol->name,
+                    (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000,
+                    layer_is_thin(l, vol->name) ? "--addtag " LOOSE_TAG : "", l->vg, vol->name);
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "rename the volume to its snapshot", err, "lvrename %s %s %s", l->vg, vol->name,
                             lv);
@@ -247,113 +250,81 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, struct
         return r;
 }
 
+static int trim_snapshot(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        enum LvmHold hold = LVM_NOT_HELD;
+        char lv[LVM_NAME_MAX];
+        int r = lvm_snapshot_name(vol, snap, lv, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
+
+        r = r ?: lvm_hold(l, lv, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
+        if (r == 0 && lvm_refuse_open(l, lv, NULL) == 0)
+                layer_trim(l, lv, 0);
+        lvm_let_go(l, lv, hold);
+        return r;
+}
+
 int lvm_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
-        int r = begin(self, vol, &all, err);
+        int r = chain_begin(self, vol, false, &all, err);
+        bool is_thin = layer_is_thin(self, vol->name);
 
-        return r < 0 ? r : chain_add_overlay(self, vol, all, snap, err);
+        r = r ?: chain_add_overlay(self, vol, all, snap, err);
+        if (r == 0 && is_thin)
+                (void) trim_snapshot(self, vol, snap, NULL); /* else the next activation does it */
+        return r;
 }
 
-static int rollback_now(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error *err)
+/* The overlay gets the snapshot's size: the volume may have been resized since. */
+static int rollback_now(Lvm *l, STORAGED_VOL, const Link *to, struct storaged_error *err)
 {
-        ChainHold hold = { 0 };
-        uint64_t bytes = 0;
-        int r = chain_hold(l, vol->name, all, &hold, err);
+        enum LvmHold hold = LVM_NOT_HELD;
+        int r = lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
 
-        /* The overlay gets the snapshot's size: the volume may have grown since. */
+        r = r ?: layer_format(l, vol->name, to->lv, to->bytes, err);
+        r = r ?: lvm_fault(l, "rollback.emptied", err);
+        r = r ?: layer_allow_size(l, vol->name, to->bytes, err);
         if (r == 0)
-                r = lvm_qcow2_size(l, all->on, &bytes, err);
-        if (r == 0)
-                r = make_overlay(l, vol->name, all->on, bytes, err);
-        chain_let_go(&hold);
-        if (r == 0)
-                lvm_note_size(l, vol->name, bytes);
-        if (r == 0)
-                r = lvm_cmd(&l->cmd, "finish a rollback", err, "lvchange -y --deltag " ROLLBACK_TAG " %s/%s", l->vg,
-                            vol->name);
-        vg_forget(&l->state);
+                layer_trim(l, vol->name, l->thin_step - MIN(l->thin_step / 2, l->state.extent)); /* a step in all */
+        r = r ?: layer_change(l, vol->name, err, "--deltag " ROLLBACK_TAG " --deltag " ROLLBACK_TO_TAG "%s", to->lv);
+        lvm_let_go(l, vol->name, hold);
         return r;
+}
+
+static int need_newest(const Lvm *l, STORAGED_VOL, const Links *all, const Link *k, struct storaged_error *err)
+{
+        const Link *newest = links_of(all, all->on);
+        const char *user = NULL;
+
+        if (links_users(all, k->lv, vol->name, &user) == 0)
+                return error_set_param(err, -EBUSY, "snapshot",
+                                       "volume %s:%s is no longer based on snapshot \"%s\", whose deletion was "
+                                       "interrupted; delete it again",
+                                       l->storage, vol->name, k->snap);
+        if (k != newest)
+                return error_set_param(err, -EBUSY, "snapshot",
+                                       "volume %s:%s has the snapshot \"%s\", which is newer than \"%s\"; delete newer "
+                                       "snapshots first",
+                                       l->storage, vol->name, newest ? newest->snap : user, k->snap);
+        return 0;
 }
 
 int lvm_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         Lvm *l = self;
         AUTO(freep) Links *all = NULL;
-        const Link *k = NULL, *newest;
-        const char *user = NULL;
-        int r = begin(l, vol, &all, err);
-
-        if (r == 0)
-                r = links_find(l, vol, all, snap, &k, err);
-        if (r < 0)
-                return r;
-        if (links_users(all, k->lv, vol->name, &user) == 0)
-                return error_set_param(err, -EBUSY, "snapshot",
-                                       "volume %s:%s is no longer based on snapshot \"%s\", whose deletion was "
-                                       "interrupted; delete it again",
-                                       l->storage, vol->name, snap);
-        newest = links_of(all, all->on);
-        if (k != newest)
-                return error_set_param(err, -EBUSY, "snapshot",
-                                       "volume %s:%s has the snapshot \"%s\", which is newer than \"%s\"; delete newer "
-                                       "snapshots first",
-                                       l->storage, vol->name, newest ? newest->snap : user, snap);
-        r = lvm_cmd(&l->cmd, "begin a rollback", err, "lvchange -y --addtag " ROLLBACK_TAG " %s/%s", l->vg, vol->name);
-        if (r == 0)
-                r = lvm_fault(l, "rollback.tagged", err);
-        return r == 0 ? rollback_now(l, vol, all, err) : r;
-}
-
-/* Rebases `child` onto the next older image, and copies the snapshot's own data into it. */
-static int detach(Lvm *l, const char *child, const Link *k, struct storaged_error *err)
-{
-        char path[PATH_MAX];
-        const char *const onto[] = {
-                "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", k->on, "-F", "qcow2", path, NULL
-        };
-        const char *const alone[] = { "qemu-img", "rebase", "-p", "-f", "qcow2", "-b", "", path, NULL };
-        int r;
-
-        (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, child);
-        lvm_unlock(l); /* this may take hours, and changes no metadata */
-        r = qemu_img_run(&l->dir, k->on[0] ? onto : alone, "detach from its snapshot", child, err);
-        if (r == 0)
-                r = lvm_lock(l, err);
-        vg_forget(&l->state);
-        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
-}
-
-int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
-{
-        Lvm *l = self;
-        AUTO(freep) Links *all = NULL;
-        const char *child = NULL;
-        ChainHold hold = { 0 };
         const Link *k = NULL;
-        size_t n_users = 0;
-        int r = begin(l, vol, &all, err);
+        int r = chain_begin(l, vol, false, &all, err);
 
-        if (r == 0)
-                r = links_find(l, vol, all, snap, &k, err);
-        if (r < 0)
-                return r;
-        n_users = links_users(all, k->lv, vol->name, &child);
-        if (n_users > 1)
-                return error_set(err, -EBUSY,
-                                 "volume %s:%s: %zu images, such as %s, are based on snapshot \"%s\"; storaged does "
-                                 "not create such images and can't delete this snapshot",
-                                 l->storage, vol->name, n_users, child, snap);
-        if (n_users == 1) /* 0: already done by an interrupted deletion */
-                r = links_need_own(l, vol, all, k, err);
-        if (r == 0 && n_users == 1)
-                r = chain_hold(l, vol->name, all, &hold, err);
-        if (r == 0 && n_users == 1)
-                r = detach(l, child, k, err);
-        if (r == 0)
-                r = lvm_fault(l, "snapshot.detached", err);
-        chain_let_go(&hold);
-        return r == 0 ? lvm_discard(l, k->lv, err) : r;
+        r = r ?: links_find(l, vol, all, snap, &k, err);
+        r = r ?: links_need_own(l, vol, all, k, err);
+        r = r ?: links_need_content(l, vol, k, err);
+        if (r == 0 && layer_is_thin(l, vol->name))
+                r = layer_change(l, vol->name, err, "--addtag " ROLLBACK_TAG " --addtag " ROLLBACK_TO_TAG "%s", k->lv);
+        else if (r == 0)
+                r = need_newest(l, vol, all, k, err) ?: layer_change(l, vol->name, err, "--addtag " ROLLBACK_TAG);
+        r = r ?: lvm_fault(l, "rollback.tagged", err);
+        return r ?: rollback_now(l, vol, k, err);
 }
 
 int lvm_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, struct storaged_error *err)
@@ -370,13 +341,19 @@ int lvm_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *
         if (r == 0 && all->why[0])
                 l->host->log(l->host->handle, STORAGED_LOG_WARNING,
                              "volume %s:%s: its chain of snapshots is damaged: %s", l->storage, vol->name, all->why);
+        if (r == 0)
+                (void) space_of_volume(l, vol);
         for (size_t i = 0; r == 0 && i < all->n; i++) {
                 const Link *parent = links_of(all, all->links[i].on);
                 struct storaged_snapshot row = { .size = sizeof(row),
                                                  .name = all->links[i].snap,
                                                  .parent = parent ? parent->snap : NULL,
-                                                 .ctime = all->links[i].time_ms / 1000 };
+                                                 .ctime = all->links[i].time_ms / 1000,
+                                                 .is_current = str_eq(all->on, all->links[i].lv),
+                                                 .is_deleting = all->links[i].is_deleting };
 
+                if (layer_is_thin(l, all->links[i].lv))
+                        row.space = space_of_layer(l, vg_find(&l->state, all->links[i].lv));
                 r = fn(userdata, &row);
         }
         return r;
@@ -403,20 +380,22 @@ static int repair_one(Lvm *l, const char *name, bool is_rollback, struct storage
                 return r;
         }
         r = links_read(l, &vol, &all, err);
-        if (r < 0 || all->n == 0)
+        if (r < 0 || !links_of(all, all->on))
                 return r;
         /* Skip it if it is open: then it is already in use. */
         if (lvm_refuse_open(l, name, &why) == 0 && links_need_sound(l, &vol, all, &why) == 0)
-                return rollback_now(l, &vol, all, err);
+                return rollback_now(l, &vol, links_of(all, all->on), err);
         l->host->log(l->host->handle, STORAGED_LOG_ERROR, "%s", why.text); /* the storage has other volumes */
         return 0;
 }
 
 int chain_repair(Lvm *l, struct storaged_error *err)
 {
+        replace_repair(l);
         for (size_t i = 0; i < l->state.n_lvs; i++) {
                 const VgLv *lv = &l->state.lvs[i];
-                bool is_rollback = vg_has_tag(lv->tags, ROLLBACK_TAG);
+                /* That of a thin volume may be running, and reduces its LV. It is finished under the lock. */
+                bool is_rollback = vg_has_tag(lv->tags, ROLLBACK_TAG) && !thin_is(lv);
                 char name[LVM_NAME_MAX];
                 int r;
 
@@ -463,7 +442,7 @@ static int settle_overlay(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_
 
 int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
 {
-        int r = settle_overlay(l, vol, may_write, err);
+        int r = replace_settle(l, vol, may_write, err) ?: settle_overlay(l, vol, may_write, err);
 
         return r < 0 ? r : chain_settle_steps(l, vol, may_write, err);
 }

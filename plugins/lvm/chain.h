@@ -15,6 +15,12 @@ typedef struct ChainHold {
 int chain_hold(Lvm *l, const char *volume, const Links *all, ChainHold *ret, STORAGED_ERR);
 void chain_let_go(ChainHold *h);
 
+/*
+ * The beginning of a change: finishes interrupted ones, and refuses a template, an unknown chain and, unless `is_live`,
+ * a volume that is open. Free *ret.
+ */
+int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, STORAGED_ERR);
+
 /* Whether a snapshot of that volume can have this name; `buf` gets the snapshot's name. */
 bool chain_is_snapshot_of(const char *lv, const char *volume, char buf[static LVM_NAME_MAX]);
 /* Makes the volume's LV the snapshot. The new overlay has the volume's name, and is not active. */

@@ -10,127 +10,26 @@
 #include "lvm/links.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "wire/image.h"
+#include "lvm/layer.h"
+#include "lvm/places.h"
+#include "lvm/template.h"
 
-#define ALIGNMENT 4096u
-#define WINDOW (2 * ALIGNMENT) /* large enough for any read of image.h, at any offset */
-
-/* --- reading a header */
-
-typedef struct Place {
-        const char *device; /* NULL: unknown */
-        uint64_t at, bytes;
-} Place;
-
-typedef struct Reader {
-        int fd;
-        uint64_t at, bytes;
-        unsigned char *window;
-} Reader;
-
-static ssize_t read_bytes(void *userdata, void *buf, size_t n, uint64_t offset)
-{
-        const Reader *r = userdata;
-        size_t skip = (size_t) ((r->at + offset) % ALIGNMENT);
-        ssize_t k;
-
-        if (offset >= r->bytes)
-                return 0;
-        if (n > r->bytes - offset)
-                n = (size_t) (r->bytes - offset);
-        if (n + skip > WINDOW)
-                return -EINVAL;
-        do
-                k = pread(r->fd, r->window, WINDOW, (off_t) (r->at + offset - skip));
-        while (k < 0 && errno == EINTR);
-        if (k < 0)
-                return -errno;
-        if ((size_t) k <= skip)
-                return 0;
-        if (n > (size_t) k - skip)
-                n = (size_t) k - skip;
-        memcpy(buf, r->window + skip, n);
-        return (ssize_t) n;
-}
-
-/* Reads the header, or else the end of the image. */
-static int read_place(const Place *p, ImageInfo *ret, uint64_t *ret_end)
-{
-        AUTO(closep) int fd = open(p->device, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
-        AUTO(freep) void *window = NULL;
-        Reader reader = { .fd = fd, .at = p->at, .bytes = p->bytes };
-
-        if (fd < 0)
-                return -errno;
-        if (posix_memalign(&window, ALIGNMENT, WINDOW) != 0)
-                return -ENOMEM;
-        reader.window = window;
-        return ret ? image_qcow2_read(read_bytes, &reader, ret) : image_qcow2_end(read_bytes, &reader, ret_end);
-}
-
-static int read_image(const Place *p, ImageInfo *ret)
-{
-        return read_place(p, ret, NULL);
-}
-
-int links_read_end(const char *device, uint64_t *ret)
-{
-        return read_place(&(Place) { .device = device, .bytes = INT64_MAX }, NULL, ret);
-}
-
-static int read_active(Lvm *l, const char *lv, uint64_t bytes, ImageInfo *ret, struct storaged_error *err)
+static int read_header(Lvm *l, const Places *places, const char *lv, ImageInfo *ret, struct storaged_error *err)
 {
         enum LvmHold hold = LVM_NOT_HELD;
-        char path[PATH_MAX];
-        Place p = { .device = path, .bytes = bytes };
-        int r = lvm_device_path(l, lv, path, sizeof(path), err);
+        int r = places_read_header(l, places, lv, ret);
 
-        if (r == 0)
-                r = lvm_hold(l, lv, STORAGED_ACTIVATION_READ_ONLY, &hold, err);
-        if (r < 0)
+        if (r != -ENXIO)
                 return r;
-        r = read_image(&p, ret);
+        r = lvm_hold(l, lv, STORAGED_ACTIVATION_READ_ONLY, &hold, err);
+        if (r == 0)
+                r = places_read_header(l, NULL, lv, ret);
         lvm_let_go(l, lv, hold);
-        return r < 0 ? error_set(err, r, "%s: %s", path, strerror(-r)) : 0;
+        return r;
 }
-
-/* --- where LVs begin */
-
-static const char *text(json_object *row, const char *key)
-{
-        const char *s = json_object_get_string(json_object_object_get(row, key));
-
-        return s ? s : "";
-}
-
-/* From DEVICE:FIRST-LAST of the extents of its first segment. */
-static Place place_of(const Lvm *l, json_object *rows, const char *lv)
-{
-        for (size_t i = 0; rows && i < json_object_array_length(rows); i++) {
-                json_object *row = json_object_array_get_idx(rows, i);
-                const char *range = text(row, "seg_pe_ranges"), *colon = strrchr(range, ':');
-
-                if (strcmp(text(row, "lv_name"), lv) != 0 || strcmp(text(row, "segtype"), "linear") != 0 || !colon)
-                        continue;
-                for (size_t k = 0; k < l->state.n_pvs; k++) {
-                        const VgPv *pv = &l->state.pvs[k];
-
-                        if (strlen(pv->device) == (size_t) (colon - range) &&
-                            strncmp(pv->device, range, (size_t) (colon - range)) == 0 && pv->begin > 0)
-                                return (Place) { .device = pv->device,
-                                                 .at = pv->begin + strtoull(colon + 1, NULL, 10) * l->state.extent,
-                                                 .bytes = l->state.extent };
-                }
-        }
-        return (Place) { 0 };
-}
-
-/* --- the chain */
 
 /* The LV of the backing file in a header; false: not in this volume group. */
 static bool name_of(const Lvm *l, const char *backing, char ret[static LVM_NAME_MAX])
@@ -159,13 +58,12 @@ static void complain(Links *all, const char *fmt, ...)
         va_end(ap);
 }
 
-static bool read_on(Lvm *l, json_object *rows, const char *lv, Links *all, char ret[static LVM_NAME_MAX],
+static bool read_on(Lvm *l, const Places *places, const char *lv, Links *all, char ret[static LVM_NAME_MAX],
                     uint64_t *ret_bytes)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        Place p = place_of(l, rows, lv);
         ImageInfo info = { 0 };
-        int r = p.device ? read_image(&p, &info) : read_active(l, lv, l->state.extent, &info, &why);
+        int r = read_header(l, places, lv, &info, &why);
 
         if (r == -EBADMSG)
                 complain(all, "%s/%s has no valid qcow2 image", l->vg, lv);
@@ -193,6 +91,7 @@ static int add_link(void *userdata, const VgLv *lv, const char *snap)
         (void) snprintf(k->lv, sizeof(k->lv), "%s", lv->name);
         (void) snprintf(k->snap, sizeof(k->snap), "%s", snap);
         k->time_ms = tag ? strtoll(tag + strlen(SNAPSHOT_TAG), NULL, 10) : lv->ctime * 1000;
+        k->is_deleting = vg_has_tag(lv->tags, DELETING_TAG);
         all->n++;
         return 0;
 }
@@ -221,12 +120,25 @@ size_t links_users(const Links *all, const char *lv, const char *volume, const c
         return n;
 }
 
+const char *links_above(const Links *all, const char *lv, const char *volume)
+{
+        const Link *k = links_of(all, all->on);
+        const char *above = volume;
+
+        for (size_t i = 0; k && i < all->n; i++, k = links_of(all, k->on)) {
+                if (str_eq(k->lv, lv))
+                        return above;
+                above = k->lv;
+        }
+        return NULL;
+}
+
 void links_sort(Links *all)
 {
         const char *on = all->on;
         size_t at = all->n;
 
-        while (*on) {
+        while (*on && !str_eq(on, all->base)) {
                 size_t i = 0;
                 Link k;
 
@@ -263,49 +175,34 @@ static void stand_on_newest(Links *all)
         }
 }
 
-/* Where each LV begins; free *ret, which contains *ret_rows. */
-static int read_places(Lvm *l, json_object **ret, json_object **ret_rows, struct storaged_error *err)
-{
-        int r = lvm_cmd_report(&l->cmd, "find the start of its volumes", ret, err,
-                               "lvs --lockopt skipvg --reportformat json -o lv_name,segtype,seg_pe_ranges "
-                               "-S seg_start=0 %s",
-                               l->vg);
-
-        if (r == 0)
-                *ret_rows = json_object_object_get(json_object_array_get_idx(json_object_object_get(*ret, "report"), 0),
-                                                   "lv");
-        return r;
-}
-
 bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX])
 {
         AUTO(freep) Links *none = calloc(1, sizeof(*none));
-        json_object *report = NULL, *rows = NULL;
+        AUTO(places_deinit) Places places = { 0 };
 
         ret[0] = '\0';
-        if (!none || read_places(l, &report, &rows, NULL) < 0)
+        if (!none || places_read(l, true, &places, NULL) < 0)
                 return false;
-        read_on(l, rows, lv, none, ret, &none->bytes);
-        json_object_put(report);
+        read_on(l, &places, lv, none, ret, &none->bytes);
         return !none->why[0];
 }
 
 static int read_headers(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error *err)
 {
         const VgLv *lv = vg_find(&l->state, vol->name);
-        json_object *report = NULL, *rows = NULL;
-        int r = read_places(l, &report, &rows, err);
+        AUTO(places_deinit) Places places = { 0 };
+        int r = places_read(l, true, &places, err);
 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < all->n; i++)
                 all->links[i].is_sound =
-                        read_on(l, rows, all->links[i].lv, all, all->links[i].on, &all->links[i].bytes);
-        if (lv && vg_has_tag(lv->tags, ROLLBACK_TAG))
+                        read_on(l, &places, all->links[i].lv, all, all->links[i].on, &all->links[i].bytes);
+        (void) template_of(l, vol->name, all->base);
+        if (!lv || !vg_has_tag(lv->tags, ROLLBACK_TAG))
+                read_on(l, &places, vol->name, all, all->on, &all->bytes);
+        else if (!layer_get_tag(lv, ROLLBACK_TO_TAG, all->on))
                 stand_on_newest(all);
-        else
-                read_on(l, rows, vol->name, all, all->on, &all->bytes);
-        json_object_put(report);
         links_sort(all);
         return 0;
 }
@@ -338,12 +235,22 @@ int links_need_own(const Lvm *l, STORAGED_VOL, const Links *all, const Link *fro
         const Link *k = from;
 
         for (size_t i = 0; k && k->is_sound && i < all->n; i++, k = links_of(all, k->on))
-                if (!k->on[0])
+                if (!k->on[0] || str_eq(k->on, all->base))
                         return 0;
         return error_set(err, -EIO,
                          "volume %s:%s: snapshot \"%s\" needs an image that is damaged, missing or "
                          "not part of this volume; see `qemu-img info /dev/%s/%s`",
                          l->storage, vol->name, from->snap, l->vg, from->lv);
+}
+
+int links_need_content(const Lvm *l, STORAGED_VOL, const Link *k, struct storaged_error *err)
+{
+        if (!k->is_deleting)
+                return 0;
+        return error_set_param(
+                err, -EBUSY, "snapshot",
+                "volume %s:%s: the deletion of snapshot \"%s\" has begun, so it has lost its content; delete it again",
+                l->storage, vol->name, k->snap);
 }
 
 int links_find(const Lvm *l, STORAGED_VOL, const Links *all, const char *snap, const Link **ret,

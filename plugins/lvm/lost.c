@@ -176,6 +176,8 @@ static int drop_one(void *userdata, const char *lv, const DmDevice *d)
 {
         Drop *p = userdata;
 
+        if (d->is_error && d->n_open == 0 && str_skip(lv, "base-")) /* may be its template */
+                return lvm_remove_lost(p->l, lv, d, p->err);
         if (strcmp(lv, p->name) != 0 && (!p->chain[0] || strncmp(lv, p->chain, strlen(p->chain)) != 0))
                 return 0;
         if (!d->is_error)

@@ -21,6 +21,8 @@
 #include "lvm/chain.h"
 #include "lvm/fencing.h"
 #include "lvm/lost.h"
+#include "lvm/space.h"
+#include "lvm/template.h"
 #include "lvm/thin.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -76,6 +78,7 @@ static int lvm_start(const struct storaged_host *host, const struct storaged_con
         l->has_chain = storaged_config_get_bool(config, "snapshot-as-volume-chain");
         l->is_thin = storaged_config_get_bool(config, "thin");
         l->thin_step = (thin_step ? strtoull(thin_step, NULL, 10) : THIN_STEP_DEFAULT_MIB) * MIB;
+        l->thin_overcommit = (unsigned) strtoul(storaged_config_get(config, "thin-overcommit") ?: "0", NULL, 10);
         l->is_shared = storaged_config_get_bool(config, "shared");
         l->is_saferemove = storaged_config_get_bool(config, "saferemove");
         l->saferemove_bps = rate ? parse_rate(rate) : 0;
@@ -94,6 +97,7 @@ static int lvm_start(const struct storaged_host *host, const struct storaged_con
 
 static void lvm_stop(void *self)
 {
+        space_deinit(self);
         lvm_stop_common(self);
         free(self);
 }
@@ -158,6 +162,8 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
         ret->total_bytes = l->state.bytes;
         ret->avail_bytes = l->state.free;
         ret->used_bytes = l->state.bytes - l->state.free;
+        if (ret->is_active && ret->size > offsetof(struct storaged_status, space))
+                ret->space = space_of_group(l);
         if (l->state.n_missing > 0)
                 (void) snprintf(ret->reason, sizeof(ret->reason),
                                 "%llu of %zu devices of volume group %s are missing on this node",
@@ -314,6 +320,11 @@ static const struct storaged_property properties[] = {
           .type = STORAGED_PROPERTY_BOOLEAN,
           .dflt = "0",
           .description = "New disks are qcow2 images on logical volumes that start small and grow with their data." },
+        { .name = "thin-overcommit",
+          .type = STORAGED_PROPERTY_INTEGER,
+          .min = 100,
+          .max = 100000,
+          .description = "Refuse new and larger disks once this percentage of the group's size is promised." },
         { .name = "thin-step",
           .type = STORAGED_PROPERTY_INTEGER,
           .min = 8,
@@ -329,9 +340,14 @@ static const struct storaged_feature_row features[] = {
           .exports = "raw+size",
           .snapshot_method = "storage" },
         { .format = "qcow2",
-          .current =
-                  STORAGED_FEATURE_SNAPSHOT | STORAGED_FEATURE_COPY | STORAGED_FEATURE_RENAME | STORAGED_FEATURE_RESIZE,
+          .current = STORAGED_FEATURE_SNAPSHOT | STORAGED_FEATURE_TEMPLATE | STORAGED_FEATURE_COPY |
+                     STORAGED_FEATURE_RENAME | STORAGED_FEATURE_RESIZE,
           .snap = STORAGED_FEATURE_COPY,
+          .exports = "raw+size",
+          .snapshot_method = "mixed" },
+        { .format = "qcow2",
+          .is_base = true,
+          .current = STORAGED_FEATURE_CLONE | STORAGED_FEATURE_COPY,
           .exports = "raw+size",
           .snapshot_method = "mixed" },
         { 0 },
@@ -381,9 +397,9 @@ static struct storaged_plugin lvm_plugin = {
         .health = lvm_health,
         .identify = lvm_identify,
         .repair = lvm_repair,
-        .list = lvm_list,
-        .list_stamp = lvm_list_stamp,
-        .stat = lvm_stat,
+        .list = space_list,
+        .list_stamp = space_list_stamp,
+        .stat = space_stat,
         .alloc = lvm_alloc,
         .free = lvm_free,
         .resize = lvm_resize,
@@ -397,6 +413,10 @@ static struct storaged_plugin lvm_plugin = {
         .list_snapshots = lvm_list_snapshots,
         .list_chain = lvm_list_chain,
         .step_chain = lvm_step_chain,
+        .prepare_merge = lvm_prepare_merge,
+        .reclaim = lvm_reclaim,
+        .template = lvm_template,
+        .clone = lvm_clone,
         .rename = lvm_rename,
         .export_stream = lvm_export_stream,
         .import_stream = lvm_import_stream,

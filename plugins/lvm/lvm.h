@@ -31,6 +31,8 @@ int lvm_free(void *self, STORAGED_VOL, STORAGED_ERR);
 int lvm_finish_frees(Lvm *l, STORAGED_ERR);
 /* Removes an LV with a guest's data; with saferemove it only takes its name, and leaves the rest to lvm_wipe(). */
 int lvm_discard(Lvm *l, const char *name, STORAGED_ERR);
+/* For the end of an active LV that is about to be freed: discards it, or with saferemove zeroes it. */
+int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, STORAGED_ERR);
 
 /* Overwrites what this node removed with zeroes; *ret: the names, separated by commas. Needs no lock of the storage. */
 int lvm_wipe(Lvm *l, json_object **ret, STORAGED_ERR);
@@ -44,13 +46,19 @@ int lvm_deactivate_volume(void *self, STORAGED_VOL, const char *snap, STORAGED_E
 /* --- chain.c: snapshots of qcow2 volumes */
 int lvm_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int lvm_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
-int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int lvm_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
 /* snap_<volume>_<snapshot>.qcow2 */
 int lvm_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_MAX], STORAGED_ERR);
 /* Calls fn for the LV of each snapshot of the volume. */
 typedef int (*LvmChainFn)(void *userdata, const VgLv *lv, const char *snap);
 int lvm_each_snapshot(Lvm *l, STORAGED_VOL, LvmChainFn fn, void *userdata);
+
+/* --- merge.c */
+int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+
+/* --- reclaim.c */
+int lvm_reclaim(void *self, STORAGED_VOL, uint64_t *ret_bytes, STORAGED_ERR);
 
 /* --- chain-live.c: under a running guest */
 int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);

@@ -3,10 +3,15 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "common-lvm/dm.h"
 #include "lvm/chain.h"
+#include "lvm/layer.h"
 #include "lvm/lost.h"
 #include "lvm/lvm.h"
+#include "lvm/template.h"
+
+#define TRIM_USEC (5 * USEC_PER_SEC)
 
 typedef struct ChainWalk {
         Lvm *l;
@@ -22,6 +27,30 @@ static int walk_link(void *userdata, const VgLv *lv, const char *snap)
         (void) snap;
         (void) snprintf(name, sizeof(name), "%s", lv->name);
         return w->mode ? lvm_activate(w->l, name, w->mode, w->err) : lvm_deactivate(w->l, name, w->err);
+}
+
+/* Each trim gives a new state, so the walk begins again. */
+static int find_loose(void *userdata, const VgLv *lv, const char *snap)
+{
+        char *last = userdata;
+
+        (void) snap;
+        if (!vg_has_tag(lv->tags, LOOSE_TAG) || strcmp(lv->name, last) <= 0)
+                return 0;
+        (void) snprintf(last, LVM_NAME_MAX, "%s", lv->name);
+        return 1;
+}
+
+/* The guest's start waits for this, so the rest is left to the next one. */
+static void trim_snapshots(Lvm *l, STORAGED_VOL)
+{
+        uint64_t end = now_usec() + TRIM_USEC;
+        char name[LVM_NAME_MAX] = "";
+
+        while (now_usec() < end && lvm_each_snapshot(l, vol, find_loose, name) > 0 &&
+               lvm_refuse_open(l, vol->name, NULL) == 0)
+                if (lvm_refuse_open(l, name, NULL) == 0)
+                        layer_trim(l, name, 0);
 }
 
 /* If the volume is active, so are its snapshots, with the same lock; leave them. */
@@ -46,6 +75,12 @@ static int activate_snapshot(Lvm *l, STORAGED_VOL, const char *snap, struct stor
 
         if (r == 0)
                 r = lvm_find(l, name, &lv, err);
+        if (r == 0 && vg_has_tag(lv->tags, DELETING_TAG)) {
+                Link k = { .is_deleting = true };
+
+                (void) snprintf(k.snap, sizeof(k.snap), "%s", snap);
+                return links_need_content(l, vol, &k, err);
+        }
         return r == 0 ? lvm_each_snapshot(l, vol, read_link, &w) : r;
 }
 
@@ -83,17 +118,26 @@ int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mod
 {
         Lvm *l = self;
         ChainWalk w = { l, mode, err };
+        char base[LVM_NAME_MAX];
         int r = vg_reload(&l->state, &l->cmd, l->vg, err);
 
         if (r < 0)
                 return r;
+        if (vol->is_base && !snap)
+                return template_hold(l, vol->name, err);
         if (snap)
-                return activate_snapshot(l, vol, snap, err);
+                return activate_snapshot(l, vol, snap, err)
+                               ?: template_of(l, vol->name, base) ? template_hold(l, base, err)
+                                                                  : 0;
         r = chain_settle(l, vol, mode == STORAGED_ACTIVATION_EXCLUSIVE, err);
         if (r == 0)
                 r = lvm_activate(l, vol->name, mode, err);
         if (r == 0 && strcmp(vol->format, "qcow2") == 0)
                 r = lvm_each_snapshot(l, vol, walk_link, &w);
+        if (r == 0 && template_of(l, vol->name, base))
+                r = template_hold(l, base, err);
+        if (r == 0 && mode == STORAGED_ACTIVATION_EXCLUSIVE)
+                trim_snapshots(l, vol);
         return r;
 }
 
@@ -101,6 +145,7 @@ int lvm_deactivate_volume(void *self, STORAGED_VOL, const char *snap, struct sto
 {
         Lvm *l = self;
         ChainWalk w = { l, 0, err };
+        char base[LVM_NAME_MAX];
         int r;
 
         if (!dm_is_present())
@@ -108,10 +153,12 @@ int lvm_deactivate_volume(void *self, STORAGED_VOL, const char *snap, struct sto
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r < 0)
                 return lost_deactivate(l, vol, snap, r, err);
-        if (snap)
-                return deactivate_snapshot(l, vol, snap, err);
-        r = lvm_deactivate(l, vol->name, err);
-        if (r == 0 && strcmp(vol->format, "qcow2") == 0)
+        if (vol->is_base)
+                return template_let_go(l, vol->name, err);
+        r = snap ? deactivate_snapshot(l, vol, snap, err) : lvm_deactivate(l, vol->name, err);
+        if (r == 0 && !snap)
                 r = lvm_each_snapshot(l, vol, walk_link, &w);
+        if (r == 0 && template_of(l, vol->name, base))
+                (void) template_let_go(l, base, NULL); /* others may read it */
         return r;
 }

@@ -19,7 +19,10 @@
 #include "lvm/chain.h"
 #include "common-lvm/owner.h"
 #include "common-lvm/unfinished.h"
+#include "lvm/replace.h"
+#include "lvm/template.h"
 
+#define CLEAR_STEP (UINT64_C(256) << 20)
 #define REMOVED_PREFIX "del-"
 #define REMOVING_TAG "storaged-removing/" /* + the node */
 
@@ -85,6 +88,33 @@ static int zero_device(Lvm *l, const char *name, uint64_t *done, uint64_t total,
         return fsync(fd) < 0 ? error_set(err, -errno, "storage \"%s\": cannot write zeroes to %s: %s", l->storage, path,
                                          strerror(errno))
                              : 0;
+}
+
+int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_error *err)
+{
+        AUTO(closep) int fd = -EBADF;
+        bool is_punched = true;
+        char path[PATH_MAX];
+        uint64_t bytes = 0;
+        int r = lvm_device_path(l, name, path, sizeof(path), err) ?: lvm_forget(l, name, err);
+
+        if (r < 0)
+                return r;
+        fd = open(path, O_WRONLY | O_CLOEXEC);
+        r = fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0 ? -errno : 0;
+        for (uint64_t n; r == 0 && offset < bytes; offset += n) {
+                n = bytes - offset < CLEAR_STEP ? bytes - offset : CLEAR_STEP;
+                if (l->is_saferemove)
+                        r = zero_range(fd, offset, n, &is_punched);
+                else if (ioctl(fd, BLKDISCARD, (uint64_t[2]) { offset, n }) < 0)
+                        break;                                   /* not every array can */
+                (void) l->host->progress(l->host->handle, 0, 0); /* a sign of life */
+        }
+        if (r == 0 && fsync(fd) < 0)
+                r = -errno;
+        return r < 0 ? error_set(err, r, "storage \"%s\": cannot clear the end of %s: %s", l->storage, path,
+                                 strerror(-r))
+                     : 0;
 }
 
 /* del-NAME, with a number appended if an earlier volume of the same name is still being removed. */
@@ -321,7 +351,10 @@ int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
         const VgLv *lv = NULL;
         int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         bool is_begun = r == 0 && is_being_freed(vg_find(&l->state, vol->name));
+        char base[LVM_NAME_MAX];
 
+        if (r == 0)
+                r = replace_settle(l, vol, true, err);
         if (r == 0 && !vg_find(&l->state, vol->name))
                 (void) lvm_forget(l, vol->name, NULL); /* already removed: also remove a stale device */
         if (r == 0 && !is_begun)
@@ -336,11 +369,17 @@ int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
                 r = lvm_each_snapshot(l, vol, refuse_open_link, &(Removal) { l, err });
         if (r == 0)
                 r = lvm_before(l, "free.before", err);
+        if (r == 0 && vol->is_base)
+                r = template_unseal(l, vol->name, err);
         if (r < 0)
                 return r;
+        (void) template_of(l, vol->name, base);
         if (!is_begun) {
                 chain_drop_unused(l, vol->name);
                 r = begin_free(l, vol, err);
         }
-        return r < 0 ? r : finish_free(l, vol, err);
+        if (r == 0)
+                r = finish_free(l, vol, err);
+        (void) template_let_go(l, base, NULL); /* others may read it */
+        return r;
 }

@@ -13,6 +13,8 @@
 #include "lvm/chain.h"
 #include "lvm/links.h"
 #include "common-lvm/unfinished.h"
+#include "lvm/space.h"
+#include "lvm/template.h"
 
 /* --- export */
 
@@ -22,6 +24,7 @@ typedef struct Holds {
         char names[LINKS_MAX + 1][LVM_NAME_MAX];
         enum LvmHold holds[LINKS_MAX + 1];
         size_t n;
+        char base[LVM_NAME_MAX];
 } Holds;
 
 static int hold_link(void *userdata, const VgLv *lv, const char *snap)
@@ -45,6 +48,8 @@ static void holds_free(Holds *h)
                 h->n--;
                 lvm_let_go(h->l, h->names[h->n], h->holds[h->n]);
         }
+        if (h)
+                (void) template_let_go(h->l, h->base, NULL); /* others may read it */
         free(h);
 }
 DEFINE_CLEANUP(Holds *, holds_free)
@@ -63,7 +68,7 @@ static int check_headers(Lvm *l, STORAGED_VOL, const char *snap, struct storaged
         if (!snap)
                 return links_need_sound(l, vol, all, err);
         r = links_find(l, vol, all, snap, &k, err);
-        return r < 0 ? r : links_need_own(l, vol, all, k, err);
+        return r ?: links_need_own(l, vol, all, k, err) ?: links_need_content(l, vol, k, err);
 }
 
 int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots,
@@ -92,8 +97,12 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
                 r = lvm_snapshot_name(vol, snap, name, err);
         if (r == 0)
                 r = lvm_find(l, name, &lv, err);
-        if (r == 0)
+        if (r == 0 && vol->is_base)
+                memcpy(h->base, name, sizeof(name));
+        else if (r == 0)
                 r = hold_link(h, lv, NULL);
+        if (r == 0 && (vol->is_base || template_of(l, vol->name, h->base)))
+                r = template_hold(l, h->base, err);
         if (r == 0 && is_qcow2)
                 r = lvm_each_snapshot(l, vol, hold_link, h);
         return r < 0 ? r : lvm_export_data(l, name, is_qcow2 ? "qcow2" : "raw", fd, err);
@@ -123,6 +132,8 @@ static int make_target(Lvm *l, const struct storaged_import_spec *spec, STORAGED
 
         if (r == 0)
                 r = lvm_import_name(l, spec, vol, format, name, err);
+        if (r == 0)
+                r = space_may_promise(l, name, bytes, err);
         if (r == 0)
                 r = unfinished_make(l, name, vol->vmid, bytes, format == STORAGED_FORMAT_QCOW2 ? name : NULL, err);
         vg_forget(&l->state);

@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "common-lvm/unfinished.h"
-#include "lvm/links.h"
+#include "lvm/places.h"
 #include "wire/json.h"
 
 #define CHECK_LEAKS 3 /* exit status of qemu-img check: clusters are lost, as after a crash, but no data is */
@@ -31,7 +31,7 @@ int thin_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err
 
         if (r < 0)
                 return r;
-        r = links_read_end(path, ret);
+        r = places_read_end(l, NULL, name, ret);
         return r < 0 ? error_set(err, r, "cannot read the qcow2 image in %s: %s", path, strerror(-r)) : 0;
 }
 
@@ -66,10 +66,7 @@ static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_er
         AUTO_JSON *report = NULL;
         int r;
 
-        (void) snprintf(image, sizeof(image),
-                        "json:{\"driver\":\"qcow2\",\"backing\":null,"
-                        "\"file\":{\"driver\":\"host_device\",\"filename\":\"/dev/%s/%s\"}}",
-                        l->vg, name);
+        (void) snprintf(image, sizeof(image), THIN_IMAGE_ALONE, l->vg, name);
         r = l->host->proc_run(l->host->handle, &proc, &result, err);
         if (r < 0)
                 return r;
@@ -99,6 +96,8 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
         if (r < 0 || end >= lv->bytes)
                 return r;
         r = lvm_before(l, "thin.trim", err);
+        if (r == 0)
+                r = lvm_clear_from(l, name, end, err);
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "reduce a volume", err, "lvreduce -y -f -L %" PRIu64 "b %s/%s", end, l->vg, name);
         vg_forget(&l->state);

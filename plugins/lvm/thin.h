@@ -5,6 +5,10 @@
 #include "lvm/lvm.h"
 
 #define THIN_STEP_DEFAULT_MIB 1024
+/* For qemu-img: the image in VG and LV without its backing file. */
+#define THIN_IMAGE_ALONE                                                                                           \
+        "json:{\"driver\":\"qcow2\",\"backing\":null,\"file\":{\"driver\":\"host_device\",\"filename\":\"/dev/%s/" \
+        "%s\"}}"
 
 /*
  * Like unfinished_make() for an image of `bytes`, but the LV is thin, and has only `room` bytes or its limit.

@@ -17,6 +17,9 @@
 #include "lvm/chain.h"
 #include "lvm/thin.h"
 #include "common-lvm/unfinished.h"
+#include "lvm/layer.h"
+#include "lvm/space.h"
+#include "lvm/template.h"
 
 int lvm_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, struct storaged_error *err)
 {
@@ -60,19 +63,6 @@ int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, struct storaged_erro
         return 0;
 }
 
-static int make_qcow2(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
-{
-        char path[PATH_MAX], size[32];
-
-        (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
-        (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
-        return qemu_img_run(&l->dir,
-                            (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", "-o",
-                                                    "cluster_size=128k,extended_l2=on,preallocation=off", path, size,
-                                                    NULL },
-                            "make", name, err);
-}
-
 int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volname[static STORAGED_VOLNAME_MAX],
               struct storaged_error *err)
 {
@@ -86,6 +76,8 @@ int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volna
                 r = lvm_clean_up(l, err); /* we hold a lock here, and may need the space */
         if (r == 0)
                 r = lvm_new_name(l, spec->vmid, spec->format, spec->name, name, err);
+        if (r == 0)
+                r = space_may_promise(l, name, spec->bytes, err);
         if (r == 0)
                 r = lvm_before(l, "alloc.before", err);
         if (r < 0)
@@ -101,7 +93,7 @@ int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volna
                 return r;
         r = lvm_fault(l, "alloc.created", err);
         if (r == 0 && is_qcow2)
-                r = make_qcow2(l, name, spec->bytes, err);
+                r = layer_format(l, name, "", spec->bytes, err);
         if (r == 0 && is_qcow2)
                 r = unfinished_end(l, name, err);
         if (r == 0)
@@ -197,7 +189,7 @@ static int check_size(Lvm *l, const VgLv *lv, bool is_qcow2, uint64_t bytes, str
                         err, -EINVAL, "size",
                         "volume %s:%s has %llu bytes and can't be shrunk to %llu: the guest would lose data",
                         l->storage, lv->name, (unsigned long long) now, (unsigned long long) bytes);
-        return 0;
+        return space_may_promise(l, lv->name, bytes > now ? bytes - now : 0, err);
 }
 
 int lvm_extend(Lvm *l, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
@@ -222,7 +214,7 @@ int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *
         uint64_t lv_bytes = is_qcow2 ? lvm_qcow2_bytes(bytes) : bytes;
         AUTO(freep) Links *all = NULL;
         const VgLv *lv = NULL;
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0) /* finish an interrupted rollback now: later it would undo the resize */
                 r = chain_settle(l, vol, true, err);
@@ -259,11 +251,13 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
 {
         Lvm *l = self;
         uint32_t format = strcmp(vol->format, "qcow2") == 0 ? STORAGED_FORMAT_QCOW2 : STORAGED_FORMAT_RAW;
-        char to[LVM_NAME_MAX];
+        char to[LVM_NAME_MAX], base[LVM_NAME_MAX];
         const char *snap = NULL;
         const VgLv *lv = NULL;
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
+        if (r == 0)
+                r = chain_settle(l, vol, true, err);
         if (r == 0)
                 r = lvm_find(l, vol->name, &lv, err);
         if (r == 0)
@@ -276,6 +270,7 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
                 return error_set(err, -EBUSY,
                                  "volume %s:%s has snapshots whose names contain its own; delete them first",
                                  l->storage, vol->name);
+        (void) template_of(l, vol->name, base);
         r = lvm_forget(l, to, err);
         if (r == 0)
                 r = lvm_move(l, vol, vmid, to, err);
@@ -285,6 +280,6 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
                             to, l->vg, to);
         if (r < 0)
                 return r;
-        (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%s", to);
+        template_name_clone(base, to, ret_volname);
         return 0;
 }

@@ -48,6 +48,8 @@ def _show(lab, tid, number, file, serial):
     # lbppbe=0: with 4K physical sectors a sanlock LV would need 1 GiB.
     _lun(lab, "update", number, "--params",
          f"vendor_id=LABARRAY,product_id=LUN,scsi_id=LAB{serial:05d},scsi_sn=SN{serial:08d},lbppbe=0", tid=tid)
+    if lab.settings().get("unmap"):
+        _lun(lab, "update", number, "--params", "thin_provisioning=1", tid=tid)
 
 
 def up(lab, is_open=True):

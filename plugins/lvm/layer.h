@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* One LV of a qcow2 volume: its own, or a snapshot's. Functions that change the group refresh l->state. */
+#include "common-lvm/unfinished.h"
+#include "lvm/thin.h"
+
+#define LAYER_OPTIONS "cluster_size=128k,extended_l2=on"
+#define DELETING_TAG "storaged-deleting" /* a snapshot that its child is committed into: it has lost its content */
+#define LOOSE_TAG "storaged-loose"       /* a snapshot that QEMU had open, so it could not be trimmed yet */
+
+/* Whether there is a tag that begins with `prefix`; `ret` gets its rest, or "". `lv` may be NULL. */
+bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX]);
+/* The virtual size according to its tag, or 0. */
+uint64_t layer_get_size(const VgLv *lv);
+bool layer_is_of(const VgLv *lv, const char *volume);
+/* False also if there is no such LV. */
+bool layer_has_tag(const Lvm *l, const char *name, const char *tag);
+bool layer_is_thin(const Lvm *l, const char *name);
+
+/* Runs lvchange with these options, in one commit. */
+int layer_change(Lvm *l, const char *name, STORAGED_ERR, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
+int layer_rename(Lvm *l, const char *from, const char *to, STORAGED_ERR);
+/* Lets its image have that virtual size: a thin LV may then grow so far, another one is extended. */
+int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
+/* thin_trim() for an operation that has succeeded anyway, so a failure is only logged. */
+void layer_trim(Lvm *l, const char *name, uint64_t spare);
+
+/* Writes an empty image to an active LV. `backing`: another LV, or "". */
+int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, STORAGED_ERR);
+/* Changes only the header: the data is the same. */
+int layer_set_backing(Lvm *l, const char *name, const char *backing, STORAGED_ERR);
+/* The call's bandwidth limit in bytes a second, or 0. */
+uint64_t layer_get_rate(const Lvm *l);
+/* Runs a qemu-img that may take hours, if possible without the storage's lock. */
+int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *name, STORAGED_ERR);

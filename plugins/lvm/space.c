@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Promised and allocated space are in LVM's metadata. Used space is counted in the images, which takes one read for 8
+ * GiB. This worker also grows disks, so a call only measures for a moment, and the next one continues. Until its first
+ * turn an image counts as fully used.
+ */
+#include "lvm/space.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "lvm/layer.h"
+#include "lvm/places.h"
+#include "lvm/template.h"
+
+#define MOMENT_USEC (100 * USEC_PER_MSEC)
+#define GROUP_AGE_USEC (60 * USEC_PER_SEC)
+
+typedef struct Measured {
+        char uuid[VG_UUID_BYTES];
+        uint64_t used, usec; /* usec 0: never */
+} Measured;
+
+typedef struct Usage {
+        uint64_t number; /* of the state that all this is for */
+        Measured *lvs;   /* in the state's order */
+        size_t n, next;
+        Places places; /* read when they are needed */
+} Usage;
+
+void space_deinit(Lvm *l)
+{
+        if (!l->usage)
+                return;
+        places_deinit(&l->usage->places);
+        free(l->usage->lvs);
+        free(TAKE(l->usage));
+}
+
+static int by_uuid(const void *a, const void *b)
+{
+        return strcmp(((const Measured *) a)->uuid, ((const Measured *) b)->uuid);
+}
+
+/* Carries the figures over to a new state. NULL: out of memory. */
+static Usage *follow_state(Lvm *l)
+{
+        Usage *u = l->usage = l->usage ?: calloc(1, sizeof(*u));
+        Measured *lvs;
+
+        if (!u || (u->lvs && u->number == l->state.number))
+                return u;
+        lvs = calloc(l->state.n_lvs + 1, sizeof(*lvs));
+        if (!lvs)
+                return NULL;
+        if (u->lvs)
+                qsort(u->lvs, u->n, sizeof(*lvs), by_uuid);
+        for (size_t i = 0; i < l->state.n_lvs; i++) {
+                const Measured *old;
+
+                (void) snprintf(lvs[i].uuid, sizeof(lvs[i].uuid), "%s", l->state.lvs[i].uuid);
+                old = u->lvs ? bsearch(&lvs[i], u->lvs, u->n, sizeof(*lvs), by_uuid) : NULL;
+                if (old)
+                        lvs[i] = *old;
+        }
+        places_deinit(&u->places);
+        free(u->lvs);
+        *u = (Usage) { .number = l->state.number, .lvs = lvs, .n = l->state.n_lvs, .next = u->next };
+        return u;
+}
+
+/* Measures the thin layers of a volume, or of all (NULL), whose figure is older than `age_usec`. */
+static void measure(Lvm *l, const char *volume, uint64_t age_usec)
+{
+        uint64_t now = now_usec(), end = 0;
+        Usage *u = follow_state(l);
+
+        for (size_t k = 0; u && k < u->n && (end == 0 || now < end); k++) {
+                size_t i = u->next++ % u->n;
+                const VgLv *lv = &l->state.lvs[i];
+                Measured *m = &u->lvs[i];
+
+                if (!thin_is(lv) || unfinished_is(lv) || (volume && !layer_is_of(lv, volume)) ||
+                    (m->usec && now - m->usec < age_usec))
+                        continue;
+                if (!u->places.items && places_read(l, false, &u->places, NULL) < 0)
+                        return;
+                end = end ?: now_usec() + MOMENT_USEC;
+                if (places_read_used(l, &u->places, lv, &m->used) < 0)
+                        m->used = UINT64_MAX;
+                m->usec = now = now_usec();
+        }
+}
+
+uint64_t space_used_now(const Lvm *l, const char *name)
+{
+        const VgLv *lv = vg_find(&l->state, name);
+        uint64_t used = 0;
+
+        return lv && places_read_used(l, NULL, lv, &used) < 0 ? lv->bytes : used;
+}
+
+/* --- sums */
+
+/* Only the top layer of a disk grows. */
+static uint64_t promised_by(const VgLv *lv)
+{
+        return thin_is(lv) && str_skip(lv->name, "vm-") ? MAX(lv->bytes, layer_get_size(lv)) : lv->bytes;
+}
+
+struct storaged_space space_of_layer(const Lvm *l, const VgLv *lv)
+{
+        const Usage *u = l->usage;
+        const Measured *m = u && u->lvs && u->number == l->state.number ? &u->lvs[lv - l->state.lvs] : NULL;
+
+        return (struct storaged_space) { promised_by(lv), lv->bytes,
+                                         m && m->usec ? MIN(m->used, lv->bytes) : lv->bytes };
+}
+
+static bool has_thin(const Lvm *l)
+{
+        for (size_t i = 0; i < l->state.n_lvs; i++)
+                if (thin_is(&l->state.lvs[i]))
+                        return true;
+        return false;
+}
+
+static struct storaged_space sum_group(const Lvm *l)
+{
+        uint64_t taken = l->state.bytes - l->state.free;
+        struct storaged_space sum = { taken, taken, taken };
+
+        for (size_t i = 0; i < l->state.n_lvs; i++) {
+                struct storaged_space one = space_of_layer(l, &l->state.lvs[i]);
+
+                sum.promised += one.promised - one.allocated;
+                sum.used -= one.allocated - one.used;
+        }
+        return sum;
+}
+
+struct storaged_space space_of_group(Lvm *l)
+{
+        if (!l->is_thin && !has_thin(l))
+                return (struct storaged_space) { 0 };
+        measure(l, NULL, GROUP_AGE_USEC);
+        return sum_group(l);
+}
+
+typedef struct Sum {
+        const Lvm *l;
+        struct storaged_space space;
+} Sum;
+
+static int add_layer(void *userdata, const VgLv *lv, const char *snap)
+{
+        Sum *sum = userdata;
+        struct storaged_space one = space_of_layer(sum->l, lv);
+
+        (void) snap;
+        sum->space.promised += one.promised;
+        sum->space.allocated += one.allocated;
+        sum->space.used += one.used;
+        return 0;
+}
+
+static struct storaged_space sum_volume(Lvm *l, STORAGED_VOL)
+{
+        Sum sum = { .l = l };
+
+        if (layer_is_thin(l, vol->name)) {
+                (void) add_layer(&sum, vg_find(&l->state, vol->name), NULL);
+                (void) lvm_each_snapshot(l, vol, add_layer, &sum);
+        }
+        return sum.space;
+}
+
+struct storaged_space space_of_volume(Lvm *l, STORAGED_VOL)
+{
+        if (layer_is_thin(l, vol->name))
+                measure(l, vol->name, 0);
+        return sum_volume(l, vol);
+}
+
+int space_may_promise(const Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
+{
+        uint64_t limit = (l->state.bytes >> 10) * l->thin_overcommit / 100 << 10,
+                 promised = limit ? sum_group(l).promised : 0;
+
+        if (limit == 0 || bytes == 0 || promised + bytes <= limit)
+                return 0;
+        return error_set(err, -ENOSPC,
+                         "storage \"%s\": volume %s needs a promise of %" PRIu64 " MiB, but %" PRIu64
+                         " MiB are promised, and thin-overcommit allows %" PRIu64
+                         " MiB (%u%%); free volumes, extend the group, or raise the limit",
+                         l->storage, name, bytes >> 20, promised >> 20, limit >> 20, l->thin_overcommit);
+}
+
+/* --- listings */
+
+typedef struct Listing {
+        Lvm *l;
+        storaged_volume_fn fn;
+        void *userdata;
+} Listing;
+
+static int complete_row(void *userdata, const struct storaged_volume *plain)
+{
+        const Listing *to = userdata;
+        char base[LVM_NAME_MAX], volname[STORAGED_VOLNAME_MAX];
+        struct storaged_volume row = *plain;
+        struct storaged_volname vol;
+        Lvm *l = to->l;
+
+        vol.size = sizeof(vol);
+        if (!str_eq(row.format, "qcow2") || l->host->parse_volname(l->host->handle, row.volname, &vol, NULL) < 0)
+                return to->fn(to->userdata, plain);
+        row.space = sum_volume(l, &vol);
+        if (template_of(l, vol.name, base)) {
+                template_name_clone(base, vol.name, volname);
+                row.volname = volname;
+                row.parent = base;
+        }
+        return to->fn(to->userdata, &row);
+}
+
+int space_list(void *self, const struct storaged_list_filter *filter, storaged_volume_fn fn, void *userdata,
+               struct storaged_error *err)
+{
+        Lvm *l = self;
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+
+        if (r == 0 && has_thin(l))
+                measure(l, NULL, 0);
+        return r < 0 ? r : lvm_list(l, filter, complete_row, &(Listing) { l, fn, userdata }, err);
+}
+
+int space_list_stamp(void *self, uint64_t *ret, struct storaged_error *err)
+{
+        int r = lvm_list_stamp(self, ret, err);
+
+        if (r == 0 && has_thin(self))
+                *ret = 0;
+        return r;
+}
+
+int space_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, struct storaged_error *err)
+{
+        Lvm *l = self;
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+
+        if (r == 0 && layer_is_thin(l, vol->name))
+                measure(l, vol->name, 0);
+        return r < 0 ? r : lvm_stat(l, vol, complete_row, &(Listing) { l, fn, userdata }, err);
+}
