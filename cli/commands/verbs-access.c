@@ -36,6 +36,7 @@ static const Param user_add_params[] = {
         P_USER,
         USER_OPTIONS,
         { .name = "password", .type = PARAM_SECRET, .text = "Initial password; asked for if the value is left out." },
+        { .name = "role", .text = "A role that the user gets on everything, such as Administrator." },
         P_END,
 };
 static const Param user_modify_params[] = {

@@ -82,7 +82,7 @@ static void announce(const Listener *l)
             getnameinfo((struct sockaddr *) &sa, len, host, sizeof(host), port, sizeof(port),
                         NI_NUMERICHOST | NI_NUMERICSERV) != 0)
                 return;
-        log_info("listening for HTTPS on %s port %s", host, port);
+        log_info("listening for HTTPS on %s port %s: the web interface and the API", host, port);
         if (str_printf(&line, "%s %s\n", host, port) < 0 || fs_write_atomic(l->path, line, strlen(line), 0644) < 0)
                 log_warning("can't write %s", l->path);
 }
@@ -96,6 +96,8 @@ int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o
         if (str_printf(&path, "%s/https", paths->run) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         (void) unlink(path); /* of a daemon that was killed */
+        if (o->mode == HTTPS_PORT_DEFAULT && paths->root[0])
+                log_info("with --root there is no web interface, unless you give --https-listen");
         if (o->mode == HTTPS_PORT_OFF || (o->mode == HTTPS_PORT_DEFAULT && paths->root[0]))
                 return 0;
         if (o->mode == HTTPS_PORT_DEFAULT)

@@ -180,6 +180,19 @@ static int check_new(Job *j, UserConfig *u, void *request, struct storaged_error
         return password ? login_check_new_password(job_get_core(j), id, password, err) : 0;
 }
 
+static int grant(UserConfig *u, const char *id, const char *role, struct storaged_error *err)
+{
+        Acl *acl;
+
+        if (!record_lookup(&u->roles, "role", "role", role, err))
+                return -ENOENT;
+        acl = users_ensure_acl(u, "/", id, role);
+        if (!acl)
+                return -ENOMEM;
+        acl->propagates = true;
+        return 0;
+}
+
 static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
 {
         const char *id = request_get(request, "userid"), *password = request_get(request, "password");
@@ -191,6 +204,8 @@ static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
         users_remove_user(u, id); /* the ACLs and memberships of a former user of that name */
         user = users_ensure_user(u, id);
         n = user ? set_properties(&(UsersChange) { request, j, u }, user, err) : -ENOMEM;
+        if (n >= 0 && request_get(request, "role"))
+                n = grant(u, id, request_get(request, "role"), err);
         return n < 0 || !password ? n : job_login_set_password(j, id, password, err);
 }
 
@@ -287,6 +302,8 @@ static int permit_add(const Request *r, struct storaged_error *err)
         AUTO(strlist_deinit) StrList groups = STRLIST_INIT;
         int n = require_realm(r, err);
 
+        if (n >= 0 && request_get(r, "role"))
+                n = access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY, "/", NULL, err);
         /* The account exists on the node already, and may be one that can become root. */
         if (n >= 0 && request_get(r, "password") && str_eq(user_id_get_realm(request_get(r, "userid")), "pam"))
                 return error_set_param(
@@ -335,6 +352,7 @@ static const ParamSpec list_params[] = {
 static const ParamSpec add_params[] = {
         { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
         { .name = "password", .description = "Initial password, in the realm pve." },
+        { .name = "role", .description = "A role that the user gets on /. Needs Permissions.Modify there." },
         PROPERTIES,
         { 0 },
 };

@@ -255,6 +255,7 @@ class Delegation(AccessTest):
     def test_user_administrator_cannot_become_root(self):
         append(self.d, "user.cfg", "user:old@pve:1:0:::::JBSWY3DPEHPK3PXP:\n")
         ann = self.account("ann", "/ PVEUserAdmin")
+        self.denied(ann, "POST", "/access/users", {"userid": "boss@pve", "role": "Administrator"})
         self.denied(ann, "POST", "/access/users/root@pam/token/mine", {"privsep": 0})
         self.denied(ann, "PUT", "/access/users/root@pam", {"enable": 0})
         self.denied(ann, "POST", "/access/users", {"userid": "no-such-account@pam", "password": PASSWORD})
