@@ -18,6 +18,8 @@
 #include "core/monitor/rounds.h"
 #include "core/monitor/state.h"
 #include "wire/json.h"
+#include "wire/json-rows.h"
+#include "wire/message-codes.h"
 
 #define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
 #define SENDING_USEC (LEDGER_CLAIM_S / 3 * USEC_PER_SEC)
@@ -59,7 +61,11 @@ json_object *alarms_to_json(const Monitor *m)
 {
         AUTO_JSON *rows = json_object_new_array();
 
-        return ledger_list(m->alarms->local, rows) < 0 || ledger_list(m->alarms->shared, rows) < 0 ? NULL : TAKE(rows);
+        if (ledger_list(m->alarms->local, rows) < 0 || ledger_list(m->alarms->shared, rows) < 0)
+                return NULL;
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                message_code_annotate(json_get_row(rows, i), "summary");
+        return TAKE(rows);
 }
 
 /* --- the ledgers */

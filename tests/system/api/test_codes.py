@@ -22,6 +22,17 @@ ASSEMBLED = {
     "CEPH_READ_FAILED": ["can't %: %", "read pool '%'"], "CEPH_READ_TIMEOUT": ["could not % within % s: %", "read pool '%'"],
     "CLOCK_BEHIND": ["its clock is % s % that of '%' (to within % s)", "behind"], "CLOCK_AHEAD": ["ahead of"],
     "VOLUME_HELD": ["volume '%' is active on node '%'% since %: deactivate it there, or migrate it with `pvesm migrate`"],
+    "UPLOAD_NO_SPACE": ["No space for % on storage '%', which is %", " MiB short: the file needs %"],
+    "NODE_FENCED": ["node '%' % fenced: the shared storages refuse it"],
+    "NODE_STILL_FENCED": ["node '%' % fenced: the shared storages refuse it", "has rebooted and rejoined, but is still"],
+    "ON_HA_GUEST": ["%: %"],
+    "HA_LACKS_PROOF": [": if the node is off, run ha-manager confirm-off"],
+    "ALARM_PATH_LOST": ["node '%' has lost paths to % LUN(s): % has %"],
+    "CERTIFICATE_EXPIRES": ["the % certificate of node '%' % on %", "expires"],
+    "CERTIFICATE_EXPIRED": ["the % certificate of node '%' % on %", "expired"],
+    "ALARM_FULL_SOON": ["storage '%' is %%% full; at its recent growth it will be full on %"],
+    "ALARM_FULL": ["storage '%' is %%% full; %"],
+    "ALARM_UNRESPONSIVE": ["storage '%' does not answer node '%'%"],
     "NODE_SILENT": ["node '%' does not answer: check that storaged runs there and that its port % is reachable%"],
 }
 

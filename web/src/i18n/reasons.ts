@@ -31,8 +31,13 @@ function translate({ code, values = {} }: Message, command: string): string | un
 /** Beside Proxmox VE the daemon gives its command another name. */
 const commandIn = (sentence?: string) => (sentence?.includes('storagectl ') ? 'storagectl' : 'pvesm');
 
+/** Which call of which process has timed out matters only in the log. */
+const withoutWorker = (sentence?: string) =>
+  sentence?.replace(/ to '\w+'( for \S+ s); the worker was written off/, '$1');
+
 /** The sentence in the user's language, or unchanged if any part of it has no translation. */
 export const reasonText = <Sentence extends string | undefined>(
   sentence: Sentence,
   message?: Message,
-): Sentence | string => (message && translate(message, commandIn(sentence))) ?? sentence;
+): Sentence | string =>
+  (message && translate(message, commandIn(sentence))) ?? withoutWorker(sentence) ?? sentence;

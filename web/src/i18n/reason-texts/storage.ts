@@ -96,9 +96,9 @@ export const storage: ReasonTexts = {
     "сховище '{storage}' обслуговує Proxmox VE: для типу '{type}' користуйтеся його засобами",
   ],
   WORKER_TIMEOUT: [
-    "seit {seconds} s keine Antwort auf '{call}'; der Worker wurde aufgegeben",
-    "'{call}' 已 {seconds} 秒无响应；已放弃该工作进程",
-    "немає відповіді на '{call}' протягом {seconds} с; робочий процес покинуто",
+    'seit {seconds} s keine Antwort',
+    '已 {seconds} 秒无响应',
+    'немає відповіді протягом {seconds} с',
   ],
   WORKERS_ABANDONED: [
     '{count} Worker-Prozesse hängen im Kernel und wurden aufgegeben',
