@@ -178,3 +178,31 @@ void details_list_volumes(Request *r)
         else
                 volume_handle_storage(r);
 }
+
+/* --- uses */
+
+static bool shows_use(const Request *r, json_object *use)
+{
+        if (!guest_is_visible(r, json_get_string(use, "guest"))) {
+                json_object_object_del(use, "guest");
+                json_object_object_del(use, "name");
+                json_object_object_del(use, "section");
+        }
+        return volid_is_visible(r, json_get_string(use, "volid"));
+}
+
+static int uses_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        int n = job_list_volume_uses(j, request_get(request, "storage"), ret, err);
+
+        if (n >= 0)
+                rows_keep(request, *ret, shows_use);
+        return n;
+}
+
+void details_list_uses(Request *r)
+{
+        const JobSpec spec = { .name = "uses", .id = request_get(r, "storage"), .run = uses_run, .data = r };
+
+        job_begin(r->core, &spec, request_on_reply, r);
+}

@@ -304,6 +304,11 @@ int upload_verify(const Upload *u, const char *algorithm, const char *checksum, 
         return 0;
 }
 
+bool upload_has_fields(const Upload *u)
+{
+        return u->fields.n > 0;
+}
+
 bool upload_is_full(const Upload *u)
 {
         return u->pipe && upload_pipe_is_full(u->pipe);

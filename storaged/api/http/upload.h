@@ -38,6 +38,8 @@ int upload_finish(Upload *u, Params *params, struct storaged_error *err);
 int upload_verify(const Upload *u, const char *algorithm, const char *checksum, struct storaged_error *err);
 /* The storage is slower than the client: wait for the pipe's `on_room`. */
 bool upload_is_full(const Upload *u);
+/* Whether the body had other parts than the file. */
+bool upload_has_fields(const Upload *u);
 /* The first failure, or NULL. */
 const struct storaged_error *upload_get_error(const Upload *u);
 /* Hands the pipe over; NULL if the file was spooled. */

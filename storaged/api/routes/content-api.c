@@ -121,10 +121,16 @@ static void on_room(void *userdata)
         request_wake_stream(userdata);
 }
 
+static bool is_resumable(const Request *r)
+{
+        return r->route->op == VOLUME_PARTIAL_APPEND;
+}
+
 /* `content` may come after the file. Only one fits the extension, and check_upload() compares them at the end. */
 static int open_pipe(void *userdata, UploadPipeSpec *spec, UploadPipe **ret, struct storaged_error *err)
 {
         Request *r = userdata;
+        AUTO_JSON *partial = NULL;
         int n;
 
         for (size_t i = 0; !spec->content && upload_contents[i]; i++)
@@ -137,6 +143,9 @@ static int open_pipe(void *userdata, UploadPipeSpec *spec, UploadPipe **ret, str
                 n = config_check_known(r->core, err);
         if (n >= 0)
                 n = content_check_target(r, spec->content, spec->filename, err);
+        if (n >= 0 && is_resumable(r))
+                n = transfer_make_rest_args(r, spec->filename, &partial, err);
+        spec->partial = partial;
         spec->storage = request_get(r, "storage");
         spec->user = r->user;
         spec->on_room = on_room;
@@ -151,7 +160,7 @@ int content_begin_upload(Request *r, uint64_t length, struct storaged_error *err
         daemon_freshen(r->core);
         s = config_find(r->core->config, request_get(r, "storage"));
         /* A storage for guest disks only is refused as soon as the file begins. */
-        if (s && s->type && !s->type->streams_upload &&
+        if (!is_resumable(r) && s && s->type && !s->type->streams_upload &&
             (s->contents & ~(uint32_t) (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)))
                 return upload_new(&r->upload, &r->core->paths, length, err);
         return upload_new_streamed(&r->upload, length, open_pipe, r);
@@ -270,6 +279,10 @@ static const ParamSpec free_params[] = {
           .max = 30,
           .arg = "delay",
           .description = "Wait up to this many seconds for completion before returning the task." },
+        { .name = "if-unused",
+          .type = PARAM_BOOLEAN,
+          .arg = "if-unused",
+          .description = "Refuse if the configuration of a stopped guest names the volume." },
         RECLAIM_PARAM,
         SYNC_PARAM,
         { 0 },
@@ -340,6 +353,9 @@ const Route content_routes[] = {
         { "DELETE", BASE "/content/{volume}", free_params, .op = VOLUME_FREE,
           .permission = PERMIT_REMOVAL(volume_permit_free), .description = "Removes the volume.",
           .handler = volume_handle },
+        { "GET", BASE "/uses", .permission = AUDIT,
+          .description = "Which guests have the volumes, in which slots, and whether they run.",
+          .handler = details_list_uses },
         { "GET", BASE "/prunebackups", prune_params, .permission = AUDIT,
           .description = "Shows which backups pruning would remove.", .handler = prune },
         { "DELETE", BASE "/prunebackups", prune_params, .permission = PERMIT_REMOVAL(volume_permit_prune),

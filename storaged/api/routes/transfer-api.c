@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "access/access.h"
+#include "api/http/upload.h"
 #include "api/routes/volume-api.h"
 #include "api/volume-permission.h"
 #include "core/config/options.h"
@@ -29,14 +30,14 @@ static int check_checksum(const Request *r, struct storaged_error *err)
         return 0;
 }
 
-static int make_args(const Request *r, json_object **ret, struct storaged_error *err)
+static int make_args(const Request *r, const char *filename, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = params_to_args(&r->params, r->route->params);
         AUTO(freep) char *name = NULL;
-        int n = http_normalize_filename(request_get(r, "filename"), &name);
+        int n = http_normalize_filename(filename, &name);
 
         if (n < 0)
-                return error_set_param(err, -EINVAL, "filename", "invalid file name '%s'", request_get(r, "filename"));
+                return error_set_param(err, -EINVAL, "filename", "invalid file name '%s'", filename);
         n = content_check_target(r, request_get(r, "content"), name, err);
         if (n >= 0)
                 n = check_checksum(r, err);
@@ -68,7 +69,7 @@ static void handle_partial(Request *r)
                             .user = r->user };
         AUTO(closep) int piece = -EBADF;
         AUTO_JSON *args = NULL;
-        int n = make_args(r, &args, &err);
+        int n = make_args(r, request_get(r, "filename"), &args, &err);
 
         if (n >= 0 && !str_eq(r->route->method, "GET"))
                 n = node_check_quorum(r->core, config_find(r->core->config, call.storage), &err);
@@ -82,6 +83,29 @@ static void handle_partial(Request *r)
         call.args = args;
         call.stream_fd = &piece;
         volume_call(r->core, &call, call.op == VOLUME_PARTIAL_APPEND ? on_offset : request_on_reply, r);
+}
+
+int transfer_make_rest_args(const Request *r, const char *filename, json_object **ret, struct storaged_error *err)
+{
+        for (const ParamSpec *p = r->route->params; p->name; p++) {
+                const char *value = str_eq(p->name, "filename") ? filename : request_get(r, p->name);
+
+                if (!value && (p->flags & PARAM_REQUIRED))
+                        return error_set_param(err, -EINVAL, p->name, "'%s' is missing in the query", p->name);
+                if (value && param_check(p, value, err) < 0)
+                        return err->code;
+        }
+        return make_args(r, filename, ret, err);
+}
+
+/* The worker got its arguments before the body, so it would miss a checksum in there. */
+static void finish_rest(Request *r)
+{
+        if (!r->upload || upload_has_fields(r->upload))
+                request_fail_status(r, 400, NULL,
+                                    "the body must have only the file: put the parameters into the query");
+        else
+                upload_pipe_commit(upload_take_pipe(r->upload), true, request_on_reply, r);
 }
 
 static void remove_upload(Request *r)
@@ -114,7 +138,7 @@ static int prepare_fetch(Job *j, const Request *r, json_object *args, struct sto
 
 static int run_prepare(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        int n = make_args(data, ret, err);
+        int n = make_args(data, request_get(data, "filename"), ret, err);
 
         return n < 0 ? n : prepare_fetch(j, data, *ret, err);
 }
@@ -244,6 +268,16 @@ static const ParamSpec append_params[] = {
 };
 static const ParamSpec finish_params[] = { P_CONTENT,  P_FILENAME,  P_KEY, P_BYTES("size", "Bytes of the whole file."),
                                            P_CHECKSUM, P_ALGORITHM, { 0 } };
+static const ParamSpec rest_params[] = {
+        P_CONTENT,
+        P_FILENAME,
+        P_KEY,
+        P_BYTES("offset", "Where the rest begins: the checkpoint."),
+        P_BYTES("size", "Bytes of the whole file."),
+        P_CHECKSUM,
+        P_ALGORITHM,
+        { 0 },
+};
 static const ParamSpec url_params[] = {
         P_URL,
         P_CONTENT,
@@ -271,6 +305,10 @@ const Route transfer_routes[] = {
         { "POST", BASE "/partial", finish_params, .op = VOLUME_PARTIAL_FINISH, .permission = TEMPLATE,
           .description = "Verifies a resumable upload and makes it a volume, replacing one of that name.",
           .handler = handle_partial },
+        { "POST", BASE "/partial-rest", rest_params, ROUTE_UPLOAD, .op = VOLUME_PARTIAL_APPEND, .permission = TEMPLATE,
+          .description =
+                  "Sends the rest of a resumable upload, and makes it a volume. All but the file goes into the query.",
+          .handler = finish_rest },
         { "DELETE", BASE "/partial", partial_params, .op = VOLUME_PARTIAL_DISCARD, .permission = TEMPLATE,
           .description = "Discards a resumable upload.", .handler = handle_partial },
         { "GET", BASE "/uploads", .op = VOLUME_PARTIAL_LIST,

@@ -31,6 +31,8 @@ extern const char *const upload_contents[], *const checksum_algorithms[];
           .description = "Bandwidth limit in KiB/s; 0: none. Default: from storage.cfg and datacenter.cfg." }
 /* Sets r->upload, before the body arrives. `length`: that of the body, or 0. */
 int content_begin_upload(Request *r, uint64_t length, struct storaged_error *err);
+/* The arguments for the worker of a request that sends the rest of a resumable upload, before its body is read. */
+int transfer_make_rest_args(const Request *r, const char *filename, json_object **ret, struct storaged_error *err);
 
 #define RECLAIM_PARAM            \
         { .name = "reclaim",     \

@@ -129,6 +129,9 @@ static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct sto
 
                 if (verdict == GUARD_SWITCH && follows)
                         r = prepare_follower(j, g, guest, n, err);
+                if (verdict == GUARD_WARN && json_get_bool(g->request->args, "if-unused", false))
+                        return error_set(err, -EBUSY, "volume '%s' is %s of guest %s: remove it from the guest first",
+                                         g->volid, n->slot, guest->id);
                 if (verdict == GUARD_WARN &&
                     str_printf(
                             &line,

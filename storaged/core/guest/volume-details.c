@@ -216,3 +216,48 @@ int job_add_volume_details(Job *j, const char *storage, unsigned details, json_o
                 r = add_snapshots(j, &l, json_get_row(rows, i), err);
         return r;
 }
+
+/* --- uses */
+
+static const char *find_id_on(const Need *n, const char *storage)
+{
+        for (size_t i = 0; i < n->aliases.n; i++)
+                if (volid_is_on(n->aliases.items[i], storage))
+                        return n->aliases.items[i];
+        return volid_is_on(n->volid, storage) ? n->volid : NULL;
+}
+
+static int add_use(json_object *rows, const char *volid, const Guest *g, const Need *n)
+{
+        const char *state = g->is_unasked ? "unknown" : g->is_running ? "running" : "stopped";
+        json_object *row = json_push_object(rows);
+
+        if (json_add_string(row, "volid", volid) < 0 || json_add_text(row, "guest", g->id) < 0 ||
+            json_add_text(row, "name", g->name) < 0 || json_add_string(row, "node", g->node) < 0 ||
+            json_add_string(row, "slot", n->slot) < 0 ||
+            json_add_string(row, "role", need_role_to_string(n->role)) < 0 ||
+            json_add_text(row, "section", n->section) < 0 || json_add_bool01(row, "current", need_is_current(n)) < 0 ||
+            json_add_bool01(row, "open", need_is_in_use(g, n)) < 0)
+                return -ENOMEM;
+        return json_add_string(row, "state", state);
+}
+
+int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        const InventoryQuery query = { INVENTORY_ALL, .storage = storage, .trusts_configs = true };
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        AUTO_JSON *rows = json_object_new_array();
+        int r = core_find_usable(job_get_core(j), storage, err) ? job_inventory(j, &query, &v, err) : err->code;
+
+        if (r < 0)
+                return r;
+        INVENTORY_EACH (g, &v)
+                GUEST_EACH_NEED (n, g) {
+                        const char *volid = find_id_on(n, storage);
+
+                        if (volid && add_use(rows, volid, g, n) < 0)
+                                return error_oom(err);
+                }
+        *ret = TAKE(rows);
+        return 0;
+}

@@ -12,3 +12,5 @@ enum volume_details {
 /* Adds them to rows of VOLUME_LIST. */
 int job_add_volume_details(Job *j, const char *storage, unsigned details, json_object *rows,
                            struct storaged_error *err);
+/* A row for each reference of a guest to a volume of the storage: VolumeUse in api/routes/volumes.answers. */
+int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct storaged_error *err);

@@ -20,7 +20,7 @@ struct UploadPipe {
         StrBuf out;
         json_object *upid, *result;
         struct storaged_error err;
-        bool is_full, is_broken, is_released, is_running;
+        bool is_full, is_broken, is_released, is_running, is_resumable;
         void (*on_room)(void *userdata);
         reply_fn on_result; /* or NULL */
         void *userdata;
@@ -101,6 +101,8 @@ bool upload_pipe_is_full(const UploadPipe *p)
 
 const struct storaged_error *upload_pipe_get_refusal(const UploadPipe *p)
 {
+        if (p->is_resumable && p->err.code < 0)
+                return &p->err;
         return p->err.code == -ENOSPC && str_eq(p->err.param, "size") ? &p->err : NULL;
 }
 
@@ -152,7 +154,7 @@ static int pipe_open(UploadPipe **ret, sd_event *event, int *ret_worker)
 int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struct storaged_error *err)
 {
         AUTO(upload_pipe_freep) UploadPipe *p = NULL;
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_object_get(spec->partial) ?: json_object_new_object();
         AUTO(closep) int fd = -EBADF;
         VolumeCall call = {
                 .op = VOLUME_UPLOAD, .storage = spec->storage, .args = args, .user = spec->user, .stream_fd = &fd
@@ -165,6 +167,7 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
             json_add_string(args, "filename", spec->filename) < 0 ||
             json_add_uint(args, "expected", spec->expected) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
+        p->is_resumable = spec->partial != NULL;
         p->on_room = spec->on_room;
         p->userdata = spec->userdata;
         p->is_running = true;

@@ -10,6 +10,7 @@ typedef struct UploadPipeSpec {
         uint64_t expected;               /* bytes, for the task's progress; 0: unknown */
         void (*on_room)(void *userdata); /* the pipe is no longer full */
         void *userdata;
+        json_object *partial; /* the arguments of the resumable upload that this continues, or NULL */
 } UploadPipeSpec;
 
 /* Starts the task. */
@@ -22,7 +23,7 @@ DEFINE_CLEANUP(UploadPipe *, upload_pipe_free)
 void upload_pipe_write(UploadPipe *p, const char *data, size_t len);
 /* The writer should wait for `on_room`. */
 bool upload_pipe_is_full(const UploadPipe *p);
-/* Why the worker has refused the file before its first byte; or NULL. */
+/* Why the worker has refused the file before its first byte, or a resumable one at any point; or NULL. */
 const struct storaged_error *upload_pipe_get_refusal(const UploadPipe *p);
 /* The file is complete and valid. Takes the pipe, and replies with the task's UPID, or with its result. */
 void upload_pipe_commit(UploadPipe *p, bool is_sync, reply_fn fn, void *userdata);

@@ -1,10 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The calls of a resumable upload. Invariant: the size of the file is the number of bytes that are safely stored. */
+/*
+ * The calls of a resumable upload. Between calls, the size of the file is the number of bytes that are safely stored.
+ * After a power cut during a stream, that only holds up to the last checkpoint, so streams resume there.
+ */
+#include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/fs.h"
 #include "host/worker/partial.h"
+#include "host/worker/upload-source.h"
+
+#define CHECKPOINT_BYTES (16u << 20)
+#define BLOCK_BYTES (1u << 20) /* divides the above */
+
+static uint64_t last_checkpoint(const Partial *p)
+{
+        return p->bytes > 0 ? (p->bytes - 1) / CHECKPOINT_BYTES * CHECKPOINT_BYTES : 0;
+}
 
 static int write_piece(Partial *p, int from)
 {
@@ -50,14 +64,25 @@ static int reserve(Partial *p)
         return r;
 }
 
+static int refuse_offset(const Partial *p, uint64_t offset)
+{
+        return error_set_param(p->call->err, -EBUSY, "offset",
+                               "%llu bytes of '%s' have arrived, not %llu: continue from there",
+                               (unsigned long long) p->bytes, p->spec.filename, (unsigned long long) offset);
+}
+
+static int fail_to_write(const Partial *p, int code)
+{
+        return error_set(p->call->err, code, "can't write '%s' to storage '%s' after %llu bytes: %s", p->spec.filename,
+                         p->call->target->storage, (unsigned long long) p->bytes, strerror(-code));
+}
+
 static int append(Partial *p, uint64_t offset)
 {
         int r;
 
         if (offset != p->bytes)
-                return error_set_param(p->call->err, -EBUSY, "offset",
-                                       "%llu bytes of '%s' have arrived, not %llu: continue from there",
-                                       (unsigned long long) p->bytes, p->spec.filename, (unsigned long long) offset);
+                return refuse_offset(p, offset);
         r = reserve(p);
         if (r < 0)
                 return r;
@@ -66,8 +91,7 @@ static int append(Partial *p, uint64_t offset)
                 return 0;
         if (ftruncate(p->fd, (off_t) offset) < 0)
                 partial_discard(p);
-        return error_set(p->call->err, r, "can't write '%s' to storage '%s' after %llu bytes: %s", p->spec.filename,
-                         p->call->target->storage, (unsigned long long) offset, strerror(-r));
+        return fail_to_write(p, r);
 }
 
 /* Without a descriptor it only reports the size. */
@@ -82,7 +106,23 @@ int call_partial_append(Call *c)
         if (r >= 0 && c->fd >= 0)
                 r = append(&p, offset);
         if (r >= 0)
-                strbuf_addf(c->reply, "{\"offset\":%llu}", (unsigned long long) p.bytes);
+                strbuf_addf(c->reply, "{\"offset\":%llu,\"checkpoint\":%llu}", (unsigned long long) p.bytes,
+                            (unsigned long long) last_checkpoint(&p));
+        return r;
+}
+
+static int finish(Partial *p, uint64_t size)
+{
+        int r;
+
+        if (p->bytes != size)
+                return error_set_param(p->call->err, -EINVAL, "size", "%llu bytes of '%s' have arrived, not %llu",
+                                       (unsigned long long) p->bytes, p->spec.filename, (unsigned long long) size);
+        r = partial_verify(p);
+        if (r >= 0)
+                r = partial_publish(p, STORAGED_PARTIAL_REPLACE);
+        if (r == -EBADMSG || r == -EINVAL) /* the content is wrong, so trying again can't help */
+                partial_discard(p);
         return r;
 }
 
@@ -99,16 +139,86 @@ int call_partial_finish(Call *c)
         if (p.fd < 0)
                 return error_set_param(c->err, -ENOENT, "key", "no upload of '%s' has this key: send the file first",
                                        p.spec.filename);
-        if (p.bytes != size)
-                return error_set_param(c->err, -EINVAL, "size", "%llu bytes of '%s' have arrived, not %llu",
-                                       (unsigned long long) p.bytes, p.spec.filename, (unsigned long long) size);
-        r = partial_verify(&p);
+        return finish(&p, size);
+}
+
+/* --- the rest of the file as one stream */
+
+/* Writing out begins with each block, so that a checkpoint hardly keeps the sender waiting. */
+static int store(Partial *p, const char *data, size_t n, uint64_t size)
+{
+        int r;
+
+        if (n > size - p->bytes)
+                return error_set_param(p->call->err, -EINVAL, "size", "'%s' has more than %llu bytes", p->spec.filename,
+                                       (unsigned long long) size);
+        r = fs_write_all(p->fd, data, n);
+        if (r < 0)
+                return fail_to_write(p, r);
+        p->bytes += n;
+        if (p->bytes % BLOCK_BYTES == 0)
+                (void) sync_file_range(p->fd, (off_t) (p->bytes - BLOCK_BYTES), BLOCK_BYTES, SYNC_FILE_RANGE_WRITE);
+        if (p->bytes % CHECKPOINT_BYTES != 0)
+                return 0;
+        return fdatasync(p->fd) < 0 ? fail_to_write(p, -errno) : partial_reserve(p, size, p->call->err);
+}
+
+static int receive(Partial *p, uint64_t size)
+{
+        const struct storaged_host *host = p->call->target->host;
+        AUTO(freep) char *block = malloc(BLOCK_BYTES);
+        UploadSource source = { .fd = p->call->fd };
+        int r = block ? 0 : -ENOMEM;
+
+        while (r >= 0) {
+                int n = upload_source_read(&source, block, BLOCK_BYTES - p->bytes % BLOCK_BYTES);
+
+                if (n == 0)
+                        return fdatasync(p->fd) < 0 ? fail_to_write(p, -errno) : 0;
+                if (n == -ECONNABORTED || host->progress(host->handle, p->bytes, size) != 0)
+                        return error_set(p->call->err, -ECANCELED, "received interrupt");
+                if (n > 0)
+                        r = store(p, block, (size_t) n, size);
+        }
+        return r;
+}
+
+static int cut(Partial *p, uint64_t offset)
+{
+        if (ftruncate(p->fd, (off_t) offset) < 0 || lseek(p->fd, (off_t) offset, SEEK_SET) < 0)
+                return -errno;
+        p->bytes = offset;
+        return 0;
+}
+
+int call_partial_rest(Call *c)
+{
+        AUTO(partial_deinit) Partial p = PARTIAL_INIT;
+        uint64_t offset = json_get_uint(c->args, "offset", 0), size = json_get_uint(c->args, "size", 0);
+        int r = c->ops->partial ? partial_init(&p, c, "upload") : -EOPNOTSUPP;
+
         if (r >= 0)
-                r = partial_publish(&p, STORAGED_PARTIAL_REPLACE);
-        if (r == -EBADMSG || r == -EINVAL) /* the content is wrong, so trying again can't help */
+                r = partial_open(&p, offset == 0 ? STORAGED_PARTIAL_CREATE : STORAGED_PARTIAL_OPEN);
+        if (r < 0)
+                return r;
+        if (offset > MIN(p.bytes, size))
+                return refuse_offset(&p, offset);
+        r = partial_reserve(&p, size, c->err);
+        if (r < 0 && p.bytes == 0)
+                partial_discard(&p);
+        if (r >= 0)
+                r = cut(&p, offset);
+        if (r < 0)
+                return r;
+        r = receive(&p, size);
+        if (r >= 0)
+                return finish(&p, size);
+        if ((r != -ECANCELED || fdatasync(p.fd) < 0) && cut(&p, MAX(offset, last_checkpoint(&p))) < 0)
                 partial_discard(&p);
         return r;
 }
+
+/* --- listing and removing */
 
 int call_partial_discard(Call *c)
 {

@@ -7,12 +7,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 
 #include "base/macro.h"
+#include "host/worker/upload-source.h"
 #include "wire/file-offer.h"
 #include "wire/frame.h"
 #include "wire/volname.h"
@@ -253,32 +253,6 @@ static int call_upload_file(Call *c, int *ret, uint64_t *ret_bytes)
         return 0;
 }
 
-#define UPLOAD_WAIT_MSEC 500 /* then the plugin can look whether its task was stopped */
-
-/* The reading end of core/volume/upload-pipe.c. */
-typedef struct UploadSource {
-        int fd;
-        uint32_t left; /* of the current piece */
-} UploadSource;
-
-static int upload_read(void *source, void *buf, uint32_t size)
-{
-        UploadSource *s = source;
-        ssize_t n;
-
-        if (poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, UPLOAD_WAIT_MSEC) <= 0)
-                return -EAGAIN;
-        if (s->left == 0 && recv(s->fd, &s->left, sizeof(s->left), MSG_WAITALL) != sizeof(s->left))
-                return -ECONNABORTED;
-        if (s->left == 0)
-                return 0;
-        n = recv(s->fd, buf, size < s->left ? size : s->left, 0);
-        if (n <= 0)
-                return n < 0 && errno == EINTR ? -EAGAIN : -ECONNABORTED;
-        s->left -= (uint32_t) n;
-        return (int) n;
-}
-
 int call_upload(Call *c)
 {
         UploadSource source = { .fd = c->fd };
@@ -286,13 +260,16 @@ int call_upload(Call *c)
         char made[STORAGED_VOLNAME_MAX] = "";
         int r;
 
+        if (json_get(c->args, "key"))
+                return call_partial_rest(c);
+
         r = call_file_name(c, &spec.content, &spec.filename);
         if (r < 0)
                 return r;
         if (c->fd >= 0 && json_get(c->args, "expected") && (c->ops->flags & STORAGED_PLUGIN_STREAMS_UPLOAD)) {
                 spec.fd = -1;
                 spec.bytes = json_get_uint(c->args, "expected", 0);
-                spec.read = upload_read;
+                spec.read = upload_source_read;
                 spec.source = &source;
         } else {
                 r = call_upload_file(c, &spec.fd, &spec.bytes);

@@ -114,6 +114,7 @@ int call_file_name(Call *c, uint32_t *ret_content, const char **ret_name);
 
 /* call-partial.c */
 int call_partial_append(Call *c);
+int call_partial_rest(Call *c);
 int call_partial_finish(Call *c);
 int call_partial_discard(Call *c);
 int call_partial_list(Call *c);

@@ -13,7 +13,7 @@ import openapi
 from accounts import account
 from cluster import ClusterTest, cluster_is_possible
 from harness import DaemonTest, MiB, main, run, wait_until
-from https import HTTPS_ARGS, Https
+from https import FORM_TYPE, HTTPS_ARGS, Https, form_around
 from release import first_release
 
 
@@ -180,6 +180,9 @@ class TwoNodes(ClusterTest):
         upid = self.d.post(partial, size=len(data))
         r = self.d.request("GET", self.d.at("st", "/download"), {"volume": self.d.done(upid)})
         self.assertTrue(r.body == data, r)
+        r = self.d.request("POST", self.d.at("st", f"/partial-rest?content=iso&key=k&offset=0&size={len(data)}"),
+                           body=data.join(form_around("b.iso")), headers=FORM_TYPE)
+        self.assertTrue(self.d.request("GET", self.d.at("st", "/download"), {"volume": r.data}).body == data)
         self.assertIn("none.iso", self.fails(self.d.request("GET", self.d.at("st", "/download?volume=iso/none.iso"))))
         self.assertEqual({t["upid"].split(":")[7] for t in self.n2.d.get("/nodes/n2/tasks")}, {"ann@pve!all"})
         self.assertEqual(self.d.request("GET", self.d.task(upid) + "/log?download=1").headers.get_content_type(), "text/plain")

@@ -64,7 +64,7 @@ class ResumableUpload(Transfer):
 
     def send_rest(self):
         for offset in range(self.offset(), len(DATA), MiB):
-            self.assertEqual(self.put(offset).data, {"offset": min(offset + MiB, len(DATA)), "piece": MiB})
+            self.assertEqual(self.put(offset).data, {"offset": min(offset + MiB, len(DATA)), "piece": MiB, "checkpoint": 0})
 
     def finish(self, **more):
         return self.d.request("POST", self.d.at("st", "/partial"), {**PARTIAL, "size": len(DATA), **more})
@@ -89,6 +89,40 @@ class ResumableUpload(Transfer):
             (self.isos / "filler").unlink()
             self.send_rest()
             self.assert_stored(self.finish().data)
+
+    def stream(self, data, offset=0, fields=None, **more):
+        """The target and the body of a request that sends the rest."""
+        query = urllib.parse.urlencode({"content": "iso", "key": "first", "offset": offset, "size": len(data), **more})
+        return self.d.at("st", f"/partial-rest?{query}"), data[offset:].join(form_around("a.iso", fields))
+
+    def post_rest(self, *args, **more):
+        target, body = self.stream(*args, **more)
+        return self.d.request("POST", target, body=body, headers=FORM_TYPE)
+
+    def test_broken_stream_resumes_at_its_checkpoint(self):
+        data = DATA * 10
+        target, body = self.stream(data)
+        with socket.socket(socket.AF_UNIX) as client:
+            client.connect(self.root + "/run/storaged/api.sock")
+            client.sendall(f"POST /api2/json{target} HTTP/1.1\r\nHost: n1\r\nContent-Type: {FORM_TYPE['Content-Type']}\r\n"
+                           f"Content-Length: {len(body)}\r\n\r\n".encode() + body[:19 * MiB])
+        wait_until(lambda: [t["status"] for t in self.d.get("/cluster/tasks")] == ["received interrupt"], "the task has ended")
+        self.assertEqual((self.d.get(self.d.at("st", "/partial"), **PARTIAL)["checkpoint"], self.d.volids("st")), (16 * MiB, []))
+        with open(*self.partials(), "r+b") as f:  # what a power cut may leave
+            f.seek(16 * MiB)
+            f.write(bytes(MiB))
+        self.assertIn("continue from there", self.fails(self.post_rest(data, 20 * MiB)))
+        self.assertEqual(self.post_rest(data, 16 * MiB, **checksum(data)).data, "st:iso/a.iso")
+        self.assertTrue((self.isos / "a.iso").read_bytes() == data)
+        self.assertEqual(self.partials(), [])
+
+    def test_wrong_stream_makes_no_volume(self):
+        for more, reason in ((checksum(b"other"), "checksum mismatch"), ({"size": MiB}, "more than"), ({"size": 3 * MiB}, "have arrived"),
+                             ({"size": "x"}, "size"), ({"content": "import"}, "extension"), ({"size": 1 << 60}, "MiB short"),
+                             ({"fields": checksum(b"other")}, "only the file")):
+            reply = self.post_rest(DATA, **more)
+            self.assertIn(reason, reply.body.decode())
+            self.assertEqual(self.d.volids("st"), [])
 
     def test_gaps_repeats_and_early_ends_are_refused(self):
         self.assert_nothing_stored(self.put(MiB), "0 bytes")
