@@ -44,9 +44,6 @@ class OneNode(Scene, DaemonTest):
     def do_has_pattern(self, volid, pattern):
         return qemu_reads(self.d.path(volid), pattern, 0, MiB, "qcow2")
 
-    def do_resize_disk(self, name, size):
-        run("mount", "-o", f"remount,size={size}", f"{DISKS}/{name}")
-
     def do_start_guest(self, volid):
         self.d.pvesm("activate", volid)
         self.guest = QemuGuest(self, self.d, 100, [self.d.path(volid)])

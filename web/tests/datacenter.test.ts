@@ -1,7 +1,7 @@
 // See tests/web/test_datacenter.py. The last test switches nodes off.
 import type { Page } from 'playwright-core';
 import { exampleSan } from '../src/views/san/example';
-import { checkAccessibility, checkView, control, expect, logIn, test } from './harness';
+import { checkAccessibility, checkThemes, checkView, control, expect, logIn, test } from './harness';
 import { choose, press } from './keyboard';
 import { button, gone, link, problems, reach, region, rowWith, see } from './locate';
 import { frameTimes, median, startCpuClock } from './measure';
@@ -45,6 +45,16 @@ test('the SAN tells whose fault lost paths are, as it happens', async ({ page })
   await see(problems(page), 'Array ports 10.77.2.201:3260 and 10.77.2.202:3260 do not answer any node');
   await expectFitsPhone(page);
   for (const node of [1, 2, 3]) await control('set_fabric', node, true);
+  await gone(problems(page));
+});
+
+test('the first page has the lost paths, and the counts follow it', async ({ page }) => {
+  await page.goto('/storage');
+  await see(rowWith(page, 'vm'), 'all 3');
+  await control('set_fabric', 2, false);
+  await see(problems(page), 'n2 has lost paths to 2 LUNs');
+  for (const view of ['Storage', 'SAN']) await link(page, new RegExp(`^${view}.*attention: ?1$`)).waitFor();
+  await control('set_fabric', 2, true);
   await gone(problems(page));
 });
 
@@ -142,10 +152,25 @@ test('a dead node keeps its last figures and blocks nothing', async ({ page }) =
   await see(rowWith(page, 'vm'), 'of 2 GiB');
   await button(page, 'Check all now').waitFor();
   await checkView(page, 'node');
+  await pvesm(3, 'alloc', 'vm', '300', 'vm-300-disk-0.raw', '1M');
+  await pvesm(3, 'activate', 'vm:300/vm-300-disk-0.raw');
   await control('power_off', 3);
   await see(problems(page), 'n3 is offline');
   await see(rowWith(page, 'vm').and(page.locator('.is-away')), 'of 2 GiB');
-  await checkAccessibility(page);
+  await see(region(page, 'What n3 holds'), 'vm-300-disk-0.raw');
+  await checkView(page, 'dead-node');
+  // A directory can't fence, so its volume stays where it is.
+  await press(button(page, 'Fence…'));
+  await press(button(page, 'Fence n3'));
+  await page.getByRole('dialog').getByRole('alert').waitFor();
+  await press(button(page, 'Cancel'));
+  await see(page, 'n3 may still write to vm');
+  expect(await button(page, /^Take over/).isDisabled()).toBe(true);
+  await checkThemes(page, 'dead-node');
+  await link(page, /^Storage/).click();
+  await see(problems(page), 'n3 is offline');
+  await see(problems(page), /vm: .*holds 1 volume/);
+  await checkThemes(page, 'problems');
 
   await link(page, /^SAN/).click();
   await expect.poll(() => cell(page, 'n3: not known').count()).toBe(2);

@@ -31,6 +31,18 @@ export async function checkAccessibility(page: Page) {
   ).toEqual([]);
 }
 
+/** Runs axe in both themes, and keeps a picture of each for a person to look at. */
+export async function checkThemes(page: Page, name: string) {
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page
+      .locator(colorScheme === 'dark' ? 'html.pf-v6-theme-dark' : 'html:not(.pf-v6-theme-dark)')
+      .waitFor();
+    await checkAccessibility(page);
+    await page.screenshot({ path: join(setting('FAILURES'), `${name}-${colorScheme}.png`) });
+  }
+}
+
 /** Paints the reference over what depends on the time or the machine. */
 async function mask(page: Page, actual: PNG, reference: PNG) {
   const boxes = await page

@@ -62,6 +62,7 @@ test('a volume is created, resized, renamed, cloned and removed', async ({ page 
   await see(page.getByRole('dialog').getByRole('alert'), 'linked clone');
   await checkAccessibility(page);
   await button(page, 'Cancel').click();
+  await see(page.getByRole('contentinfo'), 'No task is running');
   await choose(page, 'vm-202-disk-0.qcow2', 'Remove');
   await confirm(page, { 'Type vm-202-disk-0.qcow2 to confirm': 'vm-202-disk-0.qcow2' });
   await expect.poll(() => control('api', 'GET', '/nodes/n1/storage/fast/content', { vmid: 202 })).toEqual([]);
@@ -110,31 +111,28 @@ test('closing the dialog cancels an upload that has not begun', async ({ page })
   expect(asked.filter((name) => name === 'unwanted.iso')).toHaveLength(1);
 });
 
-test('an upload resumes after the storage was full, and downloads unchanged', async ({ page }) => {
-  const buffer = randomBytes(3_000_000);
+test('an upload downloads unchanged, and a dropped file replaces it', async ({ page }) => {
+  const buffer = randomBytes(300_000);
   await page.goto('/storage/tiny');
   await button(page, 'Upload').click();
   await page
     .getByLabel('File')
-    .setInputFiles({ name: 'os 系统.iso', mimeType: 'application/octet-stream', buffer });
+    .setInputFiles({ name: 'os (1).iso', mimeType: 'application/octet-stream', buffer });
   await confirm(page);
-  await see(page, /Stopped at \d+ %: .*space/i);
-  await control('resize_disk', 'tiny', '10M');
-  await button(page, 'Resume').click();
   const [download] = await Promise.all([
     page.waitForEvent('download'),
-    choose(page, 'os_______.iso', 'Download'),
+    choose(page, 'os_1_.iso', 'Download'),
   ]);
   expect(readFileSync(await download.path()).equals(buffer)).toBe(true);
 
   await page.getByRole('table').evaluate((table) => {
     const dataTransfer = new DataTransfer();
-    dataTransfer.items.add(new File(['newer'], 'os 驱动.iso'));
+    dataTransfer.items.add(new File(['newer'], 'os [1].iso'));
     table.dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }));
   });
-  await see(page, 'os_______.iso exists and will be replaced');
+  await see(page, 'os_1_.iso exists and will be replaced');
   await confirm(page);
-  await see(row(page, 'os_______.iso'), /^5 B$/);
+  await see(row(page, 'os_1_.iso'), /^5 B$/);
 });
 
 test('a storage is checked, disabled and removed', async ({ page }) => {

@@ -11,6 +11,8 @@ export class ApiError extends Error {
     readonly status: number,
     message: string,
     readonly fields: Record<string, string> = {},
+    /** The task that has failed. */
+    readonly upid?: string,
   ) {
     super(message);
   }
@@ -75,6 +77,25 @@ export async function send<T>(route: string, query: Params, init: RequestInit): 
   if (response.status === 401 && sentIn === session.get()) expireSession();
   return unwrap(response.status, body);
 }
+
+/** Only XMLHttpRequest tells how much of a body has been sent. */
+export const sendForm = (
+  route: string,
+  query: Params,
+  form: FormData,
+  signal: AbortSignal,
+  onProgress: (bytes: number) => void,
+) =>
+  new Promise<XMLHttpRequest>((resolve, reject) => {
+    signal.throwIfAborted();
+    const xhr = new XMLHttpRequest();
+    xhr.open('POST', urlOf(route, query));
+    xhr.setRequestHeader('CSRFPreventionToken', session.get()?.csrf ?? '');
+    xhr.upload.onprogress = ({ loaded }) => onProgress(loaded);
+    xhr.onloadend = () => (xhr.status ? resolve(xhr) : reject(new ApiError(0, word('noConnection'))));
+    signal.addEventListener('abort', () => xhr.abort());
+    xhr.send(form);
+  }).then(({ status, responseText }) => unwrap(status, responseText));
 
 export const request = <T>(method: Method, route: string, params: Params = {}, signal?: AbortSignal) =>
   method === 'POST' || method === 'PUT'

@@ -50,6 +50,7 @@ export function applyEvent(type: EventType, data: EventData) {
   if (type === 'task' && data.status === 'stopped') {
     if (data.type?.startsWith('lun')) noteChange('lun');
     if (['imgmove', 'drain', 'separate'].includes(data.type ?? '')) noteChange('volume');
+    if (data.type?.endsWith('fence')) noteChange('cluster');
     if (data.type?.startsWith('ceph')) noteChange('health');
   }
   if (!isPausing) applyBatch();

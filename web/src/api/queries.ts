@@ -17,7 +17,10 @@ export const queryClient = new QueryClient({
   },
 });
 
-type Options<T> = Pick<UseQueryOptions<T, ApiError>, 'refetchInterval' | 'staleTime' | 'gcTime' | 'enabled'>;
+export type Options<T> = Pick<
+  UseQueryOptions<T, ApiError>,
+  'refetchInterval' | 'staleTime' | 'gcTime' | 'enabled'
+>;
 
 /** Failures that can pass without an event: no answer, a timeout, a node that cannot be reached. */
 export const TEMPORARY = [0, 502, 503, 504, 595];

@@ -24,6 +24,7 @@ export async function finished<T = unknown>(answer: unknown): Promise<T> {
     }
   }
   const outcome = task.exitstatus ?? '';
-  if (!/^(OK$|WARNINGS)/.test(outcome)) throw new ApiError(500, reasonText(outcome, task.exitstatus_msg));
+  if (!/^(OK$|WARNINGS)/.test(outcome))
+    throw new ApiError(500, reasonText(outcome, task.exitstatus_msg), {}, upid);
   return task.result as T;
 }

@@ -35,4 +35,7 @@ export type StorageStatus = Schema<'ClusterStorage'>;
 export type StorageType = Schema<'StorageType'>;
 export type TaskStatus = Schema<'TaskStatus'>;
 export type Ticket = Schema<'Login'>;
+export type Alarm = Answer<'/cluster/alarms'>[number];
+export type UnfinishedUpload = Schema<'UnfinishedUpload'>;
+export type VolumeUse = Schema<'VolumeUse'>;
 export type Volume = Schema<'Volume'>;

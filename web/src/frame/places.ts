@@ -1,10 +1,7 @@
 import { word } from '../i18n/words';
 import type { State } from '../parts/state';
-import { useCephAttention } from '../views/ceph/sources';
-import { useClusterAttention } from '../views/cluster/attention';
-import { useSanAttention } from '../views/san/queries';
+import { countOf } from '../views/problems/use-troubles';
 import { useTaskAttention } from '../views/tasks/queries';
-import { useStorageAttention } from '../views/storages/use-storages';
 
 export interface Attention {
   state: State;
@@ -19,9 +16,9 @@ export interface Place {
 
 /** The views under "Datacenter". */
 export const PLACES: Place[] = [
-  { path: '/storage', label: () => word('storage'), useAttention: useStorageAttention },
-  { path: '/san', label: () => 'SAN', useAttention: useSanAttention },
-  { path: '/ceph', label: () => 'Ceph', useAttention: useCephAttention },
+  { path: '/storage', label: () => word('storage'), useAttention: countOf() },
+  { path: '/san', label: () => 'SAN', useAttention: countOf('/san') },
+  { path: '/ceph', label: () => 'Ceph', useAttention: countOf('/ceph') },
   { path: '/tasks', label: () => word('tasks'), useAttention: useTaskAttention },
-  { path: '/cluster', label: () => word('cluster'), useAttention: useClusterAttention },
+  { path: '/cluster', label: () => word('cluster'), useAttention: countOf('/cluster') },
 ];

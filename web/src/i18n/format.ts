@@ -11,6 +11,7 @@ const decimal = perLanguage(
 const dates = perLanguage(
   (tag) => new Intl.DateTimeFormat(tag, { dateStyle: 'medium', timeStyle: 'short', hourCycle: 'h23' }),
 );
+const calendar = perLanguage((tag) => new Intl.DateTimeFormat(tag, { dateStyle: 'medium' }));
 const clock = perLanguage((tag) => new Intl.DateTimeFormat(tag, { timeStyle: 'short', hourCycle: 'h23' }));
 const lists = perLanguage((tag) => new Intl.ListFormat(tag));
 const relative = perLanguage((tag) => new Intl.RelativeTimeFormat(tag));
@@ -49,6 +50,7 @@ export function inAbout(seconds: number): string {
 }
 
 export const dateTime = (time: number) => dates().format(time * 1000);
+export const day = (time: number) => calendar().format(time * 1000);
 export const clockTime = (time: number) => clock().format(time * 1000);
 export const list = (items: string[]) => lists().format(items);
 

@@ -76,4 +76,7 @@ export const word = catalogue({
   minutes: ['{n} min', '{n} Min.', '{n} 分钟', '{n} хв'],
   hours: ['{n} h', '{n} Std.', '{n} 小时', '{n} год'],
   days: ['{n} days', '{n} Tg.', '{n} 天', '{n} дн.'],
+  select: ['Select {name}', '{name} auswählen', '选择 {name}', 'Вибрати {name}'],
+  selectAll: ['Select all', 'Alle auswählen', '全选', 'Вибрати все'],
+  free: ['{size} free', '{size} frei', '可用 {size}', 'вільно {size}'],
 });

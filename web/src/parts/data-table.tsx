@@ -98,6 +98,20 @@ function Rows<T>({ rows, options }: { rows: T[]; options: Props<T> }) {
   );
 }
 
+function SelectAll<T>({ rows = [], rowKey, selected, onSelect }: Props<T>) {
+  const hasAll = rows.length > 0 && rows.every((row) => selected?.has(rowKey(row)));
+  return (
+    <th className="row-select">
+      <input
+        type="checkbox"
+        aria-label={word('selectAll')}
+        checked={hasAll}
+        onChange={() => onSelect?.(new Set(hasAll ? [] : rows.map(rowKey)))}
+      />
+    </th>
+  );
+}
+
 export function DataTable<T>(props: Props<T>) {
   const { label, rows, columns, details, actions, empty } = props;
   const { shown, isOutdated, hold, release } = useOrder(props);
@@ -120,6 +134,7 @@ export function DataTable<T>(props: Props<T>) {
       <table aria-label={label} aria-rowcount={shown.length + 1}>
         <thead>
           <tr aria-rowindex={1}>
+            {props.selected && <SelectAll {...props} />}
             {details && (
               <th className="row-toggle">
                 <span className="pf-v6-screen-reader">{word('details')}</span>

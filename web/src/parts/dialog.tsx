@@ -55,7 +55,12 @@ export function Dialog({
     >
       <ModalHeader title={title} labelId={id} titleIconVariant={isDangerous ? 'warning' : undefined} />
       <ModalBody className="dialog">
-        <ApiForm id={`${id}-form`} error={change.error} onSubmit={submit}>
+        <ApiForm
+          id={`${id}-form`}
+          error={change.error}
+          onSubmit={submit}
+          onEdit={() => change.isError && change.reset()}
+        >
           {children}
           {typeToConfirm && (
             <TextField name="confirmation" label={prompt} value={typed} onChange={setTyped} />

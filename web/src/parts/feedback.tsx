@@ -1,5 +1,6 @@
-import type { ReactNode } from 'react';
+import { type ReactNode, useEffect } from 'react';
 import { ApiError } from '../api';
+import { markSeen } from '../api/seen-tasks';
 import { word } from '../i18n/words';
 import { StateText } from './state';
 
@@ -9,12 +10,16 @@ export function errorText(error: Error): string {
   return fields.map(([name, text]) => `${name}: ${text}`).join('\n') || error.message;
 }
 
-export const ErrorNote = ({ error }: { error?: Error | null }) =>
-  error && (
-    <div className="error-note" role="alert">
-      <StateText state="failed">{errorText(error)}</StateText>
-    </div>
+export function ErrorNote({ error }: { error?: Error | null }) {
+  useEffect(() => markSeen(error instanceof ApiError ? error.upid : undefined), [error]);
+  return (
+    error && (
+      <div className="error-note" role="alert">
+        <StateText state="failed">{errorText(error)}</StateText>
+      </div>
+    )
   );
+}
 
 /** The error of a query, unless the frame already tells it: a lost connection or an expired login. */
 export const QueryError = ({ error }: { error: Error | null }) =>

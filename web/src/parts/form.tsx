@@ -12,11 +12,12 @@ interface Props {
   /** Objections found while the user types; they do not move the focus. */
   objections?: Record<string, string>;
   onSubmit: () => void;
+  onEdit?: () => void;
   children: ReactNode;
 }
 
 /** Shows an error under its field, which gets the focus, or else at the end of the form. */
-export function ApiForm({ id, error, objections, onSubmit, children }: Props) {
+export function ApiForm({ id, error, objections, onSubmit, onEdit, children }: Props) {
   const form = useRef<HTMLFormElement>(null);
   const [isAtField, setAtField] = useState(false);
   useLayoutEffect(() => {
@@ -32,6 +33,7 @@ export function ApiForm({ id, error, objections, onSubmit, children }: Props) {
       id={id}
       ref={form}
       noValidate={false}
+      onChange={onEdit}
       onSubmit={(event) => {
         event.preventDefault();
         // React passes the event from a dialog's form to the form that opened it.

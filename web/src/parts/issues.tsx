@@ -3,6 +3,7 @@ import { Link } from 'wouter';
 import { word } from '../i18n/words';
 import { Button } from '../pf';
 import { type State, StateIcon } from './state';
+import { Since } from './time';
 
 export interface Issue {
   key: string;
@@ -10,6 +11,8 @@ export interface Issue {
   title: ReactNode;
   detail?: ReactNode;
   action?: { label: string; to: string };
+  since?: number;
+  button?: ReactNode;
 }
 
 const SHOWN_AT_FIRST = 3;
@@ -21,14 +24,25 @@ export function Issues({ issues }: { issues: Issue[] }) {
   if (issues.length === 0) return null;
   return (
     <ul className="issues" aria-label={word('needsAttention')}>
-      {shown.map(({ key, state, title, detail, action }) => (
+      {shown.map(({ key, state, title, detail, action, since, button }) => (
         <li key={key} className="issue">
           <StateIcon state={state} />
           <span>
             <b>{title}</b>
+            {!!since && (
+              <span className="since">
+                {' '}
+                <Since time={since} />
+              </span>
+            )}
             {detail && <small>{detail}</small>}
           </span>
-          {action && <Link href={action.to}>{action.label}</Link>}
+          {(action ?? button) && (
+            <div className="inline">
+              {button}
+              {action && <Link href={action.to}>{action.label}</Link>}
+            </div>
+          )}
         </li>
       ))}
       {shown.length < issues.length && (

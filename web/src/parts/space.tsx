@@ -1,4 +1,5 @@
-import { percent, sizeOf } from '../i18n/format';
+import { percent, size, sizeOf } from '../i18n/format';
+import { word } from '../i18n/words';
 import { Ago } from './time';
 
 export const SPACE_LIMITS = [0.85, 0.95] as const;
@@ -12,13 +13,15 @@ export const Bar = ({ part }: { part: number }) => (
 interface Props {
   used: number;
   total: number;
+  /** A quota or a reserve can make it less than what is unused. */
+  avail?: number;
   /** When the figures were last true, if they cannot be read now. */
   staleSince?: number;
   note?: string;
   limits?: readonly [warning: number, failed: number];
 }
 
-export function Space({ used, total, staleSince, note, limits = SPACE_LIMITS }: Props) {
+export function Space({ used, total, avail, staleSince, note, limits = SPACE_LIMITS }: Props) {
   const part = total > 0 ? used / total : 0;
   const state = part >= limits[1] ? 'failed' : part >= limits[0] ? 'warning' : 'ok';
   return (
@@ -28,6 +31,7 @@ export function Space({ used, total, staleSince, note, limits = SPACE_LIMITS }: 
         <small>{staleSince ? <Ago time={staleSince} /> : `${note ?? ''} ${percent(part)}`}</small>
       </span>
       <Bar part={part} />
+      {avail !== undefined && !staleSince && <small>{word('free', { size: size(avail) })}</small>}
     </span>
   );
 }

@@ -26,6 +26,9 @@ export interface RowOptions<T> {
   details?: (row: T) => ReactNode;
   openKey?: string;
   onOpen?: (key: string | undefined) => void;
+  /** The keys of the selected rows. Each row gets a checkbox. */
+  selected?: Set<string>;
+  onSelect?: (keys: Set<string>) => void;
 }
 
 interface Props<T> {
@@ -41,10 +44,17 @@ export const cellClass = <T,>({ isNumber, wideOnly }: Column<T>) =>
 function Row<T>({ row, index, options, measure }: Props<T>) {
   const { columns, rowKey, rowName = rowKey, rowClass, actions, details, openKey, onOpen } = options;
   const [isTapped, setTapped] = useState(false);
+  const { selected, onSelect } = options;
   const name = rowName(row);
   const below = details?.(row);
   const isOpen = !!below && openKey === rowKey(row);
   const toggle = () => onOpen?.(isOpen ? undefined : rowKey(row));
+
+  function select() {
+    const keys = new Set(selected);
+    if (!keys.delete(rowKey(row))) keys.add(rowKey(row));
+    onSelect?.(keys);
+  }
 
   function onKeyDown(event: KeyboardEvent) {
     if (event.key !== ' ' || !below || !(event.target instanceof HTMLAnchorElement)) return;
@@ -60,6 +70,16 @@ function Row<T>({ row, index, options, measure }: Props<T>) {
         onKeyDown={onKeyDown}
         onClick={() => setTapped(!isTapped)}
       >
+        {selected && (
+          <td className="row-select">
+            <input
+              type="checkbox"
+              aria-label={word('select', { name })}
+              checked={selected.has(rowKey(row))}
+              onChange={select}
+            />
+          </td>
+        )}
         {details && (
           <td className="row-toggle">
             {below && (
@@ -86,7 +106,7 @@ function Row<T>({ row, index, options, measure }: Props<T>) {
       </tr>
       {isOpen && (
         <tr className="opened">
-          <td />
+          <td colSpan={selected ? 2 : 1} />
           <td colSpan={columns.length + (actions ? 1 : 0)}>{below}</td>
         </tr>
       )}

@@ -1,5 +1,5 @@
 // Left: what is wanted. Right: what each node says to it, while one types.
-import { useState } from 'react';
+import { useEffect, useState } from 'react';
 import { navigate } from 'wouter/use-browser-location';
 import { path, request, useChange, useCluster, useObstacle } from '../../api';
 import type { AddCheck, StorageType } from '../../api/types';
@@ -77,6 +77,7 @@ function AddForm({ type }: { type: StorageType }) {
   const members = useCluster().nodes.map(({ name }) => name);
   const nodes = values.nodes ? splitList(values.nodes) : members;
   const { storage = 'ID', ...properties } = filled(values);
+  useEffect(() => document.querySelector<HTMLElement>('#add input')?.focus(), []);
   // storaged makes a storage with locks shared.
   const shown = check.data?.locking ? { ...values, shared: '1' } : values;
   return (

@@ -45,7 +45,7 @@ function Verdict({ result }: { result: NodeCheck }) {
       <br />
       <span className="varies">
         {sentences(
-          !!total && t('free', { size: sizeOf(avail, total) }),
+          !!total && word('free', { size: sizeOf(avail, total) }),
           ms !== undefined && milliseconds(ms),
         )}
       </span>

@@ -5,12 +5,24 @@ import './form.css';
 import { type FormProps, PropertyField } from './property-field';
 import { t } from './texts';
 
+const DEPRECATED = ['mkdir'];
+/** What the disks on a volume group can do. */
+const DISK_OPTIONS = ['snapshot-as-volume-chain', 'thin'];
+
 /** The fields of a storage type. Advanced ones are behind a link, unless they are set or at fault. */
 export function StorageFields(form: FormProps) {
   const errors = use(FieldErrors);
   const [revealed, setRevealed] = useState<string[]>([]);
-  const basic = form.type.form.map(({ property }) => property);
-  const advanced = form.type.properties.map(({ name }) => name).filter((name) => !basic.includes(name));
+  const names = form.type.properties
+    .map(({ name }) => name)
+    .filter((name) => !DEPRECATED.includes(name) || form.values[name] !== undefined);
+  const basic = [
+    ...new Set([
+      ...form.type.form.map(({ property }) => property),
+      ...(form.type.type === 'lvm' ? DISK_OPTIONS.filter((name) => names.includes(name)) : []),
+    ]),
+  ];
+  const advanced = names.filter((name) => !basic.includes(name));
   const shown = advanced.filter(
     (name) => revealed.includes(name) || form.values[name] !== undefined || errors[name],
   );

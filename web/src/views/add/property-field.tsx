@@ -5,8 +5,9 @@ import { Checkboxes, type FieldProps, SelectField, TextField, useField } from '.
 import { Checkbox, FormGroup, TextArea } from '../../pf';
 import { contentLabel } from '../storages/model';
 import { splitList } from '../storages/names';
+import { LimitsField, RetentionField } from './number-list';
 import { ScanField } from './scan-field';
-import { hints, labels, t } from './texts';
+import { hints, labels, t, valueLabels } from './texts';
 import { propertyOf, type Values } from './values';
 
 export interface FormProps {
@@ -52,9 +53,10 @@ function ContentField({ kinds, ...field }: FieldProps & { kinds: string[] }) {
   );
 }
 
+const isOn = (text: string) => ['1', 'yes', 'on', 'true'].includes(text);
+
 function FlagField({ fallback, ...field }: FieldProps & { fallback: string }) {
   const { control, note } = useField(field);
-  const isOn = (text: string) => ['1', 'yes', 'on', 'true'].includes(text);
   return (
     <FormGroup>
       <Checkbox
@@ -104,7 +106,7 @@ export function PropertyField({ name, ...form }: FormProps & { name: string }) {
         ? t('keepSecret')
         : hints.has(name)
           ? hints(name)
-          : property?.description?.replaceAll('`', ''),
+          : !labels.has(name) && property?.description?.replaceAll('`', ''),
     // The daemon fills in required properties that are not in the form, such as a mount point.
     isRequired: name === 'storage' || (!!entry && !!property?.required && !(isEdit && property.secret)),
   };
@@ -113,19 +115,25 @@ export function PropertyField({ name, ...form }: FormProps & { name: string }) {
     return (
       <dl className="fixed">
         <dt>{field.label}</dt>
-        <dd>{field.value || fallback || word('none')}</dd>
+        <dd>
+          {property?.type === 'boolean'
+            ? word(isOn(field.value || fallback) ? 'yes' : 'no')
+            : field.value || fallback || word('none')}
+        </dd>
       </dl>
     );
   }
   if (name === 'nodes') return <NodesField {...field} />;
   if (name === 'content') return <ContentField {...field} kinds={type.contents} />;
+  if (name === 'prune-backups') return <RetentionField {...field} />;
+  if (name === 'bwlimit') return <LimitsField {...field} />;
   if (name === 'keyring') return <KeyField {...field} />;
   if (entry?.scan && !isEdit) return <ScanField {...field} type={type} scan={entry.scan} values={values} />;
   if (property?.type === 'boolean') return <FlagField {...field} fallback={fallback} />;
   if (property?.values) {
     const options = (name === 'format' ? type.formats : property.values).map((value) => ({
       value,
-      label: value,
+      label: valueLabels.has(value) ? valueLabels(value) : value,
     }));
     return <SelectField {...field} options={[{ value: '', label: t('default') }, ...options]} />;
   }
@@ -133,7 +141,7 @@ export function PropertyField({ name, ...form }: FormProps & { name: string }) {
   return (
     <TextField
       {...field}
-      placeholder={fallback}
+      placeholder={fallback.includes(' ') ? undefined : fallback}
       inputMode={property?.type === 'integer' ? 'numeric' : undefined}
     />
   );

@@ -9,6 +9,7 @@ import { Button, Radio } from '../../pf';
 import { MANAGE_STORAGES } from '../storages/actions';
 import { splitList } from '../storages/names';
 import { CreatePool } from './create-pool';
+import { EmptyLuns } from './empty-luns';
 import { t } from './texts';
 import { useTrial } from './trial';
 import { filled, propertyOf, type Values } from './values';
@@ -26,7 +27,10 @@ const MAX_RADIOS = 7;
 
 function describeRow({ options, applications, avail, free = avail }: Row): string {
   const purpose = options === '*' ? t('everyone') : (options ?? applications);
-  return [purpose && t('isFor', { purpose }), free !== undefined && t('free', { size: size(Number(free)) })]
+  return [
+    purpose && t('isFor', { purpose }),
+    free !== undefined && word('free', { size: size(Number(free)) }),
+  ]
     .filter(Boolean)
     .join(', ');
 }
@@ -55,13 +59,15 @@ export function ScanField(props: Props) {
   const { node, data: rows, error, isRunning, repeat } = useScan(props);
   const choices = rows?.map((row) => ({ name: String(row[scan.column]), about: describeRow(row) })) ?? [];
   const isLong = choices.length > MAX_RADIOS;
+  const lacksCeph = !values.monhost && error?.message.includes('monhost');
 
   return (
     <TextField {...props} type="text" list={isLong ? id : undefined} help={undefined}>
       {isRunning && <Help>{t('scanning')}</Help>}
-      {!isRunning && (error || rows?.length === 0) && (
-        <Help variant="warning">
-          {error ? errorText(error) : t('nothingFound', { node })}{' '}
+      {lacksCeph && <Help>{t('noOwnCeph', { node })}</Help>}
+      {!isRunning && !lacksCeph && (error || rows?.length === 0) && (
+        <Help variant={error ? 'warning' : 'default'}>
+          {error ? errorText(error) : t(props.name === 'vgname' ? 'noGroup' : 'nothingFound', { node })}{' '}
           <Button variant="link" isInline onClick={repeat}>
             {word('checkAgain')}
           </Button>
@@ -95,6 +101,7 @@ export function ScanField(props: Props) {
           ))}
         </div>
       )}
+      {props.type.type === 'lvm' && !value && <EmptyLuns />}
       {scan.kind === 'rbd' && rows && !values.monhost && (
         <CreatePool
           node={node}

@@ -29,7 +29,6 @@ export const t = catalogue({
   ],
   isFor: ['for {purpose}', 'für {purpose}', '用于 {purpose}', 'для {purpose}'],
   everyone: ['everyone', 'alle', '所有人', 'усіх'],
-  free: ['{size} free', '{size} frei', '可用 {size}', 'вільно {size}'],
   createPool: ['Create pool', 'Pool erstellen', '创建存储池', 'Створити пул'],
 
   checked: [
@@ -107,6 +106,32 @@ export const t = catalogue({
     'Жоден вузол не зміг його перевірити.',
   ],
   ready: ['The check passed.', 'Prüfung bestanden.', '检查已通过。', 'Перевірку пройдено.'],
+  noGroup: [
+    '{node} has no volume group.',
+    '{node} hat keine Volume-Gruppe.',
+    '{node} 没有卷组。',
+    'На {node} немає груп томів.',
+  ],
+  noOwnCeph: [
+    '{node} has no Ceph cluster of its own. Fill in Monitors and Key.',
+    '{node} hat keinen eigenen Ceph-Cluster. Tragen Sie Monitore und Schlüssel ein.',
+    '{node} 没有自己的 Ceph 集群。请填写监视器和密钥。',
+    '{node} не має власного кластера Ceph. Заповніть «Монітори» та «Ключ».',
+  ],
+  newGroup: [
+    'Or create one on an empty LUN',
+    'Oder eine neue auf einer leeren LUN erstellen',
+    '或在空 LUN 上新建卷组',
+    'Або створіть нову на порожньому LUN',
+  ],
+  useLun: ['Use LUN {name}', 'LUN {name} verwenden', '使用 LUN {name}', 'Використати LUN {name}'],
+  noEmptyLun: [
+    'The nodes see no empty LUN.',
+    'Die Knoten sehen keine leere LUN.',
+    '各节点未发现空 LUN。',
+    'Вузли не бачать порожніх LUN.',
+  ],
+  allLuns: ['All LUNs', 'Alle LUNs', '所有 LUN', 'Усі LUN'],
 });
 
 export const labels = catalogue({
@@ -130,9 +155,92 @@ export const labels = catalogue({
   bwlimit: ['Bandwidth limit', 'Bandbreitenlimit', '带宽限制', 'Обмеження швидкості'],
   format: ['Default format', 'Standardformat', '默认格式', 'Типовий формат'],
   'prune-backups': ['Backup retention', 'Backup-Aufbewahrung', '备份保留', 'Зберігання резервних копій'],
+  'content-dirs': ['Other directories', 'Andere Verzeichnisse', '其他目录', 'Інші каталоги'],
+  'create-base-path': [
+    'Create the directory if it is missing',
+    'Fehlendes Verzeichnis erstellen',
+    '目录不存在时创建',
+    'Створити каталог, якщо його немає',
+  ],
+  'create-subdirs': [
+    'Create a directory for each content',
+    'Für jeden Inhalt ein Verzeichnis erstellen',
+    '为每种内容创建目录',
+    'Створити каталог для кожного вмісту',
+  ],
+  mkdir: [
+    'Create directories (deprecated)',
+    'Verzeichnisse erstellen (veraltet)',
+    '创建目录（已弃用）',
+    'Створювати каталоги (застаріле)',
+  ],
+  fuse: ['Mount with FUSE', 'Mit FUSE einhängen', '使用 FUSE 挂载', 'Монтувати через FUSE'],
+  'max-protected-backups': [
+    'Protected backups for each guest',
+    'Geschützte Backups je Gast',
+    '每个客户机的受保护备份数',
+    'Захищених копій на машину',
+  ],
+  is_mountpoint: [
+    'Required mount point',
+    'Erforderlicher Einhängepunkt',
+    '必需的挂载点',
+    'Обов’язкова точка монтування',
+  ],
+  preallocation: [
+    'Space that a new disk takes at once',
+    'Sofort belegter Platz neuer Disks',
+    '新磁盘的预分配',
+    'Місце, яке новий диск займає одразу',
+  ],
+  'snapshot-as-volume-chain': [
+    'Snapshots as separate volumes',
+    'Snapshots als eigene Volumes',
+    '以独立卷保存快照',
+    'Знімки як окремі томи',
+  ],
+  base: ['iSCSI LUN of the group', 'iSCSI-LUN der Gruppe', '卷组所在的 iSCSI LUN', 'LUN iSCSI цієї групи'],
+  saferemove: [
+    'Overwrite removed volumes with zeroes',
+    'Entfernte Volumes mit Nullen überschreiben',
+    '用零覆盖已移除的卷',
+    'Затирати вилучені томи нулями',
+  ],
+  'saferemove-stepsize': [
+    'Overwrite in steps of (MiB)',
+    'Schrittweite beim Überschreiben (MiB)',
+    '每次覆盖的大小 (MiB)',
+    'Крок затирання (MiB)',
+  ],
+  saferemove_throughput: [
+    'Limit for overwriting (bytes/s)',
+    'Limit beim Überschreiben (Bytes/s)',
+    '覆盖限速（字节/秒）',
+    'Обмеження затирання (байт/с)',
+  ],
+  tagged_only: [
+    "List only volumes with a guest's tag",
+    'Nur Volumes mit dem Tag eines Gasts zeigen',
+    '仅列出带客户机标签的卷',
+    'Показувати лише томи з міткою машини',
+  ],
+  'auto-repair': [
+    "Repair Ceph's warnings when that is safe",
+    'Cephs Warnungen beheben, wenn das sicher ist',
+    '在安全时自动修复 Ceph 警告',
+    'Виправляти попередження Ceph, коли це безпечно',
+  ],
+  'data-pool': ['Pool for the data', 'Pool für die Daten', '数据池', 'Пул для даних'],
+  krbd: [
+    "Always use the kernel's driver (KRBD)",
+    'Immer den Kernel-Treiber nutzen (KRBD)',
+    '始终使用内核驱动 (KRBD)',
+    'Завжди використовувати драйвер ядра (KRBD)',
+  ],
+  namespace: ['Namespace', 'Namensraum', '命名空间', 'Простір імен'],
 });
 
-/** Other properties show the schema's description, in English. */
+/** Properties without a label show the schema's description, in English. */
 export const hints = catalogue({
   storage: [
     "Part of each volume's name. It cannot be changed later.",
@@ -170,4 +278,73 @@ export const hints = catalogue({
     '所有节点在此看到相同的数据。',
     'Усі вузли бачать тут однакові дані.',
   ],
+  'prune-backups': [
+    'How many backups of each guest are kept. Without any number, all are.',
+    'So viele Backups bleiben je Gast. Ohne Zahl bleiben alle.',
+    '每个客户机保留的备份数量。全部留空则保留所有备份。',
+    'Скільки копій кожної машини зберігати. Без чисел зберігаються всі.',
+  ],
+  bwlimit: [
+    'In KiB/s; 0 means no limit.',
+    'In KiB/s; 0 bedeutet unbegrenzt.',
+    '单位为 KiB/s；0 表示不限。',
+    'У KiB/s; 0 означає без обмежень.',
+  ],
+  'content-dirs': [
+    'Relative to the path, such as iso=my/isos,backup=dumps',
+    'Relativ zum Pfad, etwa iso=my/isos,backup=dumps',
+    '相对于路径，例如 iso=my/isos,backup=dumps',
+    'Відносно шляху, наприклад iso=my/isos,backup=dumps',
+  ],
+  'max-protected-backups': [
+    "-1 means no limit. If empty, it is 5, except for the storage's administrators.",
+    '-1 bedeutet unbegrenzt. Leer gilt 5, außer für Verwalter des Speichers.',
+    '-1 表示不限。留空时为 5，存储管理员除外。',
+    '-1 означає без обмежень. Якщо порожньо, то 5, окрім адміністраторів сховища.',
+  ],
+  is_mountpoint: [
+    'The storage is used only while something is mounted there. "yes" means its own path.',
+    'Der Speicher wird nur genutzt, solange dort etwas eingehängt ist. „yes“ meint seinen eigenen Pfad.',
+    '仅当该处已挂载时才使用此存储。“yes”表示其自身路径。',
+    'Сховище працює, лише коли там щось змонтовано. «yes» означає його власний шлях.',
+  ],
+  'snapshot-as-volume-chain': [
+    'For qcow2 disks. On LVM, disks have snapshots only with this.',
+    'Für qcow2-Disks. Auf LVM gibt es Snapshots nur damit.',
+    '适用于 qcow2 磁盘。在 LVM 上，只有启用此项才能创建快照。',
+    'Для дисків qcow2. На LVM знімки можливі лише так.',
+  ],
+  options: [
+    'Separated by commas, as for mount',
+    'Durch Kommas getrennt, wie bei mount',
+    '以逗号分隔，与 mount 相同',
+    'Через кому, як для mount',
+  ],
+  'data-pool': [
+    'An erasure-coded pool. The metadata stays in the main pool.',
+    'Ein Pool mit Erasure Coding. Die Metadaten bleiben im Haupt-Pool.',
+    '纠删码存储池。元数据仍保存在主存储池中。',
+    'Пул із надлишковим кодуванням. Метадані залишаються в основному пулі.',
+  ],
+});
+
+export const keyLabels = catalogue({
+  'keep-last': ['Latest', 'Neueste', '最近', 'Останні'],
+  'keep-hourly': ['Hourly', 'Stündlich', '每小时', 'Щогодинні'],
+  'keep-daily': ['Daily', 'Täglich', '每天', 'Щоденні'],
+  'keep-weekly': ['Weekly', 'Wöchentlich', '每周', 'Щотижневі'],
+  'keep-monthly': ['Monthly', 'Monatlich', '每月', 'Щомісячні'],
+  'keep-yearly': ['Yearly', 'Jährlich', '每年', 'Щорічні'],
+  default: ['Default', 'Standard', '默认', 'Типово'],
+  move: ['Move', 'Verschieben', '移动', 'Переміщення'],
+  clone: ['Clone', 'Klonen', '克隆', 'Клонування'],
+  migration: ['Migration', 'Migration', '迁移', 'Міграція'],
+  restore: ['Restore', 'Wiederherstellen', '恢复', 'Відновлення'],
+});
+
+export const valueLabels = catalogue({
+  off: ['None', 'Keiner', '无', 'Немає'],
+  metadata: ['Only its metadata', 'Nur die Metadaten', '仅元数据', 'Лише метадані'],
+  falloc: ['All, reserved', 'Alles, reserviert', '全部（预留）', 'Усе, зарезервоване'],
+  full: ['All, filled with zeroes', 'Alles, mit Nullen gefüllt', '全部（写零）', 'Усе, заповнене нулями'],
 });

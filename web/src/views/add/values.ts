@@ -60,3 +60,14 @@ export function updateParams(before: Values, edits: Values): Values {
     delete: names.filter((name) => !after[name]).join(','),
   });
 }
+
+/** "keep-last=3,keep-daily=7" */
+export const pairsOf = (text: string): Values =>
+  Object.fromEntries(
+    [...text.matchAll(/([^,=\s]+)=([^,]*)/g)].map(([, key = '', value = '']) => [key, value]),
+  );
+
+export const joinPairs = (pairs: Values) =>
+  Object.entries(filled(pairs))
+    .map((pair) => pair.join('='))
+    .join(',');

@@ -1,5 +1,6 @@
 // Which Ceph clusters there are: that of the node's ceph.conf, and those that storages name by their monitors.
 import { useApi } from '../../api';
+import type { Options } from '../../api/queries';
 import type { Definition, Health } from './types';
 
 export const CEPH = '/nodes/localhost/ceph';
@@ -37,13 +38,7 @@ export const chooseSource = (sources: Source[], wanted: string) =>
 
 export const useSources = () => sourcesOf(useApi<Definition[]>('/storage').data ?? []);
 
-export const useHealth = (source: Source | undefined, options?: typeof POLLED) =>
+export const useHealth = (source: Source | undefined, options?: Options<Health>) =>
   useApi<Health>(source && `${CEPH}/health`, { storage: source?.storage, affects: true }, options);
 
 export const severityState = (severity: string) => (severity === 'HEALTH_ERR' ? 'failed' : 'warning');
-
-export function useCephAttention() {
-  const { data } = useHealth(useSources().find(({ storages }) => storages.length > 0));
-  const count = data?.checks.filter(({ muted }) => !muted).length;
-  return data && count ? ({ state: severityState(data.status), count } as const) : undefined;
-}

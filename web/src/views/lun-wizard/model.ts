@@ -1,4 +1,5 @@
 import { compareNames, list } from '../../i18n/format';
+import { commandOptions, filled } from '../add/values';
 import { cellsOf, lunName, wwidEnd, type Cell } from '../san/model';
 import { t as sanText } from '../san/texts';
 import type { Lun, San } from '../san/types';
@@ -15,6 +16,7 @@ export interface Draft {
   /** Follows the name of the volume group until it is edited. */
   storage?: string;
   content: string[];
+  snapshots?: boolean;
 }
 
 export interface Candidate {
@@ -80,6 +82,8 @@ export function missingIn(step: Step, draft: Draft, lun: Lun | undefined): strin
   }
 }
 
+const diskOptions = ({ snapshots }: Draft) => filled({ 'snapshot-as-volume-chain': snapshots ? '1' : '' });
+
 export function paramsOf(draft: Draft) {
   const signature = signatureToErase(draft);
   return {
@@ -87,6 +91,7 @@ export function paramsOf(draft: Draft) {
     vgname: draft.vgname,
     storage: storageId(draft),
     content: draft.content.join(),
+    ...diskOptions(draft),
     ...(signature && { force: '1', 'wipe-signature': signature }),
   };
 }
@@ -96,6 +101,18 @@ export function commandsOf(draft: Draft): string[][] {
   const erase = signature ? ['--force', '1', '--wipe-signature', signature] : [];
   return [
     ['pvesm', 'vg', 'add', wwid, '--vgname', vgname, ...erase],
-    ['pvesm', 'add', 'lvm', storage, '--vgname', vgname, '--shared', '1', '--content', content],
+    [
+      'pvesm',
+      'add',
+      'lvm',
+      storage,
+      '--vgname',
+      vgname,
+      '--shared',
+      '1',
+      '--content',
+      content,
+      ...commandOptions(undefined, diskOptions(draft)),
+    ],
   ];
 }

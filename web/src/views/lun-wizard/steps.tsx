@@ -4,7 +4,7 @@ import { word } from '../../i18n/words';
 import { ErrorNote } from '../../parts/feedback';
 import { Checkboxes, TextField } from '../../parts/field';
 import { StateText } from '../../parts/state';
-import { Button } from '../../pf';
+import { Button, Checkbox } from '../../pf';
 import { contentLabel } from '../storages/model';
 import { storageId, type Draft } from './model';
 import { t } from './texts';
@@ -44,6 +44,13 @@ export const StorageStep = ({ draft, change }: Props) => (
       options={CONTENTS.map((value) => ({ value, label: contentLabel(value) }))}
       value={draft.content}
       onChange={(content) => change({ content })}
+    />
+    <Checkbox
+      id="wizard-snapshots"
+      label={t('snapshots')}
+      description={t('snapshotsHelp')}
+      isChecked={!!draft.snapshots}
+      onChange={(_, snapshots) => change({ snapshots })}
     />
   </>
 );

@@ -150,4 +150,11 @@ export const t = catalogue({
   resume: ['Continue', 'Fortsetzen', '继续', 'Продовжити'],
   forget: ['Leave it as it is', 'So belassen', '保持现状', 'Залишити як є'],
   undo: ['Take back', 'Rückgängig machen', '撤销', 'Скасувати зміни'],
+  snapshots: ['Allow snapshots', 'Snapshots erlauben', '允许快照', 'Дозволити знімки'],
+  snapshotsHelp: [
+    'Disks get the format qcow2. Each snapshot takes as much space as its disk.',
+    'Disks erhalten das Format qcow2. Jeder Snapshot belegt so viel Platz wie seine Disk.',
+    '磁盘将使用 qcow2 格式。每个快照占用与磁盘相同的空间。',
+    'Диски матимуть формат qcow2. Кожен знімок займає стільки ж місця, як його диск.',
+  ],
 });

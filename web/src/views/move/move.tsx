@@ -3,9 +3,10 @@ import { finished, path, request, useApi, useCluster } from '../../api';
 import { list } from '../../i18n/format';
 import { Dialog } from '../../parts/dialog';
 import { Loaded } from '../../parts/feedback';
-import { TextField } from '../../parts/field';
+import { SelectField, TextField } from '../../parts/field';
 import { Checkbox } from '../../pf';
 import { filled } from '../add/values';
+import { t as storageText } from '../storage/texts';
 import type { DialogProps } from '../storage/volume-dialogs';
 import { shortName } from '../storages/names';
 import { RunningTask } from '../tasks/running-task';
@@ -13,18 +14,19 @@ import { type Target, Targets } from './targets';
 import { t } from './texts';
 
 /** Targets that lose snapshots are offered too: the dialog asks for consent. */
-const useDryRun = (route: string) => useApi<Target[]>(route, { 'drop-snapshots': true }, { gcTime: 0 });
+const useDryRun = (route: string, format: string) =>
+  useApi<Target[]>(route, { 'drop-snapshots': true, format: format || undefined }, { gcTime: 0 });
 
 /** A shared volume moves on the node that uses it. The daemon corrects our guess of that node. */
-function usePlan({ site: { storage, status }, volume }: DialogProps) {
+function usePlan({ site: { storage, status }, volume }: DialogProps, format: string) {
   const routeOn = (node: string) => path`/nodes/${node}/storage/${storage.id}/content/${volume.volid}/move`;
   const guess = (storage.isShared && (volume.holders?.[0]?.node ?? volume.guest?.node)) || status.node;
-  const elsewhere = useDryRun(routeOn(guess)).data?.find(({ code }) => code === 'elsewhere');
+  const elsewhere = useDryRun(routeOn(guess), format).data?.find(({ code }) => code === 'elsewhere');
   const node = (storage.isShared && elsewhere?.node) || guess;
-  return { node, route: routeOn(node), plan: useDryRun(routeOn(node)) };
+  return { node, route: routeOn(node), plan: useDryRun(routeOn(node), format) };
 }
 
-function useChoices(rows?: Target[]) {
+function useChoices(format: string, rows?: Target[]) {
   const [storage, setStorage] = useState<string>();
   const [dropsFor, setDropsFor] = useState<string>();
   const [deletes, setDeletes] = useState(false);
@@ -63,7 +65,7 @@ function useChoices(rows?: Target[]) {
     target,
     setStorage,
     fields,
-    options: filled({ 'drop-snapshots': drops ? '1' : '', delete: deletes ? '1' : '', bwlimit }),
+    options: filled({ 'drop-snapshots': drops ? '1' : '', delete: deletes ? '1' : '', bwlimit, format }),
     destroys: drops && deletes,
     obstacle: !target ? t('choose') : losesSnapshots && !drops ? t('mustDrop') : undefined,
   };
@@ -84,8 +86,9 @@ const Outcome = ({
 
 export function Move(props: DialogProps) {
   const { site, volume, onClose } = props;
-  const { node, route, plan } = usePlan(props);
-  const { target, setStorage, fields, options, destroys, obstacle } = useChoices(plan.data);
+  const [format, setFormat] = useState('');
+  const { node, route, plan } = usePlan(props, format);
+  const { target, setStorage, fields, options, destroys, obstacle } = useChoices(format, plan.data);
   const [upid, setUpid] = useState<string>();
   const storage = target?.storage;
   const flags = Object.entries(useCluster().nodes.length > 1 ? { ...options, node } : options);
@@ -124,6 +127,15 @@ export function Move(props: DialogProps) {
           </Loaded>
           {target && <Outcome node={node} target={target} />}
           {fields}
+          {volume.content === 'images' && (
+            <SelectField
+              name="format"
+              label={storageText('format')}
+              value={format}
+              onChange={setFormat}
+              options={['', 'raw', 'qcow2'].map((value) => ({ value, label: value || t('bestFormat') }))}
+            />
+          )}
         </>
       )}
     </Dialog>

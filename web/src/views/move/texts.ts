@@ -97,4 +97,5 @@ export const t = catalogue({
     '属于未完成的移动',
     'Частина незавершеного переміщення',
   ],
+  bestFormat: ['Automatic', 'Automatisch', '自动', 'Автоматично'],
 });

@@ -9,7 +9,7 @@ import { Named, StateText } from '../../parts/state';
 import { Ago } from '../../parts/time';
 import { t as clusterText } from '../cluster/texts';
 import type { StorageRow } from '../cluster/types';
-import { stateOf, usageOf } from '../storages/model';
+import { stateOf, typeLabel, usageOf } from '../storages/model';
 import { useStorageRows } from '../storages/use-storages';
 import { t } from './texts';
 
@@ -44,7 +44,9 @@ export function NodeStorages({ node }: { node: string }) {
     {
       title: word('storage'),
       width: 22,
-      cell: ({ storage, type }) => <Named to={path`/nodes/${node}/${storage}`} name={storage} what={type} />,
+      cell: ({ storage, type }) => (
+        <Named to={path`/nodes/${node}/${storage}`} name={storage} what={typeLabel(type)} />
+      ),
     },
     { title: word('state'), cell: (row) => <RowState row={row} /> },
     { title: word('space'), width: 24, cell: (row) => <RowSpace {...row} /> },

@@ -4,7 +4,6 @@ import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Empty, Loaded, Loading, QueryError } from '../../parts/feedback';
 import { Head } from '../../parts/head';
-import { Issues } from '../../parts/issues';
 import { usePathParam } from '../../parts/query';
 import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
@@ -16,6 +15,7 @@ import { useDoctor } from '../cluster/use-doctor';
 import { PortTable } from '../san/ports';
 import { t as sanText } from '../san/texts';
 import { SeparateButton } from '../separate/entries';
+import { FenceButtons, Recovery } from './fencing';
 import { NodeStorages } from './node-storages';
 import { t } from './texts';
 
@@ -36,9 +36,9 @@ function NodeWorkers({ node }: { node: string }) {
           )}
           {jobs
             .filter(({ seconds }) => seconds >= LONG_JOB_SECONDS)
-            .map(({ name, step, seconds }, index) => (
+            .map(({ name, seconds }, index) => (
               <StateText key={index} state="running" why={<time>{duration(seconds)}</time>}>
-                {name}: {step}
+                {name}
               </StateText>
             ))}
         </>
@@ -47,13 +47,8 @@ function NodeWorkers({ node }: { node: string }) {
   );
 }
 
-function Node({
-  node: { name, online, since: offlineSince, ip },
-  local,
-}: {
-  node: ClusterNode;
-  local: string;
-}) {
+function Node({ node }: { node: ClusterNode }) {
+  const { name, online, since: offlineSince, ip } = node;
   const doctor = useDoctor(path`/nodes/${name}/doctor`, online);
   const obstacle = useObstacle()({
     privilege: 'Sys.Audit',
@@ -79,6 +74,7 @@ function Node({
             >
               {t('check')}
             </ActionButton>
+            <FenceButtons node={node} />
           </>
         }
       >
@@ -93,23 +89,13 @@ function Node({
         </StateText>
       </Head>
       <PageSection>
-        {online ? (
+        {online && (
           <>
             <QueryError error={doctor.error} />
             <Findings findings={doctor.data} />
           </>
-        ) : (
-          <Issues
-            issues={[
-              {
-                key: name,
-                state: 'off',
-                title: word('nodeIsOffline', { node: name }),
-                detail: t('offlineHelp', { local }),
-              },
-            ]}
-          />
         )}
+        <Recovery node={node} />
         <Section title={clusterText('storages')}>
           <NodeStorages node={name} />
         </Section>
@@ -130,9 +116,9 @@ function Node({
 
 export function NodePage() {
   const name = usePathParam('node');
-  const { nodes, local } = useCluster();
+  const { nodes } = useCluster();
   const node = nodes.find((node) => node.name === name);
-  if (node) return <Node key={name} node={node} local={local} />;
+  if (node) return <Node key={name} node={node} />;
   return (
     <>
       <Head title={name} />

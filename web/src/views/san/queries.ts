@@ -1,6 +1,6 @@
 import { useMemo } from 'react';
 import { path, useApi } from '../../api';
-import { cellsOf, isBad, isOnSan, withEnds, worstOf } from './model';
+import { isOnSan, withEnds } from './model';
 import type { LunDetail, NodePorts, San } from './types';
 
 /** What changing a LUN takes. */
@@ -20,13 +20,3 @@ export function useSan() {
 export const useLun = (wwid: string | undefined) => useApi<LunDetail>(wwid ? lunRoute(wwid) : undefined);
 
 export const usePorts = () => useApi<NodePorts[]>('/cluster/ports');
-
-export function useSanAttention() {
-  const { data: san } = useSan();
-  return useMemo(() => {
-    const bad = san?.luns.map((lun) => worstOf(cellsOf(lun, san.nodes))).filter(isBad) ?? [];
-    return bad.length > 0
-      ? ({ state: bad.includes('gone') ? 'failed' : 'warning', count: bad.length } as const)
-      : undefined;
-  }, [san]);
-}

@@ -1,11 +1,14 @@
 // The storage that the node takes along: an existing one, or a new one with the form of Add.
 import { useState } from 'react';
 import type { StorageType } from '../../api/types';
+import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
-import { SelectField, TextField } from '../../parts/field';
+import { type FieldProps, SelectField, TextField } from '../../parts/field';
 import { StorageFields } from '../add/fields';
 import { propertyLabel } from '../add/property-field';
 import { commandOptions, filled, propertyOf, suggestId, type Values } from '../add/values';
+import { isFree, lunName } from '../san/model';
+import { useSan } from '../san/queries';
 import { typeLabel } from '../storages/model';
 import { useStorageTypes } from '../storages/schema';
 import { useStorages } from '../storages/use-storages';
@@ -28,6 +31,15 @@ const requiredOf = (type: StorageType) =>
 
 const defaultContent = ({ contents }: StorageType) =>
   contents.filter((kind) => ['images', 'rootdir', 'iso'].includes(kind)).join(',');
+
+function LunField({ node, ...field }: Omit<FieldProps, 'label'> & { node: string }) {
+  const luns = useSan().data?.luns.filter((lun) => isFree(lun) && lun.nodes[node]) ?? [];
+  const options = luns.map((lun) => ({
+    value: lun.wwid,
+    label: `${lunName(lun)}, ${size(lun.size)} (${lun.wwid})`,
+  }));
+  return <SelectField {...field} label="LUN" options={[{ value: '', label: '' }, ...options]} isRequired />;
+}
 
 export function useTarget(node: string) {
   const types =
@@ -88,7 +100,7 @@ export function useTarget(node: string) {
             options={['', ...own].map((id) => ({ value: id, label: id }))}
           />
         )}
-        {kind === LUN && <TextField {...bind('wwid')} label="WWID" isRequired />}
+        {kind === LUN && <LunField {...bind('wwid')} node={node} />}
         {kind === LUN && <TextField {...bind('storage')} label={propertyLabel('storage')} isRequired />}
         {type && (
           <StorageFields

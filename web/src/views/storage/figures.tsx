@@ -45,7 +45,7 @@ function UsageFigure({ site }: { site: Site }) {
       </Figure>
     );
 
-  const { used, total, staleSince } = usage;
+  const { used, total, avail, staleSince } = usage;
   const start = samples?.[0]?.time ?? now() - 3600;
   const latest = { time: staleSince ?? now(), value: used };
   const points = [...pointsOf(samples, 'used'), latest];
@@ -54,6 +54,7 @@ function UsageFigure({ site }: { site: Site }) {
       title={
         <>
           {storagesText('used', { space: sizeOf(used, total) })}
+          {avail !== undefined && !staleSince && `, ${word('free', { size: size(avail) })}`}
           {staleSince && (
             <span className="dim">
               , <Ago time={staleSince} />

@@ -1,13 +1,16 @@
-import { path, useApi } from '../../api';
+import { path, request, useApi, useChange } from '../../api';
 import type { HealthFinding, StorageStatus } from '../../api/types';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
+import { ActionButton } from '../../parts/actions';
 import { type Column, DataTable } from '../../parts/data-table';
+import { ErrorNote } from '../../parts/feedback';
 import { Issues } from '../../parts/issues';
 import { Space } from '../../parts/space';
 import { Named, StateText } from '../../parts/state';
 import { Ago } from '../../parts/time';
 import { stateOf, usageOf } from '../storages/model';
+import { Luns } from './luns';
 import type { Site } from './site';
 import { t } from './texts';
 
@@ -34,28 +37,40 @@ const columns = (): Column<StorageStatus>[] => [
 
 const lunColumn: Column<StorageStatus> = {
   title: 'LUN',
-  cell: ({ luns }) =>
-    luns?.map(({ wwid, n_active = 0, n_paths }) => (
-      <div key={wwid}>
-        <Named to={path`/san/${wwid}`} name={wwid} /> {!!n_paths && `${n_active}/${n_paths}`}
-      </div>
-    )),
+  cell: ({ luns, node_reason }) => !node_reason && <Luns luns={luns} />,
 };
 
 export function Nodes({ site }: { site: Site }) {
   const { rows, working } = site.storage;
   const hasHealth = site.isWorking && site.type?.operations?.includes('health');
   const findings = useApi<HealthFinding[]>(hasHealth ? `${site.route}/health` : undefined).data ?? [];
+  const repair = useChange((code: string) => request('POST', `${site.route}/repair`, { code }));
+  const isListedAbove = ({ code, action }: HealthFinding) =>
+    site.storage.problems.some((problem) => problem.code === code && problem.action === action);
   return (
     <>
+      <ErrorNote error={repair.error} />
       <Issues
         issues={findings
           .filter(({ severity }) => severity === 'warning' || severity === 'error')
+          .filter(
+            (finding) => finding.repairable || !isListedAbove(finding),
+          )
           .map((finding) => ({
             key: finding.summary,
             state: finding.severity === 'error' ? 'failed' : 'warning',
             title: reasonText(finding.summary, finding.summary_msg),
             detail: reasonText(finding.action, finding.action_msg),
+            button: !!finding.repairable && (
+              <ActionButton
+                variant="link"
+                isInline
+                obstacle={site.obstacle('Datastore.Allocate')}
+                onClick={() => repair.mutate(finding.code)}
+              >
+                {t('repair')}
+              </ActionButton>
+            ),
           }))}
       />
       <div className="stack">

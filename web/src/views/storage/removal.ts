@@ -1,13 +1,16 @@
 import { useEffect } from 'react';
 import { lastVolumeEvent } from '../../api/events';
+import type { Volume } from '../../api/types';
 import type { Site } from './site';
 
 /** The name of a removed volume is given to the next new one, often before the list is read again. */
-export function useOnRemoval({ storage, status }: Site, volid: string | undefined, onRemoval: () => void) {
+export function useOnRemoval({ storage, status }: Site, volumes: Volume[], onRemoval: () => void) {
   useEffect(() =>
     lastVolumeEvent.subscribe(() => {
       const event = lastVolumeEvent.get();
-      const isOurs = volid && event.volid === volid && (storage.isShared || event.node === status.node);
+      const isOurs =
+        volumes.some(({ volid }) => volid === event.volid) &&
+        (storage.isShared || event.node === status.node);
       if (isOurs && ['free', 'rename', 'template'].includes(event.action ?? '')) onRemoval();
     }),
   );

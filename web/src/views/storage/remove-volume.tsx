@@ -6,8 +6,9 @@ import { Dialog } from '../../parts/dialog';
 import { guestLabel, shortName } from '../storages/names';
 import { useStorages } from '../storages/use-storages';
 import { Holders } from './holders';
-import { command, isDiskContent } from './site';
+import { command, isDiskContent, type Site } from './site';
 import { t } from './texts';
+import { UseCell, type Uses, useUses, whyKept } from './uses';
 import type { DialogProps } from './volume-dialogs';
 
 /** The newest backup of a guest on the storages that answer. */
@@ -24,25 +25,42 @@ function LastBackup({ vmid }: { vmid: number }) {
   return listings.some(({ isPending }) => isPending) ? '…' : t('noBackup');
 }
 
+/** A node of release 0.2.0 knows neither the uses nor `if-unused`. */
+export const removeVolume = ({ route }: Site, { volid }: Volume, { error }: Uses) =>
+  finished(
+    request(
+      'DELETE',
+      route + path`/content/${volid}`,
+      error && [404, 501].includes(error.status) ? {} : { 'if-unused': true },
+    ),
+  );
+
 export function RemoveVolume({ site, volume, onClose }: DialogProps) {
+  const uses = useUses(site);
+  const isDisk = isDiskContent(volume.content);
   const name = shortName(volume);
   const verb = word('removeNamed', { name });
   return (
     <Dialog
       title={`${verb}?`}
-      verb={verb}
-      typeToConfirm={name}
+      verb={isDisk ? verb : word('remove')}
+      danger
+      typeToConfirm={isDisk ? name : undefined}
       onClose={onClose}
-      obstacle={site.obstacle('Datastore.Allocate')}
-      run={() => finished(request('DELETE', site.route + path`/content/${volume.volid}`))}
+      obstacle={site.obstacle('Datastore.Allocate') ?? whyKept(volume, uses)}
+      run={() => removeVolume(site, volume, uses)}
       command={command(site, 'free', volume.volid)}
     >
       {!site.storage.isShared && <b>{t('onNode', { node: site.status.node })}</b>}
-      <p>{t('removeWarning', { size: size(volume.size ?? 0) })}</p>
-      {isDiskContent(volume.content) && !!volume.vmid && (
+      <p>{t(isDisk ? 'removeWarning' : 'destroys', { size: size(volume.size ?? 0) })}</p>
+      {isDisk && !!volume.vmid && (
         <dl className="facts">
           <dt>{t('guest')}</dt>
           <dd>{guestLabel(volume.guest ?? volume)}</dd>
+          <dt>{t('usedAs')}</dt>
+          <dd>
+            <UseCell volume={volume} uses={uses} />
+          </dd>
           <dt>{t('openOn')}</dt>
           <dd>
             <Holders site={site} volume={volume} />

@@ -1,4 +1,4 @@
-import { useState } from 'react';
+import { useEffect, useState } from 'react';
 import { path, request, useApi, useChange, useObstacle } from '../../api';
 import { apiQuery, queryClient } from '../../api/queries';
 import type { Revision, StorageType } from '../../api/types';
@@ -15,15 +15,24 @@ import { Conflict } from './conflict';
 import type { Site } from './site';
 import { t } from './texts';
 
+/** Edits wait here while the user looks at other pages. */
+const drafts = new Map<string, { base: Revision; edits: Values }>();
+addEventListener('beforeunload', (event) => drafts.size > 0 && event.preventDefault());
+
 /** The form follows the server until the first edit. From then on it is based on that revision. */
 function useDraft(id: string, current: Revision) {
-  const [draft, setDraft] = useState<{ base: Revision; edits: Values }>();
+  const [draft, setDraft] = useState(drafts.get(id));
   const { base, edits } = draft ?? { base: current, edits: {} };
   const discard = () => setDraft(undefined);
   const params = updateParams(valuesOf(base.config), edits);
+  useEffect(() => {
+    if (draft && Object.keys(params).length > 0) drafts.set(id, draft);
+    else drafts.delete(id);
+  });
   const save = useChange(async ({ revision }: Revision) => {
     await request('PUT', path`/storage/${id}`, { ...params, revision });
     await queryClient.refetchQueries({ queryKey: apiQuery(path`/storage/${id}/revision`).queryKey });
+    drafts.delete(id);
   }, discard);
   return {
     base,

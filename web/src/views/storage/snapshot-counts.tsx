@@ -1,6 +1,6 @@
 // Counting snapshots costs the daemon a call for each volume, so it is done apart from the list, by pages.
-import { useQuery } from '@tanstack/react-query';
-import { useEffect, useState } from 'react';
+import { useInfiniteQuery } from '@tanstack/react-query';
+import { useEffect, useMemo, useState } from 'react';
 import { request, useApi } from '../../api';
 import type { Volume } from '../../api/types';
 import { word } from '../../i18n/words';
@@ -27,21 +27,34 @@ export function SnapshotCount({ site, volid, position }: { site: Site; volid: st
   return count === 0 ? <span className="dim">{word('none')}</span> : count;
 }
 
-export const useVolumesWithSnapshots = ({ route, isWorking }: Site) =>
-  useQuery({
+/** The first page is short, so that it comes soon. The others are as long as the daemon allows. */
+const limitAt = (start: number) => (start === 0 ? PAGE : 500);
+
+/** What is found shows at once. Until all is read, `searched` tells how many volumes were looked at. */
+export function useVolumesWithSnapshots({ route, isWorking }: Site) {
+  const { data, error, hasNextPage, isFetching, fetchNextPage } = useInfiniteQuery({
     queryKey: [`${route}/content`, 'with snapshots'],
     enabled: isWorking,
-    async queryFn({ signal }) {
-      const found: Volume[] = [];
-      for (let start = 0; ; start += PAGE) {
-        const page = await request<Volume[]>(
-          'GET',
-          `${route}/content`,
-          { details: 'guest,holders,snapshots', start, limit: PAGE },
-          signal,
-        );
-        found.push(...page.filter((volume) => volume.snapshots));
-        if (page.length < PAGE) return found;
-      }
-    },
+    initialPageParam: 0,
+    queryFn: ({ pageParam: start, signal }) =>
+      request<Volume[]>(
+        'GET',
+        `${route}/content`,
+        { details: 'guest,holders,snapshots', start, limit: limitAt(start) },
+        signal,
+      ),
+    getNextPageParam: (page, _, start) => (page.length < limitAt(start) ? undefined : start + page.length),
   });
+  useEffect(() => {
+    if (hasNextPage && !isFetching && !error) void fetchNextPage();
+  }, [data, error, hasNextPage, isFetching, fetchNextPage]);
+  return useMemo(() => {
+    const all = data?.pages.flat();
+    const found = all?.filter((volume) => volume.snapshots);
+    return {
+      data: hasNextPage && !found?.length ? undefined : found,
+      error,
+      searched: hasNextPage ? all?.length : undefined,
+    };
+  }, [data, error, hasNextPage]);
+}

@@ -1,38 +1,42 @@
 import { useState } from 'react';
-import { Link, useParams } from 'wouter';
+import { Link, Redirect, useParams } from 'wouter';
 import { navigate } from 'wouter/use-browser-location';
 import { word } from '../../i18n/words';
 import { ActionButton, ActionMenu } from '../../parts/actions';
 import { Empty, Loaded } from '../../parts/feedback';
 import { Head } from '../../parts/head';
-import { Issues } from '../../parts/issues';
 import { StateText } from '../../parts/state';
 import { FormSelect, FormSelectOption, PageSection } from '../../pf';
+import { Problems } from '../problems/problems';
 import { useStorageActions } from '../storages/actions';
-import { issueOf } from '../storages/issue';
 import { contentLabel } from '../storages/model';
 import { storageAddress } from '../storages/names';
 import { useStorages } from '../storages/use-storages';
 import { TaskTable } from '../tasks/task-table';
 import { CreateVolume } from './create-volume';
 import { Figures } from './figures';
+import { type Kind, kindOf, KINDS, kindsOf } from './kinds';
+import { LunLinks } from './luns';
 import { Nodes } from './nodes';
 import { Settings } from './settings';
 import { isDiskContent, type Site, useSite, useVolumes } from './site';
 import './storage.css';
 import { t } from './texts';
 import { UploadDialog, uploadKinds } from './upload-dialog';
+import { UploadList } from './upload-list';
 import { Snapshots, Volumes } from './volumes';
 
 interface Params {
   id: string;
   node?: string;
   tab?: string;
+  volume?: string;
 }
 
-const TABS = ['volumes', 'snapshots', 'nodes', 'tasks', 'settings'] as const;
+const TABS = [...KINDS, 'snapshots', 'nodes', 'tasks', 'settings'] as const;
 type Tab = (typeof TABS)[number];
 
+const isKind = (tab: Tab): tab is Kind => kindOf(tab) === tab;
 const parent = () => ({ label: word('storage'), to: '/storage' });
 
 function MainActions({ site }: { site: Site }) {
@@ -65,7 +69,6 @@ function StorageHead({ site }: { site: Site }) {
   const { id, condition, working, rows, description, content } = site.storage;
   const { actionsOf, outcome } = useStorageActions();
   const [edit, ...others] = actionsOf(site.storage);
-  const issue = issueOf(site.storage);
   const actions = (
     <>
       <ActionMenu label={word('actionsOf', { name: id })} actions={others} />
@@ -85,10 +88,12 @@ function StorageHead({ site }: { site: Site }) {
         </StateText>
         <span>{description}</span>
         <span>{content.map(contentLabel).join(', ')}</span>
+        <LunLinks storage={site.storage} />
       </Head>
       <PageSection className="notes">
         {outcome}
-        {issue && <Issues issues={[issue]} />}
+        <Problems storage={id} />
+        {uploadKinds(site).length > 0 && <UploadList site={site} />}
       </PageSection>
     </>
   );
@@ -96,13 +101,17 @@ function StorageHead({ site }: { site: Site }) {
 
 function Tabs({ site, tab }: { site: Site; tab: Tab }) {
   const { storage, status, address } = site;
-  const count = useVolumes(site).data?.length;
+  const volumes = useVolumes(site).data;
+  const kinds = kindsOf(storage.content, volumes);
+  const tabs = TABS.filter(
+    (name) => name === tab || (!isKind(name) && name !== 'snapshots') || kinds.includes(kindOf(name)),
+  );
   return (
     <div className="tabs">
       <nav aria-label={storage.id}>
-        {TABS.map((name) => (
+        {tabs.map((name) => (
           <Link key={name} href={`${address}/${name}`} aria-current={name === tab ? 'page' : undefined}>
-            {t(name)} {name === 'volumes' && count}
+            {t(name)} {isKind(name) && volumes?.filter(({ content }) => kindOf(content) === name).length}
           </Link>
         ))}
       </nav>
@@ -132,7 +141,8 @@ export function StoragePage() {
     storages?.find(({ id }) => id === params.id),
     params.node,
   );
-  const tab = TABS.find((name) => name === params.tab) ?? 'volumes';
+  const tab =
+    TABS.find((name) => name === params.tab) ?? kindsOf(site?.storage.content ?? [])[0] ?? 'volumes';
   if (!site) {
     return (
       <>
@@ -145,6 +155,10 @@ export function StoragePage() {
       </>
     );
   }
+  // Any volume has an address below "volumes". The name of a file begins with its kind.
+  const kind = kindOf(params.volume?.split(/\/|%2F/i)[0] ?? '');
+  if (tab === 'volumes' && kind !== tab)
+    return <Redirect to={location.pathname.replace(/volumes(?=\/[^/]*$)/, kind)} replace />;
   // An open dialog must not come to act on another node's volume of the same name.
   const source = site.storage.isShared ? 'shared' : site.status.node;
   return (
@@ -153,7 +167,7 @@ export function StoragePage() {
       {tab !== 'settings' && <Figures site={site} />}
       <PageSection key={site.address}>
         <Tabs site={site} tab={tab} />
-        {tab === 'volumes' && <Volumes key={source} site={site} />}
+        {isKind(tab) && <Volumes key={source + tab} kind={tab} site={site} />}
         {tab === 'snapshots' && <Snapshots key={source} site={site} />}
         {tab === 'nodes' && <Nodes site={site} />}
         {tab === 'tasks' && <TaskTable storage={params.id} />}

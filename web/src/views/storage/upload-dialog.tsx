@@ -1,17 +1,20 @@
 import { useRef, useState } from 'react';
 import { navigate } from 'wouter/use-browser-location';
+import { ApiError, finished, path, request } from '../../api';
+import type { StorageStatus, UnfinishedUpload } from '../../api/types';
 import { isWithin } from '../../frame/address';
 import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
-import { SelectField } from '../../parts/field';
+import { SelectField, TextField } from '../../parts/field';
 import { StateText } from '../../parts/state';
-import { FormGroup } from '../../pf';
+import { FormGroup, ToggleGroup, ToggleGroupItem } from '../../pf';
 import { contentLabel } from '../storages/model';
-import { shortName } from '../storages/names';
+import { RunningTask } from '../tasks/running-task';
+import { checksumParams, isFileName, suggestName } from './file-params';
 import { type Site, useVolumes } from './site';
 import { t } from './texts';
-import { askOffset, startUpload } from './uploads';
+import { askOffset, earlierChecksum, startUpload, type Upload } from './uploads';
 
 const EXTENSIONS: Record<string, RegExp> = {
   iso: /\.(iso|img)$/i,
@@ -22,70 +25,163 @@ const EXTENSIONS: Record<string, RegExp> = {
 export const uploadKinds = ({ storage, type }: Site) =>
   type?.operations?.includes('upload') ? storage.content.filter((kind) => kind in EXTENSIONS) : [];
 
-/** The daemon replaces each byte of an unusual character in a file's name. */
-const storedName = (file: File) =>
-  file.name.replace(/[^\w.-]+/g, (text) => '_'.repeat(new TextEncoder().encode(text).length));
-
-export function UploadDialog({
-  site,
-  dropped,
-  onClose,
-}: {
+interface Props {
   site: Site;
   dropped?: File;
+  /** It continues where this one has stopped. */
+  resumed?: UnfinishedUpload;
   onClose: () => void;
-}) {
-  const kinds = uploadKinds(site);
+}
+
+/** A file of this computer, or a URL that the node fetches. */
+function useSource({ site, dropped, resumed }: Props) {
   const [file, setFile] = useState(dropped);
-  const [chosen, setChosen] = useState<string>();
-  const isClosed = useRef(false);
-  const content = chosen ?? kinds.find((kind) => file && EXTENSIONS[kind]?.test(file.name)) ?? kinds[0] ?? '';
-  const volumes = useVolumes(site);
-  // Without the list, a file could be replaced without a warning.
-  const unlisted = volumes.data ? undefined : (volumes.error?.message ?? word('loading'));
-  const existing = volumes.data?.find(
-    (volume) => file && volume.content === content && shortName(volume) === storedName(file),
-  );
-
-  async function start() {
-    if (!file) return;
-    const upload = { storage: site.storage.id, route: site.route, file, content };
-    // A refusal of the name is better shown here than in the list.
-    await askOffset(upload);
-    if (isClosed.current) return;
-    startUpload(upload);
-    if (isWithin(site.address)) navigate(`${site.address}/volumes`);
-  }
-
-  return (
-    <Dialog
-      title={t('uploadTo', { id: site.storage.id })}
-      verb={t('upload')}
-      run={start}
-      onClose={() => {
-        isClosed.current = true;
-        onClose();
-      }}
-      obstacle={site.obstacle('Datastore.AllocateTemplate') ?? unlisted}
-    >
-      {dropped ? (
-        <p>
-          {dropped.name}, {size(dropped.size)}
-        </p>
+  const [url, setUrl] = useState<string>();
+  const isUrl = url !== undefined;
+  const fields = dropped ? (
+    <p>
+      {dropped.name}, {size(dropped.size)}
+    </p>
+  ) : (
+    <>
+      {resumed ? (
+        <p>{t('chooseAgain')}</p>
+      ) : (
+        <ToggleGroup aria-label={t('source')}>
+          <ToggleGroupItem text={t('fromComputer')} isSelected={!isUrl} onChange={() => setUrl(undefined)} />
+          <ToggleGroupItem
+            text={t('fromUrl')}
+            isSelected={isUrl}
+            onChange={() => {
+              setUrl(url ?? '');
+              setFile(undefined);
+            }}
+          />
+        </ToggleGroup>
+      )}
+      {isUrl ? (
+        <TextField
+          name="url"
+          label="URL"
+          type="url"
+          help={t('urlHelp', { node: site.status.node })}
+          value={url}
+          onChange={setUrl}
+          isRequired
+        />
       ) : (
         <FormGroup label={t('file')} fieldId="file">
           <input id="file" type="file" required onChange={(event) => setFile(event.target.files?.[0])} />
         </FormGroup>
       )}
-      <SelectField
-        name="content"
-        label={word('content')}
-        value={content}
-        onChange={setChosen}
-        options={kinds.map((value) => ({ value, label: contentLabel(value) }))}
+    </>
+  );
+  return { file, url, fields, name: file?.name ?? /\/\/[^?#]*\/([^/?#]*)/.exec(url ?? '')?.[1] ?? '' };
+}
+
+function useTarget({ site, resumed }: Props, sourceName: string, mayReplace: boolean) {
+  const kinds = uploadKinds(site);
+  const volumes = useVolumes(site);
+  const [typed, setTyped] = useState(resumed?.volid?.replace(/.*\//, ''));
+  const [chosen, setChosen] = useState<string>();
+  const [checksum, setChecksum] = useState(earlierChecksum(resumed?.volid ?? ''));
+  const filename = typed ?? suggestName(sourceName);
+  const content = chosen ?? kinds.find((kind) => EXTENSIONS[kind]?.test(filename)) ?? kinds[0] ?? '';
+  const volid = `${site.storage.id}:${content}/${filename}`;
+  const exists = volumes.data?.some((volume) => volume.volid === volid);
+  const badName =
+    filename && !isFileName(filename) ? t('invalidName') : exists && !mayReplace ? t('nameTaken') : undefined;
+  const badChecksum = checksumParams(checksum) ? undefined : t('invalidChecksum');
+  // Without the list, a file could be replaced without a warning.
+  const unlisted = volumes.data ? undefined : (volumes.error?.message ?? word('loading'));
+  const fields = (
+    <>
+      <TextField
+        name="filename"
+        label={word('name')}
+        value={filename}
+        onChange={setTyped}
+        error={badName}
+        isRequired
       />
-      {file && storedName(file) !== file.name && <p>{t('storedAs', { name: storedName(file) })}</p>}
-      {existing && <StateText state="warning">{t('exists', { name: shortName(existing) })}</StateText>}
+      {kinds.length > 1 && (
+        <SelectField
+          name="content"
+          label={word('content')}
+          value={content}
+          onChange={setChosen}
+          options={kinds.map((value) => ({ value, label: contentLabel(value) }))}
+        />
+      )}
+      <TextField
+        name="checksum"
+        label={t('checksum')}
+        help={t('checksumHelp')}
+        value={checksum}
+        onChange={setChecksum}
+        error={badChecksum}
+      />
+      {exists && mayReplace && <StateText state="warning">{t('exists', { name: filename })}</StateText>}
+    </>
+  );
+  return { volid, content, filename, checksum, fields, obstacle: badName ?? badChecksum ?? unlisted };
+}
+
+/** A refusal of the name or the size is better shown in the dialog than in the list. */
+async function check({ site, resumed }: Props, upload: Upload) {
+  const [state, { total, avail = 0 }] = await Promise.all([
+    askOffset(upload),
+    request<StorageStatus>('GET', `${site.route}/status`, { fresh: true }).catch(() => site.status),
+  ]);
+  const missing = upload.file.size - state.offset - avail;
+  if (resumed?.offset && !state.offset) throw new ApiError(400, t('otherFile'));
+  if (total && missing > 0)
+    throw new ApiError(507, t('tooLarge', { id: site.storage.id, size: size(missing) }));
+  return state;
+}
+
+export function UploadDialog(props: Props) {
+  const { site, resumed, onClose } = props;
+  const { file, url, ...source } = useSource(props);
+  const { fields, obstacle, ...target } = useTarget(props, source.name, url === undefined);
+  const [upid, setUpid] = useState<string>();
+  const isClosed = useRef(false);
+  // Only the node that has begun an upload continues it.
+  const route = resumed?.node ? path`/nodes/${resumed.node}/storage/${site.storage.id}` : site.route;
+
+  async function start() {
+    const { content, filename, checksum } = target;
+    if (file) {
+      const upload = { ...target, route, file };
+      const state = await check(props, upload);
+      if (!isClosed.current) startUpload(upload, state);
+    } else {
+      const started = await request<string>('POST', `${route}/download-url`, {
+        url,
+        content,
+        filename,
+        ...checksumParams(checksum),
+      });
+      setUpid(started);
+      await finished(started).finally(() => setUpid(undefined));
+    }
+    if (!isClosed.current && isWithin(site.address)) navigate(`${site.address}/${content}`);
+  }
+
+  return (
+    <Dialog
+      title={t('uploadTo', { id: site.storage.id })}
+      verb={t(resumed ? 'resume' : url === undefined ? 'upload' : 'download')}
+      run={start}
+      onClose={() => {
+        isClosed.current = true;
+        onClose();
+      }}
+      obstacle={site.obstacle('Datastore.AllocateTemplate') ?? obstacle}
+    >
+      {source.fields}
+      {fields}
+      {upid && <RunningTask upid={upid} />}
     </Dialog>
   );
 }

@@ -1,24 +1,34 @@
-// Files are sent in pieces, so that an upload can resume. They go on while the user looks at other views.
-import { finished, request } from '../../api';
-import { ApiError, send } from '../../api/client';
-import { refresh } from '../../api/queries';
+// A file is sent as one stream, so that a long round trip costs nothing, and the daemon keeps what has arrived.
+// Uploads go on while the user looks at other views.
+import { request } from '../../api';
+import { ApiError, send, sendForm } from '../../api/client';
+import { refresh, TEMPORARY } from '../../api/queries';
 import type { PartialUpload } from '../../api/types';
+import { now } from '../../i18n/format';
 import { announce } from '../../parts/announce';
 import { createStore } from '../../store';
+import { checksumParams } from './file-params';
 import { t } from './texts';
 
 export interface Upload {
-  storage: string;
+  volid: string;
   route: string;
   file: File;
   content: string;
+  filename: string;
+  checksum: string;
 }
 
-interface Progress {
+export interface Progress {
   sent: number;
-  error?: Error;
-  isCancelled?: boolean;
+  /** Bytes a second. */
+  speed?: number;
+  error?: Error & Partial<ApiError>;
+  controller?: AbortController;
 }
+
+const RETRY_MS = 1000;
+const RETRIES = 10;
 
 export const uploads = createStore(new Map<Upload, Progress>());
 
@@ -29,66 +39,113 @@ function report(upload: Upload, change: Partial<Progress> | undefined) {
   uploads.set(next);
 }
 
+/** It must be verified also if the upload is resumed after a reload. */
+const checksumKey = (volid: string) => `checksum ${volid}`;
+export const earlierChecksum = (volid: string) => localStorage.getItem(checksumKey(volid)) ?? '';
+
 /** The key lets the daemon recognize the same file, even after a reload of the page. */
-const paramsOf = ({ file, content }: Upload) => ({
-  content,
-  filename: file.name,
-  key: `${file.size}-${file.lastModified}`,
-});
+const keyOf = ({ size, lastModified }: File) => `${size}-${lastModified}`;
+const paramsOf = ({ file, content, filename }: Upload) => ({ content, filename, key: keyOf(file) });
 
 export const askOffset = (upload: Upload) =>
   request<PartialUpload>('GET', `${upload.route}/partial`, paramsOf(upload));
 
-const discard = (upload: Upload) => request('DELETE', `${upload.route}/partial`, paramsOf(upload));
-
-/** With the file's size, the daemon refuses what can't fit. A node of release 0.2.0 does not know that parameter. */
-async function sendPiece(upload: Upload, offset: number, body: Blob) {
-  const put = (more: { size?: number }) =>
-    send<PartialUpload>(
-      `${upload.route}/partial`,
-      { ...paramsOf(upload), offset, ...more },
-      { method: 'PUT', body },
-    );
-  try {
-    return await put({ size: upload.file.size });
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 400 && 'size' in error.fields) return put({});
-    throw error;
+/** After a lost connection, the daemon answers 409 until it has noticed that. */
+async function patiently(work: () => Promise<unknown>, signal?: AbortSignal) {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await work();
+    } catch (error) {
+      const mayPass = error instanceof ApiError && [409, ...TEMPORARY].includes(error.status);
+      if (!mayPass || signal?.aborted || tries === RETRIES) throw error;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    }
   }
 }
 
-async function transfer(upload: Upload) {
-  const { file } = upload;
-  const route = `${upload.route}/partial`;
-  let { offset, piece } = await askOffset(upload);
-  do {
-    report(upload, { sent: offset });
-    const body = file.slice(offset, offset + piece, 'application/octet-stream');
-    ({ offset, piece } = await sendPiece(upload, offset, body));
-    if (uploads.get().get(upload)?.isCancelled) return discard(upload);
-  } while (offset < file.size);
-  report(upload, { sent: offset });
-  await finished(request('POST', route, { ...paramsOf(upload), size: file.size }));
-  announce(t('uploaded', { name: file.name }));
-  refresh((stale) => stale === `${upload.route}/content`);
+const discard = (upload: Upload) =>
+  patiently(() => request('DELETE', `${upload.route}/partial`, paramsOf(upload)));
+
+/** Twice a second is enough to read, and drawing takes time from sending. */
+function meter(upload: Upload, offset: number) {
+  const begun = now();
+  let shown = begun;
+  report(upload, { sent: offset, speed: undefined });
+  return (bytes: number) => {
+    const sent = Math.min(offset + bytes, upload.file.size);
+    if (now() < shown + 0.5 && sent < upload.file.size) return;
+    shown = now();
+    report(upload, { sent, speed: bytes / (shown - begun) });
+  };
 }
 
-function run(upload: Upload, work: (upload: Upload) => Promise<unknown>) {
+async function sendRest(upload: Upload, signal: AbortSignal, { checkpoint }: PartialUpload) {
+  const { route, file, content, filename, checksum } = upload;
+  const offset = checkpoint ?? 0;
+  const params = { content, ...checksumParams(checksum) };
+  const form = new FormData();
+  const onProgress = meter(upload, offset);
+  // A node of release 0.2.0 takes a stream only from its beginning.
+  if (checkpoint === undefined) for (const [name, value] of Object.entries(params)) form.set(name, value);
+  // Chromium sends a whole file with half the work of a slice.
+  form.set('filename', offset > 0 ? file.slice(offset) : file, filename);
+  await (checkpoint === undefined
+    ? sendForm(`${route}/upload`, { sync: true }, form, signal, onProgress)
+    : sendForm(
+        `${route}/partial-rest`,
+        { ...params, key: keyOf(file), offset, size: file.size },
+        form,
+        signal,
+        onProgress,
+      ));
+}
+
+/** Browsers miss an answer that comes while they send. An empty piece brings out a lack of space. */
+async function askAgain(upload: Upload) {
+  const state = await askOffset(upload);
+  if (state.checkpoint !== undefined)
+    await send(
+      `${upload.route}/partial`,
+      { ...paramsOf(upload), offset: state.offset, size: upload.file.size },
+      { method: 'PUT' },
+    );
+  return state;
+}
+
+async function transfer(upload: Upload, signal: AbortSignal, known?: PartialUpload) {
+  const states = [known];
+  if (upload.checksum) localStorage.setItem(checksumKey(upload.volid), upload.checksum);
+  try {
+    await patiently(async () => sendRest(upload, signal, states.pop() ?? (await askAgain(upload))), signal);
+    announce(t('uploaded', { name: upload.filename }));
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    await discard(upload);
+  }
+}
+
+async function run(upload: Upload, work: (signal: AbortSignal) => Promise<unknown>) {
   const warnOnLeave = (event: Event) => event.preventDefault();
+  const controller = new AbortController();
   addEventListener('beforeunload', warnOnLeave);
-  report(upload, { error: undefined, isCancelled: false });
-  void work(upload)
-    .then(
-      () => report(upload, undefined),
-      (error: Error) => report(upload, { error }),
-    )
-    .finally(() => removeEventListener('beforeunload', warnOnLeave));
+  report(upload, { error: undefined, controller });
+  try {
+    await work(controller.signal);
+    localStorage.removeItem(checksumKey(upload.volid));
+    report(upload, undefined);
+  } catch (error) {
+    report(upload, { error: error as Error });
+  }
+  removeEventListener('beforeunload', warnOnLeave);
+  refresh((route) => /\/(content|uploads)$/.test(route));
 }
 
-/** Starts or resumes it. */
-export const startUpload = (upload: Upload) => run(upload, transfer);
+/** Starts or resumes it. `known` is a fresh answer of askOffset(). */
+export const startUpload = (upload: Upload, known?: PartialUpload) =>
+  void run(upload, (signal) => transfer(upload, signal, known));
 
 export function cancelUpload(upload: Upload) {
-  if (uploads.get().get(upload)?.error) run(upload, discard);
-  else report(upload, { isCancelled: true });
+  const { error, controller } = uploads.get().get(upload) ?? {};
+  if (error) void run(upload, () => discard(upload));
+  else controller?.abort();
 }

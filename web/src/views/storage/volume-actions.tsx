@@ -1,4 +1,5 @@
 import { type ComponentType, useState } from 'react';
+import { useChange } from '../../api';
 import { urlOf } from '../../api/client';
 import type { Volume } from '../../api/types';
 import { word } from '../../i18n/words';
@@ -6,25 +7,34 @@ import type { Action } from '../../parts/actions';
 import { useMoveMarks } from '../move/marks';
 import { Move } from '../move/move';
 import { t as moveText } from '../move/texts';
+import { EditNotes, protect } from './backups';
 import { useOnRemoval } from './removal';
 import { RemoveVolume } from './remove-volume';
 import { isDiskContent, type Site, supports } from './site';
 import { TakeSnapshot } from './snapshot-dialogs';
 import { t } from './texts';
+import { type Uses, whyBusy, whyKept, whyOpen } from './uses';
 import { Clone, type DialogProps, MakeTemplate, Rename, Resize } from './volume-dialogs';
 
 const DISK_ACTIONS = [
-  { feature: 'snapshot', Form: TakeSnapshot, mustBeClosed: false },
-  { feature: 'resize', Form: Resize, mustBeClosed: false },
-  { feature: 'clone', Form: Clone, mustBeClosed: false },
-  { feature: 'template', Form: MakeTemplate, mustBeClosed: true },
-  { feature: 'rename', Form: Rename, mustBeClosed: true },
+  { feature: 'snapshot', Form: TakeSnapshot },
+  { feature: 'resize', Form: Resize },
+  { feature: 'clone', Form: Clone },
+  { feature: 'template', Form: MakeTemplate },
+  { feature: 'rename', Form: Rename },
 ] as const;
 
-export const inUse = ({ holders }: Volume) => holders?.[0] && t('isOpen', { node: holders[0].node });
+/** What the daemon would refuse because of a guest: docs/guests.md. */
+export function guestsObstacle({ type }: Site, volume: Volume, uses: Uses, feature: string) {
+  if (feature === 'clone') return undefined;
+  if (feature !== 'snapshot' && feature !== 'resize') return whyOpen(volume, uses);
+  return volume.format === 'raw' && type?.naming !== 'file' ? undefined : whyBusy(volume, uses);
+}
 
 function unsupported(site: Site, volume: Volume, feature: string): string | undefined {
   if (supports(site, volume, feature)) return undefined;
+  if (feature === 'snapshot' && supports(site, { ...volume, format: 'qcow2' }, feature))
+    return t('needsQcow2');
   return feature === 'clone' && supports(site, volume, 'template')
     ? t('needsTemplate')
     : t('unsupported', { format: volume.format });
@@ -38,17 +48,24 @@ function download({ route }: Site, { volid }: Volume) {
 }
 
 /** A volume's menu, and the dialog that was opened from it. */
-export function useVolumeActions(site: Site, volumes?: Volume[]) {
+export function useVolumeActions(site: Site, uses: Uses, volumes?: Volume[]) {
   const [open, setOpen] = useState<{ Form: ComponentType<DialogProps>; volume: Volume }>();
   const denied = site.obstacle('Datastore.Allocate');
   const markOf = useMoveMarks(site);
-  useOnRemoval(site, open?.volume.volid, () => setOpen(undefined));
+  useOnRemoval(site, open ? [open.volume] : [], () => setOpen(undefined));
   if (open && volumes?.every(({ volid }) => volid !== open.volume.volid)) setOpen(undefined);
 
+  const protection = useChange((volume: Volume) => protect(site, volume, !volume.protected));
+  const obstacle = site.obstacle('Datastore.AllocateSpace');
+  const backupActions = (volume: Volume): Action[] => [
+    { label: `${t('notes')}…`, obstacle, run: () => setOpen({ Form: EditNotes, volume }) },
+    { label: t(volume.protected ? 'unprotect' : 'protect'), obstacle, run: () => protection.mutate(volume) },
+  ];
   const actionsOf = (volume: Volume): Action[] => [
-    ...(isDiskContent(volume.content) ? DISK_ACTIONS : []).map(({ feature, Form, mustBeClosed }) => ({
+    ...(volume.content === 'backup' ? backupActions(volume) : []),
+    ...(isDiskContent(volume.content) ? DISK_ACTIONS : []).map(({ feature, Form }) => ({
       label: `${t(feature)}…`,
-      obstacle: denied ?? unsupported(site, volume, feature) ?? (mustBeClosed ? inUse(volume) : undefined),
+      obstacle: denied ?? unsupported(site, volume, feature) ?? guestsObstacle(site, volume, uses, feature),
       run: () => setOpen({ Form, volume }),
     })),
     {
@@ -64,13 +81,14 @@ export function useVolumeActions(site: Site, volumes?: Volume[]) {
     {
       label: `${word('remove')}…`,
       isDanger: true,
-      obstacle: denied ?? (volume.protected ? t('isProtected') : inUse(volume)),
+      obstacle: denied ?? whyKept(volume, uses),
       run: () => setOpen({ Form: RemoveVolume, volume }),
     },
   ];
   return {
     actionsOf,
     markOf,
+    failure: protection.error,
     dialog: open && <open.Form site={site} volume={open.volume} onClose={() => setOpen(undefined)} />,
   };
 }

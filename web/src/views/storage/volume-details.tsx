@@ -12,7 +12,8 @@ import { isDiskContent, type Site, supports } from './site';
 import { RemoveSnapshot, RollBack } from './snapshot-dialogs';
 import { t } from './texts';
 import { flattenTree } from './tree';
-import { inUse } from './volume-actions';
+import { tellUse, useUses } from './uses';
+import { guestsObstacle } from './volume-actions';
 import { Clone } from './volume-dialogs';
 
 interface Props {
@@ -31,11 +32,12 @@ function SnapshotTree({ site, volume }: Props) {
   const { data = [], error } = useApi<Snapshot[]>(`${site.route}/snapshot`, { volume: volume.volid });
   const [open, setOpen] = useState<{ Form: typeof RollBack; snapshot: Snapshot }>();
   const denied = site.obstacle('Datastore.Allocate');
+  const uses = useUses(site);
   const tree = flattenTree(data);
   const last = tree.at(-1);
-  useOnRemoval(site, volume.volid, () => setOpen(undefined));
+  useOnRemoval(site, [volume], () => setOpen(undefined));
   const actions = [
-    { label: t('rollBack'), Form: RollBack, obstacle: inUse(volume) },
+    { label: t('rollBack'), Form: RollBack, obstacle: guestsObstacle(site, volume, uses, 'rollback') },
     {
       label: t('clone'),
       Form: Clone,
@@ -43,7 +45,7 @@ function SnapshotTree({ site, volume }: Props) {
         ? undefined
         : t('unsupported', { format: volume.format }),
     },
-    { label: word('remove'), Form: RemoveSnapshot },
+    { label: word('remove'), Form: RemoveSnapshot, obstacle: guestsObstacle(site, volume, uses, 'snapshot') },
   ];
   return (
     <>
@@ -85,6 +87,7 @@ function SnapshotTree({ site, volume }: Props) {
 export function VolumeDetails({ site, volume }: Props) {
   const facts = [
     [t('volumeId'), volume.volid],
+    [t('usedAs'), useUses(site).of(volume)?.map(tellUse).join(', ')],
     [t('format'), volume.format],
     [t('cloneOf'), volume.parent],
     [t('notes'), volume.notes],

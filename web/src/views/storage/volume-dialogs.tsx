@@ -1,15 +1,17 @@
 import { useState } from 'react';
-import { finished, type Params, request } from '../../api';
+import { finished, type Params, path, request } from '../../api';
 import type { Method } from '../../api/client';
 import type { Snapshot, Volume } from '../../api/types';
-import { size } from '../../i18n/format';
+import { list, size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
 import { type FieldProps, TextField } from '../../parts/field';
+import { StateText } from '../../parts/state';
 import { shortName } from '../storages/names';
 import { command, type Site } from './site';
 import { sizeParam } from './size-param';
 import { t } from './texts';
+import { tellUse, useUses } from './uses';
 
 export interface DialogProps {
   site: Site;
@@ -85,24 +87,44 @@ export function Clone({ snapshot, ...props }: DialogProps & { snapshot?: Snapsho
   );
 }
 
-export const MakeTemplate = (props: DialogProps) => (
-  <Dialog
-    {...volumeTask(props, t('template'), 'POST', 'template')}
-    danger
-    command={command(props.site, 'template', props.volume.volid)}
-  >
-    <p>
-      {t('templateWarning')} {t('configFollows')}
-    </p>
-  </Dialog>
-);
+/** Only a guest's own node changes its configuration with the volume. */
+function useGuestsNode({ site, ...props }: DialogProps) {
+  const uses = useUses(site).of(props.volume) ?? [];
+  const node = (site.storage.isShared && uses[0]?.node) || site.status.node;
+  return {
+    props: { ...props, site: { ...site, route: path`/nodes/${node}/storage/${site.storage.id}` } },
+    note: uses.length > 0 && (
+      <StateText state="warning" why={t('configFollows')}>
+        {list(uses.map(tellUse))}
+      </StateText>
+    ),
+  };
+}
 
-export function Rename(props: DialogProps) {
-  const [vmid, setVmid] = useState(String(props.volume.vmid ?? ''));
-  const [name, setName] = useState('');
+export function MakeTemplate(given: DialogProps) {
+  const { props, note } = useGuestsNode(given);
   return (
     <Dialog
-      {...volumeTask(props, t('rename'), 'POST', 'rename', { vmid, name: name || undefined })}
+      {...volumeTask(props, t('template'), 'POST', 'template')}
+      danger
+      command={command(props.site, 'template', props.volume.volid)}
+    >
+      {note}
+      <p>{t('templateWarning')}</p>
+    </Dialog>
+  );
+}
+
+export function Rename(given: DialogProps) {
+  const { props, note } = useGuestsNode(given);
+  const [vmid, setVmid] = useState(String(props.volume.vmid ?? ''));
+  const [name, setName] = useState('');
+  const keepsGuest = Number(vmid) === props.volume.vmid;
+  const task = volumeTask(props, t('rename'), 'POST', 'rename', { vmid, name: name || undefined });
+  return (
+    <Dialog
+      {...task}
+      obstacle={keepsGuest && ['', shortName(props.volume)].includes(name) ? t('unchanged') : task.obstacle}
       command={command(
         props.site,
         'rename',
@@ -112,15 +134,14 @@ export function Rename(props: DialogProps) {
         ...(name ? ['--name', name] : []),
       )}
     >
+      {note}
       <GuestField value={vmid} onChange={setVmid} />
       <TextField
         name="name"
         label={word('name')}
         value={name}
         onChange={setName}
-        isRequired={vmid === String(props.volume.vmid ?? '')}
-        placeholder={t('nextFreeName')}
-        help={t('configFollows')}
+        placeholder={keepsGuest ? shortName(props.volume) : t('nextFreeName')}
       />
     </Dialog>
   );

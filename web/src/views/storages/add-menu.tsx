@@ -8,8 +8,8 @@ import { typeLabel } from './model';
 import { useStorageTypes } from './schema';
 import { t, typeSummaries } from './texts';
 
-const SHARED = ['lun', 'nfs', 'rbd', 'cephfs'];
-const LOCAL = ['dir', 'lvm', 'lvmthin'];
+const SHARED = ['lvm', 'lun', 'nfs', 'rbd', 'cephfs', 'multipath'];
+const LOCAL = ['dir', 'lvmthin'];
 
 /** Mounted when the menu opens, so that the first page does without the schema. */
 function Types() {

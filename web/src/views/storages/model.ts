@@ -18,6 +18,7 @@ export interface Usage {
   node: string;
   used: number;
   total: number;
+  avail?: number;
   staleSince?: number;
 }
 
@@ -79,11 +80,12 @@ export function usageOf({
   node,
   used = 0,
   total,
+  avail,
   last,
   node_reason,
   node_since,
 }: StorageStatus): Usage | undefined {
-  if (total) return { node, used, total, staleSince: node_reason ? node_since : undefined };
+  if (total) return { node, used, total, avail, staleSince: node_reason ? node_since : undefined };
   return last && { node, used: last.used, total: last.total, staleSince: last.time };
 }
 
@@ -114,7 +116,9 @@ function fullest(rows: StorageStatus[]): Usage | undefined {
 function problemsOf(rows: StorageStatus[]): Problem[] {
   const rank = ({ severity }: Problem) => (severity === 'error' ? 0 : 1);
   return rows
-    .flatMap((row) => (row.node_reason ? [] : (row.problems ?? [])))
+    .flatMap((row) =>
+      row.node_reason ? [] : (row.problems ?? []).map((problem) => ({ node: row.node, ...problem })),
+    )
     .sort((a, b) => rank(a) - rank(b));
 }
 

@@ -7,16 +7,15 @@ import { type Column, DataTable } from '../../parts/data-table';
 import { Empty, QueryError } from '../../parts/feedback';
 import { FilterBar, NoMatch } from '../../parts/filter';
 import { Head } from '../../parts/head';
-import { Issues } from '../../parts/issues';
 import { useQueryParam } from '../../parts/query';
 import { matches } from '../../parts/search';
 import { Space } from '../../parts/space';
 import { Marks, Named, StateText } from '../../parts/state';
 import { Since } from '../../parts/time';
 import { PageSection } from '../../pf';
+import { Problems } from '../problems/problems';
 import { useStorageActions } from './actions';
 import { AddMenu } from './add-menu';
-import { issueOf } from './issue';
 import { contentLabel, stateOf, type Storage, totalUsage } from './model';
 import { storageAddress } from './names';
 import { t } from './texts';
@@ -93,12 +92,6 @@ function summary(storages: Storage[]): string {
   return `${t('count', { n: storages.length })} ${total > 0 ? t('totalUsed', { space: sizeOf(used, total) }) : ''}`;
 }
 
-function issuesOf(storage: Storage) {
-  const issue = issueOf(storage);
-  const to = storageAddress(storage.id) + (storage.troubled.length > 0 ? '/nodes' : '');
-  return issue ? [{ ...issue, action: { label: t('seeWhy'), to } }] : [];
-}
-
 export function Storages() {
   const { storages, error } = useStorages();
   const { actionsOf, outcome } = useStorageActions();
@@ -126,7 +119,7 @@ export function Storages() {
       <PageSection className="brief">
         <QueryError error={error} />
         {outcome}
-        <Issues issues={storages?.flatMap(issuesOf) ?? []} />
+        <Problems />
         <FilterBar label={t('filter')} placeholder={t('filterHint')} choices={choices} />
         <DataTable
           label={t('storages')}

@@ -153,6 +153,7 @@ export const types = catalogue({
   cephfs: everywhere('CephFS'),
   lvm: everywhere('LVM'),
   lvmthin: everywhere('LVM-thin'),
+  multipath: ['Whole LUNs', 'Ganze LUNs', '整个 LUN', 'Цілі LUN'],
 });
 
 export const typeSummaries = catalogue({
@@ -182,10 +183,16 @@ export const typeSummaries = catalogue({
     'Шлях у локальній файловій системі',
   ],
   lvm: [
-    'An existing volume group, local or on a LUN',
-    'Eine vorhandene Volume-Gruppe, lokal oder auf einer LUN',
-    '本地或 LUN 上的现有卷组',
-    'Наявна група томів, локальна або на LUN',
+    'An existing volume group, or a new one on an empty LUN',
+    'Eine vorhandene Volume-Gruppe oder eine neue auf einer leeren LUN',
+    '现有卷组，或在空 LUN 上新建',
+    'Наявна група томів або нова на порожньому LUN',
+  ],
+  multipath: [
+    'Each LUN is one disk of a guest',
+    'Jede LUN ist eine Disk eines Gasts',
+    '每个 LUN 作为客户机的一块磁盘',
+    'Кожен LUN є окремим диском машини',
   ],
   lvmthin: [
     'Thin volumes with snapshots',

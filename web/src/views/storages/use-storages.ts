@@ -1,6 +1,5 @@
 import { useApi } from '../../api';
 import type { Definition, StorageStatus } from '../../api/types';
-import type { Attention } from '../../frame/places';
 import { language } from '../../i18n';
 import { groupStorages, type Storage } from './model';
 
@@ -29,9 +28,4 @@ export function useStorages() {
   const rows = useStorageRows();
   const definitions = useApi<Definition[]>('/storage');
   return { storages: rows.data && groupOnce(rows.data, definitions.data), error: rows.error };
-}
-
-export function useStorageAttention(): Attention | undefined {
-  const states = useStorages().storages?.flatMap(({ attention }) => attention ?? []);
-  return states?.[0] && { state: states[0], count: states.length };
 }

@@ -34,6 +34,15 @@ export const sortTasks = <T extends Task>(tasks: T[]) =>
     (a, b) => Number(isRunning(b)) - Number(isRunning(a)) || b.starttime - a.starttime || b.pstart - a.pstart,
   );
 
+/** Whether it is a later try that has worked. Different files share the object of their storage. */
+export const makesUpFor = (task: Task, failed: Task) =>
+  task.type === failed.type &&
+  task.node === failed.node &&
+  task.object?.type !== 'storage' &&
+  objectOf(task) === objectOf(failed) &&
+  task.starttime > failed.starttime &&
+  outcomeOf(task) === 'ok';
+
 export function fractionDone(task: Task): number | undefined {
   const { done = 0, total = 0 } = task.progress ?? {};
   return isRunning(task) && total > 0 ? Math.min(done / total, 1) : undefined;
@@ -61,5 +70,5 @@ export function originOf(task: Task): string | undefined {
   if (task.type === 'separate') return path`/cluster/separate/${task.id}`;
   if (task.type === 'lunscan') return '/san';
   if (task.object?.type === 'lun') return path`/san/${task.object.id}`;
-  return storage && path`/storage/${storage}/volumes`;
+  return storage && path`/storage/${storage}`;
 }

@@ -1,6 +1,7 @@
 import { useEffect } from 'react';
 import { Link, useLocation } from 'wouter';
 import { request, useChange, useObstacle, useUser } from '../../api';
+import { markSeen } from '../../api/seen-tasks';
 import { reasonText } from '../../i18n/reasons';
 import { ActionButton } from '../../parts/actions';
 import { ErrorNote, Loaded } from '../../parts/feedback';
@@ -8,7 +9,7 @@ import { StateText } from '../../parts/state';
 import { Ago } from '../../parts/time';
 import { exitStatus, nameOf, objectOf, originOf, outcomeOf, taskRoute } from './model';
 import { taskWord } from './names';
-import { markSeen, useTask } from './queries';
+import { useTask } from './queries';
 import { TaskLog } from './task-log';
 import { TaskProgress } from './task-progress';
 import { stepText, t } from './texts';
@@ -25,7 +26,7 @@ const Steps = ({ task }: { task: TaskStatus }) => (
   <ol className="task-steps" aria-label={t('steps')}>
     {task.steps?.map(({ name, state }) => (
       <li key={name} className={state === 'waiting' ? 'dim' : undefined}>
-        <StateText state={STEP_STATES[state]} why={state === 'running' && task.step}>
+        <StateText state={STEP_STATES[state]}>
           {stepText.has(name) ? stepText(name) : name}
           <span className="pf-v6-screen-reader">
             : {state === 'waiting' ? t('waiting') : taskWord(STEP_STATES[state])}
@@ -45,7 +46,7 @@ function Details({ task }: { task: TaskStatus }) {
   const obstacle = useObstacle()({ privilege, path: `/nodes/${node}`, node, readOnly: true });
   const stop = useChange(() => request('DELETE', taskRoute(upid)));
   useEffect(() => {
-    if (outcome === 'failed') markSeen([upid]);
+    if (outcome === 'failed') markSeen(upid);
   }, [outcome, upid]);
 
   return (

@@ -46,7 +46,10 @@ export function TaskTable({ storage, filter, chosen }: Props) {
     { title: t('took'), width: 13, wideOnly: true, cell: (task) => <Took task={task} /> },
   ];
   if (!chosen)
-    columns.push({ title: t('started'), width: 16, cell: (task) => <Ago time={task.starttime} /> });
+    columns.push(
+      { title: t('user'), width: 16, wideOnly: true, cell: (task) => task.user },
+      { title: t('started'), width: 16, cell: (task) => <Ago time={task.starttime} /> },
+    );
 
   return (
     <div>

@@ -74,6 +74,7 @@ export const t = catalogue({
   steps: ['Steps', 'Schritte', '步骤', 'Кроки'],
   waiting: ['Waits', 'Wartet', '等待中', 'Очікує'],
   close: ['Back to the list', 'Zurück zur Liste', '返回列表', 'Назад до списку'],
+  user: ['User', 'Benutzer', '用户', 'Користувач'],
 });
 
 /** By the names of the steps in the API. */

@@ -1,0 +1,96 @@
+import { useState } from 'react';
+import { type ClusterNode, finished, path, request, useApi, useCluster, useObstacle } from '../../api';
+import type { Schema } from '../../api/types';
+import { word } from '../../i18n/words';
+import { ActionButton } from '../../parts/actions';
+import { Dialog } from '../../parts/dialog';
+import { Issues } from '../../parts/issues';
+import { Section } from '../../parts/section';
+import { StateText } from '../../parts/state';
+import { Holdings } from './holdings';
+import { t } from './texts';
+
+function useFence(name: string) {
+  const { data } = useApi<Schema<'Fencing'>>(useCluster().name && '/cluster/fence');
+  return data?.nodes.find(({ node }) => node === name);
+}
+
+/** The dialog keeps its verb while the node's state changes. */
+export function FenceButtons({ node: { name: node, online, local } }: { node: ClusterNode }) {
+  const state = useFence(node)?.state;
+  const obstacle = useObstacle()({ privilege: 'Sys.Modify' }) ?? (local ? t('useOtherNode') : undefined);
+  const [verb, setVerb] = useState<'fence' | 'unfence'>();
+  if (!state || state === 'separated') return null;
+  return (
+    <>
+      {state !== 'unfenced' && (
+        <ActionButton
+          variant="secondary"
+          obstacle={obstacle ?? (online ? undefined : t('rebootFirst', { node }))}
+          onClick={() => setVerb('unfence')}
+        >
+          {t('unfence')}…
+        </ActionButton>
+      )}
+      {state !== 'fenced' && (
+        <ActionButton
+          variant={online ? 'secondary' : 'primary'}
+          obstacle={obstacle}
+          onClick={() => setVerb('fence')}
+        >
+          {t('fence')}…
+        </ActionButton>
+      )}
+      {verb && (
+        <Dialog
+          title={`${t(`${verb}Node`, { node })}?`}
+          verb={t(`${verb}Node`, { node })}
+          danger={verb === 'fence'}
+          typeToConfirm={verb === 'fence' && online ? node : undefined}
+          run={() => finished(request(verb === 'fence' ? 'POST' : 'DELETE', path`/cluster/fence/${node}`))}
+          onClose={() => setVerb(undefined)}
+          command={['pvesm', verb, node]}
+        >
+          <p>{t(`${verb}Help`, { node })}</p>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+/** For a node that is offline or fenced: the next step, what it holds, and the proofs. */
+export function Recovery({ node: { name: node, online } }: { node: ClusterNode }) {
+  const { state = 'unfenced', storages = [] } = useFence(node) ?? {};
+  const proofs = state === 'unfenced' ? [] : storages;
+  const advice = state === 'unfenced' ? 'nextFence' : state === 'fenced' ? 'nextTakeOver' : 'nextFinish';
+  if (online && state === 'unfenced') return null;
+  return (
+    <>
+      {!online && (
+        <Issues
+          issues={[
+            {
+              key: node,
+              state: state === 'fenced' ? 'warning' : 'failed',
+              title: state === 'fenced' ? t('isFenced', { node }) : word('nodeIsOffline', { node }),
+              detail: t(advice),
+            },
+          ]}
+        />
+      )}
+      <Holdings
+        node={node}
+        fencedFrom={proofs.filter(({ fenced }) => fenced).map(({ storage = '' }) => storage)}
+      />
+      {proofs.length > 0 && (
+        <Section title={t('fencing')}>
+          {proofs.map(({ storage, fenced, proof }) => (
+            <StateText key={storage} state={fenced ? 'ok' : 'failed'} why={proof}>
+              {t(fenced ? 'refuses' : 'mayWrite', { storage, node })}
+            </StateText>
+          ))}
+        </Section>
+      )}
+    </>
+  );
+}

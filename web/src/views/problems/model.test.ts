@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import type { Alarm, Problem, StorageStatus } from '../../api/types';
+import { groupStorages } from '../storages/model';
+import { listTroubles } from './model';
+
+const problem = (code: string, more: Partial<Problem>): Problem => ({
+  code,
+  check: '',
+  severity: 'warning',
+  summary: code,
+  ...more,
+});
+const alarm = (id: string): Alarm => ({
+  id,
+  code: '',
+  object: '',
+  severity: 'error',
+  summary: id,
+  since: 1,
+  nodes: ['n2'],
+});
+const ibm = (more: Partial<StorageStatus>) =>
+  groupStorages([
+    { storage: 'ibm', node: 'n2', type: 'lvm', shared: 1, active: 1, state: 'active', ...more },
+  ]);
+
+test("a lost path is one problem, with the LUN's alarm", () => {
+  const effect = problem('STORAGE_PATHS_LOST', { storage: 'ibm', lun: '36', node: 'n2' });
+  const cause = problem('LUN_DEGRADED', { lun: '36', node: 'n2', alarm: 'path-lost' });
+  expect(listTroubles(ibm({ problems: [effect] }), [effect, cause], [alarm('path-lost')])).toMatchObject([
+    { storage: 'ibm', places: ['/san'], alarms: [{ id: 'path-lost' }] },
+  ]);
+});
+
+test('a lost node stands once, however many report it', () => {
+  const reports = ['n1', 'n2'].map((node) => problem('NODE_OFFLINE', { node, member: 'n3' }));
+  expect(listTroubles([], reports, [])).toMatchObject([
+    { title: 'n3 is offline', action: { to: '/nodes/n3' } },
+  ]);
+});
+
+test('trouble that no node reports is listed, too', () => {
+  expect(listTroubles(ibm({ identity: 'differs' }), [], [alarm('old')]).map(({ key }) => key)).toEqual([
+    'ibm',
+    'old',
+  ]);
+});

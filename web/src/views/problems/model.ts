@@ -1,0 +1,206 @@
+// The one list of problems. What several nodes report alike stands once, with the alarms that it has raised.
+import { path } from '../../api/client';
+import type { Alarm, Problem } from '../../api/types';
+import { list, percent, size, sizeOf } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
+import { word } from '../../i18n/words';
+import { groupBy } from '../san/model';
+import type { Storage } from '../storages/model';
+import { guestLabel, storageAddress } from '../storages/names';
+import { t as storagesText } from '../storages/texts';
+import { t } from './texts';
+
+export interface Trouble {
+  key: string;
+  state: 'failed' | 'warning';
+  title: string;
+  detail?: string;
+  since?: number;
+  action?: { label: string; to: string };
+  /** The views whose counts include it. */
+  places: string[];
+  storage?: string;
+  reports: Problem[];
+  alarms?: Alarm[];
+}
+
+type Reports = [Problem, ...Problem[]];
+
+/** This advice names a command for which the problem's link stands in. */
+const ADVICE_FOR_TERMINALS = /^DO_(SHOW_|START_NODE$|TAKE_OVER|REMOVE_CAUSE|CORRECT_STORAGE|UNFENCE)/;
+const FAILURES = ['UNRESPONSIVE', 'INACTIVE', 'BROKEN'];
+
+const unique = <T>(items: T[]) => [...new Set(items)];
+const few = (names: string[]) =>
+  names.length > 5 ? `${names.slice(0, 5).join(', ')} (+${names.length - 5})` : list(names);
+const sentences = (...parts: (string | false | undefined)[]) =>
+  parts.flatMap((part) => (part ? part.replace(/(?<![.。])$/, '.') : [])).join(' ');
+const capitalized = (text: string) => text.replace(/^\p{Ll}(?=\p{L}*[ ,])/u, (first) => first.toUpperCase());
+const grouped = (problems: Problem[], keyOf: (problem: Problem) => unknown[]) =>
+  [
+    ...groupBy(
+      problems.filter(({ severity }) => severity === 'error' || severity === 'warning'),
+      (problem) => keyOf(problem).join('/'),
+    ),
+  ] as [string, Reports][];
+const nodesOf = (reports: { node?: string }[]) => few(unique(reports.flatMap(({ node }) => node ?? [])));
+const seeWhy = (to: string) => ({ label: storagesText('seeWhy'), to });
+
+function actionOf({ code, storage, lun, member, node }: Problem): Trouble['action'] {
+  if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };
+  if (member) return { label: t('open', { name: member }), to: path`/nodes/${member}` };
+  if (storage) return seeWhy(storageAddress(storage) + (code === 'STORAGE_FULL' ? '' : '/nodes'));
+  return seeWhy(node && /WORKERS|CERTIFICATE|MULTIPATHD/.test(code) ? path`/nodes/${node}` : '/cluster');
+}
+
+function troubleOf([key, reports]: [string, Reports]): Trouble {
+  const worst = reports.find(({ severity }) => severity === 'error') ?? reports[0];
+  const { storage, lun, check, action, action_msg } = worst;
+  const isOfSan = !!lun || check === 'paths';
+  return {
+    key,
+    reports,
+    storage,
+    state: worst.severity === 'error' ? 'failed' : 'warning',
+    title: reasonText(worst.summary, worst.summary_msg),
+    detail:
+      action && !ADVICE_FOR_TERMINALS.test(action_msg?.code ?? '')
+        ? sentences(capitalized(reasonText(action, action_msg))).replaceAll('`', '')
+        : undefined,
+    since: worst.since,
+    action: actionOf(worst),
+    places: isOfSan ? ['/san'] : storage ? [] : ['/cluster'],
+  };
+}
+
+function effectOnGuests({ troubled }: Storage): string {
+  if (!troubled.some((row) => row.affects)) return '';
+  const guests = unique(troubled.flatMap((row) => row.affects?.map(guestLabel) ?? []));
+  return guests.length > 0 ? storagesText('affects', { guests: few(guests) }) : storagesText('affectsNobody');
+}
+
+function tellCondition(storage: Storage) {
+  const { id, condition, troubled, working } = storage;
+  const isPartial = working.some((row) => !troubled.includes(row));
+  const name = isPartial ? storagesText('onNodes', { id, nodes: nodesOf(troubled) }) : id;
+  const problem =
+    condition.state === 'warning'
+      ? 'isDegraded'
+      : troubled[0]?.state === 'unresponsive'
+        ? 'isSilent'
+        : 'isUnusable';
+  return {
+    title: storagesText(problem, { name }),
+    detail: sentences(condition.why ?? condition.label, effectOnGuests(storage)),
+    since: condition.since,
+  };
+}
+
+function tellSpace({ id, usage, isShared, rows }: Storage, advice?: string) {
+  if (!usage) return undefined;
+  const { node, used, total, avail = total - used } = usage;
+  const name = isShared || rows.length === 1 ? id : storagesText('onNodes', { id, nodes: node });
+  return {
+    title: storagesText('isFull', { id: name, percent: percent(avail > 0 ? used / total : 1) }),
+    detail: sentences(
+      `${storagesText('used', { space: sizeOf(used, total) })}, ${word('free', { size: size(avail) })}`,
+      advice,
+    ),
+  };
+}
+
+/** Its rows have its problems, also for users who may not read the whole list. */
+export function troublesOfStorage(storage: Storage): Trouble[] {
+  const { id, attention, troubled } = storage;
+  const found = grouped(storage.problems, ({ code, member, lun, node }) => [
+    id,
+    FAILURES.includes(code) || code,
+    member,
+    lun && node,
+  ]).map((group) => {
+    const trouble = { ...troubleOf(group), storage: id };
+    const [{ code, lun }] = group[1];
+    if (FAILURES.includes(code)) return { ...trouble, ...tellCondition(storage) };
+    if (code === 'STORAGE_FULL') return { ...trouble, ...tellSpace(storage, trouble.detail) };
+    return {
+      ...trouble,
+      title: `${id}: ${trouble.title}`,
+      detail: sentences(trouble.detail, lun && effectOnGuests(storage)),
+    };
+  });
+  if (!attention || found.some(({ state }) => state === attention)) return found;
+  // Nodes that see different data, and nodes of the previous release, report no problem.
+  const told = (troubled.length === 0 && tellSpace(storage)) || tellCondition(storage);
+  return [
+    {
+      key: id,
+      storage: id,
+      state: attention,
+      places: [],
+      reports: [],
+      action: seeWhy(`${storageAddress(id)}/nodes`),
+      ...told,
+    },
+    ...found,
+  ];
+}
+
+function troubleOfCluster(group: [string, Reports]): Trouble {
+  const trouble = troubleOf(group);
+  const [{ code, node, lun, member, object }, ...others] = group[1];
+  if (code === 'NODE_OFFLINE')
+    return { ...trouble, state: 'failed', title: word('nodeIsOffline', { node: member }) };
+  if (lun && others.length > 0)
+    return {
+      ...trouble,
+      title: t('lunsOn', { node, n: group[1].length }),
+      action: { label: t('showPaths'), to: '/san' },
+    };
+  if (lun) return { ...trouble, title: `${node}, LUN ${lun}: ${trouble.title}` };
+  return {
+    ...trouble,
+    title: (member ?? object) ? capitalized(trouble.title) : `${nodesOf(group[1])}: ${trouble.title}`,
+  };
+}
+
+/** An alarm outlasts its problem by a round, and the node that raised it may be gone. */
+const troubleOfAlarm = (alarm: Alarm): Trouble => ({
+  key: alarm.id,
+  state: alarm.severity === 'error' ? 'failed' : 'warning',
+  title: t('alarm', { summary: reasonText(alarm.summary, alarm.summary_msg) }),
+  detail: t('alarmEnds', { nodes: few(alarm.nodes) }),
+  since: alarm.since,
+  places: [],
+  reports: [],
+  alarms: [alarm],
+});
+
+export const worstFirst = (troubles: Trouble[]) =>
+  [...troubles].sort((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'));
+
+export function listTroubles(storages: Storage[], problems: Problem[], alarms: Alarm[]): Trouble[] {
+  const ofStorages = storages.flatMap(troublesOfStorage);
+  const others: Problem[] = [];
+  for (const problem of problems.filter(({ storage }) => !storage)) {
+    const effect =
+      problem.lun &&
+      ofStorages.find(({ reports }) =>
+        reports.some(({ lun, node }) => lun === problem.lun && node === problem.node),
+      );
+    if (effect) effect.reports.push(problem);
+    else others.push(problem);
+  }
+  const all = [
+    ...grouped(others, ({ code, lun, node, object, member }) => [code, lun ? node : (member ?? object)]).map(
+      troubleOfCluster,
+    ),
+    ...ofStorages,
+  ].map((trouble) => ({
+    ...trouble,
+    alarms: alarms.filter(({ id }) => trouble.reports.some(({ alarm }) => alarm === id)),
+  }));
+  return [
+    ...all,
+    ...alarms.filter((alarm) => !all.some((trouble) => trouble.alarms.includes(alarm))).map(troubleOfAlarm),
+  ];
+}

@@ -1,0 +1,54 @@
+import { useLocation } from 'wouter';
+import { path, request, useApi, useChange, useObstacle } from '../../api';
+import type { Alarm } from '../../api/types';
+import { ActionButton } from '../../parts/actions';
+import { ErrorNote } from '../../parts/feedback';
+import { Issues } from '../../parts/issues';
+import type { Trouble } from './model';
+import { t } from './texts';
+import { useTroubles } from './use-troubles';
+
+async function acknowledgeAll(alarms: Alarm[]) {
+  for (const { id } of alarms) await request('POST', path`/cluster/alarms/${id}/acknowledge`);
+}
+
+/** All problems, or those of one storage. */
+export function Problems({ storage }: { storage?: string }) {
+  const troubles = useTroubles().filter((trouble) => !storage || trouble.storage === storage);
+  const [here] = useLocation();
+  const obstacle = useObstacle()({ privilege: 'Sys.Modify', readOnly: true });
+  const acknowledge = useChange(acknowledgeAll);
+  const hasAlarm = !storage && troubles.some(({ alarms }) => alarms?.length);
+  const targets = useApi<unknown[]>(hasAlarm ? '/cluster/monitor/targets' : undefined).data;
+
+  function buttonOf({ title, alarms = [] }: Trouble) {
+    const open = alarms.filter(({ acknowledged }) => !acknowledged);
+    if (open.length === 0)
+      return alarms[0] && <small>{t('acknowledged', { user: alarms[0].acknowledged?.user })}</small>;
+    return (
+      <ActionButton
+        variant="link"
+        isInline
+        aria-label={`${t('acknowledge')}: ${title}`}
+        obstacle={obstacle}
+        onClick={() => acknowledge.mutate(open)}
+      >
+        {t('acknowledge')}
+      </ActionButton>
+    );
+  }
+
+  return (
+    <>
+      <ErrorNote error={acknowledge.error} />
+      <Issues
+        issues={troubles.map((trouble) => ({
+          ...trouble,
+          action: trouble.action?.to === here ? undefined : trouble.action,
+          button: buttonOf(trouble),
+        }))}
+      />
+      {targets?.length === 0 && <p className="dim check-note">{t('noTarget')}</p>}
+    </>
+  );
+}

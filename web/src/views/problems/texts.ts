@@ -1,0 +1,49 @@
+import { catalogue } from '../../i18n';
+
+export const t = catalogue({
+  showPaths: ['Show paths', 'Pfade anzeigen', '显示路径', 'Показати шляхи'],
+  open: ['Open {name}', '{name} öffnen', '打开 {name}', 'Відкрити {name}'],
+  lunsOn: [
+    '{node} has lost paths to {n} LUNs',
+    '{node} hat Pfade zu {n} LUNs verloren',
+    '{node} 丢失了到 {n} 个 LUN 的路径',
+    '{node} втратив шляхи до {n} LUN',
+  ],
+  lunsDiffer: [
+    { one: 'A LUN is not ready on all nodes', other: '{n} LUNs are not ready on all nodes' },
+    'Nicht auf allen Knoten bereite LUNs: {n}',
+    '{n} 个 LUN 未在所有节点上就绪',
+    'LUN, готових не на всіх вузлах: {n}',
+  ],
+  unread: [
+    'The list of problems may be incomplete',
+    'Die Liste der Probleme ist vielleicht unvollständig',
+    '问题列表可能不完整',
+    'Список проблем може бути неповним',
+  ],
+  alarm: [
+    'Open alarm: {summary}',
+    'Offener Alarm: {summary}',
+    '未结束的告警：{summary}',
+    'Відкрита тривога: {summary}',
+  ],
+  alarmEnds: [
+    'It ends when a check on {nodes} finds the problem gone.',
+    'Er endet, wenn eine Prüfung auf {nodes} das Problem nicht mehr findet.',
+    '{nodes} 上的检查确认问题消失后即结束。',
+    'Вона завершиться, коли перевірка на {nodes} не виявить проблеми.',
+  ],
+  acknowledge: ['Acknowledge', 'Quittieren', '确认', 'Підтвердити'],
+  acknowledged: [
+    'Acknowledged by {user}',
+    'Quittiert von {user}',
+    '已由 {user} 确认',
+    'Підтверджено: {user}',
+  ],
+  noTarget: [
+    'Nobody is notified of alarms.',
+    'Niemand wird über Alarme benachrichtigt.',
+    '告警不会通知任何人。',
+    'Про тривоги нікого не сповіщають.',
+  ],
+});

@@ -1,0 +1,87 @@
+// Which guests have a volume. All nodes are asked for this, so it arrives apart from the list.
+import { useMemo } from 'react';
+import { useApi } from '../../api';
+import type { Volume, VolumeUse } from '../../api/types';
+import { word } from '../../i18n/words';
+import { StateText } from '../../parts/state';
+import { groupBy } from '../san/model';
+import { guestLabel } from '../storages/names';
+import { isDiskContent, type Site } from './site';
+import { t } from './texts';
+
+/** A guest starts and stops without an event. */
+const POLL_MS = 10_000;
+
+/** `of` gives the most pressing use first, and undefined while they are not known. */
+export function useUses({ route, isWorking }: Site) {
+  const { data, error } = useApi<VolumeUse[]>(
+    `${route}/uses`,
+    {},
+    { enabled: isWorking, refetchInterval: POLL_MS },
+  );
+  return useMemo(() => {
+    const byVolume =
+      data && !error
+        ? groupBy(
+            [...data].sort((a, b) => b.open - a.open || b.current - a.current),
+            ({ volid }) => volid,
+          )
+        : undefined;
+    return { error, of: ({ volid }: Volume) => byVolume && (byVolume.get(volid) ?? []) };
+  }, [data, error]);
+}
+
+export type Uses = ReturnType<typeof useUses>;
+
+const guestOf = ({ guest, name }: VolumeUse) =>
+  (name && name !== guest ? `${guest} ${name}` : guest) ?? t('hiddenGuest');
+const slotOf = ({ slot, section }: VolumeUse) => (section ? `${slot} (${section})` : slot);
+
+/** "scsi0 of 117 build" */
+export const tellUse = (use: VolumeUse) => t('slotOf', { slot: slotOf(use), guest: guestOf(use) });
+
+/** The guests that have it, or else the one that its name suggests. */
+export const ownerOf = (volume: Volume, uses: Uses) =>
+  [
+    ...new Set(
+      uses
+        .of(volume)
+        ?.filter(({ guest }) => guest)
+        .map(guestOf),
+    ),
+  ].join(', ') || guestLabel(volume.guest ?? volume);
+
+export function whyBusy(volume: Volume, uses: Uses): string | undefined {
+  const use = uses.of(volume)?.find(({ open }) => open);
+  return use && t(use.state === 'running' ? 'stopFirst' : 'mayRun', { guest: guestOf(use), node: use.node });
+}
+
+export const whyOpen = (volume: Volume, uses: Uses) =>
+  whyBusy(volume, uses) ?? (volume.holders?.[0] && t('isOpen', { node: volume.holders[0].node }));
+
+export function whyKept(volume: Volume, uses: Uses): string | undefined {
+  const use = uses.of(volume)?.[0];
+  if (volume.protected) return t('isProtected');
+  return use ? t('detachFirst', { use: tellUse(use) }) : whyOpen(volume, uses);
+}
+
+export function UseCell({ volume, uses }: { volume: Volume; uses: Uses }) {
+  const all = uses.of(volume);
+  const use = all?.[0];
+  const holder = volume.holders?.[0]?.node;
+  if (!use && holder) return t('isOpen', { node: holder });
+  if (!all)
+    return (
+      <span className="dim" title={uses.error?.message}>
+        {uses.error ? word('unknown') : '…'}
+      </span>
+    );
+  if (!use || use.role === 'unused')
+    return isDiskContent(volume.content) && <span className="dim">{t('unused')}</span>;
+  if (!use.current) return <span className="dim">{slotOf(use)}</span>;
+  return (
+    <StateText state={({ running: 'ok', stopped: 'pending', unknown: 'off' } as const)[use.state]}>
+      {use.slot}, {t(`guest-${use.state}`, { node: use.node })}
+    </StateText>
+  );
+}

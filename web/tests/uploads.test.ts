@@ -1,0 +1,158 @@
+// The browser reaches the daemon over a link that the tests slow down. See tests/web/test_content.py.
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
+import type { Page } from 'playwright-core';
+import type { UnfinishedUpload } from '../src/api/types';
+import { setting } from './control';
+import { checkThemes, control, expect, test } from './harness';
+import { press, type } from './keyboard';
+import { button, field, gone, row, see } from './locate';
+
+const MIB = 1 << 20;
+const makeFile = (name: string, mebibytes: number) => control<string>('make_file', name, mebibytes);
+const sha256 = (file: string) => createHash('sha256').update(readFileSync(file)).digest('hex');
+const unfinished = (storage = 'fast') =>
+  control<UnfinishedUpload[]>('api', 'GET', `/nodes/n1/storage/${storage}/uploads`);
+const arrived = (mebibytes: number, storage?: string) =>
+  expect.poll(async () => (await unfinished(storage))[0]?.offset ?? 0).toBeGreaterThan(mebibytes * MIB);
+const pick = (page: Page, file: string) => page.getByLabel('File', { exact: true }).setInputFiles(file);
+const submit = (page: Page) => press(page.getByRole('dialog').locator('[type=submit]'));
+
+async function begin(page: Page, file: string, storage = 'fast') {
+  await page.goto(`/storage/${storage}/iso`);
+  await press(button(page, 'Upload'));
+  await pick(page, file);
+}
+
+test('a file that does not fit is refused before its first byte', async ({ page }) => {
+  await begin(page, await makeFile('large.iso', 14), 'tiny');
+  await submit(page);
+  await see(page, 'tiny is 4 MiB short');
+  expect(await unfinished('tiny')).toEqual([]);
+  await pick(page, await makeFile('驱动.iso', 1));
+  await gone(page.getByText('MiB short'));
+  await see(page, 'Use only A to Z');
+  await checkThemes(page, 'upload');
+  await type(field(page, 'Name'), 'drivers.iso');
+  await type(field(page, 'Checksum'), `${'0'.repeat(32)}\n`);
+  await see(page, 'checksum mismatch');
+  expect(await control('pvesm', 'list', 'tiny')).not.toContain('drivers');
+});
+
+test('an upload resumes after the storage has filled up', async ({ page }) => {
+  await begin(page, await makeFile('tight.iso', 9), 'tiny');
+  await control('link', 8, 0);
+  await submit(page);
+  await arrived(0, 'tiny');
+  await control('fill', 'tiny/filler', 2);
+  await control('link', 1000, 0);
+  await see(page, /Stopped at .*space/i);
+  await control('unlink', 'tiny/filler');
+  await press(button(page, 'Resume'));
+  await row(page, 'tight.iso').waitFor();
+});
+
+test('an upload survives a reload and a killed daemon', async ({ page }) => {
+  const file = await makeFile('os.iso', 100);
+  await begin(page, file);
+  await field(page, 'Checksum').fill(`${sha256(file)}  os.iso`);
+  await control('link', 40, 0);
+  await submit(page);
+  await see(page, /MiB\/s, .* left/);
+  await see(page.getByRole('contentinfo'), '1 running');
+  await arrived(17);
+  page.once('dialog', (question) => void question.accept());
+  await page.reload();
+  await see(page, 'os.iso is unfinished');
+  await checkThemes(page, 'unfinished');
+  await press(button(page, 'Resume…'));
+  await pick(page, await makeFile('other.iso', 1));
+  await submit(page);
+  await see(page, 'not the file that was begun');
+  await pick(page, file);
+  const [rest] = await Promise.all([page.waitForRequest(/partial-rest/), submit(page)]);
+  expect(rest.url()).toMatch(new RegExp(`checksum=${sha256(file)}.*offset=\\d{8}`));
+  await arrived(40);
+  await control('restart');
+  await control('link', 1000, 0);
+  await row(page, 'os.iso').waitFor();
+  expect(await control('is_stored', file, 'os.iso')).toBe(true);
+});
+
+test('a cancelled upload leaves nothing, and one that was left is removed', async ({ page }) => {
+  await begin(page, await makeFile('unwanted.iso', 100));
+  await control('link', 16, 0);
+  await submit(page);
+  await arrived(1);
+  await press(button(page, 'Cancel'));
+  await expect.poll(() => unfinished()).toEqual([]);
+  await control('link', 1000, 0);
+  await control(
+    'api',
+    'PUT',
+    '/nodes/n1/storage/fast/partial?content=iso&filename=left.iso&key=k&offset=0&size=9',
+  );
+  await page.reload();
+  await press(button(page, 'Remove…'));
+  await submit(page);
+  await expect.poll(() => unfinished()).toEqual([]);
+});
+
+test('the node fetches a URL', async ({ page }) => {
+  const file = await makeFile('net.iso', 2);
+  await page.goto('/storage/fast');
+  await press(button(page, 'Upload'));
+  await press(button(page, 'From a URL'));
+  await field(page, 'Checksum').fill(sha256(file));
+  await type(field(page, 'URL'), `${await control<string>('serve_files')}/net.iso?mirror=a/b\n`);
+  await row(page, 'net.iso').waitFor();
+  expect(await control('is_stored', file, 'net.iso')).toBe(true);
+});
+
+async function secondsOfCurl(page: Page, file: string) {
+  const [cookie] = await page.context().cookies();
+  const { stdout } = await promisify(execFile)('curl', [
+    ...'-skf --noproxy * -o /dev/null -w %{time_total} -F content=iso -F sync=1'.split(' '),
+    ...['-b', `PVEAuthCookie=${cookie?.value}`, '-F', `filename=@${file}`],
+    `${setting('URL')}/api2/json/nodes/n1/storage/fast/upload`,
+  ]);
+  return Number(stdout);
+}
+
+/** From the first request after the click until the file is a volume. */
+async function secondsOfPage(page: Page, file: string) {
+  await begin(page, file);
+  const [first, last] = await Promise.all([
+    page.waitForRequest(/partial\?/),
+    page.waitForResponse(/partial-rest/),
+    submit(page),
+  ]);
+  await gone(page.getByRole('list', { name: 'Upload' }));
+  expect(last.ok()).toBe(true);
+  const { startTime, responseStart } = last.request().timing();
+  return (startTime + responseStart - first.timing().startTime) / 1000;
+}
+
+/** For 1000, Chromium needs a processor of its own. A file of as many MiB takes 8 s. */
+const MEGABITS = Number(process.env.STORAGED_WEB_MEGABITS ?? 200);
+
+for (const roundTrip of [0, 40]) {
+  test(`it has 0.8 times the speed of curl, with ${MEGABITS} Mbit/s and a round trip of ${roundTrip} ms`, async ({
+    page,
+  }) => {
+    const file = await makeFile('speed.iso', MEGABITS);
+    await control('link', MEGABITS, roundTrip);
+    let ratio = 0;
+    // Other work on the machine can spoil a try.
+    for (let tries = 0; tries < 3 && ratio < 0.8; tries++) {
+      const [curl, browser] = [await secondsOfCurl(page, file), await secondsOfPage(page, file)];
+      console.log(
+        `curl ${Math.round(MEGABITS / curl)} MiB/s, the page ${Math.round(MEGABITS / browser)} MiB/s`,
+      );
+      ratio = curl / browser;
+    }
+    expect(ratio).toBeGreaterThanOrEqual(0.8);
+  });
+}
