@@ -33,9 +33,17 @@ static unsigned long long start_of(long pid)
         return start;
 }
 
+/* Only at the start of a tag: see UNFINISHED_FOR_OLD_TAG. */
+static const char *find_tag(const VgLv *lv)
+{
+        const char *later = strstr(lv->tags, "," TAG);
+
+        return str_skip(lv->tags, TAG) ? lv->tags : later ? later + 1 : NULL;
+}
+
 bool unfinished_is(const VgLv *lv)
 {
-        return strstr(lv->tags, TAG) && !str_skip(lv->name, "del-"); /* saferemove keeps the tags when it renames */
+        return find_tag(lv) && !str_skip(lv->name, "del-"); /* saferemove keeps the tags when it renames */
 }
 
 void unfinished_tag(const Lvm *l, char ret[static UNFINISHED_TAG_MAX])
@@ -78,14 +86,14 @@ int unfinished_begin(Lvm *l, const char *name, struct storaged_error *err)
 
 void unfinished_tag_of(const VgLv *lv, char ret[static UNFINISHED_TAG_MAX])
 {
-        const char *p = strstr(lv->tags, TAG);
+        const char *p = find_tag(lv);
 
         (void) snprintf(ret, UNFINISHED_TAG_MAX, "%.*s", p ? (int) strcspn(p, ",") : 0, p ? p : "");
 }
 
 bool unfinished_is_left(const Lvm *l, const VgLv *lv)
 {
-        const char *p = strstr(lv->tags, TAG);
+        const char *p = find_tag(lv);
         size_t n = strlen(l->host->node);
         unsigned long long start;
         char *end;

@@ -5,6 +5,8 @@
 
 #define UNFINISHED_TAG_MAX 192
 #define UNFINISHED_FREE_TAG "storaged-freeing" /* its snapshots go first, so unfinished_clean() leaves it */
+/* Releases up to 0.2.0 take an LV with this tag for another node's unfinished one: they neither use nor remove it. */
+#define UNFINISHED_FOR_OLD_TAG "before-0.3:storaged-unfinished/"
 
 bool unfinished_is(const VgLv *lv);
 /* Whether a dead process of this node has left it. */

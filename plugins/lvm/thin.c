@@ -10,6 +10,9 @@
 #include "lvm/places.h"
 #include "wire/json.h"
 
+/* Against nodes that would not grow the LV: LVM activates it only with -K, which Proxmox VE's own code does not pass.
+ */
+#define GUARD "--setactivationskip y -K --addtag " UNFINISHED_FOR_OLD_TAG
 #define CHECK_LEAKS 3 /* exit status of qemu-img check: clusters are lost, as after a crash, but no data is */
 
 int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, uint64_t room,
@@ -19,8 +22,8 @@ int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const cha
 
         unfinished_tag(l, tag);
         return lvm_create(l, name, vmid, MIN(lvm_round_up(l, room), lvm_qcow2_bytes(bytes)), err,
-                          "--addtag %s --addtag " THIN_TAG " --addtag " LVM_SIZE_TAG "%" PRIu64
-                          " --addtag " LVM_CHAIN_TAG "%s",
+                          GUARD " --addtag %s --addtag " THIN_TAG " --addtag " LVM_SIZE_TAG "%" PRIu64
+                                " --addtag " LVM_CHAIN_TAG "%s",
                           tag, bytes, image_of);
 }
 
