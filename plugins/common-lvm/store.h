@@ -135,5 +135,5 @@ int lvm_import_name(Lvm *l, const struct storaged_import_spec *spec, STORAGED_VO
                     char ret[static LVM_NAME_MAX], STORAGED_ERR);
 /* Sends what a guest sees of an active LV, whose format is "raw" or "qcow2". */
 int lvm_export_data(Lvm *l, const char *name, const char *format, int fd, STORAGED_ERR);
-/* Fills a new, active LV; one of qcow2 has its empty image already. */
-int lvm_import_data(Lvm *l, const char *name, const char *format, struct storaged_stream *s, STORAGED_ERR);
+/* Fills a new, active LV with raw data. */
+int lvm_import_data(Lvm *l, const char *name, struct storaged_stream *s, STORAGED_ERR);

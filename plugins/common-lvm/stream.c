@@ -93,14 +93,14 @@ int lvm_import_begin(Lvm *l, const struct storaged_import_spec *spec, STORAGED_V
         return r;
 }
 
-int lvm_import_data(Lvm *l, const char *name, const char *format, struct storaged_stream *s, struct storaged_error *err)
+int lvm_import_data(Lvm *l, const char *name, struct storaged_stream *s, struct storaged_error *err)
 {
         AUTO(lv_disk_close) LvDisk d;
-        int r = lv_disk_open(&d, l, name, format, O_WRONLY, err);
+        int r = lv_disk_open(&d, l, name, "raw", O_WRONLY, err);
 
-        if (d.disk.image || l->skips_zeroes)
+        if (l->skips_zeroes)
                 d.disk.flags = STORAGED_DISK_ZEROED;
         if (r == 0)
                 r = l->host->stream_receive(l->host->handle, s, &d.disk, err);
-        return r < 0 ? r : (d.disk.image ? stream_need_sectors : stream_need_all)(s, err);
+        return r < 0 ? r : stream_need_all(s, err);
 }

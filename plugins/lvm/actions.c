@@ -29,6 +29,8 @@
 #include "lvm/host-lvm.h"
 #include "lvm/lock-daemons.h"
 #include "lvm/locks.h"
+#include "lvm/room.h"
+#include "lvm/thin.h"
 
 /* Enough for more than 10000 volumes: each needs about 700 bytes, and there are always two copies. */
 #define METADATA_SIZE "16m"
@@ -373,6 +375,9 @@ static int sharing(Act *a)
                 json_object_object_add(a->answer, "id", json_object_new_string(v.uuid));
                 if (vg_is_shared(&v))
                         json_object_object_add(a->answer, "locking", json_object_new_string(v.lock_type));
+                for (size_t i = 0; i < v.n_lvs; i++)
+                        if (thin_is(&v.lvs[i]))
+                                json_object_object_add(a->answer, "thin", json_object_new_int(1));
                 if (vg_is_shared(&v) && !h.uses_lockd)
                         json_object_object_add(a->answer, "host-problem",
                                                json_object_new_string("LVM's configuration lacks use_lvmlockd = 1"));
@@ -412,6 +417,16 @@ static int list_thin(Act *a)
 static int measure_thin(Act *a)
 {
         return grow_measure(a->l, arg(a, "volume"), &a->answer, a->err);
+}
+
+static int lend_thin(Act *a)
+{
+        return room_lend(a->l, a->args, &a->answer, a->err);
+}
+
+static int trim_thin(Act *a)
+{
+        return room_trim(a->l, a->args, a->err);
 }
 
 static int grow_thin(Act *a)
@@ -564,6 +579,8 @@ static const struct {
         { "reap", reap },
         { "thin-list", list_thin },
         { "thin-measure", measure_thin },
+        { "thin-lend", lend_thin },
+        { "thin-trim", trim_thin },
         { "thin-grow", grow_thin },
 };
 
@@ -593,6 +610,8 @@ const struct storaged_action lvm_actions[] = {
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },
         { "thin-list", "List the thin disks that are active on this node.", STORAGE | READ, p_none },
         { "thin-measure", "Show where the image of an active thin disk ends.", STORAGE | READ, p_volume },
+        { "thin-lend", "Extend a thin disk for a program that can't wait for room.", STORAGE, p_volume },
+        { "thin-trim", "Reduce it again afterwards.", STORAGE, room_trim_params },
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
         GROUP_ACTIONS,
         FENCING_ACTIONS,

@@ -21,6 +21,7 @@
 #include "lvm/chain.h"
 #include "lvm/fencing.h"
 #include "lvm/lost.h"
+#include "lvm/room.h"
 #include "lvm/space.h"
 #include "lvm/template.h"
 #include "lvm/thin.h"
@@ -420,6 +421,7 @@ static struct storaged_plugin lvm_plugin = {
         .rename = lvm_rename,
         .export_stream = lvm_export_stream,
         .import_stream = lvm_import_stream,
+        .use_disk = lvm_use_disk,
         .actions = lvm_actions,
         .act = lvm_act,
         .capabilities = LVM_CAPABILITIES " CAP_SYS_RAWIO", /* for reservations */

@@ -10,11 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common-lvm/unfinished.h"
 #include "lvm/chain.h"
 #include "lvm/links.h"
-#include "common-lvm/unfinished.h"
+#include "lvm/room.h"
 #include "lvm/space.h"
 #include "lvm/template.h"
+#include "lvm/thin.h"
 
 /* --- export */
 
@@ -110,6 +112,22 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
 
 /* --- import */
 
+typedef struct Import {
+        const struct storaged_host *host;
+        struct storaged_stream *stream;
+        struct storaged_error *err;
+} Import;
+
+static int receive_image(void *userdata, const struct storaged_disk *disk)
+{
+        const Import *i = userdata;
+        struct storaged_disk empty = *disk;
+
+        empty.flags = STORAGED_DISK_ZEROED;
+        return i->host->stream_receive(i->host->handle, i->stream, &empty, i->err)
+                       ?: stream_need_sectors(i->stream, i->err);
+}
+
 static int import_qcow2(Lvm *l, const char *name, struct storaged_stream *s, struct storaged_error *err)
 {
         char path[PATH_MAX], bytes[32];
@@ -121,7 +139,7 @@ static int import_qcow2(Lvm *l, const char *name, struct storaged_stream *s, str
                          (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", "-o",
                                                  "cluster_size=128k,extended_l2=on", path, bytes, NULL },
                          "make", name, err);
-        return r < 0 ? r : lvm_import_data(l, name, "qcow2", s, err);
+        return r < 0 ? r : room_write(l, name, receive_image, &(Import) { l->host, s, err }, err);
 }
 
 /* Refresh the state: another node may have changed the group while we waited for the lock. */
@@ -134,7 +152,9 @@ static int make_target(Lvm *l, const struct storaged_import_spec *spec, STORAGED
                 r = lvm_import_name(l, spec, vol, format, name, err);
         if (r == 0)
                 r = space_may_promise(l, name, bytes, err);
-        if (r == 0)
+        if (r == 0 && l->is_thin && format == STORAGED_FORMAT_QCOW2)
+                r = thin_make(l, name, vol->vmid, (bytes + 511) / 512 * 512, name, 2 * l->thin_step, err);
+        else if (r == 0)
                 r = unfinished_make(l, name, vol->vmid, bytes, format == STORAGED_FORMAT_QCOW2 ? name : NULL, err);
         vg_forget(&l->state);
         lvm_unlock(l);
@@ -175,7 +195,7 @@ int lvm_import_stream(void *self, const struct storaged_import_spec *spec, STORA
                 return r;
         r = lvm_fault(l, "import.created", err);
         if (r == 0)
-                r = is_qcow2 ? import_qcow2(l, name, &s, err) : lvm_import_data(l, name, "raw", &s, err);
+                r = is_qcow2 ? import_qcow2(l, name, &s, err) : lvm_import_data(l, name, &s, err);
         if (r == 0)
                 r = lvm_fault(l, "import.written", err);
         r = end_import(l, name, r, err);

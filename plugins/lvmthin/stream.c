@@ -38,7 +38,7 @@ static int write_volume(Lvm *l, const char *name, struct storaged_stream *s, str
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "activate a new volume", err, "lvchange -y -ay -K %s/%s", l->vg, name);
         if (r == 0)
-                r = lvm_import_data(l, name, "raw", s, err);
+                r = lvm_import_data(l, name, s, err);
         if (r == 0)
                 r = lvm_fault(l, "import.written", err);
         if (r == 0)

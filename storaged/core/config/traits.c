@@ -3,6 +3,11 @@
 #include "core/config/traits.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#define QCOW2_TABLES_PART 7000 /* of its size, with clusters of 128 KiB and subclusters */
+#define THIN_STEP_MIB 1024     /* the default of the property */
 
 static const struct storaged_traits no_traits;
 static const struct storaged_traits directory_traits = { .location = "{path}" };
@@ -46,6 +51,16 @@ const char *storage_get_server(const StorageConfig *s)
 bool storage_is_thin(const StorageConfig *s)
 {
         return storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY) && str_eq(storage_config_get(s, "thin"), "1");
+}
+
+uint64_t storage_get_thin_step(const StorageConfig *s)
+{
+        return (strtoull(storage_config_get(s, "thin-step") ?: "", NULL, 10) ?: THIN_STEP_MIB) << 20;
+}
+
+uint64_t storage_count_thin(const StorageConfig *s, uint64_t size, uint64_t data, uint64_t n_layers)
+{
+        return MIN(data + (n_layers + 1) * storage_get_thin_step(s), n_layers * size) + size / QCOW2_TABLES_PART;
 }
 
 bool storage_has_chains(const StorageConfig *s)

@@ -24,6 +24,10 @@ const char *storage_get_volume_group(const StorageConfig *s);
 const char *storage_get_server(const StorageConfig *s);
 /* Whether its new qcow2 volumes are thin disks (core/thin/thin.h). */
 bool storage_is_thin(const StorageConfig *s);
+/* The least by which they grow, in bytes. */
+uint64_t storage_get_thin_step(const StorageConfig *s);
+/* What a thin disk of that size takes there: its data, its tables, and the free room of its layers. */
+uint64_t storage_count_thin(const StorageConfig *s, uint64_t size, uint64_t data, uint64_t n_layers);
 /* Whether the snapshots of its qcow2 volumes are a chain of volumes. */
 bool storage_has_chains(const StorageConfig *s);
 /* False if its type needs chains for snapshots, and they are not enabled. */

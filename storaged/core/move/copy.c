@@ -207,12 +207,16 @@ static json_object *describe_target(const Job *j, const MoveDisk *d, bool is_fir
         return TEXTS("path", d->to_path, "format", format, "contains", contains);
 }
 
-/* Spares a QEMU between the worker and the storage's library. But only QEMU frees what has become zero. */
+/*
+ * Spares a QEMU between the worker and the storage's library. But only QEMU frees what has become zero.
+ * A thin disk needs its plugin to grow.
+ */
 static void offer_volume(const MoveDisk *d, Pass *p, bool is_written)
 {
         const char *contains = json_get_string(json_get(p->args, "target"), "contains");
 
-        if (!path_is_local(d->to_path) && str_eq(d->plan.format, "raw") && (!is_written || str_eq(contains, "zeroes")))
+        if (path_is_local(d->to_path) ? is_written && d->plan.thin_step > 0
+                                      : str_eq(d->plan.format, "raw") && (!is_written || str_eq(contains, "zeroes")))
                 p->args = move_with(p->args, "volume", json_object_new_string(strchr(d->to, ':') + 1));
 }
 
@@ -292,6 +296,8 @@ int copy_prepare_mirror(Job *j, Move *m, MoveDisk *d, struct storaged_error *err
                 r = clear_tail(j, m, d, err);
         if (r >= 0)
                 r = copy_snapshots(j, m, d, err);
+        if (r >= 0)
+                r = room_need(j, d, 2 * d->plan.thin_step, err);
         return r < 0 ? r : copy_attributes(j, m, d, err);
 }
 

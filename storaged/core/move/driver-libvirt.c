@@ -2,7 +2,12 @@
 /*
  * Moves disks with libvirt's block copy. libvirt has no pending point, so the guest is paused from before the pivot
  * until its definition and the journal name the target. In between, both copies are equal, so a crash loses nothing.
+ *
+ * libvirt's copy fails at the end of a thin target instead of waiting, so we keep room ahead of it. If it gets there
+ * all the same, it begins again with twice as much.
  */
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "base/fault.h"
 #include "core/guest/agent.h"
@@ -13,6 +18,7 @@
 #include "wire/guestconf.h"
 
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
+#define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
 #define END_RETRY_USEC (100 * USEC_PER_MSEC)
 
 /* What libvirt says about a guest. Zeroed: the domain no longer exists. */
@@ -78,14 +84,66 @@ static json_object *our_copy(const Domain *domain, const MoveDisk *d)
         return drive && guestconf_disk_is(drive->mirror, d->to) ? drive->mirror : NULL;
 }
 
+/* `end`: of the target's image. */
+static int keep_room(Job *j, MoveDisk *d, uint64_t end, struct storaged_error *err)
+{
+        uint64_t ahead = MAX(2 * d->plan.thin_step, 2 * IN_FLIGHT_BYTES) << d->n_restarts;
+
+        if (d->plan.thin_step == 0 || end + ahead <= d->room)
+                return 0;
+        return move_check_fault(fault_point("move.extending"), err) ?: room_need(j, d, end + ahead + ahead / 2, err);
+}
+
+/* The copy is known to run within its present room. */
+static void note_room(MoveDisk *d)
+{
+        d->tight_room = d->is_full_size ? 0 : d->room;
+}
+
+static int start_copy(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        note_room(d);
+        return act(j, d, "copy", m->disks[0]->notes.speed, err);
+}
+
 static int start(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
-        return act_on_all(j, m, "copy", speed, err);
+        int r = 0;
+
+        m->disks[0]->notes.speed = speed;
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = keep_room(j, d, d->plan.thin_data, err);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = start_copy(j, m, d, err);
+        return r;
 }
 
 static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
-        return act_on_all(j, m, "speed", speed, err);
+        int r;
+
+        m->disks[0]->notes.speed = speed;
+        r = act_on_all(j, m, "speed", speed, err);
+        return r == -EIO && m->state == MOVE_COPYING && m->disks[0]->plan.thin_step > 0 ? 0 : r; /* see the next poll */
+}
+
+/* libvirt does not say why a copy has ended. */
+static int restart_if_full(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        uint64_t end = 0;
+        int r = d->plan.thin_step > 0 ? room_read_end(j, d, &end, err) : 0;
+
+        if (r < 0)
+                return r;
+        if (d->tight_room == 0 || end + IN_FLIGHT_BYTES < d->tight_room)
+                return error_set(err, -EIO,
+                                 "guest %s: libvirt's copy to '%s' failed or was cancelled: check that both "
+                                 "storages work and that the target has room",
+                                 d->source.use.guest.id, d->to);
+        job_log(j, "libvirt's copy has filled '%s', and begins again with more room", d->to);
+        d->n_restarts++;
+        r = keep_room(j, d, end, err);
+        return r < 0 ? r : start_copy(j, m, d, err);
 }
 
 static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_error *err)
@@ -101,11 +159,14 @@ static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_err
                         return r;
                 if (!domain.guest.is_running)
                         return error_set(err, -ESRCH, "guest %s: it is no longer running", id);
-                if (!our_copy(&domain, d))
-                        return error_set(err, -EIO,
-                                         "guest %s: libvirt's copy to '%s' failed or was cancelled: check that both "
-                                         "storages work and that the target has room",
-                                         id, d->to);
+                if (our_copy(&domain, d)) {
+                        note_room(d);
+                        r = keep_room(j, d, json_get_uint(domain.json, "copy-end", 0), err);
+                } else {
+                        r = restart_if_full(j, m, d, err);
+                }
+                if (r < 0)
+                        return r;
                 progress.done += json_get_uint(domain.json, "done", 0);
                 progress.total += json_get_uint(domain.json, "total", 0);
                 progress.n_writes += json_get_uint(domain.json, "writes", 0);

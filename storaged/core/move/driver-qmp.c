@@ -239,7 +239,8 @@ static int start_disk(Session *s, MoveDisk *d, const char *driver, const DiskGra
         args = TEXTS("job-id", NAME(d), "device", d->source.use.disk.node_name, "sync", choose_sync(d, source),
                      "replaces", str_eq(source->replaced, d->source.use.disk.node_name) ? NULL : source->replaced,
                      "target", name ?: NAME(d), "node-name", name ? NAME(d) : NULL, "format",
-                     json_get_string(target, "driver"), "mode", name ? "existing" : NULL);
+                     json_get_string(target, "driver"), "mode", name ? "existing" : NULL, "on-target-error",
+                     d->plan.thin_step ? "enospc" : NULL);
         args = move_with(args, "speed", json_object_new_uint64(d->skips_first_pass ? 0 : speed));
         args = move_with(args, "buf-size", json_object_new_uint64(buffer));
         args = move_with(args, "auto-finalize", json_object_new_boolean(false));
@@ -290,6 +291,17 @@ static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err
         return r;
 }
 
+/* A job whose thin target is full pauses, and repeats the write when it is resumed. The guest notices nothing. */
+static int feed_job(Session *s, MoveDisk *d)
+{
+        AUTO_JSON *jobs = NULL;
+        int r = query(s, "query-block-jobs", &jobs);
+
+        if (r < 0 || !str_eq(json_get_string(json_find_row(jobs, "device", NAME(d)), "io-status"), "nospace"))
+                return r;
+        return room_add(s->job, d, s->err) ?: execute(s, "job-resume", TEXTS("id", NAME(d)), NULL);
+}
+
 /* How many jobs have this status; an error if one has ended. */
 static int count_jobs(Session *s, const char *wanted)
 {
@@ -304,6 +316,8 @@ static int count_jobs(Session *s, const char *wanted)
                         return error_set(s->err, -EIO, "the mirror of '%s' to '%s' failed: %s", d->from, d->to,
                                          why ? why : "it was cancelled in QEMU");
                 n += str_eq(status, wanted);
+                if (d->plan.thin_step > 0 && (str_eq(status, "paused") || str_eq(status, "standby")))
+                        r = feed_job(s, d);
         }
         return r < 0 ? r : n;
 }
@@ -399,6 +413,22 @@ static int wait_for_all(Session *s, const char *status)
         }
 }
 
+/* QEMU refuses a job that has just filled its thin target. */
+static int complete_job(Session *s, MoveDisk *d)
+{
+        for (uint64_t begun = now_usec();;) {
+                int r = execute(s, "job-complete", TEXTS("id", NAME(d)), NULL);
+
+                if (r != -EREMOTEIO || d->plan.thin_step == 0)
+                        return r;
+                r = count_jobs(s, "pending");
+                if (r >= 0)
+                        r = linger(s, begun);
+                if (r < 0)
+                        return r;
+        }
+}
+
 static int commit(Session *s)
 {
         const Move *m = s->move;
@@ -446,8 +476,8 @@ static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
                 r = pause_guest(&s, false);
         if (r >= 0) /* pausing puts the jobs on standby for a moment */
                 r = wait_for_all(&s, "ready");
-        for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                r = execute(&s, "job-complete", TEXTS("id", NAME(m->disks[i])), NULL);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = complete_job(&s, d);
         if (r >= 0)
                 r = wait_for_all(&s, "pending");
         if (r >= 0)

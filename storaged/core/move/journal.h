@@ -61,6 +61,10 @@ typedef struct MoveDisk {
         uint64_t share;        /* of the progress */
         bool skips_first_pass; /* we copy the data between a driver's `start` and `resume`; the mirror only changes */
         bool is_deleted;       /* the source */
+        uint64_t room;         /* the size of a thin target's device */
+        bool is_full_size;     /* that can't grow any more */
+        uint64_t tight_room;   /* the room that a copy may have run out of since it was last seen; 0: none */
+        unsigned n_restarts;   /* of a copy that has run out of room */
 } MoveDisk;
 
 /* The progress of a whole request, in bytes of its volumes. The total is known before the first one is copied. */

@@ -6,6 +6,7 @@
 
 #include "base/fault.h"
 #include "core/move/pace.h"
+#include "core/thin/thin.h"
 #include "wire/traits.h"
 
 #define POLL_USEC (100 * USEC_PER_MSEC)

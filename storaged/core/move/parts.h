@@ -78,6 +78,14 @@ int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Creates the target of a volume that nobody writes to, fills it and verifies it. */
 int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 
+/* --- room.c */
+/* Makes the device of a thin target at least that large, or full-size. */
+int room_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err);
+/* Adds a step to one that is full. */
+int room_add(Job *j, MoveDisk *d, struct storaged_error *err);
+/* Where its image ends, if QEMU has closed it. */
+int room_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_error *err);
+
 /* --- mirror.c */
 /* Copies and switches the disks of a running guest. */
 int mirror_run(Job *j, Move *m, struct storaged_error *err);

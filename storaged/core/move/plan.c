@@ -37,7 +37,8 @@ typedef struct Plan {
         const char *format, *stream;
         const char *loss; /* why its snapshots can't go along */
         bool is_linked;
-        uint64_t needed;
+        bool is_rootdir;
+        uint64_t needed, thin_step, thin_data;
         enum move_obstacle obstacle;
         const char *remedy, *node;
         struct storaged_error why;
@@ -104,13 +105,18 @@ static bool check_backing(Plan *p)
         return true;
 }
 
+static bool refuse_same_storage(Plan *p)
+{
+        return refuse(p, OBSTACLE_SAME_STORAGE, "choose another storage", "it is on storage '%s' already", p->from->id);
+}
+
 static bool check_storage(Plan *p)
 {
         const char *id = p->target->id;
         uint32_t content = p->source->name.content;
 
-        if (str_eq(id, p->from->id))
-                return refuse(p, OBSTACLE_SAME_STORAGE, "choose another storage", "it is on storage '%s' already", id);
+        if (str_eq(id, p->from->id) && !p->stat->is_thin && !storage_is_thin(p->from))
+                return refuse_same_storage(p);
         if (p->target->unusable)
                 return refuse(p, OBSTACLE_UNUSABLE, "see `pvesm status`", "%s", p->target->unusable);
         assert(p->to);
@@ -119,6 +125,7 @@ static bool check_storage(Plan *p)
                                           !(p->from->contents & STORAGED_CONTENT_IMAGES)
                                   ? STORAGED_CONTENT_ROOTDIR
                                   : STORAGED_CONTENT_IMAGES;
+        p->is_rootdir = content == STORAGED_CONTENT_ROOTDIR;
         if (!(p->to->contents & content))
                 return refuse(p, OBSTACLE_CONTENT, "allow it with `pvesm set --content`, or choose another storage",
                               "storage '%s' does not hold content '%s'", id, content_to_string(content));
@@ -137,6 +144,13 @@ static bool check_storage(Plan *p)
 static bool guest_accepts(const Plan *p, const char *format)
 {
         return !p->use->has_formats || (p->use->formats & format_from_string(format)) || str_eq(format, p->old_format);
+}
+
+static bool prefers_qcow2(const Plan *p)
+{
+        if (p->n_snapshots > 0)
+                return has_feature(p->to, "qcow2", STORAGED_FEATURE_SNAPSHOT);
+        return storage_is_thin(p->to) && !p->is_rootdir && !p->use->disk.is_shareable;
 }
 
 static bool choose_format(Plan *p)
@@ -158,8 +172,7 @@ static bool choose_format(Plan *p)
         p->format = wish ? wish : p->old_format;
         if (!is_disk)
                 p->stream = source_is_image(p->source) ? "tar+size" : "raw+size";
-        else if (!wish && p->n_snapshots > 0 && has_feature(p->to, "qcow2", STORAGED_FEATURE_SNAPSHOT) &&
-                 guest_accepts(p, "qcow2"))
+        else if (!wish && prefers_qcow2(p) && guest_accepts(p, "qcow2"))
                 p->format = "qcow2";
         else if (!wish && !has_format(p->to, p->format))
                 p->format = format_to_string(p->to->type->default_format);
@@ -184,6 +197,21 @@ static void choose_link(Plan *p)
                        (!p->spec->format || str_eq(p->spec->format, format));
         if (p->is_linked)
                 p->format = format;
+}
+
+/* Within one storage, a move only converts from or to a thin disk. */
+static bool choose_thin(Plan *p)
+{
+        if (storage_is_thin(p->to) && str_eq(p->format, "qcow2"))
+                p->thin_step = storage_get_thin_step(p->to);
+        if (!str_eq(p->to->id, p->from->id))
+                return true;
+        if (p->stat->is_thin == (p->thin_step > 0))
+                return refuse_same_storage(p);
+        if (p->is_running && p->use->guest.owner == GUEST_PVE && str_eq(p->format, p->old_format))
+                return refuse(p, OBSTACLE_IN_USE, "stop the guest",
+                              "Proxmox VE moves a disk within its storage only to another format");
+        return true;
 }
 
 /* QEMU accepts any name. A snapshot that is recreated has to follow stricter rules than one that is only read. */
@@ -276,12 +304,14 @@ static uint64_t count_data(const Plan *p)
 {
         uint64_t used = (p->stat->has_used ? p->stat->used : p->stat->size) + p->stat->chain_used;
 
+        if (p->stat->thin_used > 0)
+                used = p->stat->thin_used;
         if (!p->is_linked)
                 used += p->source->base_used;
         if (p->n_snapshots == 0 || p->loss)
                 return source_is_image(p->source) && p->stat->size > 0 ? MIN(used, p->stat->size) : used;
         /* A mirror shares data with the last snapshot only if it can copy just the top of a chain. */
-        return p->is_running && !p->stat->chain_used ? used + MIN(used, p->stat->size) : used;
+        return p->is_running && !p->stat->chain_used && !p->stat->is_thin ? used + MIN(used, p->stat->size) : used;
 }
 
 /* Whether the mirror allocates its target where it zeroes it. */
@@ -335,10 +365,28 @@ static void choose_shortcut(Plan *p)
                 p->stream = "raw+size";
 }
 
+/*
+ * Adds the tables and the free room of each layer. Returns whether the data is known: what a full-size logical volume
+ * takes says nothing about that, unless the mirror writes all its zeroes.
+ */
+static bool count_thin(Plan *p)
+{
+        uint64_t layers = p->loss ? 1 : 1 + p->n_snapshots, size = p->stat->size;
+        bool is_known = p->stat->is_thin ||
+                        (has_feature(p->from, p->old_format, STORAGED_FEATURE_SPARSEINIT)
+                                 ? p->stat->has_used
+                                 : p->is_running && !mirror_detects_zeroes(p) && str_eq(p->old_format, "raw"));
+
+        p->thin_data = (is_known ? p->needed : 0) + storage_count_thin(p->to, size, 0, 0);
+        p->needed = storage_count_thin(p->to, size, p->needed, layers);
+        return is_known;
+}
+
 /* If it is not known how much of a thin volume is used, the move is tried. */
 static bool check_space(Plan *p)
 {
-        bool is_thin = !source_is_image(p->source) || has_feature(p->to, p->format, STORAGED_FEATURE_SPARSEINIT);
+        bool is_thin = !source_is_image(p->source) || p->thin_step > 0 ||
+                       has_feature(p->to, p->format, STORAGED_FEATURE_SPARSEINIT);
         bool is_known =
                 !is_thin || p->stat->has_used || !has_feature(p->from, p->old_format, STORAGED_FEATURE_SPARSEINIT);
         uint64_t avail = p->target->avail;
@@ -351,6 +399,8 @@ static bool check_space(Plan *p)
                 p->needed = MAX(p->needed, p->stat->size);
                 is_known = true;
         }
+        if (p->thin_step > 0)
+                is_known = count_thin(p);
         if (is_known && p->needed > avail && p->target->is_active)
                 return refuse(p, OBSTACLE_SPACE, "free some space, or choose another storage",
                               "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free",
@@ -370,6 +420,8 @@ static void decide(Plan *p)
             !choose_format(p))
                 return;
         choose_link(p);
+        if (!choose_thin(p))
+                return;
         choose_snapshots(p);
         choose_shortcut(p);
         if (check_guest(p) && check_visible(p) && check_space(p) && p->loss && !p->spec->drop_snapshots)
@@ -418,6 +470,8 @@ int plan_decide(const PlanFacts *facts, MovePlan *ret)
                 .snapshots.is_referenced = p.loss && source->is_in_guest_snapshot,
                 .size = source->stat.size,
                 .needed = p.needed,
+                .thin_step = p.thin_step,
+                .thin_data = p.thin_data,
                 .avail = facts->to.avail,
         };
         for (size_t i = 0; i < p.n_snapshots; i++)
@@ -510,7 +564,7 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
         f.to = read_target(c, &f, status, &why);
         r = move_check_memory(plan_decide(&f, ret), err);
         /* These wait, so afterwards the facts must not be used. */
-        if (r >= 0 && ret->is_possible && f.from->type->naming == f.to.config->type->naming)
+        if (r >= 0 && ret->is_possible && f.from != f.to.config && f.from->type->naming == f.to.config->type->naming)
                 r = check_place(j, source, ret, err);
         return r < 0 || !ret->is_possible || source_is_image(source) ? r : check_name(j, source, ret, err);
 }

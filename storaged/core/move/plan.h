@@ -55,6 +55,10 @@ typedef struct MovePlan {
         enum clone_fate clone;
         SnapshotPlan snapshots;
         uint64_t size, needed, avail;
+
+        /* in memory */
+        uint64_t thin_step; /* 0: the copy is not a thin disk */
+        uint64_t thin_data; /* what its image is known to get */
 } MovePlan;
 
 /* A storage that it might move to. The texts are borrowed. */

@@ -24,6 +24,8 @@ typedef struct VolumeStat {
         uint64_t size, used;
         uint64_t file_size;  /* with its holes */
         uint64_t chain_used; /* by the files of its snapshots */
+        uint64_t thin_used;  /* by the data of a thin disk and its snapshots */
+        bool is_thin;
         int64_t ctime;
         bool has_size, has_used;
         bool is_protected, is_encrypted, has_data_file, has_inner_snapshots;

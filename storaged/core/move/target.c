@@ -79,13 +79,14 @@ int target_announce(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 /* Adds the other volumes that the disk's guest has on that storage. */
 static int list_siblings(Job *j, const MoveDisk *d, const char *storage, StrList *volids, struct storaged_error *err)
 {
+        bool is_in_the_way = str_eq(storage, d->plan.storage) && str_eq(d->plan.format, d->source.stat.format);
         AUTO_JSON *rows = NULL;
         int r = move_call(j, VOLUME_LIST, storage, with_vmid(json_object_new_object(), d), &rows, err);
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
                 const char *volid = json_get_string(json_get_row(rows, i), "volid");
 
-                if (!volid_is_same(volid, d->from))
+                if (!volid_is_same(volid, d->from) || is_in_the_way)
                         r = move_check_memory(strlist_adds(volids, volid), err);
         }
         return r;

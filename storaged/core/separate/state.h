@@ -14,6 +14,8 @@ typedef struct SeparateVolume {
         char *volid, *content, *format;
         char *base; /* it is a linked clone of this volume */
         uint64_t vmid, size, snapshots;
+        uint64_t data; /* only while planning: what it uses, or else its size */
+        bool is_thin;  /* likewise */
         enum { ACTION_STAY, ACTION_MOVE, ACTION_COPY } action;
         bool has_vmid;
         bool is_live;             /* a running guest has it open */

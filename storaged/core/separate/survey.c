@@ -172,7 +172,8 @@ static int count_snapshots(Job *j, const Survey *v, SeparateVolume *row, struct 
 /* g NULL: no guest of the node has it. */
 static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Guest *g, struct storaged_error *err)
 {
-        AUTO(separate_volume_deinit) SeparateVolume row = { .size = listed->size };
+        AUTO(separate_volume_deinit)
+        SeparateVolume row = { .size = listed->size, .data = listed->data, .is_thin = listed->is_thin };
         int r;
 
         if (str_set(&row.volid, listed->volid) < 0 || str_set(&row.content, listed->content) < 0 ||
@@ -228,6 +229,16 @@ static int check_leases(Core *c, void *data, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't read the leases of storage '%s': %s", v->storage, fs_strerror(r)) : 0;
 }
 
+static int read_listed(json_object *row, SeparateVolume *ret, struct storaged_error *err)
+{
+        json_object *space = json_get(row, "space");
+        int r = json_struct_read(listed_volume_fields, row, ret, err);
+
+        ret->is_thin = space;
+        ret->data = json_get_uint(space ?: row, "used", ret->size);
+        return r;
+}
+
 static int list_content(Job *j, Survey *v, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
@@ -236,7 +247,7 @@ static int list_content(Job *j, Survey *v, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
                 r = VEC_PUSH(&v->content, (SeparateVolume) { 0 }) < 0
                             ? error_oom(err)
-                            : json_struct_read(listed_volume_fields, json_get_row(rows, i), &v->content.items[i], err);
+                            : read_listed(json_get_row(rows, i), &v->content.items[i], err);
         return r;
 }
 

@@ -2,6 +2,7 @@
 /* The node's dedicated storage: a new one if the request has a type, else an existing one. */
 #include "core/config/config-file.h"
 #include "core/config/pairs.h"
+#include "core/config/traits.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun.h"
 #include "core/san/vg.h"
@@ -180,10 +181,29 @@ static int try_storage(Job *j, const SeparateRequest *request, SeparatePlan *pla
         return 0;
 }
 
+/* A disk that is thin, or becomes so, needs room only for its data, unless the target allocates all of it. */
+static uint64_t count_needed(const SeparatePlan *plan, const StorageConfig *target)
+{
+        const Feature *raw = target->type ? type_find_feature(target->type, "raw", false) : NULL;
+        bool is_sparse = raw && (raw->current & STORAGED_FEATURE_SPARSEINIT);
+        uint64_t bytes = 0;
+
+        VEC_EACH (v, &plan->volumes) {
+                if (v->action == ACTION_STAY)
+                        continue;
+                if (storage_is_thin(target) && str_eq(v->content, "images"))
+                        bytes += storage_count_thin(target, v->size, v->data, v->snapshots + 1);
+                else
+                        bytes += v->is_thin && is_sparse ? v->data : v->size;
+        }
+        return bytes;
+}
+
 int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(config_freep) Config *config = NULL;
         const StorageConfig *target;
+        uint64_t needed;
         int r;
 
         if (preview(job_get_core(j), request, &config, err) < 0) {
@@ -192,12 +212,13 @@ int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, stru
         }
         target = config_find(config, request->target.storage);
         check_definition(config, target, plan);
+        needed = count_needed(plan, target);
         r = str_set(&plan->type, target->type_name) < 0
                     ? error_oom(err)
                     : (request->target.wwid ? try_lun : try_storage)(j, request, plan, err);
-        if (plan->has_avail && plan->avail < plan->bytes)
+        if (plan->has_avail && plan->avail < needed)
                 finding_add(plan, FINDING_TARGET_FULL, "storage '%s' has %llu MiB free, and the volumes have %llu MiB",
-                            target->id, (unsigned long long) plan->avail >> 20, (unsigned long long) plan->bytes >> 20);
+                            target->id, (unsigned long long) plan->avail >> 20, (unsigned long long) needed >> 20);
         return r;
 }
 

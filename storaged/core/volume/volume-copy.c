@@ -12,7 +12,9 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "base/macro.h"
 #include "core/config/foreign.h"
+#include "core/config/guest-files.h"
 #include "core/config/traits.h"
 #include "core/job/job.h"
 #include "core/nodes/far-import.h"
@@ -140,6 +142,20 @@ static int derive_name(Copy *copy, const Type *from, const Type *to, struct stor
         return r < 0 ? error_set(err, r, "out of memory") : 0;
 }
 
+/* Containers need raw volumes, and so does saved memory. */
+static int make_name_thin(Copy *copy, const Core *c, json_object *row, struct storaged_error *err)
+{
+        AUTO(freep) char *name = TAKE(copy->target_volname);
+        char node[GUEST_NODE_MAX];
+        const char *kind = NULL;
+        int r = guests_find_node(&c->paths, GUESTS_GLANCE, (uint32_t) json_get_uint(row, "vmid", 0), c->node, node,
+                                 &kind);
+        bool is_disk = (r == -ENOENT || str_eq(kind, "qemu-server")) && !strstr(name, "-state-");
+
+        r = str_printf(&copy->target_volname, "%s%s", name, is_disk && !str_ends_with(name, ".qcow2") ? ".qcow2" : "");
+        return r < 0 ? error_oom(err) : 0;
+}
+
 /* As far as this node can tell: whether another node can use the target is decided there. */
 static const StorageConfig *find_target(const Copy *copy, Core *c, struct storaged_error *err)
 {
@@ -220,7 +236,9 @@ static int plan(Job *j, Copy *copy, json_object *row, struct storaged_error *err
                 r = pick_stream(copy, from->type, to->type, row, err);
         copy->is_local = !copy->node && storage_has_trait(to, STORAGED_TRAIT_HOST_STREAMS);
         if (r >= 0 && !copy->target_volname)
-                r = derive_name(copy, from->type, to->type, err);
+                r = derive_name(copy, from->type, to->type, err)
+                            ?: storage_is_thin(to) ? make_name_thin(copy, c, row, err)
+                                                   : 0;
         if (r >= 0)
                 job_log(j, "copy to '%s:%s'%s%s as %s", copy->target_storage, copy->target_volname,
                         copy->node ? " on node " : "", copy->node ? copy->node : "", copy->stream);

@@ -13,6 +13,7 @@
 #include "guest/lookup.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 
 DEFINE_CLEANUP(virConnect *, virConnectClose)
 
@@ -37,6 +38,36 @@ static int add_writes(const Call *c)
         return json_add_int(*c->ret, "writes", n_writes) ?: json_add_int(*c->ret, "write-ns", write_ns);
 }
 
+/* The highest byte written to the copy's device. libvirt lists it last among the images of its disk. */
+static int add_copy_end(const Call *c)
+{
+        virDomainStatsRecord **records = NULL;
+        unsigned long long end = 0;
+        int n = virDomainListGetStats((virDomain *[]) { c->domain, NULL }, VIR_DOMAIN_STATS_BLOCK, &records,
+                                      VIR_CONNECT_GET_ALL_DOMAINS_STATS_BACKING);
+        bool is_ours = false;
+
+        for (int i = 0; n > 0 && i < records[0]->nparams; i++) {
+                const virTypedParameter *p = &records[0]->params[i];
+
+                if (str_ends_with(p->field, ".name") && p->type == VIR_TYPED_PARAM_STRING)
+                        is_ours = str_eq(p->value.s, c->disk);
+                if (is_ours && str_ends_with(p->field, ".allocation"))
+                        end = p->value.ul;
+        }
+        virDomainStatsRecordListFree(records);
+        return json_add_uint(*c->ret, "copy-end", end);
+}
+
+/* The statistics make QEMU look at each file, which would stall the guest on a target that hangs. */
+static bool copies_to_image_on_device(json_object *guest, const char *key)
+{
+        json_object *disk = key ? json_find_row(json_get(guest, "disks"), "key", key) : NULL;
+        const char *path = json_get_string(json_get(disk, "mirror"), "path");
+
+        return path && path_is_device(path) && str_ends_with(path, ".qcow2");
+}
+
 static int op_describe(const Call *c, struct storaged_error *err)
 {
         virDomainBlockJobInfo job = { 0 };
@@ -49,6 +80,8 @@ static int op_describe(const Call *c, struct storaged_error *err)
         r = domain_describe(c->domain, c->places, c->ret, err);
         if (r >= 0 && job.end > 0)
                 r = add_writes(c);
+        if (r >= 0 && copies_to_image_on_device(*c->ret, c->disk))
+                r = add_copy_end(c);
         if (r >= 0)
                 r = json_add_uint(*c->ret, "done", job.cur);
         return r < 0 ? r : json_add_uint(*c->ret, "total", job.end);

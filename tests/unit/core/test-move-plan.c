@@ -14,6 +14,9 @@
 #define MIB (1 << 20)
 #define RAW "'row':{'format':'raw','size':104857600,'used':10485760}"
 #define QCOW2 "'row':{'format':'qcow2','size':104857600,'used':10485760}"
+#define THIN "'row':{'format':'qcow2','size':1099511627776,'used':8589934592,'space':{'used':10485760}}"
+#define CAN_BE_THIN \
+        ",{'name':'thin','type':'boolean'},{'name':'thin-step','type':'string'}],'traits':{'flags':['chain-only']}"
 #define MARK(members) ",'mark':{'volume':'v','from':'v','node':'n2','id':'1'," members "}"
 #define RUNS(owner, disk) "'use':{'id':'100','type':'qemu','running':true,'owner':'" owner "','disk':{" disk "}}"
 
@@ -42,8 +45,8 @@ static void add_type(const char *name, const char *naming, const char *features)
         AUTO_JSON *type = play_json("{'abi':1,'name':'%s','naming':'%s','sharing':'flag','contents':['images','iso'],"
                                     "'default-contents':['images'],'formats':['raw','qcow2'],'default-format':'raw',"
                                     "'operations':['alloc','rename','clone'],'features':[%s],"
-                                    "'properties':[{'name':'snapshot-as-volume-chain','type':'standard'}]}",
-                                    name, naming, features);
+                                    "'properties':[{'name':'snapshot-as-volume-chain','type':'standard'}%s}",
+                                    name, naming, features, str_eq(naming, "lvm") ? CAN_BE_THIN : "]");
 
         assert_int_equal(schema_add_plugin(play->core.schema, "/played.so", type, NULL), 0);
 }
@@ -59,7 +62,8 @@ static int setup(void **state)
                  "{'format':'raw','snap':[],'current':[]},{'format':'qcow2','snap':[],'current':['snapshot']}");
         play_storages(&play->core,
                       "files: from\n\nfiles: files\n\nfiles: isos\n\tcontent iso\n\nfiles: off\n\tdisable\n\n"
-                      "group: thick\n\ngroup: chains\n\tsnapshot-as-volume-chain 1\n");
+                      "group: thick\n\ngroup: chains\n\tsnapshot-as-volume-chain 1\n\n"
+                      "group: thin\n\tthin 1\n\tthin-step 16\n");
         spec = (MoveSpec) { 0 };
         avail_mib = 1000;
         return 0;
@@ -271,6 +275,42 @@ static void first_obstacle_of_the_target_is_reported(void **state)
         source_deinit(&source);
 }
 
+static void thin_disks_need_room_for_their_data(void **state)
+{
+#define ON(storage) "'volid':'" storage ":vm-100-disk-0',"
+#define LARGE "'row':{'format':'raw','size':2097152000,'used':2097152000}"
+        static const struct {
+                const char *storage, *wish, *volume, *code, *format;
+                int mib;
+        } cases[] = {
+                { "thin", NULL, RAW, "", "qcow2", 42 },
+                { "thin", "raw", RAW, "", "raw", 100 },
+                { "thin", NULL, RAW ",'use':{'id':'100','formats':['raw']}", "", "raw", 100 },
+                { "thin", NULL, RAW ",'use':{'id':'100','disk':{'shareable':true}}", "", "raw", 100 },
+                { "thin", NULL, LARGE, "space", "qcow2", 2000 },
+                { "thin", NULL, ON("thick") LARGE, "", "qcow2", 2000 },
+                { "thin", NULL, ON("thick") LARGE "," RUNS("libvirt", ""), "space", "qcow2", 2000 },
+                { "thin", NULL, ON("chains") THIN, "", "qcow2", 191 },
+                { "files", NULL, ON("thin") THIN, "", "qcow2", 10 },
+                { "thin", NULL, ON("thin") THIN, "same-storage", "qcow2", 0 },
+                { "thin", "raw", ON("thin") RAW, "same-storage", "raw", 0 },
+                { "thin", "raw", ON("thin") THIN, "space", "raw", 1 << 20 },
+                { "thin", NULL, ON("thin") QCOW2, "", "qcow2", 42 },
+                { "thin", NULL, ON("thin") QCOW2 "," RUNS("pve", ""), "in-use", "qcow2", 0 },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
+                json_object *row;
+
+                spec.format = cases[i].wish;
+                row = plan(cases[i].storage, cases[i].volume);
+                if (!str_eq(text(row, "code"), cases[i].code) || !str_eq(text(row, "format"), cases[i].format) ||
+                    json_get_int(row, "needed", 0) / MIB != cases[i].mib)
+                        fail_msg("case %zu: %s", i, json_text(row));
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -280,6 +320,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(snapshots_are_lost_only_on_request, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(thick_targets_need_the_whole_size_of_each_snapshot, setup,
                                                 play_teardown),
+                cmocka_unit_test_setup_teardown(thin_disks_need_room_for_their_data, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(space_depends_on_who_copies, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(stopped_clone_stays_linked_where_its_template_is, setup, play_teardown),
         };

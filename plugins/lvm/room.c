@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Our copy engine says before each write how much data the image will have. Other programs don't, so they borrow room
+ * for the worst case.
+ */
+#include "lvm/room.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+#include "lvm/thin.h"
+#include "wire/json.h"
+
+#define SEGMENTS 64 /* an extension adds this part of the LV or more, which bounds their number */
+
+/* --- the copy engine */
+
+typedef struct Target {
+        Lvm *l;
+        const char *name;
+        uint64_t start; /* the image's end before the copy, plus all tables that it can get */
+        uint64_t size;  /* that the LV was asked to have */
+} Target;
+
+static int make_room(void *self, uint64_t bytes, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Target *t = self;
+        uint64_t needed = t->start + bytes, ahead = MAX(t->l->thin_step, needed / SEGMENTS);
+        int r;
+
+        if (needed <= t->size)
+                return 0;
+        r = lvm_lock(t->l, &why) ?: lvm_fault(t->l, "room.locked", &why);
+        /* The data may still fit where a whole step does not. */
+        while (r == 0 && (r = thin_need(t->l, t->name, needed + ahead, &why)) == -ENOSPC && ahead > 0) {
+                ahead = ahead > t->l->state.extent ? ahead / 4 : 0;
+                r = 0;
+        }
+        lvm_unlock(t->l);
+        t->size = lvm_round_up(t->l, needed + ahead);
+        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
+}
+
+int room_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userdata, struct storaged_error *err)
+{
+        char path[PATH_MAX];
+        Target t = { .l = l, .name = name };
+        struct storaged_disk disk = {
+                .size = sizeof(disk), .name = path, .fd = -EBADF, .image = path, .format = "qcow2", .self = &t
+        };
+        int r = lvm_device_path(l, name, path, sizeof(path), err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
+        const VgLv *lv = r < 0 ? NULL : vg_find(&l->state, name);
+        uint64_t bytes = 0;
+
+        if (lv && thin_is(lv)) {
+                disk.make_room = make_room;
+                t.size = lv->bytes;
+                r = thin_end(l, name, &t.start, err) ?: lvm_qcow2_size(l, name, &bytes, err);
+                t.start += lvm_qcow2_bytes(bytes) - bytes;
+        }
+        return r < 0 ? r : fn(userdata, &disk);
+}
+
+int lvm_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata,
+                 struct storaged_error *err)
+{
+        if (!is_writable || !str_eq(vol->format, "qcow2"))
+                return error_set(err, -EOPNOTSUPP, "volume \"%s\" must be opened by its path", vol->name);
+        return room_write(self, vol->name, fn, userdata, err);
+}
+
+/* --- other programs */
+
+const struct storaged_property room_trim_params[] = {
+        { .name = "volume",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The volume's name." },
+        { .name = "paused-at",
+          .type = STORAGED_PROPERTY_INTEGER,
+          .max = INT64_MAX / 2,
+          .description = "Its guest is paused, and has written nothing beyond this byte of the logical volume." },
+        { 0 },
+};
+
+static int find_volume(Lvm *l, const struct storaged_config *args, struct storaged_volname *vol, const VgLv **ret,
+                       struct storaged_error *err)
+{
+        int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", vol, err);
+
+        r = r ?: vg_reload(&l->state, &l->cmd, l->vg, err);
+        return r ?: lvm_find(l, vol->name, ret, err);
+}
+
+int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        const VgLv *lv = NULL;
+        uint64_t limit, spare, size;
+        int r = find_volume(l, args, &vol, &lv, err);
+
+        if (r < 0)
+                return r;
+        limit = thin_limit(l, lv);
+        spare = l->state.free - MIN(l->state.free, thin_reserve(l));
+        /* The other half is for the job's further disks, and for guests. */
+        size = limit - lv->bytes <= spare ? limit : lv->bytes + spare / 2 / l->state.extent * l->state.extent;
+        r = lvm_before(l, "room.lend", err) ?: thin_need(l, vol.name, size, err);
+        if (r < 0)
+                return r;
+        *ret = json_object_new_object();
+        r = json_add_uint(*ret, "size", size) ?: json_add_uint(*ret, "limit", limit);
+        return r < 0 ? error_set(err, r, "out of memory") : 0;
+}
+
+/* It keeps the room of a new disk. Less than that again is not worth pausing a guest for. */
+static int trim(Lvm *l, const char *name, uint64_t size, const char *paused_at, struct storaged_error *err)
+{
+        uint64_t end = 0, spare = 2 * l->thin_step, written = strtoull(paused_at ?: "0", NULL, 10);
+        int r = thin_end(l, name, &end, err);
+
+        if (r < 0 || size < end + 2 * spare)
+                return r;
+        r = paused_at ? 0 : lvm_refuse_open(l, name, err);
+        return r < 0 ? r : thin_trim(l, name, MAX(written, end) - end + spare, err);
+}
+
+int room_trim(Lvm *l, const struct storaged_config *args, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        enum LvmHold hold = LVM_NOT_HELD;
+        const VgLv *lv = NULL;
+        int r = find_volume(l, args, &vol, &lv, err);
+        uint64_t size;
+
+        if (r < 0 || !thin_is(lv))
+                return r;
+        size = lv->bytes;
+        r = lvm_hold(l, vol.name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
+        if (r == 0)
+                r = trim(l, vol.name, size, storaged_config_get(args, "paused-at"), err);
+        lvm_let_go(l, vol.name, hold);
+        return r;
+}
