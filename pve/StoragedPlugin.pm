@@ -246,6 +246,41 @@ sub volume_size_info {
     return wantarray ? ($row->{size}, $row->{format}, $row->{used} // 0, $row->{parent}) : $row->{size};
 }
 
+# --- thin disks
+
+# By volume: the process that has allocated it, and the one that has borrowed room for it.
+my (%allocator, %borrower);
+
+sub is_hot_plug {
+    for (my $depth = 1; my $function = (caller $depth)[3]; $depth++) {
+        return 1 if $function =~ /::vmconfig_update_disk\z/;
+    }
+    return 0;
+}
+
+# Proxmox VE's copies, mirrors and restores fail at the end of a volume, and don't say how much they will write. Each
+# activates its target in the process that has allocated it. An empty disk is activated there only by a hot plug.
+sub borrow_room {
+    my ($storeid, $volname) = @_;
+    my $volid = "$storeid:$volname";
+
+    return if (delete $allocator{$volid} // 0) != $$ || is_hot_plug();
+    my $loan = data_of(change(change => POST => route($storeid, 'room'), volume => $volid));
+
+    $borrower{$volid} = $$;
+    warn "$loan->{warning}\n" if $loan->{warning};
+    return;
+}
+
+# Otherwise storaged takes it back when this process has ended.
+sub return_room {
+    my ($storeid, $volname) = @_;
+    my $volid = "$storeid:$volname";
+
+    change(change => DELETE => route($storeid, 'room'), volume => $volid) if (delete $borrower{$volid} // 0) == $$;
+    return;
+}
+
 # --- leases
 
 sub is_disk {
@@ -260,12 +295,15 @@ sub activate_volume {
     my ($builtin, $storeid, $scfg, $volname, $snapname, @more) = @_;
 
     return $builtin->activate_volume($storeid, $scfg, $volname, $snapname, @more) if !is_disk($builtin, $volname);
+    die "'$storeid:$volname' is a qcow2 image, which this Proxmox VE would open as raw: upgrade it to version 9\n"
+        if $scfg->{vgname} && $volname =~ /\.qcow2\z/ && format_of($builtin, $volname) ne 'qcow2';
     must_change(
         POST => 'activate', $storeid, $volname,
         snapname        => $snapname || undef,
         pid             => is_daemon() ? undef : $$,
         'migrated-from' => $ENV{PVE_MIGRATED_FROM} || undef,
     );
+    borrow_room($storeid, $volname);
     return 1;
 }
 
@@ -294,6 +332,7 @@ sub deactivate_volume {
     return $builtin->deactivate_volume($storeid, $scfg, $volname, $snapname, @more) if !is_disk($builtin, $volname);
     my $deactivate = sub {
         unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
+        return_room($storeid, $volname);
         must_change(POST => 'deactivate', $storeid, $volname, snapname => $snapname || undef, settle => 1);
     };
     only_warn_for_state($storeid, $volname, $deactivate);
@@ -313,12 +352,18 @@ sub unmap_for_change {
 # --- changes for which storaged takes the storage's lock
 
 sub alloc_image {
-    my (undef, $storeid, undef, $vmid, $format, $name, $kib) = @_;
+    my (undef, $storeid, $scfg, $vmid, $format, $name, $kib) = @_;
     my $bytes  = 512 * ceil(int($kib * 1024) / 512); # as qemu-img rounds; a mirror needs its source's exact size
     my %params = (vmid => $vmid, format => $format, filename => $name // '', size => ceil($bytes / 1024));
 
     $params{bytes} = $bytes if $bytes % 1024;
-    return volname_of(data_of(change(change => POST => route($storeid, 'content'), %params)));
+
+    # Clones, restores and backups leave the extension out.
+    $params{filename} =~ s/-(?:cloudinit|fleece-\d+)\K\z/.qcow2/ if $scfg->{vgname} && ($format // '') eq 'qcow2';
+    my $volid = data_of(change(change => POST => route($storeid, 'content'), %params));
+
+    $allocator{$volid} = $$ if $scfg->{thin} && $volid =~ /\.qcow2\z/;
+    return volname_of($volid);
 }
 
 sub free_image {
@@ -678,7 +723,13 @@ sub locking_callers {
 }
 
 # Proxmox VE deletes from storage.cfg what no plugin defines.
-my %EXTRA_PROPERTIES = (rbd => { 'auto-repair' => { type => 'boolean', description => 'See storaged-rbd(7).' } });
+my %EXTRA_PROPERTIES = (
+    lvm => { thin          => 'boolean', 'thin-overcommit' => 'integer', 'thin-step' => 'integer' },
+    rbd => { 'auto-repair' => 'boolean' },
+);
+
+# By type: the class that we have replaced.
+my %builtins;
 
 # By storage, in a locked section: whether its calls go to storaged. `storagectl manage` must not change that midway.
 my %delegates;
@@ -716,21 +767,61 @@ sub locker {
     };
 }
 
-sub replace {
-    my ($plugins, $type) = @_;
-    my ($builtin, $class, $extra) = ($plugins->{$type}, __PACKAGE__ . "::$type", $EXTRA_PROPERTIES{$type});
-    my %methods = ((map { $_ => dispatcher($builtin, $_) } keys %STOREID_AT), cluster_lock_storage => locker($builtin));
+sub property_methods {
+    my ($plugins, $type)  = @_;
+    my ($builtin, $extra) = ($plugins->{$type}, $EXTRA_PROPERTIES{$type} // return);
 
-    if ($extra) {
+    return (
         # A property that two plugins define stops every program of Proxmox VE.
-        $methods{properties} = sub {
-            my %taken = map { %{ $_->properties() // {} } } grep { $_ ne $class } values %$plugins;
-            return { (map { $_ => $extra->{$_} } grep { !$taken{$_} } keys %$extra), $builtin->properties()->%* };
-        };
-        $methods{options} = sub {
+        properties => sub {
+            my %taken = map { %{ ($builtins{$_} // $plugins->{$_})->properties() // {} } } keys %$plugins;
+            my %added = map { $_ => { type => $extra->{$_}, description => "See storaged-$type(7)." } }
+                grep { !$taken{$_} } keys %$extra;
+
+            return { %added, $builtin->properties()->%* };
+        },
+        options => sub {
             return { (map { $_ => { optional => 1 } } keys %$extra), $builtin->options()->%* };
-        };
-    }
+        },
+    );
+}
+
+sub thin_methods {
+    my ($builtin) = @_;
+    my $activate = dispatcher($builtin, 'activate_volume');
+
+    return (
+        # Proxmox VE looks at this property in many places, also to choose the format of a new disk.
+        check_config => sub {
+            my (undef, @args) = @_;
+            my $scfg = $builtin->check_config(@args);
+
+            $scfg->{'snapshot-as-volume-chain'} = 1 if $scfg->{thin} && PVE::Storage::APIVER() >= 12;
+            return $scfg;
+        },
+
+        # For Proxmox VE's own code, LVM skips a thin disk without a word.
+        activate_volume => sub {
+            my (undef, $storeid, $scfg, $volname) = my @args = @_;
+            my $result = $activate->(@args);
+
+            return $result if $volname !~ /\.qcow2\z/ || is_managed($storeid) || -e "/dev/$scfg->{vgname}/$volname";
+            die "'$storeid:$volname' is missing, or a thin disk, which needs: storagectl manage $storeid\n";
+        },
+    );
+}
+
+sub replace {
+    my ($plugins, $type)  = @_;
+    my ($builtin, $class) = ($plugins->{$type}, __PACKAGE__ . "::$type");
+    my %methods = (
+        (map { $_ => dispatcher($builtin, $_) } keys %STOREID_AT),
+        cluster_lock_storage => locker($builtin),
+        property_methods($plugins, $type),
+        $type eq 'lvm' ? thin_methods($builtin) : (),
+    );
+
+    $builtins{$type} = $builtin;
     *{ qualify_to_ref($_, $class) } = $methods{$_} for keys %methods;
     @{ *{ qualify_to_ref('ISA', $class) } } = ($builtin);
     $plugins->{$type} = $class;

@@ -8,7 +8,11 @@ static const Param manage_params[] = {
         { .name = "force", .type = PARAM_BOOLEAN, .text = "Pass over nodes that are offline." },
         P_END,
 };
-static const Param unmanage_params[] = { P_STORAGE, P_END };
+static const Param unmanage_params[] = {
+        P_STORAGE,
+        { .name = "force", .type = PARAM_BOOLEAN, .text = "Even if guests with thin disks can then no longer start." },
+        P_END,
+};
 
 const Verb manage_verbs[] = {
         { .name = "manage",

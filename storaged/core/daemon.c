@@ -61,7 +61,9 @@
 #include "core/nodes/links.h"
 #include "core/nodes/stream.h"
 #include "core/pve/claim.h"
+#include "core/pve/loan.h"
 #include "core/pve/manage.h"
+#include "core/pve/thin-nodes.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
@@ -102,6 +104,7 @@ static const Duty *const duties[] = {
         &ha_presence_duty,      /* core/failover/presence.c */
         &ha_manager_duty,       /* core/failover/manager.c */
         &claim_ha_duty,         /* core/pve/claim-ha.c */
+        &loan_duty,             /* core/pve/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
         &migration_duty,        /* core/migration/migration.c */
         &autostart_duty,        /* core/migration/autostart.c */
@@ -435,7 +438,7 @@ static void on_luns_changed(Core *c, json_object *inventory)
 
 static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
-        return job_ha_check_storage(j, d, err) ?: manage_on_defining(j, d, err);
+        return job_ha_check_storage(j, d, err) ?: thin_on_defining(j, d, err) ?: manage_on_defining(j, d, err);
 }
 
 /* Proxmox VE's own code would never give a lease back. */

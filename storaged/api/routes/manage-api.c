@@ -45,6 +45,12 @@ static const ParamSpec manage_params[] = {
         { .name = "force", .type = PARAM_BOOLEAN, .description = "Pass over nodes that are offline." },
         { 0 },
 };
+static const ParamSpec unmanage_params[] = {
+        { .name = "force",
+          .type = PARAM_BOOLEAN,
+          .description = "Even if guests with thin disks can then no longer start." },
+        { 0 },
+};
 static const ParamSpec settle_params[] = {
         { .name = "managed",
           .type = PARAM_BOOLEAN,
@@ -64,7 +70,7 @@ const Route manage_routes[] = {
           .description = "Whether Proxmox VE asks storaged for this storage.", .handler = show },
         { "PUT", PATH, manage_params, .permission = ADMIN,
           .description = "Makes Proxmox VE ask storaged, and takes the leases of running guests.", .handler = change },
-        { "DELETE", PATH, .permission = ADMIN,
+        { "DELETE", PATH, unmanage_params, .permission = ADMIN,
           .description = "Leaves the storage to Proxmox VE's own code, and drops its leases.", .handler = change },
         { "POST", "/nodes/{node}" PATH, settle_params, .permission = PERMIT_NODES,
           .description = "Takes or drops this node's leases after such a change.", .handler = settle },

@@ -248,6 +248,7 @@ const DoctorCheck doctor_checks[] = {
         { "reservations", check_reservations },
         { "guests", check_guests },
         { "HA setup", check_ha },
+        { "thin disks", check_thin_nodes },
         { "Proxmox VE", check_pve },
         { "Proxmox VE's HA", check_pve_ha },
         { 0 },

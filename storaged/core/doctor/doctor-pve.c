@@ -26,9 +26,11 @@ static const char *find_dependent(const Core *c, const StrList *managed)
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if (strlist_has(managed, s->id) || storage_is_added_type(s) ||
-                    storage_config_get(s, PVE_ADDED_PROPERTY))
+                if (strlist_has(managed, s->id) || storage_is_added_type(s))
                         return s->id;
+                for (const char *const *key = pve_added_properties; *key; key++)
+                        if (storage_config_get(s, *key))
+                                return s->id;
         }
         return NULL;
 }

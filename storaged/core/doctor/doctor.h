@@ -86,6 +86,8 @@ void check_ha(Doctor *d);
 
 /* doctor-pve-ha.c */
 void check_pve_ha(Doctor *d);
+/* doctor-thin.c */
+void check_thin_nodes(Doctor *d);
 
 /* doctor-guests.c */
 void check_guests(Doctor *d);

@@ -21,6 +21,7 @@ enum record_kind {
         RECORD_TICKET,
         RECORD_SHARED_DISK,
         RECORD_MANAGED,
+        RECORD_LOAN,
         RECORD_SAVED_GUEST,
         RECORD_MIGRATION,
         RECORD_AUTOSTART,

@@ -56,7 +56,7 @@ int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_erro
         }
 }
 
-static bool is_activator_running(const Lease *l, const char *here)
+bool claim_is_activator_running(const Lease *l, const char *here)
 {
         AUTO_JSON *process = json_object_new_object();
 
@@ -80,7 +80,7 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         if (r < 0)
                 return r;
         /* The process first: by the time it ends, its guest is running. */
-        facts.pid = is_activator_running(&v.records->lease, here) ? v.records->lease.pid : 0;
+        facts.pid = claim_is_activator_running(&v.records->lease, here) ? v.records->lease.pid : 0;
         /* Never libvirt: its hook may be waiting for the lock that is held here. */
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err);
         if (r < 0)

@@ -22,6 +22,8 @@
 #define CHECK_TIMEOUT_S 20
 #define KEEP_USEC (600 * USEC_PER_SEC)
 
+const char *const pve_added_properties[] = { "auto-repair", "thin", "thin-overcommit", "thin-step", NULL };
+
 static bool exists(const Core *c, const char *name)
 {
         AUTO(freep) char *path = NULL;

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "core/config/config.h"
 #include "core/config/foreign.h"
+#include "core/config/traits.h"
 #include "core/pve/host.h"
 #include "core/pve/manage.h"
 #include "core/volume/managed.h"
@@ -32,10 +33,14 @@ static int find_need(const Defining *d, struct storaged_error *ret)
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
                                        "Proxmox VE's own code deletes storages of type '%s' from storage.cfg",
                                        d->storage->type_name);
-        if (pairs_get(d->given, PVE_ADDED_PROPERTY))
-                return error_set_param(ret, -EOPNOTSUPP, PVE_ADDED_PROPERTY,
-                                       "Proxmox VE's own code deletes the property '" PVE_ADDED_PROPERTY
-                                       "' from storage.cfg");
+        for (const char *const *key = pve_added_properties; *key; key++) {
+                const char *value = pairs_get(d->given, *key);
+
+                if (value && (!str_eq(*key, "thin") || storage_is_thin(d->storage)))
+                        return error_set_param(ret, -EOPNOTSUPP, *key,
+                                               "Proxmox VE's own code deletes the property '%s' from storage.cfg",
+                                               *key);
+        }
         if (d->is_new && d->sharing->locking[0])
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
                                        "Proxmox VE's own code can't migrate guests on a storage with %s locks",

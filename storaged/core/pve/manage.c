@@ -15,6 +15,7 @@
 #include "base/fault.h"
 #include "cluster/membership.h"
 #include "core/pve/host.h"
+#include "core/pve/thin-nodes.h"
 #include "core/storage/sharing.h"
 #include "core/volume/managed.h"
 #include "wire/json-rows.h"
@@ -180,10 +181,25 @@ static int warn_of_locks(Job *j, const Manage *m, struct storaged_error *err)
         return r;
 }
 
+static int check_thin(Job *j, const Manage *m, struct storaged_error *err)
+{
+        const StorageConfig *s = find(job_get_core(j), m->storage, err);
+        int r = s ? job_thin_is_used(j, s, NULL, err) : err->code;
+
+        if (r > 0 && !m->is_forced)
+                return error_set(err, -EBUSY,
+                                 "storage '%s' is thin or has thin disks, on which Proxmox VE's own code can't start "
+                                 "guests: set --thin 0 and convert the disks with `pvesm move`, or use --force",
+                                 m->storage);
+        if (r > 0)
+                job_log(j, "warning: guests with thin disks on storage '%s' can no longer start", m->storage);
+        return r < 0 ? r : 0;
+}
+
 static int manage_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Manage *m = data;
-        int r = m->is_managed ? check_nodes(j, m, err) : 0;
+        int r = m->is_managed ? check_nodes(j, m, err) : check_thin(j, m, err);
 
         (void) ret;
         if (r >= 0 && m->is_managed)

@@ -8,7 +8,7 @@
 typedef struct ManageCall {
         const char *storage, *user;
         bool is_managed;
-        bool is_forced; /* passes over offline nodes */
+        bool is_forced; /* passes over offline nodes, or thin disks */
 } ManageCall;
 
 /* These three copy everything. Reply: the task's UPID. */

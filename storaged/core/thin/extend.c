@@ -68,8 +68,8 @@ static enum job_stop kill_at_end(void *data, bool is_end)
         return JOB_STOP_OVER;
 }
 
-static int act_here(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
-                    struct storaged_error *err)
+int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
+                 struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
         json_object *params = json_ensure(args, "params", json_object_new_object);
@@ -99,8 +99,8 @@ static int act_here(Job *j, const ThinCall *call, const JobAction *a, ClusterLoc
 
 int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object **ret, struct storaged_error *err)
 {
-        return act_here(j, call, &(JobAction) { .action = action, .args = { { "volume", call->volname } } }, NULL, ret,
-                        err);
+        return job_thin_act(j, call, &(JobAction) { .action = action, .args = { { "volume", call->volname } } }, NULL,
+                            ret, err);
 }
 
 typedef struct Extension {
@@ -130,7 +130,7 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
         int r;
 
         (void) snprintf(size, sizeof(size), "%" PRIu64, e->bytes);
-        r = str_eq(node, c->node) ? act_here(j, e->call, &action, e->lock, &own, err)
+        r = str_eq(node, c->node) ? job_thin_act(j, e->call, &action, e->lock, &own, err)
                                   : job_act(j, &action, &answers, err);
         if (r < 0)
                 return r;

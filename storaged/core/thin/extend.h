@@ -2,6 +2,7 @@
 #pragma once
 /* Extends one thin volume, on all nodes that have it active. */
 #include "core/job/job.h"
+#include "core/storage/action.h"
 #include "host/worker.h"
 
 #define THIN_ACTION_LIST "thin-list"
@@ -15,6 +16,9 @@ typedef struct ThinCall {
         bool has_locks; /* the storage has its own, so the cluster's lock is needed only during a migration */
 } ThinCall;
 
+/* Any action on this node. `lock`: the storage's, which the caller holds; or NULL. */
+int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
+                 struct storaged_error *err);
 /* An action that only reads. `volname` may be NULL. */
 int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object **ret, struct storaged_error *err);
 /* *ret: the size of this node's device afterwards. For a guest that may be less than `bytes`. */

@@ -202,6 +202,15 @@ class MixedReleases(ClusterTest):
         wait_until(lambda: [t["upid"] for t in new.get("/cluster/tasks")] == [upid], "n1 lists the task of n2")
         self.assertEqual(resources(new)["node/n2"]["status"], "online")
 
+    def test_node_of_the_first_release_is_in_the_way_of_a_thin_storage(self):
+        self.nodes[1].start(build=first_release())
+        new = self.nodes[0].start()
+        wait_until(lambda: new.request("GET", "/nodes/n2/workers").status == 200, "n1 reaches n2")
+        add, text = ("add", "lvm", "ibm", "--vgname", "ibm", "--thin", 1, "--disable", 1), "node 'n2' runs an older storaged"
+        self.assertIn(text, new.pvesm(*add, check=False).err)
+        new.pvesm(*add, "--nodes", "n1")
+        self.assertIn(text, new.pvesm("set", "ibm", "--nodes", "n1,n2", "--force").err)
+
 
 if __name__ == "__main__":
     main(namespace=True)

@@ -249,6 +249,25 @@ class Groups(Pve):
         r = self.d.pvesm("unmanage", "ibm")
         self.assertIn("can no longer migrate", r.out + r.err)
 
+    def test_thin_disks_need_a_managed_storage_and_version_9(self):
+        self.lockd.group("plain", locks="none")
+        add = ("add", "lvm", "plain", "--vgname", "plain", "--thin", 1)
+        self.fails_with("deletes the property 'thin'", *add)
+        install_plugin(self.root, api=11)
+        self.fails_with("runs Proxmox VE 8", *add)
+        self.assertIn("runs Proxmox VE 8", self.d.pvesm(*add, "--force").err)
+        self.d.settled("plain", "active")
+        self.assertIn("runs Proxmox VE 8", self.d.pvesm("doctor", check=False).out)
+        install_plugin(self.root)
+        self.fails_with("thin disks", "unmanage", "plain")
+        self.d.pvesm("set", "plain", "--thin", 0)
+        self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "8m", "-n", "vm-100-disk-0.qcow2", "--addtag", "storaged-thin", "plain")
+        self.fails_with("thin disks", "unmanage", "plain")
+        self.d.pvesm("unmanage", "plain", "--force")
+        self.fails_with("is not managed", "set", "plain", "--thin", 1)
+        self.d.settled("plain", "active")
+        self.assertIn("THIN_NOT_MANAGED", {row["code"] for row in self.d.get("/nodes/localhost/doctor")})
+
     def test_the_wait_at_boot(self):
         put(self.tmp, "/bin/storagectl", f'#!/bin/sh\nexec {self.d.build}/pvesm "$@"\n')
         wait = ("timeout", 3, REPO + "/plugins/lvm/program/storaged-wait-locks")

@@ -38,6 +38,13 @@ class Loading(DaemonTest):
         self.assertEqual(r.err, "")
         self.assertLessEqual(set(text.splitlines()), set(r.out.splitlines()))
 
+    def test_a_thin_storage_survives_a_rewrite_and_has_qcow2(self):
+        text = "lvm: ibm\n\tvgname ibm\n\tthin 1\n\tthin-overcommit 200\n\tthin-step 16\n"
+        r = perl("local $/; my $p = 'PVE::Storage::Plugin'; my $c = $p->parse_config('f', <STDIN>);"
+                 "print $p->write_config('f', $c), scalar PVE::Storage::storage_default_format($c, 'ibm')", stdin=text.encode())
+        self.assertLessEqual(set(text.splitlines()), set(r.out.splitlines()))
+        self.assertEqual(r.out.splitlines()[-1], "qcow2" if run(REPO + "/pve/pve-check").json["api"] >= 12 else "raw")
+
     def test_status_and_lists_equal_the_built_in_types(self):
         self.d.add_dir("st", content="images")
         self.d.settled("st", "active")

@@ -89,6 +89,17 @@ sub volume_has_feature {
     return $class->volume_has_feature($section, $feature, $id, $volname);
 }
 
+# These two stand for qemu-server: a hot plug, and the program that fills a new disk.
+sub vmconfig_update_disk {
+    my ($config, $volid) = @_;
+    return activate_volumes($config, [$volid]);
+}
+
+sub run_job {
+    my (undef, $script) = @_;
+    return system('/bin/sh', '-c', $script) == 0 || die "'$script' failed\n";
+}
+
 sub volume_import {
     my ($config, undef, $volid) = @_;
     my ($class, $id, $section, $volname) = find($config, $volid);

@@ -1,0 +1,337 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The record of a loan is written before the volume is extended, and removed after it was reduced again. Reducing is
+ * safe only while nothing writes. So it happens under the storage's lock, which keeps others from activating the
+ * volume, and while the volume is closed or its guest is paused. We then hold the guest's monitor, so nobody can
+ * continue it.
+ */
+#include "core/pve/loan.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "core/guest/agent.h"
+#include "core/guest/switch.h"
+#include "core/pve/claim-parts.h"
+#include "core/storage/call-lock.h"
+#include "core/storage/storage.h"
+#include "core/thin/extend.h"
+#include "core/thin/thin.h"
+#include "core/volume/volume-job.h"
+
+#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+
+typedef struct Loan {
+        Job *job;
+        const char *volid, *volname;
+        char storage[STORAGE_ID_MAX];
+        bool is_borrower; /* the request comes from the process that has activated the volume */
+        ClusterLock *lock;
+        VolumeRecords *records;
+        Worker *worker;
+        Inventory guests;
+        const Guest *guest; /* that runs on it; or NULL */
+        QmpHold monitor;
+        struct storaged_error *err;
+} Loan;
+
+static void loan_deinit(Loan *l)
+{
+        qmp_hold_deinit(&l->monitor);
+        (void) worker_free(l->worker);
+        (void) cluster_lock_release(l->lock);
+        free(l->records);
+        inventory_deinit(&l->guests);
+}
+
+static int loan_init(Loan *l, Job *j, const char *volid, struct storaged_error *err)
+{
+        *l = (Loan) { .job = j, .volid = volid, .err = err };
+        return volid ? volid_split(volid, l->storage, &l->volname, err) : error_oom(err);
+}
+
+/* `paused`: a guest that we are about to pause; or NULL. */
+static int save(Loan *l, const Guest *paused)
+{
+        AUTO_JSON *record = json_object_new_object();
+
+        if (json_add_string(record, "volume", l->volid) < 0 ||
+            json_add_string(record, "paused", paused ? paused->started : NULL) < 0)
+                return error_oom(l->err);
+        return job_record_write(l->job, RECORD_LOAN, l->volid, record, NULL, l->err);
+}
+
+/* -ESTALE: another node has the volume now. -EAGAIN: somebody is working on it. */
+static int check_lease(Loan *l)
+{
+        const char *here = job_get_core(l->job)->node;
+        const Lease *lease;
+        int r;
+
+        free(TAKE(l->records));
+        r = job_read_records(l->job, l->volid, &l->records, l->err);
+        if (r < 0)
+                return r;
+        lease = &l->records->lease;
+        if (l->records->is_shared_disk || (lease_is_held(lease) && !lease_holds(lease, here)))
+                return error_set(l->err, -ESTALE, "volume '%s' may be in use on another node", l->volid);
+        if (lease_is_shared(lease) || l->records->ticket.state != TICKET_NONE || l->records->is_moving ||
+            (!l->is_borrower && claim_is_activator_running(lease, here)))
+                return error_set(l->err, -EAGAIN, "volume '%s' is part of a running task", l->volid);
+        return 0;
+}
+
+static int lock(Loan *l)
+{
+        int r = job_lock_storage(l->job, l->storage, LOCK_WAIT_USEC, &l->lock, l->err);
+
+        r = r ?: job_lock_group(l->job, l->storage, &l->lock, LOCK_WAIT_USEC, l->err);
+        r = r ?: check_lease(l);
+        if (r >= 0 && volume_use_check(job_get_core(l->job), l->storage, l->volname, l->err) < 0)
+                return -EAGAIN;
+        return r;
+}
+
+static int act(Loan *l, const char *name, const char *paused_at, json_object **ret)
+{
+        const ThinCall call = { .worker = &l->worker, .storage = l->storage };
+        const JobAction action = { .action = name, .args = { { "volume", l->volname }, { "paused-at", paused_at } } };
+        int r = job_thin_act(l->job, &call, &action, l->lock, ret, l->err);
+
+        storage_touch(job_get_core(l->job), l->storage);
+        return r;
+}
+
+/* --- under a running guest */
+
+static int find_guest(Loan *l)
+{
+        const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .volid = l->volid };
+        int r = job_inventory_here(l->job, &query, &l->guests, l->err);
+
+        l->guest = inventory_find_user(&l->guests, l->volid, NULL);
+        return r;
+}
+
+static int ask(Loan *l, const char *command, json_object **ret)
+{
+        return job_qmp(l->job, &l->monitor, l->guest, command, NULL, ret, l->err);
+}
+
+/* 1 if QEMU is in that state, 0 if not. */
+static int has_state(Loan *l, const char *state)
+{
+        AUTO_JSON *status = NULL;
+
+        return ask(l, "query-status", &status) ?: str_eq(json_get_string(status, "status"), state);
+}
+
+/* Jobs and exports write while the guest is paused. */
+static int check_only_guest_writes(Loan *l)
+{
+        AUTO_JSON *jobs = NULL, *exports = NULL;
+        int r = ask(l, "query-jobs", &jobs) ?: ask(l, "query-block-exports", &exports) ?: has_state(l, "running");
+
+        return r < 0 ? r : r > 0 && json_count_rows(jobs) + json_count_rows(exports) == 0 ? 0 : -EAGAIN;
+}
+
+/* Pausing flushes the image's tables, but does not report if that has failed. So QEMU's own count is a lower bound. */
+static int trim_paused(Loan *l, const Need *drive)
+{
+        AUTO_JSON *stats = NULL;
+        int r = ask(l, "query-blockstats", &stats);
+        json_object *node = json_get(json_find_row(stats, "node-name", drive->node_name), "parent"), *highest;
+
+        while (json_get(node, "parent"))
+                node = json_get(node, "parent");
+        highest = json_get(json_get(node, "stats"), "wr_highest_offset");
+        (void) fault_point("loan.paused");
+        return r < 0 ? r : highest ? act(l, "thin-trim", json_object_get_string(highest), NULL) : -EAGAIN;
+}
+
+static int resume(Loan *l)
+{
+        int r = has_state(l, "paused");
+
+        if (r > 0)
+                r = ask(l, "cont", NULL);
+        qmp_hold_deinit(&l->monitor);
+        return r < 0 && r != -ESRCH ? r : save(l, NULL);
+}
+
+static int trim_running(Loan *l, const Need *drive)
+{
+        uint64_t begun = now_usec();
+        int r = check_only_guest_writes(l) ?: save(l, l->guest);
+
+        if (r < 0)
+                return r;
+        r = ask(l, "stop", NULL) ?: trim_paused(l, drive);
+        r = resume(l) ?: r;
+        log_info("guest %s was paused for %" PRIu64 " ms to return the unused room of '%s'", l->guest->id,
+                 (uint64_t) ((now_usec() - begun) / USEC_PER_MSEC), l->volid);
+        return r;
+}
+
+/* --- ending a loan */
+
+/* The guest's lock comes before the storage's, as in Proxmox VE. */
+static int trim(Loan *l)
+{
+        const Need *drive = l->guest ? guest_find_drive(l->guest, l->volid) : NULL;
+        AUTO(closep) int config_lock = -EBADF;
+        int r = 0;
+
+        if (l->guest && (!drive || !drive->node_name || l->guest->lock || l->guest->owner == GUEST_LIBVIRT))
+                return -EAGAIN;
+        if (l->guest)
+                r = job_guest_lock(l->job, l->guest, &config_lock, l->err);
+        r = r ?: lock(l);
+        if (r < 0)
+                return r;
+        r = act(l, "thin-trim", NULL, NULL);
+        return r == -EBUSY && drive ? trim_running(l, drive) : r;
+}
+
+/* A damaged image (-EIO) is not tried again, because each attempt may pause its guest. */
+static int conclude(Loan *l, int r)
+{
+        AUTO_JSON *record = NULL;
+
+        if (r == -EAGAIN || r == -EBUSY)
+                return DUTY_E_AGAIN;
+        if (r == -ESTALE || r == -EIO)
+                log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);
+        else if (r < 0 && r != -ENOENT)
+                return r;
+        r = job_record_read(l->job, RECORD_LOAN, l->volid, &record, l->err);
+        if (r < 0 || json_get(record, "paused"))
+                return r ?: DUTY_E_AGAIN;
+        return job_record_remove(l->job, RECORD_LOAN, l->volid, NULL, l->err);
+}
+
+static int collect(Job *j, json_object *record, struct storaged_error *err)
+{
+        const char *paused = json_get_string(record, "paused");
+        AUTO(loan_deinit) Loan l;
+        int r = loan_init(&l, j, json_get_string(record, "volume"), err);
+
+        if (r >= 0 && !paused)
+                r = check_lease(&l);
+        if (r >= 0)
+                r = find_guest(&l);
+        if (r >= 0 && paused)
+                r = l.guest && str_eq(l.guest->started, paused) ? resume(&l) : save(&l, NULL);
+        return conclude(&l, r < 0 ? r : trim(&l));
+}
+
+static int collect_all(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList loans = { 0 };
+        int result = job_record_list(j, RECORD_LOAN, &loans, err);
+
+        (void) data;
+        VEC_EACH (loan, &loans) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int r = collect(j, loan->data, &why);
+
+                if (r != 0 && result >= 0)
+                        result = r < 0 ? error_set(err, r, "%s", why.text) : r;
+        }
+        return result;
+}
+
+static void on_start(Core *c, const DutyEvent *e)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        (void) e;
+        if (record_list_names(&c->paths, RECORD_LOAN, &names, NULL) < 0 || names.n > 0)
+                duty_want(c, &loan_duty, 0);
+}
+
+const Duty loan_duty = {
+        .name = "return",
+        .id = "room",
+        .wake_on = DUTY_ON_START,
+        .on_event = on_start,
+        .run = collect_all,
+        .retry_first_usec = USEC_PER_SEC / 2,
+        .retry_max_usec = 10 * USEC_PER_SEC,
+        .failure = "can't return the unused room of a thin disk",
+};
+
+/* --- requests */
+
+static int describe(const Loan *l, json_object *answer, json_object **ret)
+{
+        uint64_t size = json_get_uint(answer, "size", 0);
+        AUTO(freep) char *warning = NULL;
+
+        if (size < json_get_uint(answer, "limit", 0) &&
+            str_printf(&warning,
+                       "storage '%s' can't hold '%s' at its full size: this task fails if it writes more than %" PRIu64
+                       " MiB to it",
+                       l->storage, l->volname, size >> 20) < 0)
+                return error_oom(l->err);
+        *ret = json_object_new_object();
+        return json_add_uint(*ret, "size", size) < 0 || json_add_string(*ret, "warning", warning) < 0
+                       ? error_oom(l->err)
+                       : 0;
+}
+
+static int open_request(Loan *l, Job *j, const char *volid, struct storaged_error *err)
+{
+        const StorageConfig *s =
+                loan_init(l, j, volid, err) < 0 ? NULL : core_find_usable(job_get_core(j), l->storage, err);
+
+        l->is_borrower = true;
+        if (s && !type_find_action(s->type, "thin-lend"))
+                return error_set(err, -EOPNOTSUPP, "storage '%s' has no thin disks", s->id);
+        return s ? lock(l) : err->code;
+}
+
+static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(loan_deinit) Loan l;
+        AUTO_JSON *answer = NULL;
+        Core *c = job_get_core(j);
+        int r = open_request(&l, j, volid, err);
+
+        if (r >= 0 && !lease_is_held(&l.records->lease))
+                return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
+        r = r ?: save(&l, NULL) ?: act(&l, "thin-lend", NULL, &answer);
+        duty_reset_pause(c, &loan_duty);
+        duty_want(c, &loan_duty, loan_duty.retry_first_usec);
+        return r < 0 ? r : describe(&l, answer, ret);
+}
+
+static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(loan_deinit) Loan l;
+
+        (void) ret;
+        return open_request(&l, j, volid, err) ?: act(&l, "thin-trim", NULL, NULL)
+                ?: job_record_remove(j, RECORD_LOAN, volid, NULL, err);
+}
+
+static void begin(Core *c, JobSpec spec, const char *volname, reply_fn fn, void *userdata)
+{
+        char *volid = NULL;
+
+        (void) str_printf(&volid, "%s:%s", spec.id, volname); /* the job reports it */
+        spec.data = volid;
+        spec.free_data = free;
+        job_begin(c, &spec, fn, userdata);
+}
+
+void loan_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
+{
+        begin(c, (JobSpec) { .name = "lend", .id = storage, .run = begin_run }, volname, fn, userdata);
+}
+
+void loan_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
+{
+        begin(c, (JobSpec) { .name = "return", .id = storage, .run = end_run }, volname, fn, userdata);
+}

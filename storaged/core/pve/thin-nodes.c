@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The route that tells about a node's Proxmox VE is as old as thin disks, so one question finds both kinds of nodes. */
+#include "core/pve/thin-nodes.h"
+
+#include <errno.h>
+
+#include "base/macro.h"
+#include "core/config/traits.h"
+#include "core/pve/host.h"
+#include "core/volume/managed.h"
+#include "wire/json.h"
+
+#define PVE_9_API 12 /* the first with qcow2 on LVM */
+
+int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
+
+        if (storage_is_thin(s) || !sharing_can_be_asked(s))
+                return storage_is_thin(s);
+        r = job_act_on_nodes_of(j, s, node, "sharing", &answers, err);
+        for (size_t i = 0; r == 0 && i < answers.n; i++)
+                r = json_get_bool(answers.items[i].data, "thin", false);
+        return r;
+}
+
+static int judge(const NodeAnswer *a, struct storaged_error *err)
+{
+        uint64_t api = json_get_uint(a->data, "api", 0);
+
+        if (a->err.code == -ENOENT && !a->is_local)
+                return error_set(err, -EOPNOTSUPP, "node '%s' runs an older storaged, which can't use thin disks",
+                                 a->node);
+        if (!a->data)
+                return error_set(err, -EHOSTUNREACH, "can't check whether node '%s' can use thin disks: %.400s",
+                                 a->node, a->err.text);
+        if (api > 0 && api < PVE_9_API)
+                return error_set(err, -EOPNOTSUPP, "node '%s' runs Proxmox VE 8, which can't use thin disks", a->node);
+        return 0;
+}
+
+int job_thin_check_nodes(Job *j, const StorageConfig *s, struct storaged_error *err)
+{
+        EverywhereCall call = { .method = "GET", .path = "/pve" };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
+
+        if (sharing_list_nodes(job_get_core(j), s, &nodes) < 0)
+                return error_oom(err);
+        call.nodes = (const char *const *) nodes.items;
+        r = nodes.n > 0 ? job_ask(j, &call, &answers, err) : 0;
+        for (size_t i = 0; r != -ECANCELED && i < answers.n; i++)
+                if (judge(&answers.items[i], err) < 0)
+                        return err->code;
+        return r;
+}
+
+int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        if (!storage_is_thin(d->storage) || !(pairs_get(d->given, "thin") || pairs_get(d->given, "nodes")))
+                return 0;
+        r = !d->is_new && pve_is_host(job_get_core(j)) ? job_managed_get(j, d->id, err) : 1;
+        if (r <= 0)
+                return r
+                               ?: error_set_param(
+                                          err, -EOPNOTSUPP, "thin",
+                                          "storage '%s' is not managed, so Proxmox VE could not start guests on thin "
+                                          "disks: run `pvesm manage %s` first",
+                                          d->id, d->id);
+        r = job_thin_check_nodes(j, d->storage, &why);
+        if (r < 0 && d->is_forced)
+                return strlist_adds(&d->warnings, why.text) < 0 ? error_oom(err) : 0;
+        if (r < 0)
+                return error_set_param(err, r, "thin",
+                                       "storage '%s': %.600s: %s, leave it out with --nodes, or use --force", d->id,
+                                       why.text, r == -EOPNOTSUPP ? "upgrade it" : "repair it");
+        return 0;
+}

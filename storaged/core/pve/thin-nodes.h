@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Nodes that would not grow a thin disk. The disks refuse such a node by themselves; this tells the administrator. */
+#include "core/storage/definition.h"
+
+/* 1 if the storage is thin, or `node` (NULL: any) still sees thin disks on it; 0 if not. */
+int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct storaged_error *err);
+/* Fails with the first online node of the storage that is too old or can't be asked. Both use `s` only before they
+ * wait. */
+int job_thin_check_nodes(Job *j, const StorageConfig *s, struct storaged_error *err);
+/* For CoreEvents. */
+int thin_on_defining(Job *j, Defining *d, struct storaged_error *err);
