@@ -81,7 +81,7 @@ class OneNode(TreeCase):
         self.run_on(1, f"pvesm deactivate {volume}")
         space = {"promised": 3072 * MIB, "allocated": 16 * MIB, "used": 5 * MIB + 5 * (128 << 10)}
         self.assertEqual(self.ask("list ibm")[0]["space"], space)
-        wait_until(lambda: self.ask("status --storage ibm")[0]["space"] == space, "the storage's figures", PATIENCE, 0.5)
+        wait_until(lambda: self.ask("status --storage ibm")[0].get("space") == space, "the storage's figures", PATIENCE, 0.5)
         self.assertRegex(self.run_on(1, "pvesm list ibm"), r"3221225472 100$")
         self.assertRegex(self.run_on(1, "script -qc 'pvesm list ibm; pvesm status' /dev/null"), r"(?s)16\S* MiB allocated, 5.6.*Promised +Data")
         for name, value in space.items():
