@@ -3,7 +3,7 @@
 /* Shared by the parts of the lvm plugin, in addition to common-lvm. */
 #include "common-lvm/store.h"
 
-/* --- lvm.c: finishes or undoes interrupted operations; l->state must be current, and is current afterwards */
+/* --- plugin.c: finishes or undoes interrupted operations; l->state must be current, and is current afterwards */
 int lvm_clean_up(Lvm *l, STORAGED_ERR);
 
 /* --- base.c: -EINVAL if the group is not on the LUN that `base` names; l->state must be current */
