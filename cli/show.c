@@ -383,6 +383,12 @@ void show_snapshots(Cli *c, json_object *data)
         table(columns, N(columns) - (shows_space(data) ? 0 : 3), data, false);
 }
 
+void show_reclaimed(Cli *c, json_object *data)
+{
+        (void) c;
+        (void) printf("Reclaimed %llu MiB\n", (unsigned long long) json_get_uint(data, "reclaimed", 0) >> 20);
+}
+
 void show_holders(Cli *c, json_object *data)
 {
         static const Column columns[] = {

@@ -17,6 +17,7 @@ void show_object(Cli *c, json_object *data);
 void show_path(Cli *c, json_object *data);
 void show_scan(Cli *c, json_object *data);
 void show_schema(Cli *c, json_object *data);
+void show_reclaimed(Cli *c, json_object *data);
 void show_snapshots(Cli *c, json_object *data);
 void show_status(Cli *c, json_object *data);
 void show_task_log(Cli *c, json_object *data);

@@ -179,6 +179,7 @@ const Verb volume_verbs[] = {
           .flags = VERB_EXACT,
           .method = "POST",
           .path = STORAGE "/reclaim",
+          .show = show_reclaimed,
           .run = run_task },
         { .name = "template",
           .text = "Turn a volume into a template.",

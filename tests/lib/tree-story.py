@@ -181,7 +181,7 @@ class Disk:
         for name, content in self.content.items():
             tags = found[os.path.basename(self.path(name))]
             assert {"storaged-thin", f"storaged-size/{len(content) * BLOCK}"} <= set(tags.split(",")), (name, tags)
-            assert not any(word in tags for word in ("becomes", "deleting", "rollback", "unfinished")), (name, tags)
+            assert not any(f",storaged-{word}" in tags for word in ("becomes", "deleting", "rollback", "unfinished")), (name, tags)
 
     def free(self):
         self.check()
@@ -222,36 +222,39 @@ def branches():
     d.free()
 
 
+def random_step(d, rng, i):
+    names, changed = [name for name in d.content if name != TOP], [TOP]
+    weights = {"write": 6, "zero": 1, "discard": 2, "snapshot": 5 * (len(names) < 7), "rollback": 3 * bool(names),
+               "delete": 0.8 * len(names), "grow": 0.5, "reclaim": 1}
+    (what,) = rng.choices(list(weights), weights.values())
+    unit = 8 if what == "discard" else 32  # parts of a MiB: only whole clusters can be discarded
+    n = rng.randint(1, unit * rng.choice((1, 8)))
+    at = rng.randint(0, len(d.content[TOP]) * BLOCK * unit // MIB - n)
+    print(i, what, d.parent, file=sys.stderr)
+    if what == "write":
+        d.write(at / unit, n / unit, rng.randint(1, 255))
+    elif what in ("zero", "discard"):
+        d.write(at / unit, n / unit, command="write -z" if what == "zero" else what)
+    elif what == "snapshot":
+        d.snapshot(f"s{i}")
+    elif what == "rollback":
+        d.rollback(rng.choice(names))
+    elif what == "delete":
+        changed = d.delete(rng.choice(names))
+        what += f" with {min(len(changed), 2)}{'+' * (len(changed) > 1)} children"
+    elif what == "grow":
+        d.grow()
+    else:
+        d.do("reclaim")
+        d.check_group()
+        changed = None
+    d.check(changed)
+    return what
+
+
 def at_random(count, seed):
-    rng, d, done = random.Random(seed), Disk(16), collections.Counter()
-    for i in range(count):
-        names, changed = [name for name in d.content if name != TOP], [TOP]
-        weights = {"write": 6, "zero": 1, "discard": 2, "snapshot": 5 * (len(names) < 7), "rollback": 3 * bool(names),
-                   "delete": 0.8 * len(names), "grow": 0.5, "reclaim": 1}
-        (what,) = rng.choices(list(weights), weights.values())
-        unit = 8 if what == "discard" else 32  # parts of a MiB: only whole clusters can be discarded
-        n = rng.randint(1, unit * rng.choice((1, 8)))
-        at = rng.randint(0, len(d.content[TOP]) * BLOCK * unit // MIB - n)
-        print(i, what, d.parent, file=sys.stderr)
-        if what == "write":
-            d.write(at / unit, n / unit, rng.randint(1, 255))
-        elif what in ("zero", "discard"):
-            d.write(at / unit, n / unit, command="write -z" if what == "zero" else what)
-        elif what == "snapshot":
-            d.snapshot(f"s{i}")
-        elif what == "rollback":
-            d.rollback(rng.choice(names))
-        elif what == "delete":
-            changed = d.delete(rng.choice(names))
-            what += f" with {min(len(changed), 2)}{'+' * (len(changed) > 1)} children"
-        elif what == "grow":
-            d.grow()
-        else:
-            d.do("reclaim")
-            d.check_group()
-            changed = None
-        d.check(changed)
-        done[what] += 1
+    rng, d = random.Random(seed), Disk(16)
+    done = collections.Counter(random_step(d, rng, i) for i in range(count))
     d.free()
     print(dict(sorted(done.items())))
 
@@ -263,7 +266,6 @@ KILLS = {"snapshot": ("snapshot.prepared", "snapshot.renamed", "thin.trim"), "ro
 
 
 def kill_at(what, point):
-    restart()
     d = Disk(16)
     d.write(0, 0.25 if what == "fork" else 3, 1)
     d.snapshot("aa")
@@ -432,7 +434,7 @@ class PveGuest(LiveChain):
 
 
 def under_pve():
-    run("install", "-D", "/dev/null", "/etc/pve/priv/storaged/managed/ibm")
+    run("sh", "-c", "mkdir -p /etc/pve/priv/storaged/managed; : > /etc/pve/priv/storaged/managed/ibm")
     d = Disk(96)
     d.write(0, 4, 100)
     same([pve("volume_has_feature", what, d.volid) for what in ("template", "clone")], [1, None])

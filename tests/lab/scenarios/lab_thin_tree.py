@@ -65,7 +65,7 @@ class OneNode(TreeCase):
         full = on_array()
         self.io(1, volume, "discard 1M 8M")
         self.assertAlmostEqual(full - on_array(), 8, delta=0.5)
-        self.tell("after", self.run_on(1, f"pvesm reclaim {volume}"))
+        self.assertRegex(self.run_on(1, f"pvesm reclaim {volume}"), r"Reclaimed \d+ MiB")
         self.assertGreater(full - on_array(), 7, "the old copy is discarded")
 
     def get(self, path):
