@@ -526,7 +526,8 @@ sub snapshot_to_merge {
     for (my $depth = 1; my @frame = caller $depth; $depth++) {
         next if $frame[3] ne 'PVE::Storage::volume_snapshot_info';
         @frame = caller $depth + 1;
-        return ($frame[3] // '') =~ /::qemu_volume_snapshot_delete\z/ ? $DB::args[-1] : undef;
+        last if ($frame[3] // '') !~ /::qemu_volume_snapshot_delete\z/;
+        return $DB::args[-1]; ## no critic (ProhibitPackageVars)
     }
     return undef;
 }
@@ -684,8 +685,8 @@ sub derive_from {
 
 sub parse_volname {
     my ($class, $volname) = @_;
-    my ($base, $basevmid, $name, $vmid) =
-        $volname =~ m{\A(base-(\d+)-[\w.-]+\.qcow2)(?:/(vm-(\d+)-[\w.-]+\.qcow2))?\z}a;
+    my $rest = qr/(\d+)-[\w.-]+\.qcow2/a;
+    my ($base, $basevmid, $name, $vmid) = $volname =~ m{\A(base-$rest)(?:/(vm-$rest))?\z};
 
     return $class->SUPER::parse_volname($volname) if !$base || PVE::Storage::APIVER() < 12;
     return ('images', $name ? ($name, $vmid, $base, $basevmid, undef) : ($base, $basevmid, undef, undef, 1), 'qcow2');

@@ -278,7 +278,8 @@ def kill_at(what, point):
     if what == "reclaim":
         d.write(4, 10, 3)
         d.write(3, 9, command="discard")
-    work = {"snapshot": lambda: d.snapshot("cc"), "rollback": lambda: d.rollback("aa"), "reclaim": lambda: d.do("reclaim")}.get(what, lambda: d.delete("aa"))
+    work = {"snapshot": lambda: d.snapshot("cc"), "rollback": lambda: d.rollback("aa"),
+            "reclaim": lambda: d.do("reclaim")}.get(what, lambda: d.delete("aa"))
     restart(f"lvm.{point}=kill")
     refused("worker", work)
     restart()
@@ -410,8 +411,9 @@ class PveGuest(LiveChain):
 
     @staticmethod
     def ask(command, **arguments):
+        arguments = {key.replace("_", "-"): value for key, value in arguments.items()}
         with connect("/run/tree.qmp") as s, s.makefile("rw") as f:
-            for request in ({"execute": "qmp_capabilities"}, {"execute": command, "arguments": {k.replace("_", "-"): v for k, v in arguments.items()}}):
+            for request in ({"execute": "qmp_capabilities"}, {"execute": command, "arguments": arguments}):
                 print(json.dumps(request), file=f, flush=True)
                 reply = next(line for line in map(json.loads, f) if "return" in line or "error" in line)
         assert "return" in reply, (command, reply)
@@ -419,7 +421,8 @@ class PveGuest(LiveChain):
 
     def mark(self):
         self.marks += 1
-        same(self.qmp("human-monitor-command", command_line=f'qemu-io -d disk/virtio-backend "write -q -P {self.marks} {self.marks * 4 * BLOCK} 128k"'), "")
+        line = f'qemu-io -d disk/virtio-backend "write -q -P {self.marks} {self.marks * 4 * BLOCK} 128k"'
+        same(self.qmp("human-monitor-command", command_line=line), "")
         self.d.content[TOP][self.marks * 4:self.marks * 4 + 4] = [self.marks] * 4
 
     def remove(self, name):
@@ -440,8 +443,8 @@ def under_pve():
     same([pve("volume_has_feature", what, d.volid) for what in ("template", "clone")], [1, None])
     base = d.become_clone()
     same([pve("volume_has_feature", what, base) for what in ("template", "clone")], [None, 1])
-    for i, (name, parent) in enumerate((("aa", None), ("a1", None), ("a2", None), ("bb", "aa"), ("b1", None), ("cc", "bb"), ("c1", None), ("dd", "cc"))):
-        if parent:
+    for i, name in enumerate(("aa", "a1", "a2", "bb", "b1", "cc", "c1", "dd")):
+        if parent := {"bb": "aa", "cc": "bb", "dd": "cc"}.get(name):
             pve("volume_rollback_is_possible", d.volid, parent)
             d.rollback(parent)
         d.write(2 + 8 * i, 10, 101 + i)

@@ -119,7 +119,7 @@ class Dlm(TreeCase):
         for n in (1, 2):
             clones[n] = self.ask(f"clone {base} {100 + n}", n)
             self.run_on(n, f"pvesm activate {clones[n]}")
-            guests[n] = Filler(self, "ibm:" + os.path.basename(clones[n]), 12)
+            guests[n] = Filler(self, "ibm:" + os.path.basename(clones[n]), 4)
             guests[n].start(n)
         self.refused(1, f"lvchange -aey ibm/{base[4:]}", "lock")
         for n in (1, 2):
