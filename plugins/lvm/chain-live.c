@@ -267,10 +267,11 @@ static int resize_top(Lvm *l, STORAGED_VOL, const Links *all, uint64_t bytes, st
 static int follow_commit(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
+        AUTO(freep) LiveChain *c = calloc(1, sizeof(*c));
         const Link *k = NULL, *parent;
-        int r = links_read(l, vol, &all, err);
+        int r = c ? survey(l, vol, c, &all, err) : error_set(err, -ENOMEM, "out of memory");
 
-        if (r < 0 || all->why[0] || links_find(l, vol, all, snap, &k, NULL) < 0)
+        if (r != 0 || all->why[0] || links_find(l, vol, all, snap, &k, NULL) < 0)
                 return r;
         parent = links_of(all, k->on);
         if (parent && parent->is_deleting && links_above(all, parent->lv, vol->name) &&

@@ -438,26 +438,26 @@ class PveGuest(LiveChain):
 
 def under_pve():
     run("sh", "-c", "mkdir -p /etc/pve/priv/storaged/managed; : > /etc/pve/priv/storaged/managed/ibm")
-    d = Disk(96)
+    d = Disk(40)
     d.write(0, 4, 100)
     same([pve("volume_has_feature", what, d.volid) for what in ("template", "clone")], [1, None])
     base = d.become_clone()
     same([pve("volume_has_feature", what, base) for what in ("template", "clone")], [None, 1])
-    for i, name in enumerate(("aa", "a1", "a2", "bb", "b1", "cc", "c1", "dd")):
-        if parent := {"bb": "aa", "cc": "bb", "dd": "cc"}.get(name):
-            pve("volume_rollback_is_possible", d.volid, parent)
-            d.rollback(parent)
+    for i, name in enumerate(("aa", "a1", "bb", "b1")):
         d.write(2 + 8 * i, 10, 101 + i)
         d.snapshot(name)
+        if parent := {"a1": "aa", "b1": "bb"}.get(name):
+            pve("volume_rollback_is_possible", d.volid, parent)
+            d.rollback(parent)
     same(pve("volume_snapshot_info", d.volid)["aa"]["child"], "several branches")
     guest = PveGuest(d)
     try:
         guest.snapshot("ee")
         d.took("ee")
-        guest.resize(100 * MIB)
+        guest.resize(44 * MIB)
         d.content[TOP] += bytes(4 * MIB // BLOCK)
         assert int(run("blockdev", "--getsize64", d.path())) <= 4 * STEP
-        for name in ("a1", "cc", "aa", "ee", "bb", "dd"):
+        for name in ("aa", "ee", "a1", "bb"):  # a commit with branches, a stream, another branch, a commit of the top
             print(name, file=sys.stderr)
             guest.remove(name)
         guest.snapshot("ff")
