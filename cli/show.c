@@ -92,7 +92,7 @@ static const char *status_percent(json_object *row, char buf[OUTPUT_CELL_SIZE])
 
 static const char *space_cell(uint64_t bytes, char buf[OUTPUT_CELL_SIZE])
 {
-        return bytes > 0 ? output_size(bytes, 1, buf) : "-";
+        return bytes > 0 ? output_size(bytes, 1024, buf) : "-";
 }
 
 static const char *cell_promised(json_object *row, char buf[OUTPUT_CELL_SIZE])
@@ -115,7 +115,7 @@ static bool shows_space(json_object *rows)
 {
         json_object *row;
 
-        for (size_t i = 0; output_is_human() && output_is_for_people() && (row = json_get_row(rows, i)); i++)
+        for (size_t i = 0; output_is_for_people() && (row = json_get_row(rows, i)); i++)
                 if (json_get(row, "space"))
                         return true;
         return false;
@@ -168,8 +168,16 @@ void show_status(Cli *c, json_object *data)
                   .is_fixed = true,
                   .is_right = true },
                 { .title = "%", .cell = status_percent, .width = 8, .is_fixed = true, .is_right = true },
-                { .title = "Promised", .cell = cell_promised, .fits_title = true, .is_right = true },
-                { .title = "Data", .cell = cell_used, .fits_title = true, .is_right = true },
+                { .title = "Promised (KiB)",
+                  .human_title = "Promised",
+                  .cell = cell_promised,
+                  .fits_title = true,
+                  .is_right = true },
+                { .title = "Data (KiB)",
+                  .human_title = "Data",
+                  .cell = cell_used,
+                  .fits_title = true,
+                  .is_right = true },
         };
         AUTO(freep) json_object **rows = NULL;
         size_t n = 0;
@@ -374,8 +382,16 @@ void show_snapshots(Cli *c, json_object *data)
                 { .title = "Name", .key = "name", .fits_title = true },
                 { .title = "Created", .cell = cell_ctime, .fits_title = true },
                 { .title = "Parent", .cell = cell_parent, .fits_title = true },
-                { .title = "Allocated", .cell = cell_allocated, .fits_title = true, .is_right = true },
-                { .title = "Data", .cell = cell_used, .fits_title = true, .is_right = true },
+                { .title = "Allocated (KiB)",
+                  .human_title = "Allocated",
+                  .cell = cell_allocated,
+                  .fits_title = true,
+                  .is_right = true },
+                { .title = "Data (KiB)",
+                  .human_title = "Data",
+                  .cell = cell_used,
+                  .fits_title = true,
+                  .is_right = true },
                 { .title = "State", .cell = cell_snapshot_state, .fits_title = true },
         };
 
