@@ -159,17 +159,20 @@ test('a dead node keeps its last figures and blocks nothing', async ({ page }) =
   await see(rowWith(page, 'vm').and(page.locator('.is-away')), 'of 2 GiB');
   await see(region(page, 'What n3 holds'), 'vm-300-disk-0.raw');
   await checkView(page, 'dead-node');
-  // A directory can't fence, so its volume stays where it is.
+  expect(await button(page, /^Take over/).isDisabled()).toBe(true);
+  // A directory can't fence, so the user must vouch for a takeover.
   await press(button(page, 'Fence…'));
   await press(button(page, 'Fence n3'));
   await page.getByRole('dialog').getByRole('alert').waitFor();
   await press(button(page, 'Cancel'));
   await see(page, 'n3 may still write to vm');
-  expect(await button(page, /^Take over/).isDisabled()).toBe(true);
+  await press(button(page, /^Take over/));
+  await see(page, 'Type n3 to confirm');
+  await press(button(page, 'Cancel'));
   await checkThemes(page, 'dead-node');
   await link(page, /^Storage/).click();
   await see(problems(page), 'n3 is offline');
-  await see(problems(page), /vm: .*holds 1 volume/);
+  await see(problems(page), 'n3 still holds 1 volume of vm');
   await checkThemes(page, 'problems');
 
   await link(page, /^SAN/).click();

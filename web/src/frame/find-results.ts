@@ -12,7 +12,7 @@ export interface Result {
 }
 
 const MAX_RESULTS = 12;
-/** Each listing occupies a worker of the daemon. */
+/** Of storages: each listing occupies a worker on its node. */
 export const MAX_LISTINGS = 32;
 
 /** Volumes and LUNs are loaded only once there is something to look for. */
@@ -21,13 +21,11 @@ export function useResults(query: string) {
   const { storages = [] } = useStorages();
   const isWanted = query.length >= 2;
   const luns = useApi<LunList>(isWanted ? '/cluster/luns' : undefined, { summary: true });
-  const sources = (isWanted ? storages : []).flatMap(({ working, isShared }) =>
+  const sources = (isWanted ? storages.slice(0, MAX_LISTINGS) : []).flatMap(({ working, isShared }) =>
     isShared ? working.slice(0, 1) : working,
   );
   const listings = useApiEach<Volume[]>(
-    sources
-      .slice(0, MAX_LISTINGS)
-      .map(({ node, storage }) => path`/nodes/${node}/storage/${storage}/content`),
+    sources.map(({ node, storage }) => path`/nodes/${node}/storage/${storage}/content`),
     { details: 'guest,holders' },
   );
 
@@ -54,6 +52,6 @@ export function useResults(query: string) {
           .slice(0, MAX_RESULTS)
       : [],
     isLoading: listings.some((listing) => listing.isPending),
-    isPartial: sources.length > MAX_LISTINGS,
+    isPartial: isWanted && storages.length > MAX_LISTINGS,
   };
 }

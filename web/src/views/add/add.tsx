@@ -12,6 +12,7 @@ import { ApiForm } from '../../parts/form';
 import { Head } from '../../parts/head';
 import { SameAs } from '../../parts/same-as';
 import { PageSection } from '../../pf';
+import { StepList } from '../lun-wizard/step-list';
 import { MANAGE_STORAGES } from '../storages/actions';
 import { typeLabel } from '../storages/model';
 import { splitList } from '../storages/names';
@@ -23,7 +24,7 @@ import { StorageFields } from './fields';
 import { propertyLabel } from './property-field';
 import { t } from './texts';
 import { type Trial, useTrial } from './trial';
-import { commandOptions, filled, propertyOf, suggestId, type Values } from './values';
+import { commandOptions, filled, isTarget, propertyOf, suggestId, type Values } from './values';
 
 function whyNotYet(missing: string[], { data, error, isRunning }: Trial<AddCheck>): string | undefined {
   if (missing.length > 0) return t('fillIn', { fields: list(missing.map(propertyLabel)) });
@@ -46,7 +47,9 @@ const objectionsOf = (check?: AddCheck) =>
 function useAddForm(type: StorageType) {
   const denied = useObstacle()(MANAGE_STORAGES);
   const taken = useStorages().storages?.map(({ id }) => id) ?? [];
-  const [typed, setTyped] = useState<Values>({ content: type['default-contents'].join(',') });
+  const [typed, setTyped] = useState<Values>({
+    content: isTarget(type) ? 'none' : type['default-contents'].join(','),
+  });
   const values: Values = { storage: suggestId(filled(typed), taken), ...typed };
   const params: Values = { ...filled(values), type: type.type };
   const missing = type.form
@@ -61,19 +64,24 @@ function useAddForm(type: StorageType) {
   const obstacle = denied ?? whyNotYet(missing, check);
   const set = (name: string, value: string) => setTyped((before) => ({ ...before, [name]: value }));
 
+  const goesOn = isTarget(type) && values.content === 'none';
+
   function submit() {
     if (obstacle || add.isPending) return;
     // The suggestion would move on to the next free ID as soon as the storage appears.
     set('storage', params.storage ?? '');
     // Given here, the callback is dropped if the user leaves the form.
-    add.mutate(undefined, { onSuccess: ({ storage }) => navigate(path`/storage?added=${storage}`) });
+    add.mutate(undefined, {
+      onSuccess: ({ storage }) =>
+        navigate(goesOn ? path`/storage/add/lun?via=${storage}` : path`/storage?added=${storage}`),
+    });
   }
 
-  return { values, set, check, obstacle, add, submit };
+  return { values, set, check, obstacle, add, submit, goesOn };
 }
 
 function AddForm({ type }: { type: StorageType }) {
-  const { values, set, check, obstacle, add, submit } = useAddForm(type);
+  const { values, set, check, obstacle, add, submit, goesOn } = useAddForm(type);
   const members = useCluster().nodes.map(({ name }) => name);
   const nodes = values.nodes ? splitList(values.nodes) : members;
   const { storage = 'ID', ...properties } = filled(values);
@@ -82,7 +90,8 @@ function AddForm({ type }: { type: StorageType }) {
   const shown = check.data?.locking ? { ...values, shared: '1' } : values;
   return (
     <>
-      <PageSection className="two" isFilled>
+      <PageSection className={`two ${goesOn ? 'has-steps' : ''}`} isFilled>
+        {goesOn && <StepList index={-1} hasTarget />}
         <ApiForm
           id="add"
           error={add.error}
@@ -107,7 +116,7 @@ function AddForm({ type }: { type: StorageType }) {
             aria-describedby="add-state"
             isLoading={add.isPending || undefined}
           >
-            {t('add')}
+            {t(goesOn ? 'logIn' : 'add')}
           </ActionButton>
           <ActionButton variant="link" to="/storage">
             {word('cancel')}

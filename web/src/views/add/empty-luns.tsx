@@ -25,6 +25,7 @@ export function EmptyLuns() {
       {luns.length === 0 && <span className="dim">{t('noEmptyLun')}</span>}
       <div className="inline">
         <Link href="/storage/add/lun">{t('allLuns')}</Link>
+        <Link href="/storage/add/iscsi">{t('viaPortal')}</Link>
       </div>
     </section>
   );

@@ -6,8 +6,8 @@ import { type FormProps, PropertyField } from './property-field';
 import { t } from './texts';
 
 const DEPRECATED = ['mkdir'];
-/** What the disks on a volume group can do. */
-const DISK_OPTIONS = ['snapshot-as-volume-chain', 'thin'];
+/** Worth asking, though the plugin's form leaves them out. */
+const ASKED: Record<string, string[]> = { lvm: ['thin', 'snapshot-as-volume-chain'], iscsi: ['portals'] };
 
 /** The fields of a storage type. Advanced ones are behind a link, unless they are set or at fault. */
 export function StorageFields(form: FormProps) {
@@ -17,10 +17,7 @@ export function StorageFields(form: FormProps) {
     .map(({ name }) => name)
     .filter((name) => !DEPRECATED.includes(name) || form.values[name] !== undefined);
   const basic = [
-    ...new Set([
-      ...form.type.form.map(({ property }) => property),
-      ...(form.type.type === 'lvm' ? DISK_OPTIONS.filter((name) => names.includes(name)) : []),
-    ]),
+    ...new Set([...form.type.form.map(({ property }) => property), ...(ASKED[form.type.type] ?? [])]),
   ];
   const advanced = names.filter((name) => !basic.includes(name));
   const shown = advanced.filter(

@@ -8,7 +8,7 @@ import { splitList } from '../storages/names';
 import { LimitsField, RetentionField } from './number-list';
 import { ScanField } from './scan-field';
 import { hints, labels, t, valueLabels } from './texts';
-import { propertyOf, type Values } from './values';
+import { isTarget, propertyOf, type Values } from './values';
 
 export interface FormProps {
   type: StorageType;
@@ -124,6 +124,16 @@ export function PropertyField({ name, ...form }: FormProps & { name: string }) {
     );
   }
   if (name === 'nodes') return <NodesField {...field} />;
+  if (name === 'content' && isTarget(type))
+    return (
+      <FlagField
+        {...field}
+        label={t('wholeLuns')}
+        fallback=""
+        value={field.value === 'none' ? '' : '1'}
+        onChange={(on) => field.onChange(on ? 'images' : 'none')}
+      />
+    );
   if (name === 'content') return <ContentField {...field} kinds={type.contents} />;
   if (name === 'prune-backups') return <RetentionField {...field} />;
   if (name === 'bwlimit') return <LimitsField {...field} />;

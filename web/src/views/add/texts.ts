@@ -132,6 +132,19 @@ export const t = catalogue({
     'Вузли не бачать порожніх LUN.',
   ],
   allLuns: ['All LUNs', 'Alle LUNs', '所有 LUN', 'Усі LUN'],
+  logIn: ['Log in and continue', 'Anmelden und weiter', '登录并继续', 'Увійти й продовжити'],
+  viaPortal: [
+    'Connect to an iSCSI portal',
+    'Mit einem iSCSI-Portal verbinden',
+    '连接 iSCSI 门户',
+    'Під’єднатися до порталу iSCSI',
+  ],
+  wholeLuns: [
+    'Give whole LUNs to guests, without a volume group',
+    'Gästen ganze LUNs geben, ohne Volume-Gruppe',
+    '不建卷组，将整个 LUN 交给客户机',
+    'Надавати машинам цілі LUN, без групи томів',
+  ],
 });
 
 export const labels = catalogue({
@@ -238,6 +251,60 @@ export const labels = catalogue({
     'Завжди використовувати драйвер ядра (KRBD)',
   ],
   namespace: ['Namespace', 'Namensraum', '命名空间', 'Простір імен'],
+  thin: ['Thin disks', 'Thin Disks', '精简磁盘', 'Тонкі диски'],
+  'thin-step': [
+    'Thin disks grow by (MiB)',
+    'Thin Disks wachsen um (MiB)',
+    '精简磁盘每次增长 (MiB)',
+    'Крок зростання тонких дисків (MiB)',
+  ],
+  'thin-overcommit': [
+    'Promise at most (% of the size)',
+    'Höchstens zusagen (% der Größe)',
+    '最多承诺（容量的 %）',
+    'Обіцяти щонайбільше (% розміру)',
+  ],
+  portal: ['Portal', 'Portal', '门户', 'Портал'],
+  portals: ['More portals', 'Weitere Portale', '更多门户', 'Інші портали'],
+  target: ['Target', 'Target', '目标', 'Ціль'],
+  password: ['Password', 'Passwort', '密码', 'Пароль'],
+  'mutual-username': [
+    "The target's CHAP name",
+    'CHAP-Name des Targets',
+    '目标的 CHAP 名称',
+    'Ім’я CHAP цілі',
+  ],
+  'mutual-password': ["The target's secret", 'Geheimnis des Targets', '目标的密钥', 'Секрет цілі'],
+  'discovery-username': [
+    'CHAP name for discovery',
+    'CHAP-Name für die Suche',
+    '用于发现的 CHAP 名称',
+    'Ім’я CHAP для пошуку',
+  ],
+  'discovery-password': [
+    'Secret for discovery',
+    'Geheimnis für die Suche',
+    '用于发现的密钥',
+    'Секрет для пошуку',
+  ],
+  'discovery-mutual-username': [
+    "The target's CHAP name for discovery",
+    'CHAP-Name des Targets für die Suche',
+    '目标用于发现的 CHAP 名称',
+    'Ім’я CHAP цілі для пошуку',
+  ],
+  'discovery-mutual-password': [
+    "The target's secret for discovery",
+    'Geheimnis des Targets für die Suche',
+    '目标用于发现的密钥',
+    'Секрет цілі для пошуку',
+  ],
+  share: ['Share', 'Freigabe', '共享', 'Спільний ресурс'],
+  domain: ['Domain', 'Domäne', '域', 'Домен'],
+  smbversion: ['SMB version', 'SMB-Version', 'SMB 版本', 'Версія SMB'],
+  volume: ['Volume', 'Volume', '卷', 'Том'],
+  server2: ['Second server', 'Zweiter Server', '备用服务器', 'Другий сервер'],
+  transport: ['Transport', 'Transport', '传输方式', 'Транспорт'],
 });
 
 /** Properties without a label show the schema's description, in English. */
@@ -309,10 +376,10 @@ export const hints = catalogue({
     'Сховище працює, лише коли там щось змонтовано. «yes» означає його власний шлях.',
   ],
   'snapshot-as-volume-chain': [
-    'For qcow2 disks. On LVM, disks have snapshots only with this.',
-    'Für qcow2-Disks. Auf LVM gibt es Snapshots nur damit.',
-    '适用于 qcow2 磁盘。在 LVM 上，只有启用此项才能创建快照。',
-    'Для дисків qcow2. На LVM знімки можливі лише так.',
+    'Gives qcow2 disks snapshots on LVM, too.',
+    'Ermöglicht Snapshots von qcow2-Disks auch auf LVM.',
+    '使 LVM 上的 qcow2 磁盘也能创建快照。',
+    'Дає змогу робити знімки дисків qcow2 і на LVM.',
   ],
   options: [
     'Separated by commas, as for mount',
@@ -325,6 +392,24 @@ export const hints = catalogue({
     'Ein Pool mit Erasure Coding. Die Metadaten bleiben im Haupt-Pool.',
     '纠删码存储池。元数据仍保存在主存储池中。',
     'Пул із надлишковим кодуванням. Метадані залишаються в основному пулі.',
+  ],
+  thin: [
+    'New disks start small, grow with their data, and have snapshots. Guests pause if the storage gets full.',
+    'Neue Disks beginnen klein, wachsen mit ihren Daten und haben Snapshots. Ist der Speicher voll, pausieren die Gäste.',
+    '新磁盘起初很小，随数据增长，并支持快照。存储占满时客户机会暂停。',
+    'Нові диски спершу малі, ростуть разом із даними й мають знімки. Якщо сховище заповниться, машини призупиняться.',
+  ],
+  portal: [
+    'The address of one port of the array',
+    'Die Adresse eines Ports des Arrays',
+    '阵列某个端口的地址',
+    'Адреса одного порту масиву',
+  ],
+  portals: [
+    'Separated by commas. Leave it empty for those that the target announces.',
+    'Durch Kommas getrennt. Leer lassen für die, die das Target nennt.',
+    '以逗号分隔。留空则使用目标通告的门户。',
+    'Через кому. Залиште порожнім, щоб узяти ті, які повідомляє ціль.',
   ],
 });
 

@@ -17,12 +17,18 @@ export const valuesOf = (definition: Definition): Values =>
 export const propertyOf = (type: StorageType, name: string) =>
   type.properties.find((property) => property.name === name);
 
+/** Its storages are sessions to an array, whose LUNs usually get a volume group. */
+export const isTarget = (type: StorageType) => !!propertyOf(type, 'portal');
+
 /** An ID that is not taken, from the server's name or else from what is used on it. */
 export function suggestId(values: Values, taken: string[]): string {
   const host = values.server?.includes(':') ? undefined : values.server?.split('.')[0];
   const base = [
     host,
     values.export,
+    values.share,
+    values.volume,
+    values.target?.split(/[:.]/).at(-1),
     values.thinpool,
     values.vgname,
     values.pool,

@@ -7,6 +7,7 @@ import { Loaded } from '../../parts/feedback';
 import { Head } from '../../parts/head';
 import { useQueryParam } from '../../parts/query';
 import { Button, PageSection } from '../../pf';
+import { Problems } from '../problems/problems';
 import { useSan } from '../san/queries';
 import { isRunning, outcomeOf } from '../tasks/model';
 import { useTask } from '../tasks/queries';
@@ -21,8 +22,9 @@ import './lun-wizard.css';
 export function LunWizard() {
   const query = useSan();
   const [wwid] = useQueryParam('wwid');
+  const [via] = useQueryParam('via');
   const [upid, setUpid] = useQueryParam('task');
-  const [draft, setDraft] = useState<Draft>({ wwid, vgname: '', content: CONTENTS });
+  const [draft, setDraft] = useState<Draft>({ wwid, via, vgname: '', content: CONTENTS });
   const { data: task, error } = useTask(upid);
   const isOver = task ? !isRunning(task) : !!error;
 
@@ -36,6 +38,7 @@ export function LunWizard() {
       <PageSection>
         <div className="stack">
           {(!upid || isOver) && <Unfinished onStart={setUpid} />}
+          {via && <Problems storage={via} />}
           {upid ? (
             <TaskPanel upid={upid} />
           ) : (

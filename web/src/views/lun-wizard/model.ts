@@ -17,6 +17,9 @@ export interface Draft {
   storage?: string;
   content: string[];
   snapshots?: boolean;
+  thin?: boolean;
+  /** The storage of the target that the nodes have just logged in to. */
+  via?: string;
 }
 
 export interface Candidate {
@@ -82,7 +85,8 @@ export function missingIn(step: Step, draft: Draft, lun: Lun | undefined): strin
   }
 }
 
-const diskOptions = ({ snapshots }: Draft) => filled({ 'snapshot-as-volume-chain': snapshots ? '1' : '' });
+const diskOptions = ({ snapshots, thin }: Draft) =>
+  filled({ 'snapshot-as-volume-chain': snapshots && !thin ? '1' : '', thin: thin ? '1' : '' });
 
 export function paramsOf(draft: Draft) {
   const signature = signatureToErase(draft);

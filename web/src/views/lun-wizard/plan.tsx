@@ -1,5 +1,6 @@
 import { list, size } from '../../i18n/format';
 import { StateText } from '../../parts/state';
+import { labels } from '../add/texts';
 import { arrayName, lunName } from '../san/model';
 import { tellContent } from '../san/sentences';
 import type { Lun } from '../san/types';
@@ -20,6 +21,11 @@ export function Plan({ draft, lun, locking, answered }: Props) {
   return (
     <section className="panel" aria-label={t('plan')}>
       <h2>{t('plan')}</h2>
+      {draft.via && (
+        <StateText state="ok" why={t('targetAdded')}>
+          {t('target')} {draft.via}
+        </StateText>
+      )}
       <StateText
         state={erases ? 'warning' : lun ? 'ok' : 'pending'}
         why={erases ? `${tellContent(lun)}. ${t('erases')}` : lun && `${size(lun.size)}, ${arrayName(lun)}`}
@@ -38,7 +44,10 @@ export function Plan({ draft, lun, locking, answered }: Props) {
       >
         {t('group')} {draft.vgname}
       </StateText>
-      <StateText state={answered > 2 ? 'ok' : 'pending'} why={list(draft.content.map(contentLabel))}>
+      <StateText
+        state={answered > 2 ? 'ok' : 'pending'}
+        why={list(draft.content.map(contentLabel)) + (draft.thin ? `. ${labels('thin')}` : '')}
+      >
         {t('storage')} {storageId(draft)}
       </StateText>
       <p className="dim">{t('nothingYet')}</p>

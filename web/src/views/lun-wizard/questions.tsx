@@ -20,6 +20,7 @@ import {
   type Step,
 } from './model';
 import { Plan } from './plan';
+import { StepList } from './step-list';
 import { CheckStep, GroupStep, StorageStep } from './steps';
 import { t } from './texts';
 import { SETUPS, useCheck, type Check } from './use-check';
@@ -32,22 +33,6 @@ interface Props {
 }
 
 const FORM_ID = 'lun-wizard';
-
-const StepList = ({ index, go }: { index: number; go: (index: number) => void }) => (
-  <ol className="wizard-steps" aria-label={t('steps')}>
-    {STEPS.map((step, position) => (
-      <li key={step} aria-current={position === index ? 'step' : undefined}>
-        {position < index ? (
-          <Button variant="link" isInline onClick={() => go(position)}>
-            {t(step)}
-          </Button>
-        ) : (
-          t(step)
-        )}
-      </li>
-    ))}
-  </ol>
-);
 
 /** Why the cluster does not allow leaving this step. */
 function useRefusal(step: Step, { objections, isChecking, data }: Check): string | undefined {
@@ -90,7 +75,7 @@ export function Questions({ san, draft, change, onStart }: Props) {
 
   return (
     <div className="wizard">
-      <StepList index={index} go={setIndex} />
+      <StepList index={index} hasTarget={!!draft.via} go={setIndex} />
       <div ref={box} className="titled">
         <h2 tabIndex={-1}>{t(`${step}Question`)}</h2>
         <ApiForm

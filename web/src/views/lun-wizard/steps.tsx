@@ -5,6 +5,7 @@ import { ErrorNote } from '../../parts/feedback';
 import { Checkboxes, TextField } from '../../parts/field';
 import { StateText } from '../../parts/state';
 import { Button, Checkbox } from '../../pf';
+import { hints, labels } from '../add/texts';
 import { contentLabel } from '../storages/model';
 import { storageId, type Draft } from './model';
 import { t } from './texts';
@@ -46,10 +47,18 @@ export const StorageStep = ({ draft, change }: Props) => (
       onChange={(content) => change({ content })}
     />
     <Checkbox
+      id="wizard-thin"
+      label={labels('thin')}
+      description={hints('thin')}
+      isChecked={!!draft.thin}
+      onChange={(_, thin) => change({ thin })}
+    />
+    <Checkbox
       id="wizard-snapshots"
+      isDisabled={draft.thin}
       label={t('snapshots')}
-      description={t('snapshotsHelp')}
-      isChecked={!!draft.snapshots}
+      description={!draft.thin && t('snapshotsHelp')}
+      isChecked={!!(draft.snapshots || draft.thin)}
       onChange={(_, snapshots) => change({ snapshots })}
     />
   </>

@@ -152,9 +152,16 @@ export const t = catalogue({
   undo: ['Take back', 'Rückgängig machen', '撤销', 'Скасувати зміни'],
   snapshots: ['Allow snapshots', 'Snapshots erlauben', '允许快照', 'Дозволити знімки'],
   snapshotsHelp: [
-    'Disks get the format qcow2. Each snapshot takes as much space as its disk.',
-    'Disks erhalten das Format qcow2. Jeder Snapshot belegt so viel Platz wie seine Disk.',
-    '磁盘将使用 qcow2 格式。每个快照占用与磁盘相同的空间。',
-    'Диски матимуть формат qcow2. Кожен знімок займає стільки ж місця, як його диск.',
+    'For qcow2 disks. Each snapshot takes as much space as its disk.',
+    'Für qcow2-Disks. Jeder Snapshot belegt so viel Platz wie seine Disk.',
+    '适用于 qcow2 磁盘。每个快照占用与磁盘相同的空间。',
+    'Для дисків qcow2. Кожен знімок займає стільки ж місця, як його диск.',
+  ],
+  target: ['Target', 'Target', '目标', 'Ціль'],
+  targetAdded: [
+    'Added. Its LUNs appear as the nodes log in.',
+    'Hinzugefügt. Seine LUNs erscheinen, sobald die Knoten angemeldet sind.',
+    '已添加。节点登录后将显示其 LUN。',
+    'Додано. Її LUN з’являться, щойно вузли ввійдуть.',
   ],
 });

@@ -2,7 +2,7 @@ import { useState } from 'react';
 import { type ClusterNode, finished, path, request, useApi, useCluster, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
 import { word } from '../../i18n/words';
-import { ActionButton } from '../../parts/actions';
+import { ActionButton, ActionMenu } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
 import { Issues } from '../../parts/issues';
 import { Section } from '../../parts/section';
@@ -32,12 +32,14 @@ export function FenceButtons({ node: { name: node, online, local } }: { node: Cl
           {t('unfence')}…
         </ActionButton>
       )}
-      {state !== 'fenced' && (
-        <ActionButton
-          variant={online ? 'secondary' : 'primary'}
-          obstacle={obstacle}
-          onClick={() => setVerb('fence')}
-        >
+      {state !== 'fenced' && online && (
+        <ActionMenu
+          label={word('actionsOf', { name: node })}
+          actions={[{ label: `${t('fence')}…`, obstacle, isDanger: true, run: () => setVerb('fence') }]}
+        />
+      )}
+      {state !== 'fenced' && !online && (
+        <ActionButton obstacle={obstacle} onClick={() => setVerb('fence')}>
           {t('fence')}…
         </ActionButton>
       )}
@@ -78,10 +80,7 @@ export function Recovery({ node: { name: node, online } }: { node: ClusterNode }
           ]}
         />
       )}
-      <Holdings
-        node={node}
-        fencedFrom={proofs.filter(({ fenced }) => fenced).map(({ storage = '' }) => storage)}
-      />
+      <Holdings node={node} proofs={proofs} />
       {proofs.length > 0 && (
         <Section title={t('fencing')}>
           {proofs.map(({ storage, fenced, proof }) => (

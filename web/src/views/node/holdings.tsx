@@ -1,7 +1,7 @@
 // What a lost node holds on the shared storages, and taking it over.
 import { useState } from 'react';
 import { path, request, useApiEach, useCluster, useObstacle } from '../../api';
-import type { Volume } from '../../api/types';
+import type { Schema, Volume } from '../../api/types';
 import { list } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
@@ -44,7 +44,16 @@ function useHoldings(node: string) {
   };
 }
 
-function TakeOver({ holding, onClose }: { holding: Holding; onClose: () => void }) {
+/** `unfenced` is the holder, if the storage could not fence it. */
+function TakeOver({
+  holding,
+  unfenced,
+  onClose,
+}: {
+  holding: Holding;
+  unfenced?: string;
+  onClose: () => void;
+}) {
   const { volid, storage, takers } = holding;
   const { local } = useCluster();
   const [node, setNode] = useState(takers.includes(local) ? local : (takers[0] ?? ''));
@@ -52,12 +61,14 @@ function TakeOver({ holding, onClose }: { holding: Holding; onClose: () => void 
     <Dialog
       title={`${t('takeOver')}: ${shortName(holding)}`}
       verb={t('takeOver')}
+      typeToConfirm={unfenced}
       onClose={onClose}
       run={() =>
         request('POST', path`/nodes/${node}/storage/${storage}/activate`, { volume: volid, force: true })
       }
       command={['pvesm', 'activate', volid, '--force', '--node', node]}
     >
+      {unfenced && <p>{t('mustBeOff', { node: unfenced })}</p>}
       <SelectField
         name="node"
         label={word('node')}
@@ -70,10 +81,11 @@ function TakeOver({ holding, onClose }: { holding: Holding; onClose: () => void 
   );
 }
 
-export function Holdings({ node, fencedFrom }: { node: string; fencedFrom: string[] }) {
+export function Holdings({ node, proofs }: { node: string; proofs: Schema<'FencedStorage'>[] }) {
   const { rows, unread } = useHoldings(node);
   const obstacleOf = useObstacle();
   const [taking, setTaking] = useState<Holding>();
+  const proofOf = ({ storage }: Holding) => proofs.find((proof) => proof.storage === storage);
   const columns: Column<Holding>[] = [
     {
       title: word('volume'),
@@ -102,7 +114,7 @@ export function Holdings({ node, fencedFrom }: { node: string; fencedFrom: strin
             onClick={() => setTaking(row)}
             obstacle={
               obstacleOf({ privilege: 'Datastore.Allocate', path: `/storage/${row.storage}` }) ??
-              (fencedFrom.includes(row.storage) ? undefined : t('fenceFirst', { node }))
+              (proofOf(row) ? undefined : t('fenceFirst', { node }))
             }
           >
             {t('takeOver')}…
@@ -120,7 +132,13 @@ export function Holdings({ node, fencedFrom }: { node: string; fencedFrom: strin
         columns={columns}
         empty={<p className="dim">{t('holdsNothing')}</p>}
       />
-      {taking && <TakeOver holding={taking} onClose={() => setTaking(undefined)} />}
+      {taking && (
+        <TakeOver
+          holding={taking}
+          unfenced={proofOf(taking)?.fenced ? undefined : node}
+          onClose={() => setTaking(undefined)}
+        />
+      )}
     </Section>
   );
 }

@@ -65,15 +65,19 @@ function Node({ node }: { node: ClusterNode }) {
         title={name}
         actions={
           <>
-            <SeparateButton node={name} />
-            <ActionButton
-              variant="secondary"
-              obstacle={obstacle}
-              isLoading={doctor.isFetching || undefined}
-              onClick={() => check.mutate()}
-            >
-              {t('check')}
-            </ActionButton>
+            {online && (
+              <>
+                <SeparateButton node={name} />
+                <ActionButton
+                  variant="secondary"
+                  obstacle={obstacle}
+                  isLoading={doctor.isFetching || undefined}
+                  onClick={() => check.mutate()}
+                >
+                  {t('check')}
+                </ActionButton>
+              </>
+            )}
             <FenceButtons node={node} />
           </>
         }

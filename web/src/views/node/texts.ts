@@ -127,4 +127,10 @@ export const t = catalogue({
     '之后请在此节点上启动客户机。',
     'Потім запустіть машину на цьому вузлі.',
   ],
+  mustBeOff: [
+    'This storage has not fenced {node}. Go on only if it is switched off: two writers destroy the volume.',
+    'Dieser Speicher hat {node} nicht ausgesperrt. Fahren Sie nur fort, wenn er abgeschaltet ist: Zwei Schreiber zerstören das Volume.',
+    '此存储未能屏蔽 {node}。仅在确认其已关机时继续：两方同时写入会破坏该卷。',
+    'Це сховище не заблокувало {node}. Продовжуйте, лише якщо його вимкнено: подвійний запис знищить том.',
+  ],
 });

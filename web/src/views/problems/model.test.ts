@@ -45,3 +45,10 @@ test('trouble that no node reports is listed, too', () => {
     'old',
   ]);
 });
+
+test('a late node is a problem only if its storages are silent, too', () => {
+  const late = [problem('CHECK_FAILED', { member: 'n2', summary_msg: { code: 'NODE_LATE', values: {} } })];
+  expect([ibm({}), ibm({ node: 'n1' })].map((storages) => listTroubles(storages, late, []).length)).toEqual([
+    0, 1,
+  ]);
+});

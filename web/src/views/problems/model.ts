@@ -27,7 +27,8 @@ export interface Trouble {
 type Reports = [Problem, ...Problem[]];
 
 /** This advice names a command for which the problem's link stands in. */
-const ADVICE_FOR_TERMINALS = /^DO_(SHOW_|START_NODE$|TAKE_OVER|REMOVE_CAUSE|CORRECT_STORAGE|UNFENCE)/;
+const ADVICE_FOR_TERMINALS =
+  /^DO_(SHOW_|START_NODE$|TAKE_OVER|REMOVE_CAUSE|CORRECT_STORAGE|UNFENCE|FENCE_AGAIN|ARM_HA)/;
 const FAILURES = ['UNRESPONSIVE', 'INACTIVE', 'BROKEN'];
 
 const unique = <T>(items: T[]) => [...new Set(items)];
@@ -119,7 +120,9 @@ export function troublesOfStorage(storage: Storage): Trouble[] {
     lun && node,
   ]).map((group) => {
     const trouble = { ...troubleOf(group), storage: id };
-    const [{ code, lun }] = group[1];
+    const [{ code, lun, member, summary_msg }] = group[1];
+    if (code === 'DEAD_HOLDER' && summary_msg)
+      return { ...trouble, title: t('holds', { node: member, id, n: Number(summary_msg.values.count) }) };
     if (FAILURES.includes(code)) return { ...trouble, ...tellCondition(storage) };
     if (code === 'STORAGE_FULL') return { ...trouble, ...tellSpace(storage, trouble.detail) };
     return {
@@ -178,10 +181,15 @@ const troubleOfAlarm = (alarm: Alarm): Trouble => ({
 export const worstFirst = (troubles: Trouble[]) =>
   [...troubles].sort((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'));
 
+/** A busy node misses the short deadline of the list, which then has its previous answer. */
+const isMerelySlow = ({ summary_msg, member }: Problem, storages: Storage[]) =>
+  summary_msg?.code === 'NODE_LATE' &&
+  storages.some(({ rows }) => rows.some(({ node, node_reason }) => node === member && !node_reason));
+
 export function listTroubles(storages: Storage[], problems: Problem[], alarms: Alarm[]): Trouble[] {
   const ofStorages = storages.flatMap(troublesOfStorage);
   const others: Problem[] = [];
-  for (const problem of problems.filter(({ storage }) => !storage)) {
+  for (const problem of problems.filter((one) => !one.storage && !isMerelySlow(one, storages))) {
     const effect =
       problem.lun &&
       ofStorages.find(({ reports }) =>

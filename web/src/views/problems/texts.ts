@@ -46,4 +46,10 @@ export const t = catalogue({
     '告警不会通知任何人。',
     'Про тривоги нікого не сповіщають.',
   ],
+  holds: [
+    { one: '{node} still holds {n} volume of {id}', other: '{node} still holds {n} volumes of {id}' },
+    { one: '{node} belegt noch {n} Volume von {id}', other: '{node} belegt noch {n} Volumes von {id}' },
+    '{node} 仍占用 {id} 的 {n} 个卷',
+    '{node} досі утримує томів сховища {id}: {n}',
+  ],
 });

@@ -1,5 +1,6 @@
 import { useState } from 'react';
-import { request } from '../../api';
+import { request, useApi } from '../../api';
+import type { Definition } from '../../api/types';
 import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
 import { SelectField, TextField } from '../../parts/field';
@@ -12,7 +13,13 @@ import { GuestField, SizeField } from './volume-dialogs';
 export function CreateVolume({ site, onClose }: { site: Site; onClose: () => void }) {
   const [vmid, setVmid] = useState('');
   const [gibibytes, setGibibytes] = useState('');
-  const [format, setFormat] = useState('');
+  const definition = useApi<Definition[]>('/storage').data?.find(
+    ({ storage }) => storage === site.storage.id,
+  );
+  // Whoever has allowed snapshots expects them of new disks.
+  const [format, setFormat] = useState(
+    definition?.['snapshot-as-volume-chain'] && !definition.format ? 'qcow2' : '',
+  );
   const [filename, setFilename] = useState('');
   const size = sizeParam(gibibytes);
   const formats = site.type?.formats.map((value) => ({ value, label: value })) ?? [];

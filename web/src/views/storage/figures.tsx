@@ -13,6 +13,7 @@ import { Chart } from './chart';
 import { biggestGuests, pointsOf, project, timeframeFor } from './history';
 import { type Site, useVolumes } from './site';
 import { t } from './texts';
+import { ThinSpace } from './thin';
 
 /** The history gains a point each minute, without an event. */
 const EACH_MINUTE = { refetchInterval: 60_000 };
@@ -54,7 +55,7 @@ function UsageFigure({ site }: { site: Site }) {
       title={
         <>
           {storagesText('used', { space: sizeOf(used, total) })}
-          {avail !== undefined && !staleSince && `, ${word('free', { size: size(avail) })}`}
+
           {staleSince && (
             <span className="dim">
               , <Ago time={staleSince} />
@@ -72,7 +73,10 @@ function UsageFigure({ site }: { site: Site }) {
         max={total}
         maxLabel={size(total)}
       />
-      <p className="dim">{error?.message ?? forecastText(forecast)}</p>
+      <p className="dim">
+        {avail !== undefined && !staleSince && `${word('free', { size: size(avail) })}. `}
+        {error?.message ?? forecastText(forecast)}
+      </p>
     </Figure>
   );
 }
@@ -138,8 +142,13 @@ function GuestsFigure({ site }: { site: Site }) {
 }
 
 export const Figures = ({ site }: { site: Site }) => (
-  <PageSection className="three">
+  <PageSection className={`three ${site.status.space ? 'has-four' : ''}`}>
     <UsageFigure site={site} />
+    {site.status.space && (
+      <Figure title={t('thinSpace')}>
+        <ThinSpace space={site.status.space} total={site.status.total ?? 0} />
+      </Figure>
+    )}
     <LatencyFigure site={site} />
     <GuestsFigure site={site} />
   </PageSection>

@@ -396,4 +396,40 @@ export const t = catalogue({
     '这不是之前上传的文件，或它已被修改。',
     'Це не той файл, або його відтоді змінено.',
   ],
+  needsChains: [
+    'Needs qcow2 on a storage that allows snapshots: see Settings and Move',
+    'Erfordert qcow2 auf einem Speicher mit Snapshots: siehe Einstellungen und Verschieben',
+    '需要允许快照的存储上的 qcow2：参见“设置”和“移动”',
+    'Потрібен qcow2 у сховищі зі знімками: див. «Налаштування» й «Перемістити»',
+  ],
+
+  thinSpace: ['Thin disks', 'Thin Disks', '精简磁盘', 'Тонкі диски'],
+  'thin-promised': ['Promised', 'Zugesagt', '已承诺', 'Обіцяно'],
+  'thin-allocated': ['Allocated', 'Zugeteilt', '已分配', 'Виділено'],
+  'thin-used': ['Data', 'Daten', '数据', 'Дані'],
+  overcommitted: [
+    'Full disks would need {size} more than it has.',
+    'Volle Disks bräuchten {size} mehr, als er hat.',
+    '磁盘写满时还差 {size}。',
+    'Заповненим дискам забракне {size}.',
+  ],
+  allFit: [
+    'All disks fit, even when full.',
+    'Alle Disks passen, auch wenn sie voll sind.',
+    '即使全部写满也能容纳。',
+    'Усі диски вмістяться, навіть заповнені.',
+  ],
+  reclaim: ['Reclaim space', 'Platz zurückgeben', '回收空间', 'Повернути місце'],
+  reclaimHelp: [
+    "The disk and its snapshots take {allocated} for {used} of data. What they do not need returns to the storage. The guest can't start meanwhile.",
+    'Die Disk und ihre Snapshots belegen {allocated} für {used} Daten. Was sie nicht brauchen, geht an den Speicher zurück. Der Gast kann solange nicht starten.',
+    '该磁盘及其快照占用 {allocated}，其中数据为 {used}。多余的空间将归还存储。期间客户机无法启动。',
+    'Диск і його знімки займають {allocated} для {used} даних. Зайве повернеться до сховища. Тим часом машина не зможе запуститися.',
+  ],
+  halfRemoved: [
+    'Half removed: remove it again',
+    'Halb entfernt: erneut entfernen',
+    '移除未完成：请再次移除',
+    'Вилучено частково: вилучіть ще раз',
+  ],
 });

@@ -13,3 +13,12 @@ export function flattenTree(snapshots: Snapshot[]): { snapshot: Snapshot; depth:
   for (const snapshot of [...roots, ...snapshots]) visit(snapshot, 0);
   return [...depths].map(([snapshot, depth]) => ({ snapshot, depth }));
 }
+
+/** Stands for the volume itself. No snapshot has an empty name. */
+export const NOW = '';
+
+/** Only a thin disk tells which snapshot it is based on. Others follow the newest one. */
+export function withNow(snapshots: Snapshot[], tellsCurrent: boolean): Snapshot[] {
+  const base = tellsCurrent ? snapshots.find(({ current }) => current) : snapshots.at(-1);
+  return snapshots.length > 0 ? [...snapshots, { name: NOW, parent: base?.name }] : [];
+}

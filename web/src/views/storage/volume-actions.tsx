@@ -13,6 +13,7 @@ import { RemoveVolume } from './remove-volume';
 import { isDiskContent, type Site, supports } from './site';
 import { TakeSnapshot } from './snapshot-dialogs';
 import { t } from './texts';
+import { Reclaim } from './thin';
 import { type Uses, whyBusy, whyKept, whyOpen } from './uses';
 import { Clone, type DialogProps, MakeTemplate, Rename, Resize } from './volume-dialogs';
 
@@ -26,7 +27,7 @@ const DISK_ACTIONS = [
 
 /** What the daemon would refuse because of a guest: docs/guests.md. */
 export function guestsObstacle({ type }: Site, volume: Volume, uses: Uses, feature: string) {
-  if (feature === 'clone') return undefined;
+  if (feature === 'clone' || (feature === 'snapshot' && type?.type === 'lvm')) return undefined;
   if (feature !== 'snapshot' && feature !== 'resize') return whyOpen(volume, uses);
   return volume.format === 'raw' && type?.naming !== 'file' ? undefined : whyBusy(volume, uses);
 }
@@ -34,7 +35,7 @@ export function guestsObstacle({ type }: Site, volume: Volume, uses: Uses, featu
 function unsupported(site: Site, volume: Volume, feature: string): string | undefined {
   if (supports(site, volume, feature)) return undefined;
   if (feature === 'snapshot' && supports(site, { ...volume, format: 'qcow2' }, feature))
-    return t('needsQcow2');
+    return t(site.storage.type === 'lvm' ? 'needsChains' : 'needsQcow2');
   return feature === 'clone' && supports(site, volume, 'template')
     ? t('needsTemplate')
     : t('unsupported', { format: volume.format });
@@ -68,6 +69,15 @@ export function useVolumeActions(site: Site, uses: Uses, volumes?: Volume[]) {
       obstacle: denied ?? unsupported(site, volume, feature) ?? guestsObstacle(site, volume, uses, feature),
       run: () => setOpen({ Form, volume }),
     })),
+    ...(volume.space
+      ? [
+          {
+            label: `${t('reclaim')}…`,
+            obstacle: denied ?? whyBusy(volume, uses),
+            run: () => setOpen({ Form: Reclaim, volume }),
+          },
+        ]
+      : []),
     {
       label: `${moveText('move')}…`,
       obstacle: denied ?? markOf(volume),

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { useApi } from '../../api';
 import type { Snapshot, Volume } from '../../api/types';
-import { dateTime } from '../../i18n/format';
+import { dateTime, size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { QueryError } from '../../parts/feedback';
@@ -11,7 +11,8 @@ import { useOnRemoval } from './removal';
 import { isDiskContent, type Site, supports } from './site';
 import { RemoveSnapshot, RollBack } from './snapshot-dialogs';
 import { t } from './texts';
-import { flattenTree } from './tree';
+import { THIN_FIGURES } from './thin';
+import { flattenTree, NOW, withNow } from './tree';
 import { tellUse, useUses } from './uses';
 import { guestsObstacle } from './volume-actions';
 import { Clone } from './volume-dialogs';
@@ -33,8 +34,7 @@ function SnapshotTree({ site, volume }: Props) {
   const [open, setOpen] = useState<{ Form: typeof RollBack; snapshot: Snapshot }>();
   const denied = site.obstacle('Datastore.Allocate');
   const uses = useUses(site);
-  const tree = flattenTree(data);
-  const last = tree.at(-1);
+  const tree = flattenTree(withNow(data, !!volume.space));
   useOnRemoval(site, [volume], () => setOpen(undefined));
   const actions = [
     { label: t('rollBack'), Form: RollBack, obstacle: guestsObstacle(site, volume, uses, 'rollback') },
@@ -51,30 +51,39 @@ function SnapshotTree({ site, volume }: Props) {
     <>
       <QueryError error={error} />
       <ol className="tree" aria-label={t('snapshotsOf', { name: shortName(volume) })}>
-        {tree.map(({ snapshot, depth }) => (
-          <li key={snapshot.name}>
-            <b {...indent(depth)}>{snapshot.name}</b>
-            <time className="dim">{!!snapshot.ctime && dateTime(snapshot.ctime)}</time>
-            <span className="inline">
-              {actions.map(({ label, Form, obstacle }) => (
-                <ActionButton
-                  key={label}
-                  variant="link"
-                  isInline
-                  aria-label={`${label}: ${snapshot.name}`}
-                  obstacle={denied ?? obstacle}
-                  onClick={() => setOpen({ Form, snapshot })}
-                >
-                  {label}
-                </ActionButton>
-              ))}
-            </span>
-          </li>
-        ))}
-        {last && (
-          <li>
-            <span>{t('now')}</span>
-          </li>
+        {tree.map(({ snapshot, depth }) =>
+          snapshot.name === NOW ? (
+            <li key={NOW} aria-level={depth + 1}>
+              <span {...indent(depth)}>{t('now')}</span>
+            </li>
+          ) : (
+            <li key={snapshot.name} aria-level={depth + 1}>
+              <b {...indent(depth)}>{snapshot.name}</b>
+              <span className="dim">
+                <time>{!!snapshot.ctime && dateTime(snapshot.ctime)}</time>
+                {snapshot.space && `, ${size(snapshot.space.allocated)}`}
+                {!!snapshot.deleting && <small>{t('halfRemoved')}</small>}
+              </span>
+              <span className="inline">
+                {actions.map(({ label, Form, obstacle }) => (
+                  <ActionButton
+                    key={label}
+                    variant="link"
+                    isInline
+                    aria-label={`${label}: ${snapshot.name}`}
+                    obstacle={
+                      denied ??
+                      obstacle ??
+                      (snapshot.deleting && Form !== RemoveSnapshot ? t('halfRemoved') : undefined)
+                    }
+                    onClick={() => setOpen({ Form, snapshot })}
+                  >
+                    {label}
+                  </ActionButton>
+                ))}
+              </span>
+            </li>
+          ),
         )}
       </ol>
       {open && (
@@ -88,6 +97,9 @@ export function VolumeDetails({ site, volume }: Props) {
   const facts = [
     [t('volumeId'), volume.volid],
     [t('usedAs'), useUses(site).of(volume)?.map(tellUse).join(', ')],
+    ...THIN_FIGURES.map(
+      (figure) => [t(`thin-${figure}`), volume.space && size(volume.space[figure])] as const,
+    ),
     [t('format'), volume.format],
     [t('cloneOf'), volume.parent],
     [t('notes'), volume.notes],

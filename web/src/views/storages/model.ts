@@ -100,7 +100,7 @@ export function describe(definition: { type: string; [property: string]: unknown
       .filter((value) => typeof value === 'string')
       .join(separator);
   const place =
-    join(':', 'server', 'export') ||
+    join(':', 'server', 'export', 'share', 'volume', 'portal') ||
     join('/', 'vgname', 'thinpool', 'pool', 'namespace') ||
     join(':', 'fs-name', 'subdir') ||
     join('', 'path');

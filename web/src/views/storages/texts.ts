@@ -149,6 +149,10 @@ export const types = catalogue({
   lun: ['LUN of a SAN', 'LUN eines SAN', 'SAN 的 LUN', 'LUN у SAN'],
   dir: ['Directory', 'Verzeichnis', '目录', 'Каталог'],
   nfs: everywhere('NFS'),
+  iscsi: everywhere('iSCSI'),
+  nvme: everywhere('NVMe/TCP'),
+  cifs: everywhere('SMB/CIFS'),
+  glusterfs: everywhere('GlusterFS'),
   rbd: everywhere('Ceph RBD'),
   cephfs: everywhere('CephFS'),
   lvm: everywhere('LVM'),
@@ -199,5 +203,11 @@ export const typeSummaries = catalogue({
     'Thin Volumes mit Snapshots',
     '支持快照的精简卷',
     'Тонкі томи зі знімками',
+  ],
+  iscsi: [
+    'Log in to an array, and share one of its LUNs',
+    'An einem Array anmelden und eine seiner LUNs gemeinsam nutzen',
+    '登录阵列并共享其中一个 LUN',
+    'Увійти до масиву й спільно використати його LUN',
   ],
 });

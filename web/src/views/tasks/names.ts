@@ -81,4 +81,5 @@ export const taskName = catalogue({
   'ceph-repair': ['Repair Ceph', 'Ceph reparieren', '修复 Ceph', 'Виправлення Ceph'],
   cephcreatepool: ['Create pool', 'Pool erstellen', '创建存储池', 'Створення пулу'],
   'ceph-pool-destroy': ['Remove pool', 'Pool entfernen', '移除存储池', 'Вилучення пулу'],
+  reclaim: ['Reclaim space', 'Platz zurückgeben', '回收空间', 'Повернення місця'],
 });

@@ -1,0 +1,33 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""From an iSCSI portal to thin disks and a fenced node, in the browser. The story is web/tests/lab-iscsi.test.ts."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from browser import needs_browser, run_scenario
+from harness import main
+from labcase import LabCase
+from labkit import net, san, web
+
+PASSWORD = os.urandom(8).hex()
+
+
+@needs_browser
+class WebIscsi(LabCase):
+    KIND = "wi"
+    UP = ("--nodes", "3", "--luns", "0", "--lock", "dlm", "--storaged")
+
+    def test_story(self):
+        self.must(1, f"pvesm user add admin@pve --role Administrator --password {PASSWORD}")
+        for n in (1, 2, 3):
+            self.must(n, "/share/node/san-up")
+        san.up(self.lab)
+        san.add_lun(self.lab, 1, megabytes=16384)
+        san.add_lun(self.lab, 2, megabytes=256)
+        controls = {"on": self.must, "fault": self.fault, "portals": lambda: net.PORTALS}
+        run_scenario("lab-iscsi", web.forward(self.lab, 1), "admin@pve", PASSWORD, controls)
+
+
+if __name__ == "__main__":
+    main()
