@@ -9,13 +9,10 @@
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
+#include "wire/json-build.h"
 
 /* --- calls.c */
-/* A new object from keys and texts; a NULL text is left out. NULL: out of memory. */
-#define TEXTS(...) move_texts((const char *const[]) { __VA_ARGS__, NULL })
-json_object *move_texts(const char *const *pairs);
-/* Adds a member. Takes both references; NULL if one of them is. */
-json_object *move_with(json_object *o, const char *key, json_object *value);
+#define move_with json_with
 /* Passes r on; if it is negative, memory has run out. */
 int move_check_memory(int r, struct storaged_error *err);
 /* Passes the result of a fault point on. */
