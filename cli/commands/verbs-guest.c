@@ -124,6 +124,52 @@ static int run_migrate(Cli *c)
         return r ?: run_task(c);
 }
 
+static void show_guest_snapshots(Cli *c, json_object *data)
+{
+        show_snapshots(c, data);
+        JSON_EACH (row, data)
+                if (!json_get_bool(row, "complete", true))
+                        (void) fprintf(stderr, "warning: snapshot '%s' is not on all disks\n",
+                                       json_get_string(row, "name") ?: "?");
+}
+
+static int find_node(Cli *c)
+{
+        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        int r;
+
+        strbuf_adds(&path, "/cluster/qemu/");
+        client_add_encoded(&path, args_get(&c->args, "guest"), "");
+        r = strbuf_error(&path) < 0 ? cli_oom() : cli_call(c, "GET", path.data, NULL, &answer);
+        if (r == 0 && args_set(&c->args, "node", json_get_string(answer.data, "node") ?: "",
+                               verb_find_param(c->verb, "node")) < 0)
+                return cli_oom();
+        return r;
+}
+
+static int run_snapshot(Cli *c)
+{
+        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+        int r = args_get(&c->args, "node") ? 0 : find_node(c);
+
+        if (r != 0 || !c->verb->show)
+                return r ?: run_task(c);
+        return cli_call_verb(c, &answer) ?: cli_show(c, answer.data);
+}
+
+#define P_GUEST { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node." }
+#define P_SNAPNAME { .name = "snapname", .flags = POS, .text = "Name of the snapshot." }
+
+static const Param snapshot_list_params[] = { P_GUEST, P_NODE_END };
+static const Param snapshot_params[] = { P_GUEST, P_SNAPNAME, P_NODE_END };
+static const Param snapshot_remove_params[] = {
+        P_GUEST,
+        P_SNAPNAME,
+        { .name = "bwlimit", .type = PARAM_INTEGER, .text = "Bandwidth limit in KiB/s (default: that for moves)." },
+        P_NODE_END,
+};
+
 #define P_MIGRATION                                                                                  \
         { .name = "migration_type",                                                                  \
           .hint = "<secure|insecure>",                                                               \
@@ -156,7 +202,7 @@ static const Param migrate_all_params[] = {
 };
 
 static const Param check_params[] = {
-        { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node." },
+        P_GUEST,
         { .name = "target", .flags = PARAM_REQUIRED, .complete = "node", .text = "Target node." },
         P_END,
 };
@@ -216,6 +262,36 @@ const Verb guest_verbs[] = {
           .method = "POST",
           .path = NODE "/guests/resume",
           .show = show_paused },
+        { .name = "guest snapshot add",
+          .text = "Take a snapshot of all disks of a guest at one instant.",
+          .params = snapshot_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/qemu/{guest}/snapshot",
+          .run = run_snapshot },
+        { .name = "guest snapshot list",
+          .text = "List the snapshots of a guest's disks.",
+          .params = snapshot_list_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = NODE "/qemu/{guest}/snapshot",
+          .run = run_snapshot,
+          .show = show_guest_snapshots,
+          .empty = "The guest has no snapshots." },
+        { .name = "guest snapshot remove",
+          .text = "Remove a snapshot from all disks of a guest.",
+          .params = snapshot_remove_params,
+          .flags = VERB_EXACT,
+          .method = "DELETE",
+          .path = NODE "/qemu/{guest}/snapshot/{snapname}",
+          .run = run_snapshot },
+        { .name = "guest snapshot rollback",
+          .text = "Roll all disks of a stopped guest back to a snapshot.",
+          .params = snapshot_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/qemu/{guest}/snapshot/{snapname}/rollback",
+          .run = run_snapshot },
         { .name = "migrate check",
           .text = "Check whether a guest's disks allow a live migration. Exits with 1 if they don't.",
           .params = check_params,

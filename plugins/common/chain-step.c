@@ -136,6 +136,24 @@ static int judge_rename(const LiveChain *c, const char *from, const char *to, st
         return is_written(source) ? 0 : refuse_unseen(c, from, err);
 }
 
+/* The child's header must still name the snapshot, and nothing else may depend on that. */
+static int judge_replace(const LiveChain *c, const char *name, const char *target, struct storaged_error *err)
+{
+        const LiveImage *heir = chain_find_image(c, name), *child = chain_find_image(c, target);
+
+        if (!heir || !child)
+                return refuse_missing(c, heir ? target : name, err);
+        for (const LiveImage *image = c->images; image < c->images + c->n; image++)
+                if ((strcmp(image->on, name) == 0) != (image == child))
+                        return error_set(err, -EBUSY,
+                                         "volume \"%s\": \"%s\" is not the one image that is based on snapshot \"%s\"",
+                                         c->volume, target, name);
+        if (is_open(child))
+                return error_set(err, -EBUSY, "volume \"%s\": a process still has its image \"%s\" open", c->volume,
+                                 target);
+        return (chain_is_top(target) ? is_written(heir) : is_open(heir)) ? 0 : refuse_unseen(c, name, err);
+}
+
 static int judge_resize(const LiveChain *c, const char *name, uint64_t bytes, struct storaged_error *err)
 {
         const LiveImage *image = chain_find_image(c, name);
@@ -163,5 +181,7 @@ int chain_step_judge(const LiveChain *c, const struct storaged_chain_spec *spec,
                 return judge_add(c, top, spec->image, err);
         if (spec->step == STORAGED_CHAIN_DROP)
                 return judge_drop(c, top, spec->image, err);
+        if (spec->step == STORAGED_CHAIN_REPLACE)
+                return judge_replace(c, spec->image, spec->target, err);
         return judge_resize(c, spec->image, spec->bytes, err);
 }

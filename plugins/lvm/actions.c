@@ -27,6 +27,7 @@
 #include "lvm/grow.h"
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
+#include "lvm/layer-links.h"
 #include "lvm/lock-daemons.h"
 #include "lvm/locks.h"
 #include "lvm/room.h"
@@ -434,6 +435,11 @@ static int grow_thin(Act *a)
         return grow_extend(a->l, a->args, &a->answer, a->err);
 }
 
+static int link_layers(Act *a)
+{
+        return layer_links_make(a->l, arg(a, "volume"), &a->answer, a->err);
+}
+
 static void on_cut_off(void *userdata, const char *lv, const struct storaged_error *err)
 {
         Act *a = userdata;
@@ -575,6 +581,7 @@ static const struct {
         { "dlm-unused", dlm_unused },
         { "dlm-fenced", dlm_fenced },
         { "forget", forget },
+        { "link-layers", link_layers },
         { "wipe", wipe },
         { "reap", reap },
         { "thin-list", list_thin },
@@ -613,6 +620,7 @@ const struct storaged_action lvm_actions[] = {
         { "thin-lend", "Extend a thin disk for a program that can't wait for room.", STORAGE, p_volume },
         { "thin-trim", "Reduce it again afterwards.", STORAGE, room_trim_params },
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
+        { "link-layers", "Give the images of an active volume paths that survive a rename.", STORAGE, p_volume },
         GROUP_ACTIONS,
         FENCING_ACTIONS,
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),

@@ -280,6 +280,49 @@ static int follow_commit(Lvm *l, STORAGED_VOL, const char *snap, struct storaged
         return MIN(r, 0);
 }
 
+static int replace_child(Lvm *l, STORAGED_VOL, const char *heir, const char *child, struct storaged_error *err)
+{
+        char lv[LVM_NAME_MAX];
+
+        if (chain_is_top(child))
+                return replace_swap(l, vol, vol->name, heir, err);
+        return lvm_snapshot_name(vol, child, lv, err) ?: replace_swap(l, vol, lv, heir, err);
+}
+
+static int trim_snapshot(Lvm *l, const char *lv, struct storaged_error *err)
+{
+        AUTO(open_files_deinit) OpenFiles open = { 0 };
+        int r = open_files_read(&open, err) ?: find_holder(l, &open, lv, err);
+
+        if (r == HOLDER_READER)
+                layer_trim(l, lv, 0);
+        return MIN(r, 0);
+}
+
+static bool keeps_chain(uint32_t step)
+{
+        return step == STORAGED_CHAIN_SETTLE || step == STORAGED_CHAIN_EXTEND || step == STORAGED_CHAIN_PURGE;
+}
+
+/* Those steps, after chain_settle(). An overlay whose creation was interrupted is not active yet. */
+static int tend(Lvm *l, STORAGED_VOL, const struct storaged_chain_spec *spec, struct storaged_error *err)
+{
+        enum LvmHold hold = LVM_NOT_HELD;
+        char lv[LVM_NAME_MAX];
+        int r;
+
+        if (chain_is_top(spec->image)) {
+                r = lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
+                if (r == 0)
+                        chain_drop_unused(l, vol->name);
+                return r;
+        }
+        r = lvm_snapshot_name(vol, spec->image, lv, err);
+        return r
+                       ?: spec->step == STORAGED_CHAIN_EXTEND ? thin_need(l, lv, spec->bytes, err)
+                                                              : trim_snapshot(l, lv, err);
+}
+
 static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_chain_spec *spec,
                      struct storaged_error *err)
 {
@@ -295,6 +338,8 @@ static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_cha
                 return chain_add_overlay(l, vol, all, spec->image, err);
         if (spec->step == STORAGED_CHAIN_DROP)
                 return replace_drop(l, vol, lv, err);
+        if (spec->step == STORAGED_CHAIN_REPLACE)
+                return replace_child(l, vol, lv, spec->target, err);
         if (spec->step == STORAGED_CHAIN_RESIZE)
                 return layer_allow_size(l, lv, spec->bytes, err);
         return chain_is_top(spec->target) ? promote(l, vol, lv, err) : rename_snapshot(l, vol, lv, spec, err);
@@ -319,6 +364,8 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
                 r = template_refuse(l, vol, err) ?: owner_need_certain(l, vol->name, err);
         if (r == 0)
                 r = chain_settle(l, vol, true, err);
+        if (r == 0 && keeps_chain(spec->step))
+                return tend(l, vol, spec, err);
         if (r == 0 && spec->step == STORAGED_CHAIN_DROP && layer_is_thin(l, vol->name))
                 r = follow_commit(l, vol, spec->image, err);
         if (r == 0)

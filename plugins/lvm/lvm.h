@@ -55,7 +55,7 @@ int lvm_each_snapshot(Lvm *l, STORAGED_VOL, LvmChainFn fn, void *userdata);
 
 /* --- merge.c */
 int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
-int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, bool commits, STORAGED_ERR);
 
 /* --- reclaim.c */
 int lvm_reclaim(void *self, STORAGED_VOL, uint64_t *ret_bytes, STORAGED_ERR);

@@ -182,8 +182,8 @@ int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct stora
 
 /* --- for a running QEMU */
 
-/* It commits into the oldest snapshot, and streams any other into its child. The guest may write meanwhile. */
-static int prepare_chain(const Merge *m, const char *child, struct storaged_error *err)
+/* The guest may write meanwhile. */
+static int prepare_chain(const Merge *m, const char *child, bool commits, struct storaged_error *err)
 {
         Lvm *l = m->l;
         const char *lv = m->snapshot->lv;
@@ -191,7 +191,7 @@ static int prepare_chain(const Merge *m, const char *child, struct storaged_erro
         uint64_t more = (above ? 1 : 2) * l->thin_step;
         int r;
 
-        if (links_of(m->all, m->snapshot->on)) {
+        if (!commits && links_of(m->all, m->snapshot->on)) {
                 r = above ? layer_change(l, child, err, "--addtag " LOOSE_TAG) : 0;
                 return r ?: make_room(l, child, space_used_now(l, lv) + more, err);
         }
@@ -203,7 +203,7 @@ static int prepare_chain(const Merge *m, const char *child, struct storaged_erro
         return r ?: layer_change(l, lv, err, "--addtag " DELETING_TAG " --addtag " LOOSE_TAG);
 }
 
-int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, bool commits, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
         AUTO(chain_let_go) ChainHold hold = { 0 };
@@ -218,5 +218,5 @@ int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, struct storage
                 return r;
         child = links_above(all, m.snapshot->lv, vol->name);
         r = pull_others(&m, child, err);
-        return r < 0 || !child ? r : prepare_chain(&m, child, err);
+        return r < 0 || !child ? r : prepare_chain(&m, child, commits, err);
 }

@@ -78,7 +78,7 @@ static int mark_heir(Lvm *l, const char *name, const char *heir, struct storaged
                             own[0] ? "--deltag " SNAPSHOT_TAG : "", own, time[0] ? "--addtag " SNAPSHOT_TAG : "", time);
 }
 
-int replace_layer(Lvm *l, STORAGED_VOL, const char *name, const char *heir, struct storaged_error *err)
+int replace_swap(Lvm *l, STORAGED_VOL, const char *name, const char *heir, struct storaged_error *err)
 {
         char old[LVM_NAME_MAX];
         int r = lvm_refuse_open(l, name, err);
@@ -89,8 +89,15 @@ int replace_layer(Lvm *l, STORAGED_VOL, const char *name, const char *heir, stru
         r = r ?: lvm_before(l, "replace.tagged", err);
         r = r ?: layer_rename(l, name, old, err);
         r = r ?: lvm_fault(l, "replace.decided", err);
-        r = r ?: inherit(l, heir, name, err);
-        return r ?: purge(l, vol, old, err);
+        return r ?: inherit(l, heir, name, err);
+}
+
+int replace_layer(Lvm *l, STORAGED_VOL, const char *name, const char *heir, struct storaged_error *err)
+{
+        char old[LVM_NAME_MAX];
+
+        name_old(vol, old);
+        return replace_swap(l, vol, name, heir, err) ?: purge(l, vol, old, err);
 }
 
 int replace_drop(Lvm *l, STORAGED_VOL, const char *name, struct storaged_error *err)

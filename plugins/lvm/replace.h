@@ -7,6 +7,8 @@
 void replace_name_copy(STORAGED_VOL, char ret[static LVM_NAME_MAX]);
 /* `heir` gets the name and the time of the layer `name`, which is removed. */
 int replace_layer(Lvm *l, STORAGED_VOL, const char *name, const char *heir, STORAGED_ERR);
+/* The same, but it leaves the removal to replace_settle(). QEMU may have the heir open. */
+int replace_swap(Lvm *l, STORAGED_VOL, const char *name, const char *heir, STORAGED_ERR);
 /* Removes a layer that nothing is based on, and returns its space to the array. */
 int replace_drop(Lvm *l, STORAGED_VOL, const char *name, STORAGED_ERR);
 

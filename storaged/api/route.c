@@ -24,7 +24,7 @@ static const Route *const tables[] = { schema_routes,       storage_routes,  nod
                                        transfer_routes,     download_routes, separate_routes,      fence_routes,
                                        fence_device_routes, guest_routes,    guest_migrate_routes, member_routes,
                                        manage_routes,       chain_routes,    claim_routes,         work_routes,
-                                       ha_routes,           ha_agent_routes };
+                                       ha_routes,           ha_agent_routes, snapshot_routes };
 
 /* The parameters in paths; each means the same in all routes. */
 static const ParamSpec path_params[] = {
@@ -38,6 +38,7 @@ static const ParamSpec path_params[] = {
           .flags = PARAM_REQUIRED,
           .description = "Volume id or name of a volume; slashes need not be percent-encoded." },
         { .name = "guest", .flags = PARAM_REQUIRED, .max_length = 255, .description = "VMID or name of a guest." },
+        { .name = "snapname", .flags = PARAM_REQUIRED, .max_length = 40, .description = "Name of a snapshot." },
         { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
         { .name = "tokenid", .flags = PARAM_REQUIRED, .max_length = 64, .description = "Name of an API token." },
         { .name = "groupid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Name of a group." },

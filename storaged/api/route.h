@@ -43,7 +43,7 @@ extern const Route user_routes[], token_routes[], group_routes[], role_routes[],
 extern const Route storage_routes[], node_routes[], content_routes[], volume_routes[], task_routes[], scan_routes[],
         config_routes[], schema_routes[], action_routes[], migrate_routes[], lun_routes[], ceph_routes[],
         cluster_routes[], cert_routes[], vg_routes[];
-extern const Route guest_routes[], guest_migrate_routes[], ha_agent_routes[];
+extern const Route guest_routes[], guest_migrate_routes[], snapshot_routes[], ha_agent_routes[];
 extern const Route move_routes[];
 extern const Route chain_routes[], claim_routes[];
 extern const Route drain_routes[], work_routes[];

@@ -69,6 +69,7 @@
 #include "core/san/multipath-config.h"
 #include "core/separate/separate.h"
 #include "core/pve/host.h"
+#include "core/snapshot/snapshot.h"
 #include "core/storage/proof.h"
 #include "core/storage/group.h"
 #include "core/storage/storage.h"
@@ -106,6 +107,7 @@ static const Duty *const duties[] = {
         &claim_ha_duty,         /* core/pve/claim-ha.c */
         &loan_duty,             /* core/pve/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
+        &snapshot_duty,         /* core/snapshot/settle.c */
         &migration_duty,        /* core/migration/migration.c */
         &autostart_duty,        /* core/migration/autostart.c */
         &recovery_duty,         /* core/volume/migrate.c */

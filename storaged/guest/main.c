@@ -10,6 +10,7 @@
 #include "guest/qm.h"
 #include "guest/qmp.h"
 #include "guest/scan.h"
+#include "guest/stack.h"
 #include "host/guest-process.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
@@ -33,18 +34,24 @@ static void prune(json_object *o, unsigned depth)
         }
 }
 
-static int run_command(json_object *guest, json_object *args, json_object **ret, struct storaged_error *err)
+/* `stack_op`: of stack.h; NULL: `args` has a single command. */
+static int run_command(const char *stack_op, json_object *guest, json_object *args, json_object **ret,
+                       struct storaged_error *err)
 {
         pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
         int r = guest_process_has_ended(guest, 0) ? -ESRCH : 0;
+        bool may_be_ending;
 
         if (r >= 0 && !connection)
                 r = qmp_new(&connection, json_get_string(guest, "qmp") ?: "", pid, err);
-        if (r >= 0)
+        if (r >= 0 && stack_op)
+                r = stack_run(connection, pid, stack_op, args, ret, err);
+        else if (r >= 0)
                 r = qmp_call(connection, json_get_string(args, "command") ?: "", json_get(args, "arguments"), ret, err);
         if (!json_get_bool(args, "hold", false) || (r < 0 && r != -EREMOTEIO))
                 connection = qmp_free(connection);
-        if (r < 0 && r != -EREMOTEIO && guest_process_has_ended(guest, r == -ETIMEDOUT ? 0 : EXIT_WAIT_MS))
+        may_be_ending = r != -ETIMEDOUT && r != -EBUSY && r != -EOPNOTSUPP;
+        if (r < 0 && r != -EREMOTEIO && guest_process_has_ended(guest, may_be_ending ? EXIT_WAIT_MS : 0))
                 return error_set(err, -ESRCH, "it is no longer running");
         prune(*ret, 0);
         return r;
@@ -107,8 +114,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         const char *root = json_get_string(call, "root") ?: "";
 
         lookup_forget();
-        if (str_eq(op, "qmp"))
-                return run_command(guest, args, ret, err);
+        if (str_eq(op, "qmp") || str_skip(op, "stack-"))
+                return run_command(str_skip(op, "stack-"), guest, args, ret, err);
         if (str_eq(op, "scan"))
                 return scan(root, args, ret, err);
         if (str_eq(op, "qm-start"))

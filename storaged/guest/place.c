@@ -174,6 +174,13 @@ static int collect(json_object *places, const char *name, const char *path, bool
         return n;
 }
 
+const char *place_skip_detour(const char *path)
+{
+        while (str_skip(path, PLACE_DETOUR "/"))
+                path += strlen(PLACE_DETOUR);
+        return path;
+}
+
 int place_find(json_object *places, const char *name, json_object *volids)
 {
         AUTO(freep) char *real = NULL;
@@ -182,7 +189,7 @@ int place_find(json_object *places, const char *name, json_object *volids)
         const char *path = json_get_string(file, "path");
 
         if (r >= 0 && path)
-                r = collect(places, name, path, false, volids);
+                r = collect(places, name, place_skip_detour(path), false, volids);
         if (r == 0 && path && path[0] == '/')
                 real = resolve(places, path);
         if (real)

@@ -7,6 +7,7 @@
 #include "guest/open-files.h"
 #include "guest/place.h"
 #include "guest/qmp.h"
+#include "guest/stack.h"
 #include "host/guest-process.h"
 #include "wire/guest.h"
 #include "wire/json-rows.h"
@@ -51,6 +52,7 @@ static void *ask(void *data)
                     qmp_new(&q, p->socket, p->pid, &p->err) >= 0 &&
                     qmp_call(q, "query-status", NULL, &p->status, &p->err) >= 0)
                         (void) qmp_call(q, "query-block", NULL, &p->blocks, &p->err);
+                (void) stack_mend_names(q, p->blocks, &p->err); /* else the volume is still seen as an open file */
         }
         return NULL;
 }

@@ -11,6 +11,9 @@ void volume_handle_storage(Request *r);
 /* For handlers that check something first. Takes `args`; NULL: out of memory. */
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args);
 
+/* snapshot-api.c: adds or removes a snapshot, through the guest if one runs on the volume. */
+void volume_handle_snapshot(Request *r);
+
 /* content-api.c: whether the request's storage takes a file with that content type and name. */
 int content_check_target(const Request *r, const char *content, const char *name, struct storaged_error *err);
 extern const char *const upload_contents[], *const checksum_algorithms[];

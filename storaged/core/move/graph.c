@@ -7,6 +7,7 @@
 #include "core/move/graph.h"
 
 #include "core/move/parts.h"
+#include "wire/layer-link.h"
 #include "wire/traits.h"
 
 #define IDLE_NS UINT64_C(2000000000)
@@ -81,6 +82,8 @@ static bool is_on_snapshot(json_object *node)
 {
         const char *backing = json_get_string(node, "backing_file") ?: "", *slash = strrchr(backing, '/');
 
+        if (strstr(backing, LAYER_LINKS "/")) /* after a live snapshot */
+                return true;
         return str_eq(json_get_string(node, "drv"), "qcow2") && path_is_local(json_get_string(node, "file")) &&
                str_skip(slash ? slash + 1 : backing, "snap");
 }

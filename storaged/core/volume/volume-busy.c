@@ -21,7 +21,7 @@ struct VolumeUse {
         VolumeUse *next;
         Core *core;
         char *storage, *volname, *what;
-        bool is_merge;
+        bool is_merge, is_hold;
 };
 
 int volume_use_begin(Core *c, const char *storage, const char *volname, const char *what, VolumeUse **ret)
@@ -74,10 +74,32 @@ static bool is_on(const VolumeUse *u, const char *storage, const char *volname)
         return str_eq(u->storage, storage) && str_eq(volname_canonical(u->volname), volname_canonical(volname));
 }
 
+static int refuse_held(const VolumeUse *u, struct storaged_error *err)
+{
+        return error_set(err, -EBUSY,
+                         "volume '%s:%s': its snapshots are being changed: wait for that, see `pvesm work list`",
+                         u->storage, u->volname);
+}
+
+int volume_use_begin_hold(Core *c, const char *storage, const char *volname, VolumeUse **ret,
+                          struct storaged_error *err)
+{
+        int r = volume_use_check(c, storage, volname, err);
+
+        if (r < 0)
+                return r;
+        if (volume_use_begin(c, storage, volname, "snapshot", ret) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        (*ret)->is_hold = true;
+        return 0;
+}
+
 int volume_use_check_merge(const VolumeJob *j, struct storaged_error *err)
 {
         for (VolumeUse *u = j->core->uses; u; u = u->next)
-                if (u->is_merge && is_on(u, j->storage, j->volname))
+                if (u->is_hold && !j->has_hold && is_on(u, j->storage, j->volname))
+                        return refuse_held(u, err);
+                else if (u->is_merge && is_on(u, j->storage, j->volname))
                         return error_set(err, -EBUSY,
                                          "volume '%s:%s': a task is deleting one of its snapshots, or reclaiming its "
                                          "space: wait for it to finish",
@@ -89,10 +111,11 @@ int volume_use_check(Core *c, const char *storage, const char *volname, struct s
 {
         for (VolumeUse *u = c->uses; u; u = u->next)
                 if (is_on(u, storage, volname))
-                        return error_set(
-                                err, -EBUSY,
-                                "volume '%s:%s' is being read by a task (%s): wait for it to finish, or stop it",
-                                storage, volname, u->what);
+                        return u->is_hold ? refuse_held(u, err)
+                                          : error_set(err, -EBUSY,
+                                                      "volume '%s:%s' is being read by a task (%s): wait for it to "
+                                                      "finish, or stop it",
+                                                      storage, volname, u->what);
         return 0;
 }
 

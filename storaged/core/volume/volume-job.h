@@ -59,7 +59,7 @@ struct VolumeJob {
         const VolumeOp *op;
         char *storage, *volname, *user; /* volname "" where there is none */
         json_object *args;
-        bool is_sync, is_move;
+        bool is_sync, is_move, has_hold;
         reply_fn fn; /* NULL once answered */
         void *userdata;
         Task *task;
@@ -112,7 +112,6 @@ int volume_use_begin(Core *c, const char *storage, const char *volname, const ch
 int volume_use_begin_merge(VolumeJob *j);
 /* -EBUSY if another job does that to this job's volume. */
 int volume_use_check_merge(const VolumeJob *j, struct storaged_error *err);
-VolumeUse *volume_use_end(VolumeUse *u);
 /* -EBUSY if a task reads the volume. */
 int volume_use_check(Core *c, const char *storage, const char *volname, struct storaged_error *err);
 /* Has the other nodes remove devices that they have left of the volume. Calls `then`, or ends the job with an error. */

@@ -116,9 +116,11 @@ static void on_wiped(void *userdata, const char *body, size_t len, const struct 
 
 static bool removes_data(const VolumeJob *j)
 {
+        const char *step = json_get_string(j->args, "step");
+
         return j->op == &volume_ops[VOLUME_FREE] || j->op == &volume_ops[VOLUME_DELETE_SNAPSHOT] ||
                j->op == &volume_ops[VOLUME_RECLAIM] ||
-               (j->op == &volume_ops[VOLUME_STEP_CHAIN] && str_eq(json_get_string(j->args, "step"), "drop"));
+               (j->op == &volume_ops[VOLUME_STEP_CHAIN] && (str_eq(step, "drop") || str_eq(step, "purge")));
 }
 
 bool volume_wipe_begin(VolumeJob *j)

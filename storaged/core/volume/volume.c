@@ -332,7 +332,7 @@ static void job_go(VolumeJob *j)
                 attributes_begin(j);
         else if (!volume_op_has(j->op, OP_WRITES))
                 job_ask_guard(j);
-        else if (volume_use_check(j->core, j->storage, j->volname, &err) < 0)
+        else if (!j->has_hold && volume_use_check(j->core, j->storage, j->volname, &err) < 0)
                 volume_job_end(j, NULL, &err);
         else
                 activation_check_writer(j, job_ask_guard);
@@ -407,7 +407,7 @@ static void on_limit_known(void *userdata)
         job_prepare(userdata);
 }
 
-/* A part of a larger task is limited by that task. */
+/* A part of a larger task is limited by that task, unless it is given a limit. */
 static void job_start(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -416,7 +416,7 @@ static void job_start(VolumeJob *j)
                            .user = j->user,
                            .requested = json_get_int(j->args, "bwlimit", LIMIT_UNSET) };
 
-        if (!volume_op_has(j->op, OP_LIMITED) || !j->task) {
+        if (!volume_op_has(j->op, OP_LIMITED) || (!j->task && spec.requested == LIMIT_UNSET)) {
                 job_prepare(j);
         } else if (limit_new(j->core, j->task, &spec, on_limit_known, j, &j->limit) < 0) {
                 (void) error_set(&err, -ENOMEM, "out of memory");
@@ -608,12 +608,9 @@ static int volume_check_name(const VolumeJob *j, const StorageConfig *s, struct 
         return r;
 }
 
-/* Only of a new snapshot: other tools may have given other names. */
-static int check_snapshot_name(const VolumeJob *j, enum volume_op op, struct storaged_error *err)
+int volume_check_snapshot_name(const char *name, struct storaged_error *err)
 {
-        const char *name = json_get_string(j->args, "snapshot");
-
-        if (op != VOLUME_SNAPSHOT || (name && snapshot_name_is_valid(name)))
+        if (name && snapshot_name_is_valid(name))
                 return 0;
         return error_set_param(err, -EINVAL, "snapname",
                                "invalid snapshot name '%s': use 2 to 40 letters, digits, - or _, beginning with a "
@@ -639,7 +636,7 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         if (j->op->schema_op >= 0 && !type_has_op(s->type, (unsigned) j->op->schema_op))
                 return error_set(err, -EOPNOTSUPP, "storage '%s': type '%s' does not support '%s'", s->id, s->type_name,
                                  j->op->name);
-        r = check_snapshot_name(j, call->op, err);
+        r = call->op == VOLUME_SNAPSHOT ? volume_check_snapshot_name(json_get_string(j->args, "snapshot"), err) : 0;
         if (r >= 0 && (volume_op_has(j->op, OP_LOCKED) || volume_op_has(j->op, OP_USAGE)))
                 r = node_check_quorum(j->core, s, err);
         if (r >= 0 && s->is_shared && volume_op_has(j->op, OP_DATA) && !volume_op_has(j->op, OP_READS))
@@ -653,6 +650,8 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         if (call->op == VOLUME_LIST)
                 return prepare_list(j, err);
         if (volume_op_has(j->op, OP_READS)) {
+                if (volume_use_check_merge(j, err) < 0)
+                        return err->code;
                 r = volume_use_begin(j->core, j->storage, j->volname, j->op->name, &j->use);
                 if (r < 0)
                         return error_set(err, r, "out of memory");
@@ -694,6 +693,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
         *j = (VolumeJob) {
                 .core = c, .op = &volume_ops[call->op], .is_sync = call->is_sync, .fn = fn, .userdata = userdata
         };
+        j->has_hold = call->has_hold;
         j->is_move = call->is_move;
         j->lock = call->lock ? TAKE(*call->lock) : NULL;
         j->stream_fd = call->stream_fd ? TAKE_FD(*call->stream_fd) : -EBADF;

@@ -37,12 +37,12 @@ char *xml_to_text(xmlDoc *doc)
         return (char *) text;
 }
 
-static bool xml_set(xmlNode *node, const char *attribute, const char *value)
+bool xml_set(xmlNode *node, const char *attribute, const char *value)
 {
         return xmlSetProp(node, BAD_CAST attribute, BAD_CAST value) != NULL;
 }
 
-static xmlNode *xml_add(xmlNode *parent, const char *name)
+xmlNode *xml_add(xmlNode *parent, const char *name)
 {
         return xmlNewChild(parent, NULL, BAD_CAST name, NULL);
 }

@@ -13,7 +13,9 @@ DEFINE_CLEANUP(xmlDoc *, xmlFreeDoc)
 xmlNode *xml_next(xmlNode *node, const char *name);
 xmlNode *xml_child(const xmlNode *parent, const char *name);
 const char *xml_get(const xmlNode *node, const char *attribute);
-/* Takes NULL, too. */
+/* These take NULL, too. */
+bool xml_set(xmlNode *node, const char *attribute, const char *value);
+xmlNode *xml_add(xmlNode *parent, const char *name);
 void xml_remove(xmlNode *node);
 /* The caller frees it; NULL: out of memory. */
 char *xml_to_text(xmlDoc *doc);

@@ -22,7 +22,7 @@ int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err)
         return *ret ? 0 : error_set(err, -EBADMSG, "libvirt's definition is not valid XML");
 }
 
-static int read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err)
+int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = virDomainGetXMLDesc(domain, flags);
 
@@ -132,7 +132,7 @@ static int add_errors(virDomain *domain, json_object *disks)
         return r;
 }
 
-static const char *state_to_string(int state, int reason)
+const char *domain_state_to_string(int state, int reason)
 {
         if (state == VIR_DOMAIN_PAUSED)
                 return reason == VIR_DOMAIN_PAUSED_IOERROR ? "io-error" : "paused";
@@ -151,9 +151,9 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
         if (is_persistent < 0 || virDomainGetState(domain, &state, &reason, 0) < 0 ||
             virDomainGetUUIDString(domain, uuid) < 0)
                 return domain_fail("read the state", err);
-        r = read_xml(domain, 0, &live, err);
+        r = domain_read_xml(domain, 0, &live, err);
         if (r >= 0 && is_persistent)
-                r = read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err);
+                r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err);
         if (r < 0)
                 return r;
         is_running = xml_get(xmlDocGetRootElement(live), "id"); /* from the same moment as the disks */
@@ -161,7 +161,7 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
             json_add_string(guest, "uuid", uuid) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
             json_add_bool01(guest, "running", is_running) < 0 ||
             json_add_bool01(guest, "persistent", is_persistent) < 0 ||
-            json_add_string(guest, "state", is_running ? state_to_string(state, reason) : NULL) < 0 ||
+            json_add_string(guest, "state", is_running ? domain_state_to_string(state, reason) : NULL) < 0 ||
             json_add_string(guest, "pinned", why_domain_is_pinned(domain)) < 0 ||
             (is_running && add_disks(domain, live, "attached", places, disks) < 0) ||
             (stored && add_disks(domain, stored, "configured", places, disks) < 0) ||
@@ -242,7 +242,7 @@ int domain_switch(virDomain *domain, json_object *places, json_object *pairs, st
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *text = NULL;
         /* Without SECURE, the new definition would lose the passwords of its consoles. */
-        int r = read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
+        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(pairs); i++) {
                 r = switch_volume(connection, doc, places, json_get_row(pairs, i), err);

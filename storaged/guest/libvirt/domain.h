@@ -9,6 +9,9 @@ DEFINE_CLEANUP(virDomain *, virDomainFree)
 int domain_fail(const char *action, struct storaged_error *err);
 /* The caller frees *ret. */
 int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err);
+int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err);
+/* In QEMU's words. */
+const char *domain_state_to_string(int state, int reason);
 /*
  * The domain as a guest (wire/guest.h), with "persistent". Its disks also have "configured": the persistent
  * definition has it, and "mirror"?: {"volume"?, "aliases"?, "ready"?: "yes", "pivot" or "abort"}.

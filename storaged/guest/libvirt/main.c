@@ -10,6 +10,7 @@
 #include "guest/libvirt/domain.h"
 #include "guest/libvirt/lifecycle.h"
 #include "guest/libvirt/migrate.h"
+#include "guest/libvirt/stack.h"
 #include "guest/lookup.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
@@ -249,6 +250,9 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         c.domain = domain = virDomainLookupByUUIDString(connection, json_get_string(guest, "uuid"));
         if (!domain)
                 return domain_fail("find it", err);
+        if (str_skip(op, "stack-"))
+                return stack_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "stack-"), args,
+                                           ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);
         for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
                 if (str_eq(ops[i].name, op))

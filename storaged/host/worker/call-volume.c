@@ -227,7 +227,13 @@ int call_delete_snapshot(Call *c)
 
 int call_prepare_merge(Call *c)
 {
-        return call_with_snapshot(c, c->ops->prepare_merge);
+        struct storaged_volname vol;
+        const char *snap = NULL;
+        int r = call_volume(c, &vol);
+
+        if (r >= 0)
+                r = args_snapshot(c->args, true, &snap, c->err);
+        return r < 0 ? r : c->ops->prepare_merge(c->self, &vol, snap, json_get_bool(c->args, "commits", false), c->err);
 }
 
 static int snapshot_row(void *userdata, const struct storaged_snapshot *s)

@@ -225,6 +225,11 @@ enum storaged_chain_step {
         STORAGED_CHAIN_DROP,    /* remove an image that QEMU has merged and closed */
         STORAGED_CHAIN_RENAME,  /* give the snapshot `image` the name `target` */
         STORAGED_CHAIN_RESIZE,  /* make room for QEMU to grow the image to `bytes` */
+        /* The following are only for types with the action "link-layers". */
+        STORAGED_CHAIN_SETTLE,  /* finish a step that was interrupted */
+        STORAGED_CHAIN_EXTEND,  /* let the snapshot `image` take `bytes` of the storage */
+        STORAGED_CHAIN_REPLACE, /* QEMU has committed `target` into `image`, which takes its name */
+        STORAGED_CHAIN_PURGE,   /* remove what was replaced, and the room that `image` no longer needs */
 };
 
 struct storaged_chain_spec {
@@ -600,9 +605,10 @@ struct storaged_plugin {
         int (*reclaim)(void *self, STORAGED_VOL, uint64_t *ret_bytes, STORAGED_ERR);
         /*
          * Called before a running QEMU merges a snapshot to delete it. Afterwards the merge has room, and only the
-         * volume's own chain depends on the snapshot.
+         * volume's own chain depends on the snapshot. QEMU commits its child into it if `commits` is set, or if it is
+         * the oldest; else it streams it into the child.
          */
-        int (*prepare_merge)(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+        int (*prepare_merge)(void *self, STORAGED_VOL, const char *snap, bool commits, STORAGED_ERR);
         /* append only */
 };
 

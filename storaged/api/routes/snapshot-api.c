@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Snapshots of guests, with the routes and privileges of Proxmox VE, and of the volumes of running guests. */
+#include "access/access.h"
+#include "api/route.h"
+#include "api/routes/volume-api.h"
+#include "core/snapshot/snapshot.h"
+#include "core/storage/limit.h"
+
+static void start(Request *r, enum snapshot_action action, const char *volid)
+{
+        const SnapshotRequest request = { .action = action,
+                                          .guest = request_get(r, "guest"),
+                                          .volid = volid,
+                                          .name = request_get(r, "snapname"),
+                                          .user = r->user,
+                                          .bwlimit = params_get_int(&r->params, "bwlimit", LIMIT_UNSET),
+                                          .is_sync = params_get_bool(&r->params, "sync", false) };
+
+        snapshot_start(r->core, &request, request_on_reply, r);
+}
+
+/* --- of a volume */
+
+/* NULL if it is invalid, which volume_handle() reports. */
+static char *make_volid(Request *r)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const char *volname = request_get_volname(r, &ignored);
+        char *volid = NULL;
+
+        return volname && str_printf(&volid, "%s:%s", request_get(r, "storage"), volname) >= 0 ? volid : NULL;
+}
+
+/* In doubt, the volume's own operation asks the guard. */
+static void on_known_if_live(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        AUTO(freep) char *volid = make_volid(r);
+
+        if (volid && !err && json_object_get_boolean(reply->data))
+                start(r, r->route->op == VOLUME_SNAPSHOT ? SNAPSHOT_ADD : SNAPSHOT_REMOVE, volid);
+        else
+                volume_handle(r);
+}
+
+void volume_handle_snapshot(Request *r)
+{
+        AUTO(freep) char *volid = make_volid(r);
+
+        if (volid && !params_get_bool(&r->params, "reclaim", false)) /* Proxmox VE talks to its guests itself */
+                snapshot_ask_if_live(r->core, volid, on_known_if_live, r);
+        else
+                volume_handle(r);
+}
+
+/* --- of a guest */
+
+static void handle(Request *r)
+{
+        start(r, (enum snapshot_action) r->route->op, NULL);
+}
+
+static void locate(Request *r)
+{
+        snapshot_locate_guest(r->core, request_get(r, "guest"), request_on_reply, r);
+}
+
+static int permit(const Request *r, struct storaged_error *err)
+{
+        return access_require(r->core, r->user, r->route->op == SNAPSHOT_LIST ? PRIV_VM_AUDIT : PRIV_VM_SNAPSHOT,
+                              "/vms", access_name_guest(request_get(r, "guest")), err);
+}
+
+#define MAY(privilege) PERMIT_IF(permit, "/vms/{guest}: " privilege "; for a guest with a name, on /vms")
+
+static const ParamSpec add_params[] = {
+        { .name = "snapname",
+          .type = PARAM_NAME,
+          .flags = PARAM_REQUIRED,
+          .max_length = 40,
+          .description = "Name of the snapshot." },
+        { 0 },
+};
+static const ParamSpec remove_params[] = { BWLIMIT_PARAM, { 0 } };
+
+const Route snapshot_routes[] = {
+        { "GET", "/cluster/qemu/{guest}", .op = SNAPSHOT_LIST, .permission = MAY("VM.Audit"),
+          .description = "The node that has a guest.", .handler = locate },
+        { "GET", "/nodes/{node}/qemu/{guest}/snapshot", .op = SNAPSHOT_LIST, .permission = MAY("VM.Audit"),
+          .description = "The snapshots of a guest's disks.", .handler = handle },
+        { "POST", "/nodes/{node}/qemu/{guest}/snapshot", add_params, .op = SNAPSHOT_ADD,
+          .permission = MAY("VM.Snapshot"), .description = "Takes a snapshot of all disks of a guest at one instant.",
+          .handler = handle },
+        { "DELETE", "/nodes/{node}/qemu/{guest}/snapshot/{snapname}", remove_params, .op = SNAPSHOT_REMOVE,
+          .permission = MAY("VM.Snapshot"), .description = "Removes a snapshot from all disks of a guest.",
+          .handler = handle },
+        { "POST", "/nodes/{node}/qemu/{guest}/snapshot/{snapname}/rollback", .op = SNAPSHOT_ROLLBACK,
+          .permission = MAY("VM.Snapshot"), .description = "Rolls all disks of a stopped guest back to a snapshot.",
+          .handler = handle },
+        { 0 },
+};

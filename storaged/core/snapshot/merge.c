@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Deletes a snapshot under a running guest: QEMU commits the layer above it, the child, into the snapshot's image,
+ * which then takes the child's place and name. Until then the child hides all that has changed below it.
+ *
+ * If the child is the top, it is outdated by the guest's first write after the switch. So the guest is paused from
+ * before the switch until the child is gone.
+ */
+#include "core/snapshot/change.h"
+
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "base/fs.h"
+#include "core/storage/call-lock.h"
+
+#define POLL_MIN_USEC (20 * USEC_PER_MSEC)
+#define POLL_MAX_USEC (500 * USEC_PER_MSEC)
+#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+
+typedef struct Commit {
+        Job *job;
+        Change *change;
+        ChangeDisk *disk;
+        const Layer *base, *child;
+        Limit *limit;
+        bool is_of_top;
+        uint64_t child_bytes; /* the size of the child's device that the base has room for */
+        uint64_t speed, first_pass;
+        struct storaged_error *err;
+} Commit;
+
+/* It asks only the kernel, so it does not block. 0: unknown. */
+static uint64_t read_device_size(const Layer *layer)
+{
+        AUTO(freep) char *text = NULL;
+        struct stat st;
+        char path[64];
+
+        if (stat(layer->link, &st) < 0)
+                return 0;
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/size", major(st.st_rdev), minor(st.st_rdev));
+        return fs_read_file(path, 32, &text, NULL) < 0 ? 0 : strtoull(text, NULL, 10) * 512;
+}
+
+static json_object *with_number(json_object *o, const char *key, uint64_t value)
+{
+        return json_with(o, key, json_object_new_uint64(value));
+}
+
+static int extend_base(const Commit *m, uint64_t bytes)
+{
+        return change_call(m->job, m->change, m->disk, VOLUME_STEP_CHAIN,
+                           with_number(TEXTS("step", "extend", "snapshot", m->base->name), "size", bytes), NULL,
+                           m->err);
+}
+
+/* The top grows ahead of the guest's writes, and the base follows it. */
+static int keep_room(Commit *m)
+{
+        uint64_t before = m->child_bytes, now = read_device_size(m->child);
+
+        if (now <= before)
+                return 0;
+        m->child_bytes = now;
+        return extend_base(m, read_device_size(m->base) + now - before);
+}
+
+/* What is left after the first pass are the guest's own writes: with a limit, the merge might never catch up. */
+static int keep_speed(Commit *m, uint64_t done)
+{
+        uint64_t speed = m->is_of_top && m->first_pass > 0 && done >= m->first_pass ? 0 : limit_get_rate(m->limit);
+
+        if (speed == m->speed)
+                return 0;
+        m->speed = speed;
+        return change_ask(m->job, m->change, m->disk, "speed", with_number(json_object_new_object(), "speed", speed),
+                          NULL, m->err);
+}
+
+static int start(Commit *m)
+{
+        Change *c = m->change;
+        int r;
+
+        if (!m->is_of_top &&
+            (str_set(&c->child_name, m->child->name) < 0 || str_set(&c->child_link, m->child->link) < 0 ||
+             str_set(&c->child_file, basename(m->child->path)) < 0))
+                return error_oom(m->err);
+        m->speed = limit_get_rate(m->limit);
+        r = change_save(m->job, c, m->err);
+        if (r >= 0)
+                r = change_ask(
+                        m->job, c, m->disk, "commit",
+                        with_number(TEXTS("top", m->child->link, "base", m->base->link, "backing", c->child_file),
+                                    "speed", m->speed),
+                        NULL, m->err);
+        return r ?: change_fault("merge.started", m->err);
+}
+
+/* *job gets its last state. */
+static int follow(Commit *m, json_object **job)
+{
+        for (uint64_t pause = POLL_MIN_USEC;; pause = MIN(2 * pause, POLL_MAX_USEC)) {
+                uint64_t done, total;
+                int r;
+
+                json_object_put(TAKE(*job));
+                r = keep_room(m)
+                            ?: change_ask(m->job, m->change, m->disk, "job", json_object_new_object(), job, m->err);
+                if (r < 0 || !str_eq(json_get_string(*job, "state"), "running"))
+                        return r;
+                done = json_get_uint(*job, "done", 0);
+                total = json_get_uint(*job, "total", 0);
+                if (m->first_pass == 0 && done > 0)
+                        m->first_pass = total;
+                job_progress(m->job, done, total);
+                r = keep_speed(m, done) ?: job_sleep(m->job, pause, m->err);
+                if (r < 0)
+                        return r;
+        }
+}
+
+/* The storage's lock comes first, so that the guest does not wait for it. */
+static int pivot(Commit *m)
+{
+        Change *c = m->change;
+        int r = keep_speed(m, m->first_pass = 1)
+                        ?: job_lock_storage(m->job, m->disk->storage, LOCK_WAIT_USEC, &c->lock, m->err);
+
+        return r ?: change_pause(m->job, c, m->err) ?: change_tell(m->job, c, m->disk, "pivot", m->err);
+}
+
+static int commit(Commit *m)
+{
+        AUTO_JSON *job = NULL;
+        Change *c = m->change;
+        int r = start(m) ?: follow(m, &job);
+
+        if (r >= 0 && str_eq(json_get_string(job, "state"), "ready"))
+                r = pivot(m);
+        r = r ?: change_fault("merge.pending", m->err) ?: change_read_open(m->job, c, m->disk, m->err);
+        if (r >= 0 && strlist_has(&m->disk->layers.open, m->child->link))
+                r = error_set(m->err, -EIO, "guest %s: the merge of snapshot '%s' failed: %s", c->id, c->name,
+                              json_get_string(job, "error") ?: "it was cancelled, or the storage has failed");
+        if (r < 0)
+                job_log(m->job, "the disk is unharmed, but snapshot '%s' can only be removed now", c->name);
+        return r;
+}
+
+int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err)
+{
+        ChangeDisk *d = c->disks.items;
+        Commit m = {
+                .job = j, .change = c, .disk = d, .base = layers_find(&d->layers, c->name), .limit = limit, .err = err
+        };
+        int r;
+
+        if (m.base == d->layers.stored.items)
+                return error_set_param(err, -EINVAL, "snapname", "'%s' is the volume itself, not a snapshot", c->name);
+        if (m.base) {
+                m.child = m.base - 1;
+                m.child_bytes = read_device_size(m.child);
+                m.is_of_top = m.child == d->layers.stored.items;
+        }
+        r = change_call(j, c, d, VOLUME_PREPARE_MERGE,
+                        with_number(with_number(TEXTS("snapshot", c->name), "commits", 1), "bwlimit",
+                                    limit_get_rate(limit) / 1024),
+                        NULL, err);
+        if (!m.base) /* it is on another branch */
+                return r ?: change_step(j, c, d, "drop", c->name, err);
+        r = r ?: change_fault("merge.extended", err);
+        return r ?: commit(&m);
+}

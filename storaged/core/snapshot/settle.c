@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Ends a change, however far it has come. What the guest has open decides: it is never switched back. */
+#include "core/snapshot/change.h"
+
+#include <storaged/plugin.h>
+
+#include "base/log.h"
+#include "core/job/record.h"
+#include "host/guest-process.h"
+
+/* The snapshot's image takes the name of its child, so the header above must keep that name. libvirt has changed it. */
+static int replace_child(Job *j, Change *c, ChangeDisk *d, const char *above, struct storaged_error *err)
+{
+        int r = 0;
+
+        if (c->guest.owner == GUEST_LIBVIRT) {
+                r = change_pause(j, c, err);
+                r = r ?: change_ask(j, c, d, "pin", TEXTS("above", above, "backing", c->child_file), NULL, err);
+                r = r ?: change_resume(j, c, err);
+        }
+        return r ?: change_step(j, c, d, "replace", c->name, err);
+}
+
+/* `are_known`: the storage has not changed since its layers were read. That keeps the guest's pause short. */
+static int settle_disk(Job *j, Change *c, ChangeDisk *d, bool are_known, struct storaged_error *err)
+{
+        const char *above;
+        int r = change_tell(j, c, d, "tidy", err) ?: change_fault("merge.dismissed", err);
+
+        if (r >= 0 && !are_known)
+                r = change_step(j, c, d, "settle", STORAGED_CHAIN_TOP, err) ?: change_read_layers(j, c, d, err);
+        r = r ?: change_read_open(j, c, d, err);
+        if (r < 0)
+                return r;
+        if (layers_match(&d->layers) == LAYERS_BYPASSED)
+                return change_step(j, c, d, "replace", c->name, err);
+        above = layers_find_above_merged(&d->layers, c->name, c->child_link);
+        return above ? replace_child(j, c, d, above, err) : 0;
+}
+
+/* None of this is essential: the next activation finishes the storage's steps, too. */
+static void settle_closed(Job *j, Change *c, const ChangeDisk *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        (void) change_step(j, c, d, "settle", STORAGED_CHAIN_TOP, &ignored);
+        if (c->guest.owner != GUEST_LIBVIRT)
+                return;
+        (void) change_tell(j, c, d, "tidy", &ignored);
+        /* We have refused that to libvirt's hook. */
+        (void) change_call(j, c, d, VOLUME_DEACTIVATE, json_object_new_object(), NULL, &ignored);
+}
+
+void settle_space(Job *j, Change *c, const char *image)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        CHANGE_EACH_DISK(d, c)
+        if (change_step(j, c, d, "purge", image, &why) < 0)
+                job_log(j, "WARN: volume '%s:%s' keeps unused space for now: %s", d->storage, d->volname, why.text);
+}
+
+int settle_change(Job *j, Change *c, struct storaged_error *err)
+{
+        int r = 0;
+
+        CHANGE_EACH_DISK(d, c)
+        {
+                if (r >= 0 && !guest_process_has_ended(c->process, 0))
+                        r = settle_disk(j, c, d, c->lock, err);
+                c->lock = cluster_lock_release(c->lock);
+                if (r == -ENODEV || guest_process_has_ended(c->process, 0)) {
+                        settle_closed(j, c, d);
+                        c->is_cut_short = true;
+                        r = job_check_stop(j, err);
+                }
+        }
+        if (r >= 0 && !guest_process_has_ended(c->process, 0))
+                r = change_resume(j, c, err);
+        if (r >= 0 && !c->is_cut_short)
+                settle_space(j, c, c->child_name ?: STORAGED_CHAIN_TOP);
+        return r ?: change_fault("merge.removed", err) ?: change_forget(j, c, err);
+}
+
+/* --- in the background */
+
+static void on_restarted(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply;
+        if (err)
+                log_warning("can't continue the removal of a snapshot: %s", err->text);
+}
+
+/* A restart of storaged has interrupted it. */
+static void restart_removal(Job *j, Change *c)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        SnapshotRequest request = { SNAPSHOT_REMOVE, .name = c->name, .user = c->user, .bwlimit = c->bwlimit };
+        ChangeDisk *d = c->disks.items;
+        AUTO(freep) char *volid = NULL;
+
+        if (change_read_layers(j, c, d, &ignored) < 0 || !layers_find(&d->layers, c->name) ||
+            str_printf(&volid, "%s:%s", d->storage, d->volname) < 0)
+                return;
+        request.volid = volid;
+        d->hold = volume_use_end(d->hold);
+        snapshot_start(job_get_core(j), &request, on_restarted, NULL);
+}
+
+static int retry(Job *j, void *data, struct storaged_error *err)
+{
+        Change *c = data;
+        int r = settle_change(j, c, err);
+
+        if (r >= 0 && c->is_inherited && c->action == SNAPSHOT_REMOVE && !c->is_cut_short)
+                restart_removal(j, c);
+        return r;
+}
+
+static void release(void *change)
+{
+        (void) change_free(change);
+}
+
+static const Duty retry_duty = {
+        .name = "settle-snapshot",
+        .run = retry,
+        .free_data = release,
+        .failure = "guest %s: can't finish the change of its snapshots",
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 10 * USEC_PER_SEC,
+};
+
+int settle_later(Core *core, Change *c)
+{
+        return duty_add(core, &retry_duty, c->id, c);
+}
+
+/* The volumes are held before the first request is served. */
+static void on_start(Core *core, const DutyEvent *event)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+
+        (void) event;
+        if (record_list(&core->paths, RECORD_SNAPSHOT, &journals, &err) < 0)
+                log_warning("%s", err.text);
+        for (size_t i = 0; i < journals.n; i++) {
+                AUTO(change_freep) Change *c = NULL;
+
+                if (change_from_json(journals.items[i].data, &c, &err) < 0 || change_hold(core, c, &err) < 0)
+                        log_warning("can't use the journal %s: %s", journals.items[i].path, err.text);
+                else
+                        (void) settle_later(core, TAKE(c));
+        }
+}
+
+const Duty snapshot_duty = { .name = "settle", .id = "snapshots", .wake_on = DUTY_ON_START, .on_event = on_start };

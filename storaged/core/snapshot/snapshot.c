@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands: they find the guest and its disks, and choose between the guest's way and the storage's own. */
+#include "core/snapshot/change.h"
+
+#include "core/guest/inventory.h"
+#include "wire/volname.h"
+
+typedef struct Command {
+        SnapshotRequest request; /* its texts are the following */
+        char *guest, *volid, *name, *user;
+        Inventory inventory;
+        const Guest *found;
+        VEC(const Need *) needs;
+        Change *change;    /* has a disk for each of them */
+        json_object *rows; /* the snapshots */
+} Command;
+
+static void command_free(void *data)
+{
+        Command *c = data;
+
+        if (!c)
+                return;
+        json_object_put(c->rows);
+        (void) change_free(c->change);
+        VEC_DEINIT(&c->needs);
+        inventory_deinit(&c->inventory);
+        free(c->guest);
+        free(c->volid);
+        free(c->name);
+        free(c->user);
+        free(c);
+}
+
+static void command_begin(Core *core, const SnapshotRequest *r, JobSpec spec, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Command *c = calloc(1, sizeof(*c));
+
+        if (!c || str_set(&c->guest, r->guest) < 0 || str_set(&c->volid, r->volid) < 0 ||
+            str_set(&c->name, r->name) < 0 || str_set(&c->user, r->user) < 0 || !(c->rows = json_object_new_array())) {
+                command_free(c);
+                (void) error_oom(&err);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        c->request = (SnapshotRequest) { r->action, c->guest, c->volid, c->name, c->user, r->bwlimit };
+        spec.id = spec.volname ?: r->volid ?: r->guest;
+        spec.data = c;
+        spec.free_data = command_free;
+        job_begin(core, &spec, fn, userdata);
+}
+
+/* --- the guest and its disks */
+
+static int find_guest(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = c->volid }, &c->inventory, err);
+
+        c->found = c->volid ? inventory_find_user(&c->inventory, c->volid, NULL)
+                            : inventory_find_named(&c->inventory, c->guest);
+        return r;
+}
+
+static int check_guest(const Job *j, const Command *c, struct storaged_error *err)
+{
+        static const char *const verbs[] = { "snapshot", "delsnapshot", "rollback", "listsnapshot" };
+        enum snapshot_action action = c->request.action;
+        const Guest *g = c->found;
+
+        if (!g && c->volid)
+                return error_set(err, -EBUSY, "the guest of volume '%s' has just stopped: try again", c->volid);
+        if (!g)
+                return error_set(err, -ENOENT, "node %s has no guest '%s': see `pvesm guest list`",
+                                 job_get_core(j)->node, c->guest);
+        if (g->owner == GUEST_PVE)
+                return error_set(err, -EBUSY, "guest %s belongs to Proxmox VE: use `%s %s %s`", g->id,
+                                 g->is_container ? "pct" : "qm", verbs[action], g->id);
+        if (g->is_running && action == SNAPSHOT_ROLLBACK)
+                return error_set(err, -EBUSY, "guest %s is running: stop it before a rollback", g->id);
+        if (g->problem || (g->is_running && action != SNAPSHOT_LIST && (g->pinned || g->pid == 0)))
+                return error_set(err, -EBUSY, "guest %s: %s", g->id, g->problem ?: g->pinned ?: "its process was not found: try again");
+        return 0;
+}
+
+static bool is_live(const Job *j, const Need *n)
+{
+        return n->is_attached && change_can_be_live(job_get_core(j), n->volid);
+}
+
+/* Why it can't take part; or NULL. */
+static const char *judge_disk(const Job *j, const Command *c, const Need *n)
+{
+        bool is_new = c->request.action == SNAPSHOT_ADD;
+
+        if (!n->volid)
+                return is_new ? "is on none of the storages: take snapshots of the other volumes one by one" : NULL;
+        if (is_new && c->found->is_running && !is_live(j, n))
+                return "is not an attached qcow2 volume on LVM: stop the guest, or move the disk";
+        if (c->request.action == SNAPSHOT_LIST || !is_live(j, n))
+                return NULL;
+        INVENTORY_EACH (other, &c->inventory)
+                if (other != c->found && other->is_running && guest_find_need(other, n->volid))
+                        return "is also used by another guest: stop that first";
+        return n->pinned ? "is encrypted, sliced, attached twice or configured by its path: stop the guest first"
+                         : NULL;
+}
+
+static int choose_disks(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = change_new(&c->request, c->found, &c->change, err);
+
+        GUEST_EACH_NEED (n, c->found) {
+                const char *why;
+
+                if (r < 0 || !need_is_drive(n) || !need_is_unshared(n) || (c->volid && !need_is_on(n, c->volid)))
+                        continue;
+                why = judge_disk(j, c, n);
+                if (why)
+                        return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, n->slot,
+                                         n->volid ?: n->path ?: "?", why);
+                if (n->volid)
+                        r = VEC_PUSH(&c->needs, n) < 0 ? error_oom(err) : change_add_disk(c->change, n, err);
+        }
+        if (r >= 0 && c->needs.n == 0 && c->volid)
+                return error_set(
+                        err, -EBUSY,
+                        "guest %s uses volume '%s', but not as a writable disk of its own: stop the guest first",
+                        c->found->id, c->volid);
+        if (r >= 0 && c->needs.n == 0 && c->request.action != SNAPSHOT_LIST)
+                return error_set(err, -ENOENT, "guest %s has no writable disk on any storage", c->found->id);
+        return r;
+}
+
+/* --- its snapshots */
+
+static int add_row(Command *c, const char *volid, json_object *snapshot)
+{
+        json_object *row = json_find_row(c->rows, "name", json_get_string(snapshot, "name")), *volumes;
+        int r = row ? 0
+                    : json_copy_members(row = json_push_object(c->rows), snapshot,
+                                        (const char *const[]) { "name", "parent", "ctime", "current", NULL });
+
+        volumes = json_ensure(row, "volumes", json_object_new_array);
+        r = r ?: json_copy_members(row, snapshot, (const char *const[]) { "deleting", NULL });
+        r = r ?: json_push_unique(volumes, volid);
+        return r
+                       ?: json_add_bool01(row, "complete",
+                                          json_count_rows(volumes) == c->needs.n && !json_get(row, "deleting"));
+}
+
+static int read_snapshots(Job *j, Command *c, struct storaged_error *err)
+{
+        for (size_t i = 0; i < c->needs.n; i++) {
+                AUTO_JSON *snapshots = NULL;
+                int r = change_call(j, c->change, &c->change->disks.items[i], VOLUME_LIST_SNAPSHOTS,
+                                    json_object_new_object(), &snapshots, err);
+
+                if (r < 0 && r != -EOPNOTSUPP)
+                        return r;
+                JSON_EACH (snapshot, snapshots)
+                        if (add_row(c, c->needs.items[i]->volid, snapshot) < 0)
+                                return error_oom(err);
+        }
+        return 0;
+}
+
+static bool is_on_disk(const Command *c, const Need *n)
+{
+        JSON_EACH (volid, json_get(json_find_row(c->rows, "name", c->name), "volumes"))
+                if (str_eq(json_object_get_string(volid), n->volid))
+                        return true;
+        return false;
+}
+
+static int check_name(const Command *c, struct storaged_error *err)
+{
+        json_object *row = json_find_row(c->rows, "name", c->name);
+        const char *kind = c->volid ? "volume" : "guest", *id = c->volid ?: c->found->id;
+
+        if (c->request.action == SNAPSHOT_ADD)
+                return row ? error_set_param(err, -EEXIST, "snapname", "%s %s already has a snapshot '%s'", kind, id,
+                                             c->name)
+                           : 0;
+        if (!row)
+                return error_set_param(err, -ENOENT, "snapname", "%s %s has no snapshot '%s'", kind, id, c->name);
+        if (c->request.action == SNAPSHOT_ROLLBACK && !json_get_bool(row, "complete", false))
+                return error_set(err, -EBUSY,
+                                 "guest %s: not all its disks have the snapshot '%s': roll single volumes back with "
+                                 "`pvesm snapshot rollback`",
+                                 id, c->name);
+        return 0;
+}
+
+/* --- the actions */
+
+static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct storaged_error *err)
+{
+        return change_call(j, c->change, &c->change->disks.items[i], op, TEXTS("snapshot", c->name), NULL, err);
+}
+
+/* The hold keeps the guest from starting between two disks. */
+static int change_stopped(Job *j, Command *c, enum volume_op op, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = change_hold(job_get_core(j), c->change, err);
+        size_t n = 0;
+
+        job_undo(j);
+        while (r >= 0 && n < c->needs.n && (r = call_disk(j, c, n, op, err)) >= 0)
+                n++;
+        for (size_t i = 0; r < 0 && i < n; i++)
+                if (op == VOLUME_ROLLBACK)
+                        job_log(j, "WARN: '%s' is already rolled back: repeat the rollback before you start the guest",
+                                c->needs.items[i]->volid);
+                else if (call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0)
+                        job_log(j, "WARN: '%s' keeps the snapshot: %s", c->needs.items[i]->volid, why.text);
+        return r;
+}
+
+static int remove_from_disk(Job *j, Command *c, size_t i, struct storaged_error *err)
+{
+        const ChangeDisk *d = &c->change->disks.items[i];
+        const Need *n = c->needs.items[i];
+        AUTO(change_freep) Change *one = NULL;
+        AUTO(limit_freep) Limit *limit = NULL;
+        int r = job_limit(j, &(LimitSpec) { "move", { d->storage }, c->user, c->request.bwlimit }, &limit, err);
+
+        if (r < 0)
+                return r;
+        if (c->guest)
+                job_log(j, "removing it from '%s'", n->volid);
+        if (!is_live(j, n))
+                return change_call(j, c->change, d, VOLUME_DELETE_SNAPSHOT,
+                                   json_with(TEXTS("snapshot", c->name), "bwlimit",
+                                             json_object_new_uint64(limit_get_rate(limit) / 1024)),
+                                   NULL, err);
+        r = change_new(&c->request, c->found, &one, err) ?: change_add_disk(one, n, err);
+        return r ?: live_run(j, TAKE(one), limit, err);
+}
+
+static int run_change(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = 0;
+
+        if (c->request.action == SNAPSHOT_ROLLBACK)
+                return change_stopped(j, c, VOLUME_ROLLBACK, err);
+        if (c->request.action == SNAPSHOT_ADD)
+                return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err)
+                                            : change_stopped(j, c, VOLUME_SNAPSHOT, err);
+        for (size_t i = 0; r >= 0 && i < c->needs.n; i++)
+                if (is_on_disk(c, c->needs.items[i]))
+                        r = remove_from_disk(j, c, i, err);
+        return r;
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Command *c = data;
+        int r = find_guest(j, c, err) ?: check_guest(j, c, err);
+
+        r = r ?: choose_disks(j, c, err) ?: read_snapshots(j, c, err);
+        if (r < 0 || c->request.action != SNAPSHOT_LIST)
+                return r ?: check_name(c, err) ?: run_change(j, c, err);
+        *ret = TAKE(c->rows);
+        return 0;
+}
+
+void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *userdata)
+{
+        static const char *const names[][2] = {
+                { "qmsnapshot", "snapshot" },
+                { "qmdelsnapshot", "delsnapshot" },
+                { "qmrollback" },
+                { "list-snapshots" },
+        };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        JobSpec spec = { .name = names[request->action][request->volid != NULL],
+                         .has_task = request->action != SNAPSHOT_LIST,
+                         .is_sync = request->is_sync,
+                         .user = request->user,
+                         .run = run };
+
+        if (request->volid && volid_split(request->volid, storage, &spec.volname, NULL) >= 0)
+                spec.storage = storage;
+        if (request->action == SNAPSHOT_ADD && volume_check_snapshot_name(request->name, &err) < 0)
+                fn(userdata, NULL, &err);
+        else
+                command_begin(c, request, spec, fn, userdata);
+}
+
+/* --- questions */
+
+static int run_if_live(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Command *c = data;
+        int r = find_guest(j, c, err);
+
+        *ret = json_object_new_boolean(c->found != NULL);
+        return r;
+}
+
+void snapshot_ask_if_live(Core *c, const char *volid, reply_fn fn, void *userdata)
+{
+        if (change_can_be_live(c, volid))
+                command_begin(c, &(SnapshotRequest) { .volid = volid },
+                              (JobSpec) { .name = "find-guest", .run = run_if_live }, fn, userdata);
+        else
+                fn(userdata, &(Reply) { 0 }, NULL);
+}
+
+static int run_locate(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Command *c = data;
+        int r = job_inventory_of_online_nodes(j, &c->inventory, err);
+        const Guest *g = inventory_find_named(&c->inventory, c->guest);
+
+        if (r < 0)
+                return r;
+        if (!g)
+                return error_set(err, -ENOENT,
+                                 "no node that answers has a guest '%s': see `pvesm guest list`; for stopped plain "
+                                 "QEMU without a VMID.conf, use `pvesm snapshot` on its volumes",
+                                 c->guest);
+        INVENTORY_EACH (other, &c->inventory)
+                if (guest_has_name(other, c->guest) && other->is_running == g->is_running &&
+                    !str_eq(other->node, g->node))
+                        return error_set(err, -ENOTUNIQ,
+                                         "nodes %s and %s both have a guest '%s': choose one with --node", g->node,
+                                         other->node, c->guest);
+        *ret = TEXTS("node", g->node);
+        return *ret ? 0 : error_oom(err);
+}
+
+void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata)
+{
+        command_begin(c, &(SnapshotRequest) { .guest = guest }, (JobSpec) { .name = "find-guest", .run = run_locate },
+                      fn, userdata);
+}

@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The operations of guest/stack.h for libvirt. */
+#include "guest/libvirt/domain.h"
+
+int stack_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
+                        struct storaged_error *err);

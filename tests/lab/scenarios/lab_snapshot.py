@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Snapshots of guests of plain QEMU and libvirt, taken and removed while they write."""
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labsnapshot import Blockdev, Domain, Drive, SnapshotCase
+from labthin import PATIENCE
+
+
+class Live(SnapshotCase):
+    def in_any_order(self, guest):
+        counts = {}
+        for name in ("s1", "s2", "s3"):
+            before = guest.writes_on()
+            self.run_on(1, f"pvesm snapshot add {guest.volume} {name}")
+            counts[name] = guest.count(name)
+            self.assertTrue(before <= counts[name] <= guest.written())
+        for name in ("s2", "s1", "s3"):
+            self.run_on(1, f"pvesm snapshot remove {guest.volume} {name}")
+            del counts[name]
+            self.assertEqual(self.chain(guest), sorted(counts, reverse=True))
+            self.assertEqual({kept: guest.count(kept) for kept in counts}, counts)
+        self.assertEqual(len(self.layers(guest)), 1)
+        self.stop_and_check(guest)
+
+    def test_any_order_with_drive(self):
+        self.in_any_order(self.guest(Drive))
+
+    def test_any_order_with_blockdev(self):
+        self.in_any_order(self.guest(Blockdev))
+
+    def test_any_order_with_libvirt(self):
+        guest = self.guest(Domain)
+        stored = guest.virsh("dumpxml", "--inactive")
+        self.in_any_order(guest)
+        self.assertEqual(guest.virsh("dumpxml"), stored)
+
+    def branches(self, guest):
+        """The guest starts on a branch, so it opens the snapshots by their names."""
+        self.snapshot(guest, "add", "root")
+        guest.writes_on()
+        self.snapshot(guest, "add", "side")
+        root, side = guest.count("root"), guest.count("side")
+        self.refused(1, f"pvesm guest snapshot rollback {guest.name} root", "is running")
+        self.refused(1, f"pvesm guest snapshot add {guest.name} root", "already has")
+        guest.kill()
+        self.snapshot(guest, "rollback", "root")
+        self.snapshot(guest, "add", "cold")
+        guest.start(1)
+        self.snapshot(guest, "remove", "root")
+        self.assertEqual((guest.count("cold"), guest.count("side")), (root, side))
+        rows = json.loads(self.snapshot(guest, "list", "--output-format json"))
+        self.assertEqual({row["name"]: row["volumes"] for row in rows}, {"cold": guest.volumes, "side": guest.volumes})
+        self.snapshot(guest, "remove", "side")
+        self.snapshot(guest, "remove", "cold")
+        self.assertEqual(len(self.layers(guest)), 2)
+        self.stop_and_check(guest)
+
+    def test_branches_of_two_disks_with_qemu(self):
+        guest = self.guest(Blockdev, 2)
+        conf = f"/etc/pve/nodes/n1/qemu-server/{self.vmid}.conf"
+        self.run_on(1, f"mkdir -p {os.path.dirname(conf)}; printf 'name: %s\\nvirtio0: %s\\nvirtio1: %s\\n' {guest.name} {' '.join(guest.volumes)} > {conf}")
+        self.branches(guest)
+
+    def test_branches_of_two_disks_with_libvirt(self):
+        self.branches(self.guest(Domain, 2))
+
+    def test_a_slow_merge_holds_the_volume_and_can_be_stopped(self):
+        guest = self.guest(Drive)
+        self.snapshot(guest, "add", "s1")
+        self.run_on(1, f"setsid pvesm guest snapshot remove {guest.name} s1 --bwlimit 1 > /run/command.log 2>&1 < /dev/null &")
+        jobs = wait_until(lambda: guest.qmp("query-block-jobs"), "the merge begins", PATIENCE, 1)
+        self.assertEqual(jobs[0]["speed"], 1024)
+        self.refused(1, f"pvesm snapshot add {guest.volume} s2", "still being changed")
+        self.refused(1, f"pvesm move {guest.volume} {self.add_files()}", "snapshots are being changed")
+        tasks = json.loads(self.run_on(1, "pvesm task list --output-format json"))
+        self.run_on(1, "pvesm task stop " + next(t["upid"] for t in tasks if t["type"] == "qmdelsnapshot" and t["id"] == guest.name))
+        self.wait_settled()
+        self.assertEqual(self.chain(guest), ["s1"])
+        self.snapshot(guest, "remove", "s1")
+        self.stop_and_check(guest)
+
+    def add_files(self):
+        self.run_on(1, "test -d /mnt/files || { lvcreate -qy -n files -L 1G ibm; mke2fs -qt ext4 /dev/ibm/files; mkdir /mnt/files;"
+                       " mount /dev/ibm/files /mnt/files; pvesm add dir files --path /mnt/files --content images; }")
+        return "files"
+
+    def moves(self, guest):
+        self.snapshot(guest, "add", "s1")
+        self.run_on(1, f"pvesm move {guest.volume} {self.add_files()} --format qcow2 --delete 1 --drop-snapshots 1")
+        guest.volume = guest.volumes[0] = f"files:{self.vmid}/vm-{self.vmid}-disk-0.qcow2"
+        guest.disk = self.run_on(1, f"pvesm path {guest.volume}")
+        self.assertEqual(self.layers(guest), [])
+        self.stop_and_check(guest)
+
+    def test_qemu_moves_afterwards(self):
+        self.moves(self.guest(Drive))
+
+    def test_libvirt_is_saved_and_moves_afterwards(self):
+        guest = self.guest(Domain)
+        self.snapshot(guest, "add", "s0")
+        guest.virsh("managedsave")
+        guest.virsh("start")
+        self.moves(guest)
+        self.assertIn(guest.disk, guest.virsh("dumpxml"))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,73 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Snapshots of running guests: storaged, alone or with QEMU, dies at each step, and nothing that the guest wrote is lost."""
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labsnapshot import ADDING, MERGING, Blockdev, Domain, Drive, SnapshotCase, some
+from labthin import PATIENCE
+
+
+class Kills(SnapshotCase):
+    def names(self, guest):
+        status, out = self.on(1, f"pvesm snapshot list {guest.volume} --output-format json")
+        return [row["name"] for row in json.loads(out)] if status == 0 else None
+
+    def storaged_dies(self, guest):
+        for point in some(ADDING):
+            self.die_at(point, f"pvesm guest snapshot add {guest.name} lost")
+            self.restart_storaged()
+            self.wait_settled()
+            self.assertEqual(self.chain(guest), ["lost"] if point == "snap.switched" else [], point)
+            guest.writes_on()
+        if not self.names(guest):
+            self.snapshot(guest, "add", "lost")
+        kept = "lost"
+        for i, point in enumerate(some(MERGING)):
+            for new, victim in (("top", "top"), (f"s{i}", kept)):
+                self.snapshot(guest, "add", new)
+                kept = new if victim == kept else kept
+                self.die_at(point, f"pvesm snapshot remove {guest.volume} {victim}")
+                self.restart_storaged()
+                wait_until(lambda: len(self.layers(guest)) == 2, f"the removal continues after {point}", PATIENCE, 2)
+                self.wait_settled()
+                self.assertEqual(self.chain(guest), [kept], point)
+                guest.writes_on()
+        self.stop_and_check(guest)
+
+    def test_storaged_dies_beside_qemu(self):
+        self.storaged_dies(self.guest(Blockdev))
+
+    def test_storaged_dies_beside_libvirt(self):
+        guest = self.guest(Domain)
+        stored = guest.virsh("dumpxml", "--inactive")
+        self.storaged_dies(guest)
+        self.assertEqual(guest.virsh("dumpxml"), stored)
+
+    def guest_dies(self, kind):
+        for point in some(ADDING) + some(MERGING):
+            guest = self.guest(kind)
+            if point in MERGING:
+                self.snapshot(guest, "add", "s1")
+            self.die_at(point, f"pvesm snapshot {'remove' if point in MERGING else 'add'} {guest.volume} s1")
+            written = guest.freeze()
+            guest.kill(waits=False)
+            self.restart_storaged()
+            self.wait_settled()
+            self.run_on(1, f"pvesm activate {guest.volume}")
+            self.assertGreaterEqual(guest.count(), written, point)
+            guest.start(1)
+            self.doCleanups()
+
+    def test_guest_of_qemu_dies_too(self):
+        self.guest_dies(Drive)
+
+    def test_guest_of_libvirt_dies_too(self):
+        self.guest_dies(Domain)
+
+
+if __name__ == "__main__":
+    main()
