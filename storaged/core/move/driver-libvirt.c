@@ -19,6 +19,7 @@
 
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
+#define STANDSTILL_SPEED (64u << 10)         /* libvirt can't pause a copy */
 #define END_RETRY_USEC (100 * USEC_PER_MSEC)
 
 /* What libvirt says about a guest. Zeroed: the domain no longer exists. */
@@ -84,14 +85,37 @@ static json_object *our_copy(const Domain *domain, const MoveDisk *d)
         return drive && guestconf_disk_is(drive->mirror, d->to) ? drive->mirror : NULL;
 }
 
+static uint64_t get_lead(const MoveDisk *d)
+{
+        return MAX(2 * d->plan.thin_step, 2 * IN_FLIGHT_BYTES) << d->n_restarts;
+}
+
 /* `end`: of the target's image. */
 static int keep_room(Job *j, MoveDisk *d, uint64_t end, struct storaged_error *err)
 {
-        uint64_t ahead = MAX(2 * d->plan.thin_step, 2 * IN_FLIGHT_BYTES) << d->n_restarts;
+        return room_need(j, d, end + get_lead(d) * 3 / 2, err);
+}
 
-        if (d->plan.thin_step == 0 || end + ahead <= d->room)
+/* A copy that has ended refuses a speed. The next poll finds out why. */
+static void try_speed(Job *j, const Move *m, uint64_t speed)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        MOVE_EACH_DISK (d, m)
+                (void) act(j, d, "speed", speed, &ignored);
+}
+
+/* All copies stand still meanwhile, so it does not matter how long an extension takes. */
+static int keep_ahead(Job *j, const Move *m, MoveDisk *d, uint64_t end, struct storaged_error *err)
+{
+        int r;
+
+        if (d->plan.thin_step == 0 || d->is_full_size || end + get_lead(d) <= d->room)
                 return 0;
-        return move_check_fault(fault_point("move.extending"), err) ?: room_need(j, d, end + ahead + ahead / 2, err);
+        try_speed(j, m, STANDSTILL_SPEED);
+        r = keep_room(j, d, end, err);
+        try_speed(j, m, m->disks[0]->notes.speed);
+        return r;
 }
 
 /* The copy is known to run within its present room. */
@@ -120,11 +144,11 @@ static int start(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 
 static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
-        int r;
-
         m->disks[0]->notes.speed = speed;
-        r = act_on_all(j, m, "speed", speed, err);
-        return r == -EIO && m->state == MOVE_COPYING && m->disks[0]->plan.thin_step > 0 ? 0 : r; /* see the next poll */
+        if (m->state != MOVE_COPYING || m->disks[0]->plan.thin_step == 0)
+                return act_on_all(j, m, "speed", speed, err);
+        try_speed(j, m, speed);
+        return 0;
 }
 
 /* libvirt does not say why a copy has ended. */
@@ -161,7 +185,7 @@ static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_err
                         return error_set(err, -ESRCH, "guest %s: it is no longer running", id);
                 if (our_copy(&domain, d)) {
                         note_room(d);
-                        r = keep_room(j, d, json_get_uint(domain.json, "copy-end", 0), err);
+                        r = keep_ahead(j, m, d, json_get_uint(domain.json, "copy-end", 0), err);
                 } else {
                         r = restart_if_full(j, m, d, err);
                 }
