@@ -204,6 +204,10 @@ static bool choose_thin(Plan *p)
 {
         if (storage_is_thin(p->to) && str_eq(p->format, "qcow2"))
                 p->thin_step = storage_get_thin_step(p->to);
+        if (p->thin_step > 0 && p->use->disk.never_pauses && p->stat->size >= p->thin_step)
+                return refuse(p, OBSTACLE_FORMAT, "remove its werror or error_policy, or use --format raw",
+                              "guest %s would lose writes instead of waiting for a thin disk to grow",
+                              p->use->guest.id);
         if (!str_eq(p->to->id, p->from->id))
                 return true;
         if (p->stat->is_thin == (p->thin_step > 0))

@@ -287,6 +287,7 @@ static void thin_disks_need_room_for_their_data(void **state)
                 { "thin", "raw", RAW, "", "raw", 100 },
                 { "thin", NULL, RAW ",'use':{'id':'100','formats':['raw']}", "", "raw", 100 },
                 { "thin", NULL, RAW ",'use':{'id':'100','disk':{'shareable':true}}", "", "raw", 100 },
+                { "thin", NULL, RAW "," RUNS("qemu", "'never-pauses':true"), "format", "qcow2", 0 },
                 { "thin", NULL, LARGE, "space", "qcow2", 2000 },
                 { "thin", NULL, ON("thick") LARGE, "", "qcow2", 2000 },
                 { "thin", NULL, ON("thick") LARGE "," RUNS("libvirt", ""), "space", "qcow2", 2000 },
