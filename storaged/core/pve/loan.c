@@ -17,7 +17,6 @@
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
 #include "core/thin/extend.h"
-#include "core/thin/thin.h"
 #include "core/volume/volume-job.h"
 
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
@@ -95,11 +94,14 @@ static int lock(Loan *l)
 
 static int act(Loan *l, const char *name, const char *paused_at, json_object **ret)
 {
+        Core *c = job_get_core(l->job);
         const ThinCall call = { .worker = &l->worker, .storage = l->storage };
         const JobAction action = { .action = name, .args = { { "volume", l->volname }, { "paused-at", paused_at } } };
         int r = job_thin_act(l->job, &call, &action, l->lock, ret, l->err);
 
-        storage_touch(job_get_core(l->job), l->storage);
+        storage_touch(c, l->storage);
+        if (r >= 0 && c->events->volume_changed) /* the watcher has to learn the new size */
+                c->events->volume_changed(c, l->storage, "resize", l->volname);
         return r;
 }
 
@@ -147,7 +149,9 @@ static int trim_paused(Loan *l, const Need *drive)
                 node = json_get(node, "parent");
         highest = json_get(json_get(node, "stats"), "wr_highest_offset");
         (void) fault_point("loan.paused");
-        return r < 0 ? r : highest ? act(l, "thin-trim", json_object_get_string(highest), NULL) : -EAGAIN;
+        if (r >= 0 && !highest)
+                return error_set(l->err, -EIO, "QEMU does not say how far it has written");
+        return r < 0 ? r : act(l, "thin-trim", json_object_get_string(highest), NULL);
 }
 
 static int resume(Loan *l)
@@ -168,7 +172,7 @@ static int trim_running(Loan *l, const Need *drive)
         if (r < 0)
                 return r;
         r = ask(l, "stop", NULL) ?: trim_paused(l, drive);
-        r = resume(l) ?: r;
+        r = resume(l) ?: r < 0 ? -EIO : 0;
         log_info("guest %s was paused for %" PRIu64 " ms to return the unused room of '%s'", l->guest->id,
                  (uint64_t) ((now_usec() - begun) / USEC_PER_MSEC), l->volid);
         return r;
@@ -176,17 +180,18 @@ static int trim_running(Loan *l, const Need *drive)
 
 /* --- ending a loan */
 
-/* The guest's lock comes before the storage's, as in Proxmox VE. */
+/* The guest's lock comes before the storage's, as in Proxmox VE. It also keeps a hot plug away. */
 static int trim(Loan *l)
 {
         const Need *drive = l->guest ? guest_find_drive(l->guest, l->volid) : NULL;
+        const Guest *owner = l->guest ?: inventory_find_configured(&l->guests, l->volid, NULL);
         AUTO(closep) int config_lock = -EBADF;
         int r = 0;
 
         if (l->guest && (!drive || !drive->node_name || l->guest->lock || l->guest->owner == GUEST_LIBVIRT))
                 return -EAGAIN;
-        if (l->guest)
-                r = job_guest_lock(l->job, l->guest, &config_lock, l->err);
+        if (owner)
+                r = job_guest_lock(l->job, owner, &config_lock, l->err);
         r = r ?: lock(l);
         if (r < 0)
                 return r;
@@ -194,7 +199,7 @@ static int trim(Loan *l)
         return r == -EBUSY && drive ? trim_running(l, drive) : r;
 }
 
-/* A damaged image (-EIO) is not tried again, because each attempt may pause its guest. */
+/* -EIO is not tried again: the image is damaged, or each attempt would pause its guest. */
 static int conclude(Loan *l, int r)
 {
         AUTO_JSON *record = NULL;
@@ -301,7 +306,9 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
 
         if (r >= 0 && !lease_is_held(&l.records->lease))
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
-        r = r ?: save(&l, NULL) ?: act(&l, "thin-lend", NULL, &answer);
+        if (r >= 0 && l.records->lease.pid > 0) /* else we can't know when the borrower is done, until it says so */
+                r = save(&l, NULL);
+        r = r ?: act(&l, "thin-lend", NULL, &answer);
         duty_reset_pause(c, &loan_duty);
         duty_want(c, &loan_duty, loan_duty.retry_first_usec);
         return r < 0 ? r : describe(&l, answer, ret);
