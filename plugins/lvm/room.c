@@ -31,12 +31,16 @@ static int make_room(void *self, uint64_t bytes, struct storaged_error *err)
 
         if (needed <= t->size)
                 return 0;
-        r = lvm_lock(t->l, &why) ?: lvm_fault(t->l, "room.locked", &why);
+        r = lvm_lock(t->l, err);
+        if (r < 0)
+                return r;
         /* The data may still fit where a whole step does not. */
         while (r == 0 && (r = thin_need(t->l, t->name, needed + ahead, &why)) == -ENOSPC && ahead > 0) {
                 ahead = ahead > t->l->state.extent ? ahead / 4 : 0;
                 r = 0;
         }
+        if (r == -EIO) /* the watcher may have extended it at the same moment */
+                r = thin_need(t->l, t->name, needed + ahead, &why);
         lvm_unlock(t->l);
         t->size = lvm_round_up(t->l, needed + ahead);
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;

@@ -6,7 +6,6 @@
 
 #include "base/fault.h"
 #include "core/move/pace.h"
-#include "core/thin/thin.h"
 #include "wire/traits.h"
 
 #define POLL_USEC (100 * USEC_PER_MSEC)
@@ -170,6 +169,8 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
         if (r == -ESRCH)
                 return error_set(err, r, "guest %s stopped during the move: repeat it", guest->id);
         move_finish_pass(m);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0 && !driver->allocates) /* for the guest, until the watcher has taken over */
+                r = room_need(j, d, d->room + d->plan.thin_step, err);
         if (r >= 0 && !driver->allocates)
                 r = announce_if_unchanged(j, m, err);
         if (r < 0)

@@ -25,6 +25,8 @@ int room_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err)
         if (d->plan.thin_step == 0 || d->is_full_size || (before > 0 && bytes <= before))
                 return 0;
         r = job_thin_extend(j, &call, bytes, &d->room, err);
+        if (r == -EIO) /* the watcher may have extended it at the same moment */
+                r = job_thin_extend(j, &call, bytes, &d->room, err);
         if (r < 0)
                 return r;
         d->is_full_size = d->room < bytes;
