@@ -1,0 +1,331 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Thin disks and those who write to them without being their guest: moves, copies, imports and the jobs of Proxmox VE.
+Also the nodes that would not grow them."""
+import itertools
+import json
+import os
+import pathlib
+import shlex
+import shutil
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import pveplugin
+from harness import REPO, main, wait_until
+from labthin import MIB, PATIENCE, Filler, ThinCase
+from labkit import libvirt
+from release import first_release
+
+VMIDS = itertools.count(100)
+DOMAIN = """<domain type='qemu'><name>{name}</name><memory unit='MiB'>16</memory>
+<os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/><boot dev='hd'/></os><devices><emulator>/usr/bin/qemu-system-x86_64</emulator>
+<disk type='file' device='floppy'><driver type='raw'/><source file='/share/{name}.img'/><target dev='fda'/><readonly/></disk>
+<disk type='block' device='disk'><driver type='raw' cache='none' discard='unmap' detect_zeroes='unmap' {options}/><source dev='{disk}'/>
+<target dev='vda'/></disk><serial type='file'><source path='/share/{name}.serial' append='on'/></serial>
+<controller type='usb' model='none'/><memballoon model='none'/></devices></domain>"""
+
+
+class RoomCase(ThinCase):
+    KIND = "ro"
+    UP = ("--nodes", "1", "--luns", "1", "--size", "1024", "--lock", "none", "--memory", "768M", "--storaged")
+
+    def setUp(self):
+        super().setUp()
+        self.vmid = next(VMIDS)
+        self.name = f"vm-{self.vmid}-disk-0"
+        self.thin = f"ibm:{self.name}.qcow2"
+        self.sh("grep -q files /etc/pve/storage.cfg || pvesm add dir files --path /run/files --content images")
+        self.addCleanup(self.sh, "for v in $( (pvesm list ibm; pvesm list files) | grep -o '^[a-z]*:[^ ]*' | sort -r); do "
+                                 "pvesm deactivate $v; pvesm free $v; done")
+
+    def sh(self, script):
+        return self.run_on(1, script)
+
+    def restart(self, faults=""):
+        self.sh("pid=$(cat /run/storaged.pid); while kill -9 $pid 2> /dev/null; do sleep 0.1; done; "
+                f"STORAGED_FAULTS='{faults}' /share/node/storaged-up")
+
+    def io(self, volume, *commands):
+        """With qemu-io, which fails if it reads another pattern."""
+        form = "qcow2" if volume.endswith(".qcow2") else "raw"
+        self.sh(f"pvesm activate {volume}; qemu-io -f {form} {' '.join(f'-c {c!r}' for c in commands)} $(pvesm path {volume}); "
+                f"pvesm deactivate {volume}")
+
+    def file(self, size, *commands, form="qcow2"):
+        volume = f"files:{self.vmid}/{self.name}.{form}"
+        self.sh(f"mkdir -p /run/files/images/{self.vmid}; qemu-img create -q -f {form} $(pvesm path {volume}) {size}")
+        self.io(volume, *commands)
+        return volume
+
+    def raw(self, mib):
+        """A raw volume of 256 MiB, with that much data from 100 MiB on."""
+        volume = f"ibm:{self.name}"
+        self.sh(f"pvesm alloc ibm {self.vmid} {self.name} 256M")
+        self.io(volume, "write -z 0 256M", f"write -P 7 100M {mib}M")
+        return volume
+
+    def move(self, volume, options="ibm"):
+        """Returns the new volume; self.log has what the task said."""
+        self.log = self.sh(f"pvesm move {volume} {options} --delete 1 2>&1")
+        return self.log.split(f"moved '{volume}' to '")[1].split("'")[0]
+
+    def begin_move(self, volume, options=""):
+        self.sh(f"setsid sh -c 'pvesm move {volume} ibm {options} --delete 1; echo status $?' > /run/move.log 2>&1 < /dev/null &")
+
+    def wait_moved(self):
+        log = wait_until(lambda: self.sh("! grep -q ^status /run/move.log || cat /run/move.log"), "the move ends", PATIENCE, 1)
+        self.assertIn("status 0", log)
+        return log
+
+    def mib(self, volume):
+        return self.lv_sizes()[volume.split(":")[1]] // MIB
+
+    def leave_free(self, mib):
+        free = int(self.sh("vgs --noheadings --nosuffix --units b -o vg_free ibm")) // MIB
+        self.sh(f"pvesm alloc ibm 999 vm-999-ballast {free - mib}M")
+
+    def guest(self, volume, mib, **more):
+        guest = Filler(self, volume, mib, **more)
+        self.sh(f"pvesm activate {volume}")
+        self.addCleanup(guest.end, 1)
+        guest.start(1)
+        return guest
+
+
+class Stopped(RoomCase):
+    def test_a_mostly_empty_tebibyte_moves_onto_a_small_group_and_back(self):
+        pieces = ("-P 1 0 40M", "-P 2 500G 4k", "-P 3 1023G 20M")
+        self.assertEqual(self.move(self.file("1T", *(f"write {p}" for p in pieces))), self.thin)
+        self.assertLess(self.mib(self.thin), 250)
+        self.io(self.move(self.thin, "files"), *(f"read {p}" for p in pieces))
+
+    def test_conversions_within_one_storage(self):
+        volume = self.move(self.raw(60))
+        self.assertEqual((volume, self.mib(volume) < 100), (self.thin, True))
+        self.refused(1, f"pvesm move {volume} ibm", "already")
+        self.addCleanup(self.sh, "pvesm set ibm --thin 1")
+        self.sh("pvesm set ibm --thin 0 --snapshot-as-volume-chain 1")
+        volume = self.move(volume)
+        self.assertGreater(self.mib(volume), 256)
+        self.sh("pvesm set ibm --thin 1")
+        volume = self.move(volume)
+        self.assertLess(self.mib(volume), 100)
+        self.io(self.move(volume, "ibm --format raw"), "read -P 0 0 100M", "read -P 7 100M 60M", "read -P 0 160M 96M")
+
+    def test_snapshots_arrive_as_thin_layers(self):
+        volume = self.file("8G", "write -P 1 0 40M")
+        self.sh(f"pvesm snapshot add {volume} first")
+        self.io(volume, "write -P 2 20M 40M")
+        self.move(volume)
+        self.assertLess(sum(self.lv_sizes().values()), 160 * MIB)
+        self.io(self.thin, "read -P 1 0 20M", "read -P 2 20M 40M")
+        self.sh(f"pvesm snapshot rollback {self.thin} first")
+        self.io(self.thin, "read -P 1 0 40M", "read -P 0 40M 20M")
+
+    def test_copy_import_and_drain(self):
+        volume, imported = self.file("2G", "write -P 5 1G 50M", form="raw"), f"ibm:vm-{self.vmid}-imported.qcow2"
+        self.sh(f"pvesm copy {volume} ibm; pvesm export {volume} raw+size /run/stream; pvesm import {imported} raw+size /run/stream; rm /run/stream")
+        self.addCleanup(self.sh, "pvesm undrain files")
+        self.sh("pvesm drain files --to ibm")
+        for copy in (self.thin, imported, f"ibm:vm-{self.vmid}-disk-1.qcow2"):
+            self.assertLess(self.mib(copy), 90)
+            self.io(copy, "read -P 5 1G 50M")
+
+    def test_a_group_that_fills_up_keeps_nothing_of_the_copy(self):
+        volume = self.raw(100)
+        self.leave_free(80)
+        before = self.lv_sizes()
+        for command in ("move", "copy"):
+            self.refused(1, f"pvesm {command} {volume} ibm", "reserved for running guests")
+            self.assertEqual(self.lv_sizes(), before)
+        self.guest(volume, 1, options=",format=raw")
+        self.refused(1, f"pvesm move {volume} ibm", "reserved for running guests")
+        self.assertEqual(self.lv_sizes(), before)
+
+
+class Running(RoomCase):
+    def test_a_target_that_is_full_five_times(self):
+        volume = self.raw(120)
+        guest = self.guest(volume, 40, options=",format=raw")
+        self.assertEqual(self.move(volume), self.thin)
+        self.assertGreaterEqual(self.log.count("extended"), 6)
+        self.assertEqual(guest.pauses(), 0)
+        self.assertLess(self.mib(self.thin), 256)
+        guest.disk += ".qcow2"
+        guest.finish()
+        self.io(self.thin, "read -P 7 100M 120M")
+
+    def test_the_source_grows_during_its_move(self):
+        self.sh(f"pvesm alloc ibm {self.vmid} '' 256M")
+        guest = self.guest(self.thin, 60, burst=2)
+        self.begin_move(self.thin, "--format raw --bwlimit 1")
+        guest.wait_done()
+        self.assertGreater(self.mib(self.thin), 60)
+        task, = (t["upid"] for t in json.loads(self.sh("pvesm task list --source active --output-format json")))
+        self.sh(f"pvesm task limit {task} 0")
+        self.wait_moved()
+        self.assertEqual(self.move(f"ibm:{self.name}"), self.thin)
+        guest.finish()
+
+    def test_a_kill_while_the_mirror_waits_for_room(self):
+        volume = self.raw(60)
+        guest = self.guest(volume, 10, options=",format=raw")
+        self.restart("move.extending=kill")
+        self.refused(1, f"pvesm move {volume} ibm")
+        self.assertEqual(([job["io-status"] for job in guest.qmp("query-block-jobs")], guest.state()), (["nospace"], "running"))
+        self.restart()
+        self.assertEqual(self.move(volume), self.thin)
+        guest.disk += ".qcow2"
+        guest.finish()
+
+    def test_a_guest_that_would_see_errors_is_refused(self):
+        volume = self.raw(1)
+        self.guest(volume, 1, options=",format=raw,werror=report")
+        self.refused(1, f"pvesm move {volume} ibm", "werror")
+
+
+class Libvirt(RoomCase):
+    def domain(self, volume, options=""):
+        libvirt.up(self.lab)
+        guest = Filler(self, volume, 16)
+        pathlib.Path(self.lab.share, "domain.xml").write_text(DOMAIN.format(name=guest.name, disk=guest.disk, options=options))
+        self.addCleanup(self.sh, f"virsh destroy {guest.name} || true; virsh undefine {guest.name}")
+        self.sh(f"virsh define /share/domain.xml; virsh start {guest.name}")
+        return guest
+
+    def finish(self, guest):
+        guest.wait_done()
+        self.sh(f"virsh destroy {guest.name}; pvesm activate {self.thin}")
+        guest.n, guest.disk = 1, guest.disk + ".qcow2"
+        self.assertEqual(guest.numbers(), guest.last)
+        self.io(self.thin, "read -P 7 100M 110M")
+
+    def test_room_stays_ahead_of_the_copy(self):
+        volume = self.raw(110)
+        self.addCleanup(self.sh, f"pvesm set ibm --thin-step {self.STEP}")
+        self.sh(f"pvesm resize {volume} 512M; pvesm set ibm --thin-step 64")
+        self.io(volume, "write -z 256M 256M")
+        guest = self.domain(volume)
+        self.assertEqual(self.move(volume, "ibm --bwlimit 16384"), self.thin)
+        self.assertNotIn("begins again", self.log)
+        self.assertLess(self.mib(self.thin), 420)
+        self.assertGreaterEqual(self.log.count("extended"), 3)  # before, during and after the copy
+        self.finish(guest)
+
+    def test_a_copy_that_was_faster_begins_again(self):
+        volume = self.raw(110)
+        guest = self.domain(volume)
+        self.restart("guest.libvirt.done.copy=stop@1")
+        self.begin_move(volume)
+        failed = f"grep -q stopped /proc/$(cat /run/storaged.pid)/status && ! virsh dumpxml {guest.name} | grep -q '<mirror'"
+        wait_until(lambda: self.on(1, failed)[0] == 0, "the copy fails", PATIENCE, 1)
+        self.sh("kill -CONT $(cat /run/storaged.pid)")
+        self.assertIn("begins again", self.wait_moved())
+        self.finish(guest)
+
+    def test_a_guest_that_would_see_errors_is_refused(self):
+        volume = self.raw(1)
+        self.domain(volume, "error_policy='report'")
+        self.refused(1, f"pvesm move {volume} ibm", "error_policy")
+
+
+class Proxmox(RoomCase):
+    def setUp(self):
+        super().setUp()
+        for folder in ("pve", "tests/pve"):
+            shutil.copytree(f"{REPO}/{folder}", f"{self.lab.share}/plugin/{folder}", dirs_exist_ok=True)
+        self.sh("mkdir -p /etc/pve/priv/storaged/managed; touch /etc/pve/priv/storaged/managed/ibm")
+        self.device = f"/dev/ibm/{self.name}.qcow2"
+
+    def pve(self, *calls):
+        return pveplugin.outcomes(self.sh(shlex.join(pveplugin.command(*calls, top="/share/plugin"))))
+
+    def job(self, mib, *calls, name=None):
+        """One task of Proxmox VE, which begins by allocating its target. Returns its warnings."""
+        outcomes = self.pve(("vdisk_alloc", "ibm", self.vmid, "qcow2", name, mib << 10), *calls)
+        self.assertEqual("".join(o.error for o in outcomes), "")
+        return "".join(w for o in outcomes for w in o.warnings)
+
+    def wait_returned(self):
+        wait_until(lambda: not self.sh("ls /var/lib/storaged/loans"), "the room is returned", PATIENCE, 0.5)
+
+    def test_an_import_has_its_room_and_returns_the_rest(self):
+        source = self.sh(f"pvesm path {self.file('1T', 'write -P 4 900G 80M')}")
+        warning = self.job(1 << 20, ("activate_volumes", [self.thin]), ("run_job", f"qemu-img convert -n -O qcow2 {source} {self.device}"),
+                           ("deactivate_volumes", [self.thin]), ("run_job", "test -z \"$(ls /var/lib/storaged/loans)\""))
+        self.assertIn("this task fails if it writes more than", warning)
+        self.assertLess(self.mib(self.thin), 280)
+        self.io(self.thin, "read -P 4 900G 80M")
+
+    def test_a_clone_keeps_its_room_until_its_process_ends(self):
+        restart = "kill -9 $(cat /run/storaged.pid); PATH=/usr/local/bin:$PATH /share/node/storaged-up"
+        self.assertEqual(self.job(512, ("activate_volumes", [self.thin]), ("run_job", restart),
+                                  ("run_job", f"qemu-io -c 'write -P 4 0 80M' {self.device}")), "")
+        self.wait_returned()
+        self.assertLess(self.mib(self.thin), 120)
+        self.io(self.thin, "read -P 4 0 80M")
+
+    def test_a_running_guest_returns_it_too_and_survives_a_kill(self):
+        self.restart("loan.paused=kill")
+        calls = ("vdisk_alloc", "ibm", self.vmid, "qcow2", None, 512 << 10), ("activate_volumes", [self.thin]), ("run_job", "cat /run/job")
+        self.sh(f"mkfifo /run/job; setsid {shlex.join(pveplugin.command(*calls, top='/share/plugin'))} > /run/job.log 2>&1 < /dev/null &")
+        wait_until(lambda: self.sh("wc -l < /run/job.log") == "2", "the job has begun", PATIENCE, 0.5)
+        guest = Filler(self, self.thin, 28)
+        self.addCleanup(guest.end, 1)
+        guest.start(1)
+        self.sh(": > /run/job")
+        guest.wait_state("paused")
+        self.assertGreater(self.mib(self.thin), 512)
+        self.restart()
+        self.wait_returned()
+        self.assertLess(self.mib(self.thin), 256)
+        guest.finish()
+        self.tell("after", self.sh("grep 'was paused for' /run/storaged.log"))
+
+    def test_empty_disks_borrow_nothing(self):
+        self.job(512, ("vmconfig_update_disk", self.thin), ("run_job", f"test $(blockdev --getsize64 {self.device}) = {32 * MIB}"))
+
+    def test_cloud_init_and_fleecing_images_can_be_filled(self):
+        for kind, mib in (("cloudinit", 4), ("fleece-0", 64)):
+            name = f"vm-{self.vmid}-{kind}"
+            self.job(mib, ("activate_volumes", [f"ibm:{name}.qcow2"]), ("run_job", f"qemu-io -c 'write 0 {mib}M' /dev/ibm/{name}.qcow2"), name=name)
+        self.wait_returned()
+
+    def test_its_own_code_gets_no_device(self):
+        self.sh(f"pvesm alloc ibm {self.vmid} '' 1G; pvesm snapshot add {self.thin} first; rm /etc/pve/priv/storaged/managed/ibm")
+        self.sh(f"lvchange -aey {self.device}; vgchange -ay ibm")
+        self.assertNotIn(str(self.vmid), self.sh("dmsetup ls"))
+        self.assertIn("storagectl manage ibm", self.pve(("activate_volumes", [self.thin]))[0].error)
+
+
+class OldRelease(RoomCase):
+    def test_it_neither_uses_nor_changes_a_thin_disk(self):
+        build = os.environ.get("OLD_BUILD") or first_release("plugins/lvm.so")
+        os.makedirs(f"{self.lab.share}/old/plugins")
+        for name in ("storaged", "storaged-worker", "pvesm", "plugins/lvm.so", "plugins/dir.so"):
+            shutil.copy(f"{build}/{name}", f"{self.lab.share}/old/{name}")
+        self.sh(f"pvesm alloc ibm {self.vmid} '' 1G; pvesm snapshot add {self.thin} first; pvesm alloc ibm 998 vm-998-raw 8M")
+        old, metadata = "/share/old/pvesm --root /run/old", "vgs -o vg_seqno ibm"
+        before = self.sh(metadata)
+        self.sh("install -D /etc/pve/storage.cfg /run/old/etc/pve/storage.cfg; "
+                "setsid /share/old/storaged --root /run/old --node n1 > /run/old.log 2>&1 < /dev/null & echo $! > /run/old.pid")
+        self.addCleanup(self.sh, "kill $(cat /run/old.pid)")
+        wait_until(lambda: self.on(1, f"{old} status")[0] == 0, "the old release answers", PATIENCE, 0.5)
+        self.sh(f"{old} set ibm --snapshot-as-volume-chain 1; grep -q 'thin 1' /run/old/etc/pve/storage.cfg")
+        self.sh(f"{old} activate ibm:vm-998-raw; {old} deactivate ibm:vm-998-raw")
+        for words in ("activate {}", "snapshot {} second", "rollback {} first", "delsnapshot {} first", "resize {} 2G", "free {}"):
+            self.refused(1, f"{old} {words.format(self.thin)}", "does not exist")
+        self.refused(1, f"{old} alloc ibm {self.vmid} {self.name}.qcow2 8M", "exist")
+        self.assertEqual(self.sh(metadata), before)
+
+
+class Dlm(RoomCase):
+    UP = ("--nodes", "2", "--luns", "1", "--size", "1024", "--lock", "dlm", "--memory", "768M", "--storaged")
+    LOCKING = "dlm"
+    test_stopped = Stopped.test_snapshots_arrive_as_thin_layers
+    test_running = Running.test_a_target_that_is_full_five_times
+
+
+if __name__ == "__main__":
+    main()
