@@ -88,7 +88,8 @@ class Domain(Drive):
             f"<os><type arch='x86_64' machine='pc'>hvm</type><boot dev='hd'/></os><devices>{disks}"
             f"<serial type='file'><source path='/share/{self.name}.serial' append='on'/></serial>"
             "<controller type='usb' model='none'/><memballoon model='none'/></devices></domain>")
-        test.run_on(1, f"pvesm activate {self.volume}; qemu-io -c 'write -s /share/{self.name}.img 0 512' {self.disk}; virsh define /share/{self.name}.xml")
+        test.run_on(1, f"pvesm activate {self.volume}; qemu-io -c 'write -s /share/{self.name}.img 0 512' {self.disk};"
+                       f" virsh define /share/{self.name}.xml")
 
     def virsh(self, command, more=""):
         return self.test.run_on(self.n or 1, f"virsh {command} {self.name} {more}")
@@ -98,7 +99,7 @@ class Domain(Drive):
 
     def said(self):
         """It finds its boot sector in the place of number 0, which it reads three times after a start."""
-        return super().said().removeprefix("XXX")
+        return super().said().removeprefix("X" * 3)
 
     def start(self, n, more=""):
         (self.share / f"{self.name}.serial").write_bytes(b"")

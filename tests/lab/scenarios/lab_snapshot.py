@@ -63,7 +63,8 @@ class Live(SnapshotCase):
     def test_branches_of_two_disks_with_qemu(self):
         guest = self.guest(Blockdev, 2)
         conf = f"/etc/pve/nodes/n1/qemu-server/{self.vmid}.conf"
-        self.run_on(1, f"mkdir -p {os.path.dirname(conf)}; printf 'name: %s\\nvirtio0: %s\\nvirtio1: %s\\n' {guest.name} {' '.join(guest.volumes)} > {conf}")
+        self.run_on(1, f"mkdir -p {os.path.dirname(conf)};"
+                       f" printf 'name: %s\\nvirtio0: %s\\nvirtio1: %s\\n' {guest.name} {' '.join(guest.volumes)} > {conf}")
         self.branches(guest)
 
     def test_branches_of_two_disks_with_libvirt(self):
