@@ -114,7 +114,7 @@ class HaNode(FsNode):
 class HaCase(ClusterfsTest):
     node_class = HaNode
     arguments = ()
-    watchdog_s, fence_delay_s = 10, 3
+    fencing, watchdog_s, fence_delay_s = "auto", 10, 3
 
     def setUp(self):
         super().setUp()
@@ -133,7 +133,8 @@ class HaCase(ClusterfsTest):
             n.boot()
         for n in self.nodes:
             wait_until(n.is_writable, f"{n.name}: clusterfs is quorate", 60)
-        Path(self.n1.pve, "cluster.cfg").write_text(f"fencing: auto\nfence-delay: {self.fence_delay_s}\nwatchdog-timeout: {self.watchdog_s}\n")
+        Path(self.n1.pve, "cluster.cfg").write_text(
+            f"fencing: {self.fencing}\nfence-delay: {self.fence_delay_s}\nwatchdog-timeout: {self.watchdog_s}\n")
         Path(self.n1.pve, "storage.cfg").write_text(f"dir: shared\n\tpath {self.images}\n\tcontent images\n\tshared 1\n")
         for n in self.nodes:
             n.start(*self.arguments)

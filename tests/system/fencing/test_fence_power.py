@@ -3,43 +3,18 @@
 """Fence devices, with the real fence_ipmilan and a simulated BMC."""
 import json
 import os
-import subprocess
 import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from bmc import ADDRESS, PASSWORD, Bmc
 from hacase import HaCase
-from harness import main, needs_program, run
-
-ADDRESS = "10.77.0.250"
-PASSWORD = "s3cr=t;x"
-USERS = "none md2 md5 straight"
+from harness import main, needs_program
 
 
 @needs_program("fence_ipmilan")
 @needs_program("ipmi_sim")
-class Power(HaCase):
-    def start_bmc(self):
-        """The file `power` is the state of the chassis, and `switched` lists each change. With the file `busy`, it ignores `on`."""
-        bmc = Path(self.tmp, "bmc")
-        bmc.mkdir()
-        self.power, self.switched = bmc / "power", bmc / "switched"
-        self.power.write_text("1\n")
-        self.switched.touch()
-        (bmc / "chassis").write_text(f'#!/bin/sh\n[ $1 = get ] && exec echo power:$(cat {self.power})\n'
-                                     f'[ "$2 $3" = "power 1" ] && [ -e {bmc}/busy ] && exit 0\n'
-                                     f'[ $2 = power ] && echo $3 | tee -a {self.switched} > {self.power}\nexit 0\n')
-        (bmc / "chassis").chmod(0o755)
-        (bmc / "lan.conf").write_text(f'name "bmc"\nset_working_mc 0x20\nstartlan 1\naddr {ADDRESS} 9623\npriv_limit admin\n'
-                                      f'allowed_auths_admin {USERS}\nguid {"a1" * 16}\nendlan\nchassis_control "{bmc}/chassis"\n'
-                                      f'user 2 true "admin" "{PASSWORD}" admin 10 {USERS}\n')
-        (bmc / "commands").write_text("mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n")
-        run("ip", "addr", "add", ADDRESS + "/24", "dev", "br0")
-        sim = subprocess.Popen(["ipmi_sim", "-n", "-c", bmc / "lan.conf", "-f", bmc / "commands", "-s", bmc], stdin=subprocess.DEVNULL)
-        self.addCleanup(sim.wait)
-        self.addCleanup(sim.kill)
-        self.wait(lambda: ":9623" in run("ss", "-uln").out, "the BMC listens")
-
+class Power(Bmc, HaCase):
     def device(self, *words, check=True):
         return self.n1.d.pvesm("fence-device", *words, check=check)
 

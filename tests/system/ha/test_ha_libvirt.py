@@ -3,97 +3,19 @@
 """High availability of libvirt guests: three nodes, each with a real libvirtd, and a guest that counts on a shared disk."""
 import contextlib
 import os
-import shutil
 import signal
 import sys
-import tempfile
 import time
-import unittest
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from hacase import HaCase, HaNode, process_state
-from harness import main, wait_until
-from libvirtd import Libvirtd, has_libvirt
-from qemuguest import QEMU, counter_image, counts
-
-DOMAIN = """<domain type='qemu'>
-  <name>{name}</name>
-  <memory unit='MiB'>16</memory>
-  <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/><boot dev='hd'/></os>
-  <features><acpi/></features>
-  <devices>
-    <emulator>{emulator}</emulator>
-    <disk type='file' device='floppy'><driver type='raw'/><source file='{image}'/><target dev='fda'/><readonly/></disk>
-    <disk type='file' device='disk'><driver type='raw' cache='none'/><source file='{disk}'/><target dev='vda'/></disk>
-    <graphics type='vnc' passwd='secret'><listen type='none'/></graphics>
-    <video><model type='none'/></video>
-    <controller type='usb' model='none'/>
-    <memballoon model='none'/>
-  </devices>
-</domain>"""
+from hacase import process_state
+from halibvirt import LibvirtCase
+from harness import main
+from qemuguest import counts
 
 
-class LibvirtNode(HaNode):
-    def __init__(self, lab, number):
-        super().__init__(lab, number)
-        self.libvirtd = Libvirtd(self.root, number, lab.cache, self.in_network())
-        self.statuses = Path(self.libvirtd.top, "run/libvirt/qemu")
-
-    def virsh(self, *words, check=True):
-        return self.libvirtd.virsh(*words, check=check)
-
-    def has(self, name):
-        return Path(self.root, f"etc/libvirt/qemu/{name}.xml").exists()
-
-    def power_on(self):
-        super().power_on()
-        self.libvirtd.start()
-
-    def pid_of(self, name):
-        with contextlib.suppress(OSError, ValueError):
-            pid = int((self.statuses / f"{name}.pid").read_text())
-            return pid if process_state(pid) else None
-        return None
-
-    def kill_guests(self):
-        if self.libvirtd.process:
-            self.libvirtd.kill()
-        for pid in filter(None, (self.pid_of(path.stem) for path in self.statuses.glob("*.pid"))):
-            os.kill(pid, signal.SIGKILL)
-            wait_until(lambda pid=pid: not process_state(pid), "the guest has ended")
-        for folder in (self.statuses, *Path(self.root, "run/libvirt/storaged").iterdir()):  # the relays end with theirs
-            shutil.rmtree(folder, ignore_errors=True)
-
-
-@unittest.skipUnless(has_libvirt(), "needs root, libvirtd and QEMU")
-class Libvirt(HaCase):
-    node_class = LibvirtNode
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.cache = tempfile.mkdtemp(prefix="storaged-libvirt-")
-        cls.addClassCleanup(shutil.rmtree, cls.cache)
-
-    def setUp(self):
-        super().setUp()
-        for n in self.nodes:
-            n.libvirtd.start()
-        self.volid = self.n1.d.alloc("shared", 100, size="1M")
-        self.disk = self.n1.d.path(self.volid)
-        self.floppy = self.n1.d.path(self.n1.d.alloc("shared", 999, size="1440K"))
-        shutil.copyfile(counter_image(self.tmp), self.floppy)
-        self.define(self.n1, "web", self.disk)
-
-    def define(self, n, name, disk):
-        xml = Path(self.tmp, name + ".xml")
-        xml.write_text(DOMAIN.format(name=name, emulator=shutil.which(QEMU), image=self.floppy, disk=disk))
-        n.virsh("define", xml)
-
-    def record(self, name):
-        return self.stored(f"guests/vm%3A{name}")
-
+class Libvirt(LibvirtCase):
     def ha(self, *words, check=True):
         return self.witness().d.pvesm("ha", *words, check=check)
 
