@@ -209,6 +209,13 @@ static const Param device_set_params[] = {
         P_END,
 };
 
+static const Param mode_params[] = {
+        { .name = "mode",
+          .flags = PARAM_REQUIRED,
+          .text = "manual, or auto: fence lost nodes, and arm the watchdogs." },
+        P_END,
+};
+
 #define DEVICES "/cluster/ha/fence-devices"
 
 const Verb fence_verbs[] = {
@@ -268,6 +275,12 @@ const Verb fence_verbs[] = {
           .method = "GET",
           .path = "/cluster/fence",
           .show = show_fencing },
+        { .name = "fencing set",
+          .text = "Turn automatic fencing on or off.",
+          .params = mode_params,
+          .flags = VERB_EXACT,
+          .method = "PUT",
+          .path = "/cluster/fence" },
         { .name = "unfence",
           .text = "Let a fenced node use the shared storages again. Reboot it first.",
           .params = unfence_params,

@@ -4,6 +4,7 @@
 
 #include "api/request.h"
 #include "api/route.h"
+#include "core/config/options.h"
 #include "core/fencing/fence-node.h"
 #include "core/fencing/fence-status.h"
 #include "core/fencing/step.h"
@@ -13,6 +14,20 @@
 static void get_state(Request *r)
 {
         fence_status_query(r->core, request_on_reply, r);
+}
+
+static int run_set_mode(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+
+        (void) ret;
+        return node_check_quorum(r->core, NULL, err) ?: job_set_fencing_mode(j, request_get(r, "mode"), err);
+}
+
+static void set_mode(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "options", .id = "fencing", .run = run_set_mode, .data = r },
+                  request_on_reply, r);
 }
 
 static void change(Request *r)
@@ -47,6 +62,17 @@ static void run_step(Request *r)
                                  request_on_reply, r);
 }
 
+static const char *const modes[] = { "manual", "auto", NULL };
+
+static const ParamSpec mode_params[] = {
+        { .name = "mode",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = modes,
+          .description = "auto: fence lost nodes, and arm the watchdog on each node." },
+        { 0 },
+};
+
 static const ParamSpec unfence_params[] = {
         { .name = "force", .type = PARAM_BOOLEAN, .description = "Also if the node has not reported a reboot." },
         { .name = "dead-node",
@@ -75,6 +101,8 @@ static const ParamSpec step_params[] = {
 const Route fence_routes[] = {
         { "GET", "/cluster/fence", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Which nodes are fenced from which storages, with the proofs.", .handler = get_state },
+        { "PUT", "/cluster/fence", mode_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Turns automatic fencing on or off, in cluster.cfg.", .handler = set_mode },
         { "POST", "/cluster/fence/{member}", .op = FENCE_NODE, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Cuts a node off all shared storages. The task fails unless each of them proves it.",
           .handler = change },

@@ -80,3 +80,10 @@ static void on_file(Core *c, const DutyEvent *e)
 }
 
 const Duty options_duty = { .wake_on = DUTY_ON_START, .files = DUTY_FILES("datacenter.cfg"), .on_event = on_file };
+
+int job_set_fencing_mode(Job *j, const char *mode, struct storaged_error *err)
+{
+        static const ClusterFileType file = { "cluster.cfg", "file-cluster_cfg" };
+
+        return job_edit_file(j, &file, edit, &(Change) { &(struct storaged_pair) { "fencing", mode }, 1 }, err);
+}

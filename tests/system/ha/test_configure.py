@@ -156,6 +156,14 @@ class Configure(AccessTest):
         self.d.pvesm("option", "set", "--bwlimit", "migration=1024", "--max_workers", "4", "--delete", "ha,migration")
         self.assertEqual(self.d.get("/cluster/options"), {"keyboard": "de", "migration_unsecure": "0", "bwlimit": "migration=1024", "max_workers": 4})
 
+    def test_fencing_mode_replaces_only_its_line(self):
+        path = self.pve / "cluster.cfg"
+        path.write_text("# ours\nfencing: auto\nfence-delay: 9")
+        self.d.pvesm("fencing", "set", "--mode", "manual")
+        self.refused(self.d.request("PUT", "/cluster/fence", {"mode": "auto\nfence-delay: 1"}), 400, "mode")
+        self.denied(self.account("auditor", "/ PVEAuditor"), "PUT", "/cluster/fence", {"mode": "auto"}, "Sys.Modify")
+        self.assertEqual(path.read_text(), "# ours\nfence-delay: 9\nfencing: manual\n")
+
     def test_doctor_names_lines_without_effect(self):
         (self.pve / "ha/rules.cfg").write_text("resource-affinity: a\n\tresources vm:100,vm:101\n\taffinity positive\n\n"
                                                "resource-affinity: b\n\tresources vm:100,vm:101\n\taffinity negative\n")
