@@ -1,9 +1,10 @@
 import type { UserConfig } from 'vite';
 import { licenses } from './tools/licenses';
+import { manual } from './tools/manual';
 import { precompress } from './tools/precompress';
 
 export default {
-  plugins: [licenses(), precompress()],
+  plugins: [licenses(), manual(), precompress()],
   build: {
     outDir: '../build/web',
     emptyOutDir: true,

@@ -1,0 +1,60 @@
+import { Marked } from 'marked';
+import { readdirSync, readFileSync } from 'node:fs';
+import type { Plugin } from 'vite';
+
+const DOCS = '../docs';
+
+const escaped = (text: string) => text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
+
+/** As GitHub makes them, which the links in the manual rely on. */
+const anchorOf = (heading: string) =>
+  heading
+    .toLowerCase()
+    .replace(/[^\w\- ]/g, '')
+    .replaceAll(' ', '-');
+
+/** Pictures are left out, and a link to anything but another page becomes text. */
+const converter = (files: string[]) =>
+  new Marked({
+    renderer: {
+      heading({ tokens, depth, text }) {
+        return `<h${depth} id="${anchorOf(text)}">${this.parser.parseInline(tokens)}</h${depth}>`;
+      },
+      link({ href, tokens }) {
+        const text = this.parser.parseInline(tokens);
+        const [file = ''] = href.split('#');
+        return !file || files.includes(file)
+          ? `<a href="${escaped(href.replace('.md', '.html'))}">${text}</a>`
+          : text;
+      },
+      image: () => '',
+      html: ({ text }) => (text.startsWith('<!--') ? '' : escaped(text)),
+    },
+  });
+
+const page = (title: string, body: string) => `<!doctype html>
+<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<title>${escaped(title)} – storaged</title><link rel="stylesheet" href="manual.css">
+<nav><a href="index.html">storaged manual</a></nav><main>${body}</main></html>
+`;
+
+/** Writes docs/NAME.md as manual/NAME.html: a management network often has no way to the internet. */
+export const manual = (): Plugin => ({
+  name: 'manual',
+  generateBundle() {
+    const files = readdirSync(DOCS)
+      .filter((file) => file.endsWith('.md'))
+      .sort();
+    const marked = converter(files);
+    const emit = (name: string, source: string) =>
+      this.emitFile({ type: 'asset', fileName: `manual/${name}`, source });
+    const write = (file: string, text: string) => {
+      const title = /^# (.*)/m.exec(text)?.[1] ?? file;
+      emit(file.replace('.md', '.html'), page(title, marked.parse(text, { async: false })));
+      return `* [${title}](${file})`;
+    };
+    const entries = files.map((file) => write(file, readFileSync(`${DOCS}/${file}`, 'utf8')));
+    write('index.md', `# Contents\n\n${entries.sort().join('\n')}`);
+    emit('manual.css', readFileSync('tools/manual.css', 'utf8'));
+  },
+});
