@@ -34,7 +34,8 @@ export const focused = (locator: Locator) => locator.and(locator.page().locator(
 export async function reach(target: Locator, key = 'Tab') {
   await target.waitFor();
   for (let presses = 0; presses < 80; presses++) {
-    if (await target.evaluate((element) => element === document.activeElement)) return;
+    // One round trip to the browser; `evaluate` takes several.
+    if (await target.and(target.page().locator(':focus')).count()) return;
     await target.page().keyboard.press(key);
   }
   throw new Error(`${key} does not lead to ${await target.textContent()}`);

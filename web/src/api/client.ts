@@ -73,8 +73,10 @@ export async function send<T>(route: string, query: Params, init: RequestInit): 
   } catch (error) {
     throw init.signal?.aborted ? error : new ApiError(0, word('noConnection'));
   }
+  // Here 401 can mean a mistyped password. The requests that follow a change notice an expired login.
+  const asksPassword = /^\/access\/(password|tfa\/)/.test(route);
   // The server delays refusals, so one may arrive after the next login.
-  if (response.status === 401 && sentIn === session.get()) expireSession();
+  if (response.status === 401 && !asksPassword && sentIn === session.get()) expireSession();
   return unwrap(response.status, body);
 }
 

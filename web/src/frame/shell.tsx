@@ -2,6 +2,7 @@ import { Suspense, useEffect, useRef } from 'react';
 import { useLocation } from 'wouter';
 import { language } from '../i18n';
 import { LiveRegion } from '../parts/announce';
+import { DialogHost } from '../parts/dialog-host';
 import { Loading } from '../parts/feedback';
 import { MAIN_ID } from '../parts/virtual';
 import { Page, PageSection } from '../pf';
@@ -58,6 +59,7 @@ export function Shell() {
         </Boundary>
       </Page>
       <TaskBar />
+      <DialogHost />
       <LiveRegion />
       <StorageAnnouncer key={language.get()} />
     </div>

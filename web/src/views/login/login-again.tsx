@@ -4,7 +4,12 @@ import { t } from './texts';
 
 /** Stands over the page, so that what was typed there survives. */
 export const LoginAgain = ({ user }: { user: string }) => (
-  <Modal isOpen width="25rem" aria-labelledby="login-again" elementToFocus="[autocomplete=current-password]">
+  <Modal
+    isOpen
+    width="25rem"
+    aria-labelledby="login-again"
+    elementToFocus="[aria-labelledby=login-again] [autocomplete=current-password]"
+  >
     <ModalHeader title={t('expired')} labelId="login-again" />
     <ModalBody>
       <LoginForm knownUser={user} />

@@ -1,0 +1,104 @@
+import { type ReactNode, useState } from 'react';
+import { ApiError, finished } from '../../api';
+import { word } from '../../i18n/words';
+import { RunningTask } from '../../views/tasks/running-task';
+import type { Action } from '../actions';
+import { Dialog } from '../dialog';
+import { openDialog } from '../dialog-host';
+import { Inputs } from './input';
+import {
+  changedValues,
+  commandWords,
+  type Field,
+  fieldsInUse,
+  initialValues,
+  sentValues,
+  type Values,
+  withDeletes,
+} from './model';
+import { m } from './texts';
+
+export interface FormSpec {
+  title: string;
+  /** The default is the title, or Save. */
+  verb?: string;
+  intro?: ReactNode;
+  fields?: Field[];
+  /** The thing that is edited. Only changes are sent then. */
+  current?: object;
+  /** Parameters that are made from local fields. */
+  derive?: (values: Values) => Values;
+  /** The route takes emptied properties in `delete`. */
+  deletes?: boolean;
+  /** If the answer names a task, the dialog follows it. */
+  run: (params: Values, values: Values) => Promise<unknown>;
+  /** The first words after `pvesm`; the fields give the others. */
+  command?: string[];
+  /** Why these values can't be sent. */
+  check?: (values: Values) => string | undefined;
+  danger?: boolean;
+  typeToConfirm?: string;
+}
+
+/** The server refuses a wrong confirmation as it does a login: without saying what was wrong. */
+function blamePassword(error: unknown, fields: Field[]): never {
+  const own = fields.find(({ kind }) => kind === 'own-password');
+  const isRefused = error instanceof ApiError && error.status === 401;
+  throw own && isRefused ? new ApiError(400, error.message, { [own.name]: m('wrongPassword') }) : error;
+}
+
+export function FormDialog(props: FormSpec & { onClose: () => void }) {
+  const { title, verb, intro, fields = [], current, derive, deletes, command, check } = props;
+  const [edits, setEdits] = useState<Values>({});
+  const [upid, setUpid] = useState<string>();
+  const initial = initialValues(fields, current);
+  const values = { ...initial, ...edits };
+  const used = fieldsInUse(fields, values, !!current);
+  const paramsOf = (from: Values) => ({ ...sentValues(used, from), ...derive?.(from) });
+  const changes = changedValues(paramsOf(values), current && paramsOf(initial));
+  const params = deletes ? withDeletes(changes) : changes;
+  const missing = used.find(({ name, isRequired }) => isRequired && !values[name]);
+  const isUnchanged = current && used.every(({ name }) => values[name] === initial[name]);
+
+  async function run() {
+    const answer = await props.run(params, values).catch((error: unknown) => blamePassword(error, used));
+    setUpid(typeof answer === 'string' && answer.startsWith('UPID:') ? answer : undefined);
+    await finished(answer);
+  }
+
+  return (
+    <Dialog
+      {...props}
+      verb={verb ?? (current ? m('save') : title)}
+      run={run}
+      obstacle={
+        isUnchanged ? m('unchanged') : missing ? m('missing', { name: missing.label }) : check?.(values)
+      }
+      command={command && ['pvesm', ...command, ...commandWords(fields, values, params)]}
+    >
+      {typeof intro === 'string' ? <p>{intro}</p> : intro}
+      {used.length > 0 && (
+        <Inputs
+          fields={used}
+          values={values}
+          onChange={(edit) => setEdits((others) => ({ ...others, ...edit }))}
+        />
+      )}
+      {upid && <RunningTask upid={upid} />}
+    </Dialog>
+  );
+}
+
+/** A button or menu entry that opens a form. */
+export const formAction = (obstacle: string | undefined, spec: FormSpec, label = spec.title): Action => ({
+  label: `${label}…`,
+  obstacle,
+  isDanger: spec.danger || !!spec.typeToConfirm,
+  run: () => openDialog((onClose) => <FormDialog {...spec} onClose={onClose} />),
+});
+
+export const editAction = (obstacle: string | undefined, name: string, spec: Omit<FormSpec, 'title'>) =>
+  formAction(obstacle, { title: m('editNamed', { name }), ...spec }, word('edit'));
+
+export const removeAction = (obstacle: string | undefined, name: string, spec: Omit<FormSpec, 'title'>) =>
+  formAction(obstacle, { title: word('removeNamed', { name }), danger: true, ...spec }, word('remove'));
