@@ -1,0 +1,24 @@
+import { dateTime, now } from '../../i18n/format';
+import type { Column } from '../../parts/data-table';
+import type { Field } from '../../parts/manage';
+import { StateText } from '../../parts/state';
+import { t } from './texts';
+
+export const hasExpired = ({ expire }: { expire: number }) => expire > 0 && expire < now();
+
+export const expiryField = (): Field => ({ name: 'expire', label: t('expires'), kind: 'date' });
+
+export const expiryColumn = (): Column<{ expire: number }> => ({
+  title: t('expires'),
+  wideOnly: true,
+  cell: ({ expire }) =>
+    hasExpired({ expire }) ? (
+      <StateText state="off" why={dateTime(expire)}>
+        {t('expired')}
+      </StateText>
+    ) : expire ? (
+      dateTime(expire)
+    ) : (
+      <span className="dim">{t('never')}</span>
+    ),
+});

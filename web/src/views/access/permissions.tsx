@@ -1,0 +1,126 @@
+import { request, useApi, useCluster } from '../../api';
+import type { Schema } from '../../api/types';
+import { word } from '../../i18n/words';
+import { choices, type Field, formAction, ItemList, oneOf, removeAction } from '../../parts/manage';
+import { Named } from '../../parts/state';
+import { useStorages } from '../storages/use-storages';
+import { useGroups, useObstacleAnywhere, usePools, useRoles, useUsers } from './queries';
+import { roleHelp, t } from './texts';
+import { tokensOf } from './tokens';
+
+type Grant = Schema<'AclRow'>;
+
+const usePaths = () => [
+  '/',
+  '/storage',
+  ...(useStorages().storages ?? []).map(({ id }) => `/storage/${id}`),
+  '/vms',
+  ...(usePools().data ?? []).map(({ poolid }) => `/pool/${poolid}`),
+  ...useCluster().nodes.map(({ name }) => `/nodes/${name}`),
+  '/access',
+];
+
+/** Nobody and no role is chosen in advance: Enter must not make the first user an administrator. */
+function useFields(): Field[] {
+  const { data: users = [] } = useUsers();
+  const { data: groups = [] } = useGroups();
+  const { data: roles = [] } = useRoles();
+  const holder = (type: Grant['type'], names: string[]): Field => ({
+    name: `${type}s`,
+    label: t(type),
+    options: oneOf(names),
+    isRequired: true,
+    when: (values) => values.type === type,
+  });
+  return [
+    {
+      name: 'path',
+      label: t('path'),
+      suggestions: usePaths(),
+      help: t('pathHelp'),
+      isKey: true,
+      isRequired: true,
+    },
+    { name: 'type', label: t('grantedTo'), options: choices(['user', 'group', 'token'], t), isLocal: true },
+    holder(
+      'user',
+      users.map(({ userid }) => userid),
+    ),
+    holder(
+      'group',
+      groups.map(({ groupid }) => groupid),
+    ),
+    holder(
+      'token',
+      users.flatMap(tokensOf).map(({ id }) => id),
+    ),
+    {
+      name: 'roles',
+      label: t('role'),
+      options: [
+        ...oneOf([]),
+        ...choices(
+          roles.map(({ roleid }) => roleid),
+          (role) => (roleHelp.has(role) ? `${role}: ${roleHelp(role)}` : role),
+        ),
+      ],
+      isRequired: true,
+    },
+    { name: 'propagate', label: t('propagate'), kind: 'flag', initial: '1' },
+  ];
+}
+
+export function Permissions() {
+  const obstacle = useObstacleAnywhere(
+    '/',
+    'Permissions.Modify',
+    'Datastore.Allocate',
+    'VM.Allocate',
+    'Pool.Allocate',
+  );
+  const add = formAction(obstacle, {
+    title: t('addPermission'),
+    fields: useFields(),
+    command: ['acl', 'add'],
+    run: (params) => request('PUT', '/access/acl', params),
+  });
+  return (
+    <ItemList
+      title={t('permissions')}
+      help={t('permissionsHelp')}
+      query={useApi<Grant[]>('/access/acl')}
+      rowKey={({ path, ugid, roleid }) => `${path} ${ugid} ${roleid}`}
+      columns={[
+        { title: t('path'), cell: ({ path }) => <Named name={path} /> },
+        {
+          title: t('grantedTo'),
+          cell: ({ ugid, type }) => (
+            <>
+              {ugid}
+              <small>{t(type)}</small>
+            </>
+          ),
+        },
+        {
+          title: t('role'),
+          width: 30,
+          cell: ({ roleid }) => (
+            <>
+              {roleid}
+              <small>{roleHelp.has(roleid) && roleHelp(roleid)}</small>
+            </>
+          ),
+        },
+        { title: t('propagate'), wideOnly: true, cell: ({ propagate }) => word(propagate ? 'yes' : 'no') },
+      ]}
+      buttons={[add]}
+      actions={({ path, type, ugid, roleid }) => [
+        removeAction(obstacle, roleid, {
+          intro: t('removePermission', { ugid, roleid, path }),
+          command: ['acl', 'remove', path, `--${type}s`, ugid, '--roles', roleid],
+          run: () => request('PUT', '/access/acl', { path, [`${type}s`]: ugid, roles: roleid, delete: true }),
+        }),
+      ]}
+    />
+  );
+}
