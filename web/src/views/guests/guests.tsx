@@ -1,0 +1,185 @@
+import { Link } from 'wouter';
+import { ApiError, path, request, useCluster, useObstacle } from '../../api';
+import type { Schema } from '../../api/types';
+import { word } from '../../i18n/words';
+import type { Action } from '../../parts/actions';
+import { type Column, DataTable } from '../../parts/data-table';
+import { openDialog } from '../../parts/dialog-host';
+import { Empty } from '../../parts/feedback';
+import { FilterBar, NoMatch } from '../../parts/filter';
+import { Head } from '../../parts/head';
+import { Issues } from '../../parts/issues';
+import { ActionButtons, formAction, type FormSpec, m, oneOf } from '../../parts/manage';
+import { sortRows } from '../../parts/order';
+import { useQueryParam } from '../../parts/query';
+import { matches } from '../../parts/search';
+import { Named, StateText } from '../../parts/state';
+import { PageSection } from '../../pf';
+import { CONSOLE, resourceOf, useResources } from '../ha/queries';
+import { useAddResource } from '../ha/resource-form';
+import { Disks, disksOf, storageOf } from './disks';
+import { Migrate } from './migrate';
+import { type Guest, labelOf, useGuests } from './queries';
+import { t } from './texts';
+
+function GuestState({ guest: { running, state = 'running', problem } }: { guest: Guest }) {
+  if (!running)
+    return (
+      <StateText state="off" why={problem}>
+        {t('stopped')}
+      </StateText>
+    );
+  if (state === 'io-error') return <StateText state="failed">{t('ioError')}</StateText>;
+  if (state.includes('migrate')) return <StateText state="running">{t('migrating')}</StateText>;
+  if (state !== 'running')
+    return (
+      <StateText state="warning" why={state !== 'paused' && state}>
+        {t('paused')}
+      </StateText>
+    );
+  return (
+    <StateText state={problem ? 'warning' : 'ok'} why={problem}>
+      {t('running')}
+    </StateText>
+  );
+}
+
+const columns = (isUnderHa: (guest: Guest) => boolean): Column<Guest>[] => [
+  {
+    title: m('guest'),
+    sortBy: labelOf,
+    cell: (guest) => (
+      <Named
+        name={labelOf(guest)}
+        what={{ pve: 'Proxmox VE', libvirt: 'libvirt', qemu: 'QEMU', none: '' }[guest.owner]}
+      />
+    ),
+  },
+  { title: word('state'), sortBy: ({ running }) => running, cell: (guest) => <GuestState guest={guest} /> },
+  {
+    title: word('node'),
+    sortBy: ({ node }) => node,
+    cell: ({ node }) => <Link href={path`/nodes/${node}`}>{node}</Link>,
+  },
+  { title: t('disks'), width: 10, wideOnly: true, cell: (guest) => disksOf(guest).length },
+  {
+    title: m('storages'),
+    wideOnly: true,
+    cell: ({ volumes }) => [...new Set(volumes.map(storageOf))].join(', '),
+  },
+  {
+    title: 'HA',
+    width: 12,
+    wideOnly: true,
+    cell: (guest) => isUnderHa(guest) && <Link href="/ha">{t('underHa')}</Link>,
+  },
+];
+
+const resumeForm = ({ node }: Guest): FormSpec => ({
+  title: t('resume'),
+  intro: t('resumeHelp', { node }),
+  async run() {
+    const paused = await request<Schema<'PausedGuest'>[]>('POST', path`/nodes/${node}/guests/resume`);
+    const waiting = paused.filter(({ state }) => state === 'waiting');
+    if (waiting.length > 0)
+      throw new ApiError(500, waiting.map(({ guest, reason }) => `${guest}: ${reason}`).join('\n'));
+  },
+});
+
+const migrateAllForm = (nodes: string[]): FormSpec => ({
+  title: t('migrateAll'),
+  intro: t('migrateAllHelp'),
+  fields: [
+    { name: 'node', label: t('source'), options: oneOf(nodes), isRequired: true, isLocal: true },
+    { name: 'target', label: m('target'), options: oneOf(nodes), isRequired: true },
+  ],
+  check: ({ node, target }) => (node === target ? t('sameNode') : undefined),
+  run: (params, { node = '' }) => request('POST', path`/nodes/${node}/migrateall`, params),
+});
+
+function GuestTable({ guests }: { guests?: Guest[] }) {
+  const obstacle = useObstacle();
+  const alone = useCluster().nodes.length < 2 ? t('alone') : undefined;
+  const { data: resources } = useResources();
+  const addResource = useAddResource();
+  const [text] = useQueryParam('q');
+  const [open, setOpen] = useQueryParam('open');
+  const isUnderHa = (guest: Guest) => !!resourceOf(guest, resources);
+
+  const actions = (guest: Guest): Action[] => [
+    {
+      label: `${t('migrate')}…`,
+      obstacle:
+        alone ?? obstacle({ privilege: 'VM.Migrate', path: guest.vmid ? `/vms/${guest.vmid}` : '/vms' }),
+      run: () =>
+        openDialog((onClose) => <Migrate guest={guest} isUnderHa={isUnderHa(guest)} onClose={onClose} />),
+    },
+    ...(isUnderHa(guest)
+      ? []
+      : [
+          formAction(
+            guest.owner === 'libvirt' ? (alone ?? obstacle(CONSOLE)) : t('onlyLibvirt'),
+            addResource([guest]),
+          ),
+        ]),
+    ...(guest.state === 'io-error'
+      ? [formAction(obstacle({ privilege: 'Sys.Modify' }), resumeForm(guest))]
+      : []),
+  ];
+  if (guests?.length === 0) return <Empty title={t('none')}>{t('noneHelp')}</Empty>;
+  return (
+    <>
+      <FilterBar label={m('filter')} placeholder={t('filterHint')} />
+      <DataTable
+        label={m('guests')}
+        columns={columns(isUnderHa)}
+        rows={
+          guests &&
+          sortRows(
+            guests.filter((guest) => matches(text, labelOf(guest), guest.node, ...guest.volumes)),
+            labelOf,
+            false,
+          )
+        }
+        rowKey={({ node, id }) => `${node}/${id}`}
+        rowName={labelOf}
+        actions={actions}
+        details={(guest) => disksOf(guest).length > 0 && <Disks guest={guest} />}
+        openKey={open}
+        onOpen={setOpen}
+        empty={<NoMatch title={m('noMatch')} />}
+      />
+    </>
+  );
+}
+
+export function GuestsPage() {
+  const { guests, missing } = useGuests();
+  const online = useCluster()
+    .nodes.filter(({ online }) => online)
+    .map(({ name }) => name);
+  const migrateAll = formAction(
+    useObstacle()({ privilege: 'VM.Migrate', path: '/vms' }),
+    migrateAllForm(online),
+  );
+  return (
+    <>
+      <Head title={m('guests')} actions={online.length > 1 && <ActionButtons of={[migrateAll]} isMinor />}>
+        {!!guests?.length &&
+          t('summary', { n: guests.filter(({ running }) => running).length, all: guests.length })}
+      </Head>
+      <PageSection>
+        <Issues
+          issues={missing.map(({ name: node, error }) => ({
+            key: node,
+            state: 'warning',
+            title: t('missing', { node }),
+            detail: error?.message ?? word('nodeIsOffline', { node }),
+            action: { label: node, to: path`/nodes/${node}` },
+          }))}
+        />
+        <GuestTable guests={guests} />
+      </PageSection>
+    </>
+  );
+}

@@ -1,0 +1,95 @@
+import { useState } from 'react';
+import { path, request, useApi, useCluster, useObstacle } from '../../api';
+import type { Schema } from '../../api/types';
+import { word } from '../../i18n/words';
+import { ErrorNote, Loaded } from '../../parts/feedback';
+import { bandwidthField, FormDialog, inKibibytes, m } from '../../parts/manage';
+import { StateText } from '../../parts/state';
+import { Radio } from '../../pf';
+import { type Guest, labelOf } from './queries';
+import { diskText, t } from './texts';
+
+interface Preconditions {
+  allowed_nodes: string[];
+  not_allowed_nodes: Record<string, { reason?: string }>;
+}
+
+/** A verdict is about this moment, so none is kept for the next dialog. */
+const FRESH = { gcTime: 0 };
+
+const DiskChecks = ({ guest, target }: { guest: string; target: string }) => (
+  <Loaded query={useApi<Schema<'MigrationCheck'>>('/cluster/migrate/check', { guest, target }, FRESH)}>
+    {({ disks }) => (
+      <ul className="stack" aria-label={t('disks')}>
+        {disks.map(({ key, volume, path, possible, code, reason }) => (
+          <li key={key}>
+            <StateText state={possible ? 'ok' : 'failed'} why={volume ?? path}>
+              {key}:{' '}
+              {possible
+                ? diskText('possible', { target })
+                : code && diskText.has(code)
+                  ? diskText(code, { target })
+                  : reason}
+            </StateText>
+          </li>
+        ))}
+      </ul>
+    )}
+  </Loaded>
+);
+
+export function Migrate({
+  guest,
+  isUnderHa,
+  onClose,
+}: {
+  guest: Guest;
+  isUnderHa: boolean;
+  onClose: () => void;
+}) {
+  const route = path`/nodes/${guest.node}/qemu/${guest.id}/migrate`;
+  const { data, error } = useApi<Preconditions>(route, {}, FRESH);
+  const mayCheckDisks = !useObstacle()({ privilege: 'Sys.Audit', readOnly: true });
+  const others = useCluster().nodes.filter(({ name }) => name !== guest.node);
+  const [target, setTarget] = useState('');
+  const refusalOf = (node: string) =>
+    data?.allowed_nodes.includes(node)
+      ? undefined
+      : (data?.not_allowed_nodes[node]?.reason ?? (error ? word('unknown') : t('checking')));
+  const intro = (
+    <>
+      <p>
+        {t(guest.running ? 'live' : 'definitionOnly', { node: guest.node })} {isUnderHa && t('byHa')}
+      </p>
+      <ErrorNote error={error} />
+      <div className="choices" role="radiogroup" aria-label={m('target')}>
+        {others.map(({ name, online }) => (
+          <Radio
+            key={name}
+            id={`to-${name}`}
+            name="target"
+            label={name}
+            description={online ? (refusalOf(name) ?? t('possible')) : word('offline')}
+            isDisabled={!online}
+            isChecked={name === target}
+            onChange={() => setTarget(name)}
+          />
+        ))}
+      </div>
+      {target && mayCheckDisks && <DiskChecks guest={guest.id} target={target} />}
+    </>
+  );
+  return (
+    <FormDialog
+      title={t('migrateNamed', { name: labelOf(guest) })}
+      verb={target ? t('migrateTo', { target }) : t('migrate')}
+      intro={intro}
+      fields={guest.running && !isUnderHa ? [bandwidthField()] : []}
+      derive={({ bwlimit }) => ({ online: String(guest.running), bwlimit: inKibibytes(bwlimit) })}
+      check={() => (target ? refusalOf(target) : m('missing', { name: m('target') }))}
+      command={['guest', 'migrate', guest.id, target]}
+      run={(params) => request('POST', route, { ...params, target })}
+      onClose={onClose}
+    />
+  );
+}

@@ -1,0 +1,157 @@
+import { catalogue } from '../../i18n';
+
+export const t = catalogue({
+  summary: ['{n} of {all} running', '{n} von {all} laufen', '{n}/{all} 运行中', 'працює {n} з {all}'],
+  none: ['No guests', 'Keine Gäste', '没有客户机', 'Гостьових машин немає'],
+  noneHelp: [
+    'Guests of libvirt, Proxmox VE and QEMU show up here. storaged does not create them.',
+    'Gäste von libvirt, Proxmox VE und QEMU erscheinen hier. storaged legt sie nicht an.',
+    'libvirt、Proxmox VE 和 QEMU 的客户机会显示在这里。storaged 不创建客户机。',
+    'Тут з’являються машини libvirt, Proxmox VE і QEMU. storaged їх не створює.',
+  ],
+  missing: [
+    'The guests of {node} are not in this list',
+    'Die Gäste von {node} fehlen in dieser Liste',
+    '此列表不包含 {node} 的客户机',
+    'У цьому списку немає машин вузла {node}',
+  ],
+  filterHint: [
+    'Guest, node or storage',
+    'Gast, Knoten oder Speicher',
+    '客户机、节点或存储',
+    'Машина, вузол або сховище',
+  ],
+  disks: ['Disks', 'Disks', '磁盘', 'Диски'],
+  running: ['Running', 'Läuft', '运行中', 'Працює'],
+  stopped: ['Stopped', 'Gestoppt', '已停止', 'Зупинено'],
+  paused: ['Paused', 'Angehalten', '已暂停', 'Призупинено'],
+  migrating: ['Migrating', 'Wird migriert', '迁移中', 'Мігрує'],
+  ioError: [
+    'Paused by a disk error',
+    'Wegen eines Disk-Fehlers angehalten',
+    '因磁盘错误而暂停',
+    'Призупинено через помилку диска',
+  ],
+  failed: ['I/O error', 'E/A-Fehler', 'I/O 错误', 'Помилка введення-виведення'],
+  nospace: ['No space left', 'Kein Platz mehr', '空间不足', 'Немає місця'],
+  underHa: ['Under HA', 'Unter HA', '已纳入 HA', 'Під HA'],
+  onlyLibvirt: [
+    'Only for guests of libvirt',
+    'Nur für Gäste von libvirt',
+    '仅适用于 libvirt 客户机',
+    'Лише для машин libvirt',
+  ],
+  alone: ['There is no other node', 'Es gibt keinen anderen Knoten', '没有其他节点', 'Інших вузлів немає'],
+  resume: ['Resume', 'Fortsetzen', '恢复运行', 'Відновити'],
+  resumeHelp: [
+    'This resumes all guests of {node} that a disk error has paused, if their storages are back.',
+    'Das setzt alle wegen eines Disk-Fehlers angehaltenen Gäste von {node} fort, sofern ihre Speicher wieder da sind.',
+    '若存储已恢复，将恢复 {node} 上所有因磁盘错误而暂停的客户机。',
+    'Це відновить усі машини {node}, призупинені через помилку диска, якщо їхні сховища знову доступні.',
+  ],
+
+  migrate: ['Migrate', 'Migrieren', '迁移', 'Мігрувати'],
+  migrateNamed: ['Migrate {name}', '{name} migrieren', '迁移 {name}', 'Мігрувати {name}'],
+  migrateTo: ['Migrate to {target}', 'Nach {target} migrieren', '迁移到 {target}', 'Мігрувати на {target}'],
+  live: [
+    'The guest keeps running while it leaves {node}.',
+    'Der Gast läuft weiter, während er {node} verlässt.',
+    '客户机在迁出 {node} 期间继续运行。',
+    'Машина працює далі, поки залишає {node}.',
+  ],
+  definitionOnly: [
+    'The guest is stopped, so only its definition leaves {node}.',
+    'Der Gast ist gestoppt, daher verlässt nur seine Definition {node}.',
+    '客户机已停止，因此只将其定义迁出 {node}。',
+    'Машину зупинено, тож {node} залишає лише її опис.',
+  ],
+  byHa: [
+    'High availability carries this out.',
+    'Die Hochverfügbarkeit führt das aus.',
+    '此操作由高可用执行。',
+    'Це виконає служба високої доступності.',
+  ],
+  checking: ['Checking…', 'Wird geprüft…', '检查中…', 'Перевірка…'],
+  possible: [
+    'Its disks and devices allow it',
+    'Disks und Geräte lassen es zu',
+    '磁盘和设备允许迁移',
+    'Диски й пристрої це дозволяють',
+  ],
+  migrateAll: [
+    'Migrate all guests of a node',
+    'Alle Gäste eines Knotens migrieren',
+    '迁移节点的所有客户机',
+    'Мігрувати всі машини вузла',
+  ],
+  migrateAllHelp: [
+    "Running guests keep running. If one can't migrate, the others still do.",
+    'Laufende Gäste laufen weiter. Kann einer nicht migrieren, tun es die anderen trotzdem.',
+    '运行中的客户机将继续运行。某个迁移失败不影响其他客户机。',
+    'Запущені машини працюють далі. Якщо одна не може мігрувати, решта все одно мігрує.',
+  ],
+  source: ['Source node', 'Quellknoten', '源节点', 'Вихідний вузол'],
+  sameNode: [
+    'Choose two different nodes',
+    'Wählen Sie zwei verschiedene Knoten',
+    '请选择两个不同的节点',
+    'Виберіть два різні вузли',
+  ],
+});
+
+export const diskText = catalogue({
+  possible: [
+    '{target} can use it',
+    '{target} kann sie nutzen',
+    '{target} 可以使用',
+    '{target} може його використати',
+  ],
+  unmanaged: [
+    'is on none of the storages',
+    'liegt auf keinem der Speicher',
+    '不在任何存储上',
+    'не лежить у жодному сховищі',
+  ],
+  local: [
+    'is on a storage that is not shared; move it first',
+    'liegt auf einem nicht gemeinsamen Speicher; verschieben Sie sie zuerst',
+    '所在存储未共享，请先移动',
+    'лежить у неспільному сховищі; спершу перемістіть його',
+  ],
+  disabled: [
+    'its storage is not enabled on {target}',
+    'ihr Speicher ist auf {target} nicht aktiviert',
+    '其存储未在 {target} 上启用',
+    'його сховище не ввімкнено на {target}',
+  ],
+  locks: [
+    'Proxmox VE does not ask storaged for the locks of its volume group',
+    'Proxmox VE fragt storaged nicht nach den Sperren ihrer Volume-Gruppe',
+    'Proxmox VE 未通过 storaged 获取其卷组的锁',
+    'Proxmox VE не запитує в storaged блокувань його групи томів',
+  ],
+  'io-error': [
+    'an error of it has paused the guest',
+    'ihr Fehler hat den Gast angehalten',
+    '其错误已使客户机暂停',
+    'його помилка призупинила машину',
+  ],
+  unreachable: [
+    '{target} does not find it',
+    '{target} findet sie nicht',
+    '{target} 找不到它',
+    '{target} його не знаходить',
+  ],
+  different: [
+    'its storage has other data on {target}',
+    'ihr Speicher hat auf {target} andere Daten',
+    '其存储在 {target} 上的数据不同',
+    'його сховище має інші дані на {target}',
+  ],
+  lease: [
+    "is not held by the guest's node, or is being moved",
+    'wird nicht vom Knoten des Gasts gehalten oder gerade verschoben',
+    '未由客户机所在节点持有，或正在移动',
+    'не утримується вузлом машини або саме переміщується',
+  ],
+});

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { lead, nodeList, prioritiesOf, reasonOf } from './model';
+import type { Outlook, Status } from './queries';
+
+const web: Status = { id: '', status: '', type: 'service', sid: 'vm:web', state: 'started' };
+const ready: Outlook = {
+  summary: '',
+  ready: 1,
+  problems: [],
+  failures: [{ nodes: 'n1', quorate: 1, absorbed: 1, seconds: 27, resources: [] }],
+};
+
+test('a good plan does not hide present trouble', () => {
+  expect(lead([web], ready)).toEqual(['ok', 'Any one node may fail; its guests restart in about 27 s.']);
+  for (const trouble of [
+    { state: 'error' },
+    { state: 'fence' },
+    { reason_code: 'node-lost' },
+    { reason_code: 'from-a-newer-daemon' },
+    { quorate: 0 },
+    { 'armed-state': 'disarmed' },
+  ] as const)
+    expect(lead([{ ...web, ...trouble }], ready)[0]).toMatch(/failed|warning/);
+  expect(lead([web])[0]).toBe('pending');
+});
+
+test('a reason keeps its subject', () => {
+  const reason = (reason_code: string, reason: string) => reasonOf({ ...web, reason_code, reason });
+  expect(reason('storage', "storage 'san' is not active where it could run")).toMatch(/^Storage san /);
+  expect(reason('apart', 'a rule keeps it apart from unit:db.service')).toContain('unit:db.service');
+  expect(reason('new', 'as it is')).toBe('as it is');
+});
+
+test('priorities', () => {
+  expect(nodeList({ ...prioritiesOf('n1:20,n2'), '@n3': '', comment: 'x' })).toBe('n1:20,n2');
+});
