@@ -1,19 +1,24 @@
+import { useParams } from 'wouter';
 import { useApi, useCluster, useObstacle } from '../../api';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { DataTable, type Column } from '../../parts/data-table';
-import { Loaded, QueryError } from '../../parts/feedback';
-import { Head } from '../../parts/head';
+import { QueryError } from '../../parts/feedback';
 import { Issues } from '../../parts/issues';
+import { TabbedPage } from '../../parts/manage';
 import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
-import { PageSection } from '../../pf';
 import { OpenSeparations } from '../separate/entries';
+import { Certificates } from './certificates';
 import { Findings } from './findings';
+import { Links } from './links';
 import { Locks } from './locks';
+import { Members } from './members';
 import { Migrations } from './migrations';
 import { tellQuorum, tellVotes } from './model';
 import { NodeTable } from './node-table';
+import { Options } from './options';
+import { s } from './setup-texts';
 import { t } from './texts';
 import type { Conflict } from './types';
 import { useDoctor } from './use-doctor';
@@ -23,27 +28,51 @@ function Conflicts({ node }: { node: string }) {
     { title: t('file'), cell: ({ path }) => <code>{path}</code> },
     { title: t('setAside'), cell: ({ time }) => <time>{time}</time> },
   ];
+  const { data: rows = [] } = useApi<Conflict[]>('/cluster/conflicts');
+  if (rows.length === 0) return null;
   return (
-    <Loaded query={useApi<Conflict[]>('/cluster/conflicts')}>
-      {(rows) => (
-        <DataTable
-          label={t('conflicts')}
-          columns={columns}
-          rows={rows}
-          rowKey={({ time, path }) => time + path}
-          empty={<p className="dim">{t('noConflicts', { node })}</p>}
-        />
-      )}
-    </Loaded>
+    <Section title={t('conflicts')}>
+      <p className="dim">{t('conflictsHelp', { node })}</p>
+      <DataTable
+        label={t('conflicts')}
+        columns={columns}
+        rows={rows}
+        rowKey={({ time, path }) => time + path}
+      />
+    </Section>
   );
 }
 
-export function ClusterPage() {
+function Overview() {
   const cluster = useCluster();
   const doctor = useDoctor('/cluster/doctor');
-  const obstacle = useObstacle()({ privilege: 'Sys.Audit', readOnly: true });
   const [state, quorum] = tellQuorum(cluster);
-  const check = (
+  return (
+    <>
+      {!cluster.quorate && (
+        <Issues issues={[{ key: 'quorum', state, title: quorum, detail: t('noQuorumHelp') }]} />
+      )}
+      <OpenSeparations />
+      <QueryError error={doctor.error} />
+      <Findings findings={doctor.data?.filter(({ code }) => cluster.quorate || code !== 'NO_QUORUM')} />
+      <Section title={word('nodes')}>
+        <NodeTable findings={doctor.data} />
+      </Section>
+      <Section title={t('migrations')}>
+        <Migrations />
+      </Section>
+      <Section title={t('locks')}>
+        <Locks />
+      </Section>
+      <Conflicts node={cluster.local} />
+    </>
+  );
+}
+
+function CheckAgain() {
+  const doctor = useDoctor('/cluster/doctor');
+  const obstacle = useObstacle()({ readOnly: true });
+  return (
     <ActionButton
       variant="secondary"
       obstacle={obstacle}
@@ -53,32 +82,27 @@ export function ClusterPage() {
       {word('checkAgain')}
     </ActionButton>
   );
+}
+
+export function ClusterPage() {
+  const cluster = useCluster();
+  const { tab = 'overview' } = useParams();
+  const [state, quorum] = tellQuorum(cluster);
   return (
-    <>
-      <Head title={word('cluster')} actions={check}>
-        {cluster.nodes.some(({ local }) => local) && <StateText state={state}>{quorum}</StateText>}
-        <span>{tellVotes(cluster)}</span>
-      </Head>
-      <PageSection>
-        {!cluster.quorate && (
-          <Issues issues={[{ key: 'quorum', state, title: quorum, detail: t('noQuorumHelp') }]} />
-        )}
-        <OpenSeparations />
-        <QueryError error={doctor.error} />
-        <Findings findings={doctor.data?.filter(({ code }) => cluster.quorate || code !== 'NO_QUORUM')} />
-        <Section title={word('nodes')}>
-          <NodeTable findings={doctor.data} />
-        </Section>
-        <Section title={t('migrations')}>
-          <Migrations />
-        </Section>
-        <Section title={t('locks')}>
-          <Locks />
-        </Section>
-        <Section title={t('conflicts')}>
-          <Conflicts node={cluster.local} />
-        </Section>
-      </PageSection>
-    </>
+    <TabbedPage
+      title={word('cluster')}
+      address="/cluster"
+      actions={tab === 'overview' && <CheckAgain />}
+      tabs={[
+        { name: 'overview', label: s('overview'), View: Overview },
+        { name: 'members', label: s('members'), View: Members },
+        { name: 'links', label: s('links'), View: Links },
+        { name: 'certificates', label: s('certificates'), View: Certificates },
+        { name: 'options', label: s('options'), View: Options },
+      ]}
+    >
+      {cluster.nodes.some(({ local }) => local) && <StateText state={state}>{quorum}</StateText>}
+      <span>{tellVotes(cluster)}</span>
+    </TabbedPage>
   );
 }

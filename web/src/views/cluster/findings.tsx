@@ -2,7 +2,6 @@ import { path } from '../../api';
 import { list } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { Issues, type Issue } from '../../parts/issues';
-import { Ago } from '../../parts/time';
 import { problemsOf, type Problem } from './model';
 import { t } from './texts';
 import type { Finding } from './types';
@@ -22,17 +21,8 @@ function issueOf({ key, finding, nodes }: Problem): Issue {
     key,
     state: finding.severity === 'error' ? 'failed' : 'warning',
     title: object && !summary.includes(object) ? `${object}: ${summary}` : summary,
-    detail: (
-      <>
-        {list(nodes)}
-        {action && `: ${reasonText(action, finding.action_msg)}`}
-        {since && (
-          <>
-            , <Ago time={since} />
-          </>
-        )}
-      </>
-    ),
+    detail: list(nodes) + (action ? `: ${reasonText(action, finding.action_msg)}` : ''),
+    since,
     action: to ? { label: t('open', { name: object }), to } : undefined,
   };
 }

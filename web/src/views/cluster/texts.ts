@@ -54,7 +54,7 @@ export const t = catalogue({
   address: ['Address', 'Adresse', '地址', 'Адреса'],
   storages: ['Storages', 'Speicher', '存储', 'Сховища'],
   active: ['{n} of {all} active', '{n} von {all} aktiv', '{n}/{all} 活动', 'активних: {n} з {all}'],
-  hanging: ['Workers that hang', 'Hängende Worker', '挂起的工作进程', 'Завислі процеси'],
+  hanging: ['Hung requests', 'Hängende Anfragen', '挂起的请求', 'Завислі запити'],
   clock: ['Clock', 'Uhr', '时钟', 'Годинник'],
   inSync: ['In sync', 'Synchron', '已同步', 'Синхронний'],
   differs: ['Differs', 'Weicht ab', '不一致', 'Розходиться'],
@@ -93,13 +93,18 @@ export const t = catalogue({
     '{keeper} зберігає {volume}, а {loser} його звільняє. Робіть це, лише якщо гостьова машина не працює на {loser}.',
   ],
 
-  conflicts: ['Kept conflicts', 'Aufbewahrte Konflikte', '保留的冲突', 'Збережені конфлікти'],
-  noConflicts: [
-    '{node} has set no files aside.',
-    '{node} hat keine Dateien beiseitegelegt.',
-    '{node} 没有搁置任何文件。',
-    '{node} не відкладав жодних файлів.',
-  ],
   file: ['File', 'Datei', '文件', 'Файл'],
   setAside: ['Set aside', 'Beiseitegelegt', '搁置时间', 'Відкладено'],
+  conflicts: [
+    'Replaced configuration files',
+    'Ersetzte Konfigurationsdateien',
+    '被替换的配置文件',
+    'Замінені файли конфігурації',
+  ],
+  conflictsHelp: [
+    "These files of {node} differed from the cluster's. It has kept a copy of each.",
+    'Diese Dateien von {node} wichen von denen des Clusters ab. Er hat je eine Kopie aufbewahrt.',
+    '{node} 上的这些文件与集群不一致，已各保留一份副本。',
+    'Ці файли {node} відрізнялися від файлів кластера. Їхні копії збережено.',
+  ],
 });

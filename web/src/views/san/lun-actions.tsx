@@ -7,7 +7,7 @@ import type { Action } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
 import { ErrorNote } from '../../parts/feedback';
 import { TextField } from '../../parts/field';
-import { hasAlias, lunName, wwidEnd } from './model';
+import { hasAlias, isFree, lunName, wwidEnd } from './model';
 import { lunRoute, MODIFY } from './queries';
 import { tellContent } from './sentences';
 import { t } from './texts';
@@ -85,6 +85,9 @@ export function useLunActions() {
     const inUse = lun.storages?.length ? t('inUse', { storages: list(lun.storages) }) : undefined;
     const lacksMap = Object.values(lun.nodes).some((view) => view.state === 'nomap');
     return [
+      ...(isFree(lun)
+        ? [{ label: t('useThis'), obstacle, run: () => navigate(path`/storage/add/lun?wwid=${lun.wwid}`) }]
+        : []),
       ...(lacksMap ? [{ label: t('allow'), obstacle, run: () => change.mutate(() => allow(lun.wwid)) }] : []),
       { label: t('resize'), obstacle, run: () => change.mutate(() => startJob('PUT', lun.wwid)) },
       { label: t('rename'), obstacle, run: () => setOpen({ Form: Rename, lun }) },

@@ -31,6 +31,7 @@ const Summary = ({ luns, nodes }: San) => (
       })}{' '}
       {t('answering', { n: nodes.filter((node) => node.online).length, all: nodes.length })}
     </span>
+    <Link href="/san/groups">{t('groups')}</Link>
     <Link href="/san/ports">{t('ports')}</Link>
   </>
 );

@@ -152,4 +152,5 @@ export const t = catalogue({
     '没有节点能看到此 LUN',
     'Жоден вузол не бачить цей LUN',
   ],
+  groups: ['Volume groups', 'Volume-Gruppen', '卷组', 'Групи томів'],
 });

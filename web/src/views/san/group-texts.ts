@@ -1,0 +1,75 @@
+import { catalogue } from '../../i18n';
+
+export const t = catalogue({
+  help: [
+    'A group grows by another LUN. If you have grown one of its LUNs on the array, resize that LUN instead.',
+    'Eine Gruppe wächst um eine weitere LUN. Haben Sie eine ihrer LUNs im Array vergrößert, ändern Sie stattdessen deren Größe.',
+    '卷组可通过添加 LUN 扩容。若已在阵列上扩大其某个 LUN，请改为调整该 LUN 的大小。',
+    'Група зростає на ще один LUN. Якщо ви збільшили її LUN на масиві, натомість змініть розмір цього LUN.',
+  ],
+  noGroups: [
+    'No LUN has a volume group',
+    'Keine LUN hat eine Volume-Gruppe',
+    '没有 LUN 带有卷组',
+    'На жодному LUN немає групи томів',
+  ],
+  luns: ['LUNs', 'LUNs', 'LUN', 'LUN'],
+  missing: ['Missing devices: {n}', 'Fehlende Geräte: {n}', '缺失的设备：{n}', 'Бракує пристроїв: {n}'],
+  grow: ['Grow {name}', '{name} vergrößern', '扩展 {name}', 'Збільшити {name}'],
+  growHelp: [
+    'Each node first checks that it sees the LUN on all paths, and that it is empty. Guests keep running.',
+    'Jeder Knoten prüft zuerst, ob er die LUN auf allen Pfaden sieht und ob sie leer ist. Gäste laufen weiter.',
+    '各节点会先检查能否通过所有路径看到该 LUN，以及它是否为空。客户机继续运行。',
+    'Спершу кожен вузол перевіряє, чи бачить LUN усіма шляхами й чи той порожній. Машини працюють далі.',
+  ],
+  noFreeLun: ['There is no empty LUN', 'Es gibt keine leere LUN', '没有空的 LUN', 'Немає порожнього LUN'],
+  shrink: ['Shrink {name}', '{name} verkleinern', '缩减 {name}', 'Зменшити {name}'],
+  shrinkHelp: [
+    'The LUN leaves the group. This is refused while any volume has data on it.',
+    'Die LUN verlässt die Gruppe. Das wird abgelehnt, solange ein Volume Daten darauf hat.',
+    '该 LUN 将离开卷组。若仍有卷的数据在其上，操作会被拒绝。',
+    'LUN вийде з групи. Це неможливо, доки на ньому є дані якогось тому.',
+  ],
+  oneLun: ['It has only one LUN', 'Sie hat nur eine LUN', '它只有一个 LUN', 'У ній лише один LUN'],
+  convert: [
+    'Change the lock manager',
+    'Sperrverwaltung wechseln',
+    '更改锁管理器',
+    'Змінити менеджер блокувань',
+  ],
+  convertHelp: [
+    'No volume of {name} may be active, so stop its guests first. The data stays.',
+    'Kein Volume von {name} darf aktiv sein; stoppen Sie also zuerst die Gäste. Die Daten bleiben.',
+    '{name} 不能有活动的卷，请先停止其客户机。数据将保留。',
+    'Жоден том {name} не може бути активним, тож спершу зупиніть машини. Дані залишаться.',
+  ],
+  activeOn: [
+    'Active volumes on {node}: {n}',
+    'Aktive Volumes auf {node}: {n}',
+    '{node} 上的活动卷：{n}',
+    'Активних томів на {node}: {n}',
+  ],
+  locking: ['Lock manager', 'Sperrverwaltung', '锁管理器', 'Менеджер блокувань'],
+  lockingHelp: [
+    'It must run on all nodes. Without locks, LVM itself does not keep two nodes from writing to one volume.',
+    'Sie muss auf allen Knoten laufen. Ohne Sperren hindert LVM selbst zwei Knoten nicht daran, auf ein Volume zu schreiben.',
+    '它必须在所有节点上运行。没有锁时，LVM 本身不会阻止两个节点写入同一个卷。',
+    'Він має працювати на всіх вузлах. Без блокувань сам LVM не заважає двом вузлам писати в один том.',
+  ],
+  dlm: ['DLM', 'DLM', 'DLM', 'DLM'],
+  sanlock: ['sanlock', 'sanlock', 'sanlock', 'sanlock'],
+  none: ['No locks', 'Keine Sperren', '无锁', 'Без блокувань'],
+  start: ['Start locks', 'Sperren starten', '启动锁', 'Запустити блокування'],
+  startHelp: [
+    'This starts the locks of {name} on all nodes, as is needed after a node has joined.',
+    'Das startet die Sperren von {name} auf allen Knoten, wie es nach dem Beitritt eines Knotens nötig ist.',
+    '在所有节点上启动 {name} 的锁；新节点加入后需要此操作。',
+    'Це запускає блокування {name} на всіх вузлах, що потрібно після приєднання вузла.',
+  ],
+  removeHelp: [
+    'The group is erased from its LUNs. This is refused while it has volumes.',
+    'Die Gruppe wird von ihren LUNs gelöscht. Das wird abgelehnt, solange sie Volumes hat.',
+    '卷组将从其 LUN 上擦除。若其中仍有卷，操作会被拒绝。',
+    'Групу буде стерто з її LUN. Це неможливо, доки в ній є томи.',
+  ],
+});
