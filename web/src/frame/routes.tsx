@@ -3,6 +3,7 @@ import { Link, Redirect, Route, Switch } from 'wouter';
 import { word } from '../i18n/words';
 import { Head } from '../parts/head';
 import { Storages } from '../views/storages/storages';
+import { Needs } from './needs';
 import { t } from './texts';
 
 const AddStorage = lazy(async () => ({ default: (await import('../views/add/add')).AddStorage }));
@@ -19,6 +20,15 @@ const SeparatePage = lazy(async () => ({
   default: (await import('../views/separate/separate')).SeparatePage,
 }));
 const NodePage = lazy(async () => ({ default: (await import('../views/node/node')).NodePage }));
+const DrainPage = lazy(async () => ({ default: (await import('../views/drain/drain')).DrainPage }));
+const GroupsPage = lazy(async () => ({ default: (await import('../views/san/groups')).GroupsPage }));
+const GuestsPage = lazy(async () => ({ default: (await import('../views/guests/guests')).GuestsPage }));
+const HaPage = lazy(async () => ({ default: (await import('../views/ha/ha')).HaPage }));
+const AccessPage = lazy(async () => ({ default: (await import('../views/access/access')).AccessPage }));
+const AccountPage = lazy(async () => ({ default: (await import('../views/access/access')).AccountPage }));
+const NotificationsPage = lazy(async () => ({
+  default: (await import('../views/notifications/notifications')).NotificationsPage,
+}));
 
 /** The first route that matches wins. */
 export const Routes = () => (
@@ -27,18 +37,41 @@ export const Routes = () => (
       <Redirect to="/storage" replace />
     </Route>
     <Route path="/storage" component={Storages} />
+    <Route path="/storage/:id/drain" component={DrainPage} />
     <Route path="/storage/add/lun" component={LunWizard} />
     <Route path="/storage/add/:type" component={AddStorage} />
     <Route path="/storage/:id/:tab?/:volume?" component={StoragePage} />
     <Route path="/nodes/:node/:id/:tab?/:volume?" component={StoragePage} />
     <Route path="/nodes/:node" component={NodePage} />
-    <Route path="/san" component={SanPage} />
+    <Route path="/san">
+      <Needs privilege="Sys.Audit" title="SAN">
+        <SanPage />
+      </Needs>
+    </Route>
     <Route path="/san/ports" component={PortsPage} />
+    <Route path="/san/groups" component={GroupsPage} />
     <Route path="/san/:wwid" component={LunPage} />
     <Route path="/ceph" component={CephPage} />
     <Route path="/ceph/pools" component={PoolsPage} />
     <Route path="/tasks/:upid?" component={Tasks} />
-    <Route path="/cluster" component={ClusterPage} />
+    <Route path="/guests" component={GuestsPage} />
+    <Route path="/ha">
+      <Needs privilege="Sys.Audit" title={t('ha')}>
+        <HaPage />
+      </Needs>
+    </Route>
+    <Route path="/access/:tab?" component={AccessPage} />
+    <Route path="/account" component={AccountPage} />
+    <Route path="/notifications">
+      <Needs privilege="Sys.Modify" title={t('notifications')}>
+        <NotificationsPage />
+      </Needs>
+    </Route>
+    <Route path="/cluster/:tab?">
+      <Needs privilege="Sys.Audit" title={word('cluster')}>
+        <ClusterPage />
+      </Needs>
+    </Route>
     <Route path="/cluster/separate/:node" component={SeparatePage} />
     <Route>
       <Head title={t('notFound')}>

@@ -6,6 +6,7 @@ import { StateIcon } from '../parts/state';
 import { Ago } from '../parts/time';
 import { PageContext, PageSidebar, PageSidebarBody } from '../pf';
 import { useStorageRows } from '../views/storages/use-storages';
+import { About } from './about';
 import { type Place, PLACES } from './places';
 import { t } from './texts';
 
@@ -80,6 +81,7 @@ export function Sidebar() {
               </Entry>
             ))}
           </ul>
+          <About />
         </nav>
       </PageSidebarBody>
     </PageSidebar>

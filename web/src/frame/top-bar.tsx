@@ -3,6 +3,7 @@ import SunIcon from '@patternfly/react-icons/dist/esm/icons/sun-icon';
 import UserIcon from '@patternfly/react-icons/dist/esm/icons/user-icon';
 import { lazy, Suspense, useState } from 'react';
 import { Link } from 'wouter';
+import { navigate } from 'wouter/use-browser-location';
 import { useCluster, useUser } from '../api';
 import { logOut } from '../api/session';
 import { language, LANGUAGE_NAMES, LANGUAGES } from '../i18n';
@@ -69,6 +70,7 @@ function UserMenu() {
             </DropdownItem>
           ))}
           <Divider component="li" />
+          <DropdownItem onClick={() => navigate('/account')}>{t('account')}</DropdownItem>
           <DropdownItem onClick={() => setShowsKeys(true)}>{t('keys')}</DropdownItem>
           <DropdownItem to="/licenses.txt">{t('licences')}</DropdownItem>
           <DropdownItem onClick={logOut}>{t('logOut')}</DropdownItem>

@@ -49,6 +49,7 @@ const seeWhy = (to: string) => ({ label: storagesText('seeWhy'), to });
 
 function actionOf({ code, storage, lun, member, node }: Problem): Trouble['action'] {
   if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };
+  if (code.startsWith('HA_')) return seeWhy('/ha');
   if (member) return { label: t('open', { name: member }), to: path`/nodes/${member}` };
   if (storage) return seeWhy(storageAddress(storage) + (code === 'STORAGE_FULL' ? '' : '/nodes'));
   return seeWhy(node && /WORKERS|CERTIFICATE|MULTIPATHD/.test(code) ? path`/nodes/${node}` : '/cluster');
@@ -70,7 +71,7 @@ function troubleOf([key, reports]: [string, Reports]): Trouble {
         : undefined,
     since: worst.since,
     action: actionOf(worst),
-    places: isOfSan ? ['/san'] : storage ? [] : ['/cluster'],
+    places: isOfSan ? ['/san'] : storage ? [] : [worst.code.startsWith('HA_') ? '/ha' : '/cluster'],
   };
 }
 

@@ -39,6 +39,10 @@ export function useStorageActions() {
       obstacle: obstacleOf({ privilege: 'Datastore.Audit', path: `/storage/${storage.id}`, readOnly: true }),
       run: () => check.mutate(storage),
     },
+    ...(storage.type === 'lvm' && storage.isShared
+      ? [{ label: t('group'), run: () => navigate('/san/groups') }]
+      : []),
+    { label: t('drain'), obstacle, run: () => navigate(path`/storage/${storage.id}/drain`) },
     { label: `${word('remove')}…`, obstacle, isDanger: true, run: () => setRemoving(storage.id) },
   ];
   const outcome = (

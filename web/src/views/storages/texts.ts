@@ -83,6 +83,8 @@ export const t = catalogue({
 
   enable: ['Enable', 'Aktivieren', '启用', 'Увімкнути'],
   disable: ['Disable', 'Deaktivieren', '禁用', 'Вимкнути'],
+  drain: ['Drain…', 'Räumen…', '迁空…', 'Звільнити…'],
+  group: ['Grow or shrink', 'Vergrößern oder verkleinern', '扩展或缩减', 'Збільшити або зменшити'],
   checkNow: ['Check now', 'Jetzt prüfen', '立即检查', 'Перевірити зараз'],
   checking: ['Checking {id}…', '{id} wird geprüft…', '正在检查 {id}…', 'Триває перевірка {id}…'],
   checkedAt: [

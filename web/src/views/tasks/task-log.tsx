@@ -2,6 +2,7 @@ import { useLayoutEffect, useRef } from 'react';
 import { useApi } from '../../api';
 import { QueryError } from '../../parts/feedback';
 import { taskRoute } from './model';
+import './tasks.css';
 import { t } from './texts';
 import type { LogLine } from './types';
 
