@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common-lvm/disk.h"
 #include "lvm/lvm.h"
 #include "wire/wwid.h"
 
@@ -48,6 +49,16 @@ static bool is_same_lun(const char *a, const char *b)
         return strcasecmp(x, y) == 0;
 }
 
+/* Proxmox VE takes any link in /dev/disk/by-id, often "scsi-SVENDOR_MODEL_SERIAL". */
+static bool is_linked_as(const char *wwid, const char *name)
+{
+        char link[WWID_SIZE + 32], lun[WWID_SIZE];
+
+        (void) snprintf(link, sizeof(link), "/dev/disk/by-id/scsi-%s", name);
+        disk_get_lun(link, lun);
+        return is_same_lun(wwid, lun);
+}
+
 int lvm_check_base(Lvm *l, const char *base, struct storaged_error *err)
 {
         const char *wanted = base_wwid(base);
@@ -63,7 +74,7 @@ int lvm_check_base(Lvm *l, const char *base, struct storaged_error *err)
                 const char *wwid = l->state.pvs[i].lun;
                 bool is_lun = wwid[0] != '\0';
 
-                if (is_lun && is_same_lun(wwid, wanted))
+                if (is_lun && (is_same_lun(wwid, wanted) || is_linked_as(wwid, wanted)))
                         return 0;
                 if (n < sizeof(found))
                         n += (size_t) snprintf(found + n, sizeof(found) - n, "%s%s", i ? ", " : "",

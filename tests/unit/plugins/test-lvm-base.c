@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common-lvm/disk.c"
 #include "lvm/base.c"
 
 #define LUN "3600507680c80810c2000000000000001"
