@@ -63,6 +63,11 @@ uint64_t storage_count_thin(const StorageConfig *s, uint64_t size, uint64_t data
         return MIN(data + (n_layers + 1) * storage_get_thin_step(s), n_layers * size) + size / QCOW2_TABLES_PART;
 }
 
+bool storage_has_sessions(const StorageConfig *s)
+{
+        return s && s->type && s->type->has_plugin && type_find_action(s->type, "initiator");
+}
+
 bool storage_has_chains(const StorageConfig *s)
 {
         return s && (str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1") || storage_is_thin(s));

@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "cluster/membership.h"
-#include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
@@ -219,8 +219,8 @@ static void check_initiators(Doctor *d)
                 AUTO(answers_deinit) Answers answers = { 0 };
                 char path[128];
 
-                if (!s->type || !s->type->has_plugin || !type_find_action(s->type, "initiator") ||
-                    strlist_has(&asked, s->type_name) || strlist_adds(&asked, s->type_name) < 0)
+                if (!storage_has_sessions(s) || strlist_has(&asked, s->type_name) ||
+                    strlist_adds(&asked, s->type_name) < 0)
                         continue;
                 (void) snprintf(path, sizeof(path), "/actions/%s/initiator", s->type_name);
                 doctor_ask_nodes(d->job, path, &answers);

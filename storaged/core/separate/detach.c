@@ -3,7 +3,9 @@
 #include "base/clock.h"
 #include "core/config/config-file.h"
 #include "core/fencing/cutoff.h"
+#include "core/nodes/everywhere.h"
 #include "core/separate/parts.h"
+#include "core/storage/identity.h"
 #include "core/storage/storage.h"
 
 #define TIMEOUT_USEC (60 * USEC_PER_SEC)
@@ -85,17 +87,57 @@ static int attach(Job *j, Separation *s, SeparateStorage *row, struct storaged_e
         return r >= 0 && row->is_listed && row->vg ? luns_switch_locks(j, s->node, row, true, err) : r;
 }
 
+/* Sessions end last and begin first, because volume groups may be on their LUNs. */
+static int release_early(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
+{
+        return side_has_sessions(j, row) ? 0 : release(j, s, row, err);
+}
+
+static int log_out(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
+{
+        int r;
+
+        if (!side_has_sessions(j, row))
+                return 0;
+        r = side_set_listed(j, s, row->id, false, err);
+        return r < 0 ? r : release(j, s, row, err);
+}
+
+static int log_in(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
+{
+        AUTO(freep) char *section = identity_section(find_storage(j, row));
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        EverywhereCall call = { .nodes = (const char *const[]) { s->node, NULL },
+                                .method = "POST",
+                                .path = "/identity" };
+        int r;
+
+        if (!side_has_sessions(j, row) || !row->is_listed)
+                return 0;
+        everywhere_add_param(&form, "storage", row->id);
+        everywhere_add_param(&form, "config", section ?: "");
+        everywhere_add_param(&form, "use", "1");
+        call.form = form.data;
+        r = !section || strbuf_error(&form) < 0 ? error_oom(err) : side_set_listed(j, s, row->id, true, err);
+        return r < 0 ? r : job_ask(j, &call, &answers, err);
+}
+
 int detach_release(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
-        int r = each_storage(j, s, release, err);
+        int r = each_storage(j, s, release_early, err);
 
+        if (r >= 0)
+                r = each_storage(j, s, log_out, err);
         return r < 0 ? r : separation_found(s, "node %s has released all shared storages", s->node);
 }
 
 int detach_attach(Job *j, void *s, struct storaged_error *err)
 {
-        return each_storage(j, s, attach, err);
+        int r = each_storage(j, s, log_in, err);
+
+        return r < 0 ? r : each_storage(j, s, attach, err);
 }
 
 static bool is_own_in_cluster(const StorageConfig *s, const char *node)

@@ -28,6 +28,13 @@ bool side_is_provable(const StorageConfig *s)
         return s && !s->is_disabled && !s->broken && s->type && s->type->has_plugin && s->type->has_identify;
 }
 
+bool side_has_sessions(const Job *j, const SeparateStorage *row)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, row->id);
+
+        return side_is_provable(s) && storage_has_sessions(s);
+}
+
 int side_get_others(const Core *c, const StorageConfig *s, const char *node, StrList *ret, struct storaged_error *err)
 {
         size_t n = 0;
@@ -126,7 +133,7 @@ static bool is_for_all(const Core *c, const Separation *s, const StorageConfig *
         return before && str_eq(before->nodes, "");
 }
 
-static int set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err)
+int side_set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         const Core *c = job_get_core(j);
@@ -150,7 +157,8 @@ int sides_split(Job *j, void *separation, struct storaged_error *err)
         if (r >= 0)
                 r = separation_save(j, s, err);
         for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
-                r = set_listed(j, s, s->storages.items[i].id, false, err);
+                if (!side_has_sessions(j, &s->storages.items[i])) /* detach_release() still needs their LUNs */
+                        r = side_set_listed(j, s, s->storages.items[i].id, false, err);
         return r < 0 ? r : separation_found(s, "no shared storage lists node %s any more", s->node);
 }
 
@@ -161,7 +169,7 @@ int sides_join(Job *j, void *separation, struct storaged_error *err)
 
         for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
                 if (s->storages.items[i].is_listed)
-                        r = set_listed(j, s, s->storages.items[i].id, true, err);
+                        r = side_set_listed(j, s, s->storages.items[i].id, true, err);
         return r;
 }
 
@@ -182,7 +190,7 @@ static int clean_one(Job *j, const Separation *s, const char *id, struct storage
         if (s->is_alone && strlist_adds(&nodes, s->node) < 0)
                 return error_oom(err);
         return s->is_alone || is_for_all(c, s, storage) ? set_nodes(j, id, &nodes, err)
-                                                        : set_listed(j, s, id, false, err);
+                                                        : side_set_listed(j, s, id, false, err);
 }
 
 int sides_clean(Job *j, void *separation, struct storaged_error *err)
@@ -192,10 +200,13 @@ int sides_clean(Job *j, void *separation, struct storaged_error *err)
         Separation *s = separation;
         int r = side_collect(j, NULL, s->node, &rows, err);
 
-        for (size_t i = 0; r >= 0 && i < rows.n; i++) {
-                r = clean_one(j, s, rows.items[i].id, err);
+        /* Volume groups first: a storage can't be removed while it is their base. */
+        for (size_t i = 0; r >= 0 && i < 2 * rows.n; i++) {
+                const SeparateStorage *row = &rows.items[i % rows.n];
+
+                r = (row->vg != NULL) == (i < rows.n) ? clean_one(j, s, row->id, err) : 0;
                 if (r > 0)
-                        strbuf_addf(&removed, " %s", rows.items[i].id);
+                        strbuf_addf(&removed, " %s", row->id);
         }
         return r < 0 ? r : separation_found(s, "removed from storage.cfg:%s", removed.data ? removed.data : " none");
 }

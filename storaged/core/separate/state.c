@@ -202,5 +202,6 @@ bool probe_is_conclusive(const SeparateProbe *probe)
 {
         int64_t code = probe->code;
 
-        return code == 0 || code == ENOENT || code == ENODEV || code == ENOMEDIUM || code == EACCES || code == EPERM;
+        return code == 0 || code == ENOENT || code == ENODEV || code == ENOMEDIUM || code == EACCES || code == EPERM ||
+               code == EKEYREJECTED;
 }
