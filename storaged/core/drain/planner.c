@@ -43,6 +43,11 @@ static int find_homes(const Core *c, const Drain *d, StrList *homes, struct stor
                 return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", d->storage);
         if (s->is_disabled)
                 return error_set(err, -EINVAL, "storage '%s' is disabled: run 'pvesm undrain %s' first", s->id, s->id);
+        if (s->type && s->type->has_plugin && !type_has_op(s->type, SCHEMA_OP_FREE))
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        "storage '%s' can't remove volumes, so it can't be emptied: use `pvesm move` for each disk",
+                        s->id);
         if (storage_config_is_enabled_on(s, c->node))
                 r = strlist_adds(homes, c->node);
         for (size_t i = 0; r >= 0 && i < n; i++)
