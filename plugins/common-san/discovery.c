@@ -26,7 +26,7 @@ int discovery_ask(const Target *t, const Portal *p, Offers *ret, Offer *ret_here
                 return error_set(err, why.code, "%s", why.text);
         (void) snprintf(here.target, sizeof(here.target), "%s", t->name);
         VEC_EACH (o, &all) {
-                if (strcasecmp(o->target, t->name) != 0 || !is_usable(&o->portal, p))
+                if (t->transport->compare_names(o->target, t->name) != 0 || !is_usable(&o->portal, p))
                         continue;
                 if (str_eq(o->portal.text, p->text))
                         here = *o;
@@ -94,6 +94,14 @@ typedef struct Trial {
         const Portal *portal;
 } Trial;
 
+static bool has_portal(const Offers *offers, const Portal *p)
+{
+        VEC_EACH (o, offers)
+                if (str_eq(o->portal.text, p->text))
+                        return true;
+        return false;
+}
+
 static int try_portal(void *arg, int fd)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -105,6 +113,10 @@ static int try_portal(void *arg, int fd)
         int r = portal_resolve(trial->portal, &address, &why) ?: discovery_ask(t, &address, &offers, &here, &why);
 
         r = r ?: t->transport->try_login(t, &here, &why);
+        if (r == -EKEYREJECTED && offers.n > 0 && !has_portal(&offers, &address)) /* it serves only discovery */
+                VEC_EACH (o, &offers)
+                        if (t->transport->try_login(t, o, NULL) == 0)
+                                return 0;
         (void) dprintf(fd, "%s", why.text);
         return r;
 }

@@ -85,6 +85,21 @@ static int read_volumes(const Target *t, Disks *ret, STORAGED_ERR)
         return 0;
 }
 
+/* Proxmox VE takes any of a LUN's names in /dev/disk/by-id. We don't, as each name would have its own lease. */
+static void explain_missing(const Target *t, const char *name, const Disks *disks, STORAGED_ERR)
+{
+        size_t n = strspn(name, "0123456789.");
+
+        (void) error_set(err, -ENOENT,
+                         "storage '%s' has no LUN %s on node '%s': map it on the array, then run `pvesm lun scan`",
+                         t->storage, name, t->host->node);
+        VEC_EACH (d, disks)
+                if (n > 0 && strncmp(d->volname, name, n) == 0)
+                        (void) error_set(err, -ENOENT,
+                                         "storage '%s' has no LUN %s, but %s; if that is the same disk, use its name",
+                                         t->storage, name, d->volname);
+}
+
 static int find_volume(const Target *t, STORAGED_VOL, Disk *ret, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
@@ -97,9 +112,7 @@ static int find_volume(const Target *t, STORAGED_VOL, Disk *ret, STORAGED_ERR)
                         *ret = *d;
                         return 0;
                 }
-        (void) error_set(err, -ENOENT,
-                         "storage '%s' has no LUN %s on node '%s': map it on the array, then run `pvesm lun scan`",
-                         t->storage, vol->volname, t->host->node);
+        explain_missing(t, vol->volname, &disks, err);
         return -ENOENT;
 }
 

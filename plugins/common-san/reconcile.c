@@ -25,9 +25,11 @@ static int log_in(const Target *t, const Offer *here, bool has_other_portals, ST
 
         if (r < 0 || (s && s->is_live))
                 return r;
+        if (t->host->root[0])
+                return error_set(err, -EOPNOTSUPP, "a storaged with --root makes no sessions");
         if (s) {
                 r = t->transport->try_login(t, here, err);
-                if (r < 0 || !s->is_ours || !t->transport->is_outdated(t, s))
+                if (r < 0 || !s->is_ours || !t->transport->is_outdated || !t->transport->is_outdated(t, s))
                         return r;
                 r = t->transport->logout(t, s, err);
         }

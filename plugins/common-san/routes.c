@@ -10,7 +10,7 @@
 #define RETRY_USEC (3 * USEC_PER_SEC)
 #define REFUSED_RETRY_USEC (10 * USEC_PER_SEC) /* arrays log each refusal */
 #define DISCOVERY_USEC (30 * USEC_PER_SEC)
-#define FILE_MAX (ROUTES_MAX * sizeof(Portal))
+#define LIST_MAX (ROUTES_MAX * sizeof(Portal))
 
 void routes_deinit(Routes *routes)
 {
@@ -26,7 +26,7 @@ void routes_remember(const Target *t, const Portal *from, const Offers *offers)
         for (size_t i = 0; i < offers->n && i < ROUTES_MAX; i++)
                 strbuf_addf(&text, "%s\n", offers->items[i].portal.text);
         (void) snprintf(path, sizeof(path), "%s/%s", t->state_dir, from->text);
-        (void) text_read(path, FILE_MAX, &old);
+        (void) text_read(path, LIST_MAX, &old);
         if (text.len > 0 && !text.error && !str_eq(old, text.data) && dirs_make(t->state_dir, 0700) == 0)
                 (void) text_write(path, text.data); /* the next discovery tries again */
 }
@@ -52,13 +52,14 @@ static int add_announced(const Target *t, Routes *routes, size_t i)
         char path[PATH_MAX];
         int r;
 
-        if (!from->portal.is_name && target_get(t, "portals"))
-                return 0;
         (void) snprintf(path, sizeof(path), "%s/%s", t->state_dir, from->portal.text);
-        (void) text_read(path, FILE_MAX, &text);
+        (void) text_read(path, LIST_MAX, &text);
         r = strlist_split(&lines, text ?: "", "\n");
-        if (from->portal.is_name && lines.n > 0)
-                from->state = ROUTE_RESOLVED;
+        if (from->state == ROUTE_DOWN && lines.n > 0 && !strlist_has(&lines, from->portal.text) &&
+            (from->portal.is_name || from->last.code == -EKEYREJECTED))
+                from->state = ROUTE_REFERRAL;
+        if (!from->portal.is_name && target_get(t, "portals"))
+                return r;
         for (size_t k = 0; r >= 0 && k < lines.n; k++)
                 r = add(t, routes, lines.items[k]);
         return r;
@@ -97,9 +98,9 @@ size_t routes_count(const Routes *routes, enum route_state state)
 bool route_is_due(const Route *route, uint64_t now)
 {
         const Attempt *last = &route->last;
-        uint64_t pause = last->code == -EKEYREJECTED ? REFUSED_RETRY_USEC : RETRY_USEC;
+        uint64_t pause = last->code < 0 && last->code != -EHOSTUNREACH ? REFUSED_RETRY_USEC : RETRY_USEC;
 
-        if (route->state != ROUTE_DOWN && last->code == 0)
+        if (route->state != ROUTE_DOWN && last->code != -EHOSTUNREACH)
                 pause = DISCOVERY_USEC;
         return !last->is_running && (last->end_usec == 0 || now - last->end_usec >= pause);
 }

@@ -8,7 +8,7 @@
 enum route_state {
         ROUTE_DOWN,
         ROUTE_UP,
-        ROUTE_RESOLVED, /* a host name; its address is another route */
+        ROUTE_REFERRAL, /* it only leads to other routes: a host name, or a portal for discovery */
 };
 
 typedef struct Route {

@@ -12,19 +12,41 @@ const struct storaged_action san_store_actions[] = {
 
 const char *const san_store_scan_columns[] = { "target", "portal", NULL };
 
-int san_store_act(const struct storaged_host *host, const Transport *transport, const char *action, storaged_json_fn fn,
-                  void *userdata, STORAGED_ERR)
+int san_store_start(const struct storaged_host *host, const struct storaged_config *config, void **ret_self,
+                    STORAGED_ERR)
+{
+        return target_new(host, &san_transport, config, (Target **) ret_self, err);
+}
+
+int san_store_check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
+{
+        AUTO(target_freep) Target *t = NULL;
+
+        return target_new(host, &san_transport, config, &t, err);
+}
+
+int san_store_scan(const struct storaged_host *host, const struct storaged_config *args, storaged_scan_fn fn,
+                   void *userdata, STORAGED_ERR)
+{
+        AUTO(target_freep) Target *t = NULL;
+
+        return target_new(host, &san_transport, args, &t, err) ?: discovery_scan(t, fn, userdata, err);
+}
+
+int san_store_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
+                  storaged_json_fn fn, void *userdata, STORAGED_ERR)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         char name[TARGET_NAME_MAX];
-        int r = str_eq(action, "initiator") ? transport->get_initiator(host, name, err)
+        int r = str_eq(action, "initiator") ? san_transport.get_initiator(host, name, err)
                                             : error_set(err, -EOPNOTSUPP, "unknown action '%s'", action);
 
+        (void) self, (void) args;
         if (r < 0)
                 return r;
         jsonw_object_begin(&b);
         jsonw_add_string(&b, "name", name);
-        jsonw_add_string(&b, "file", transport->initiator_file);
+        jsonw_add_string(&b, "file", san_transport.initiator_file);
         jsonw_object_end(&b);
         return strbuf_error(&b) < 0 ? error_oom(err) : fn(userdata, b.data, b.len);
 }

@@ -43,6 +43,7 @@ typedef struct Transport {
         const char *type;
         unsigned port;
         const char *initiator_file;
+        int (*compare_names)(const char *a, const char *b);
         /* These never wait for the network. */
         int (*get_initiator)(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
         int (*list_sessions)(const Target *t, Sessions *ret);
@@ -53,7 +54,7 @@ typedef struct Transport {
         int (*try_login)(const Target *t, const Offer *o, STORAGED_ERR);
         int (*login)(const Target *t, const Offer *o, bool has_other_portals, STORAGED_ERR);
         int (*logout)(const Target *t, const Session *s, STORAGED_ERR);
-        /* Whether the session reconnects with a secret that the storage no longer has. */
+        /* Whether the session reconnects with a secret that the storage no longer has; or NULL. */
         bool (*is_outdated)(const Target *t, const Session *s);
         /* Removes what logins have stored on the node; or NULL. */
         void (*forget)(const Target *t);

@@ -8,10 +8,11 @@
 
 #define SLOW_FAILOVER_S 30
 
-static const Transport transport = {
+const Transport san_transport = {
         .type = "iscsi",
         .port = ISCSI_PORT,
         .initiator_file = INITIATOR_FILE,
+        .compare_names = strcasecmp,
         .get_initiator = settings_get_initiator,
         .list_sessions = session_list,
         .list_disks = session_list_disks,
@@ -22,33 +23,6 @@ static const Transport transport = {
         .is_outdated = session_is_outdated,
         .forget = login_forget,
 };
-
-static int start(const struct storaged_host *host, const struct storaged_config *config, void **ret_self, STORAGED_ERR)
-{
-        return target_new(host, &transport, config, (Target **) ret_self, err);
-}
-
-static int check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
-{
-        AUTO(target_freep) Target *t = NULL;
-
-        return target_new(host, &transport, config, &t, err);
-}
-
-static int scan(const struct storaged_host *host, const struct storaged_config *args, storaged_scan_fn fn,
-                void *userdata, STORAGED_ERR)
-{
-        AUTO(target_freep) Target *t = NULL;
-
-        return target_new(host, &transport, args, &t, err) ?: discovery_scan(t, fn, userdata, err);
-}
-
-static int act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
-               storaged_json_fn fn, void *userdata, STORAGED_ERR)
-{
-        (void) self, (void) args;
-        return san_store_act(host, &transport, action, fn, userdata, err);
-}
 
 static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 {
@@ -123,14 +97,7 @@ static const struct storaged_field form[] = {
         { 0 },
 };
 
-static const struct storaged_traits traits = {
-        .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_HOST_STREAMS,
-        .location = "/dev/storaged/iscsi/{storage}",
-        .source = "target",
-        .revoke_remedy = "remove that node's initiator name from the target on the array",
-        .health_remedy = "check the network and the array's port; to do without a portal, name the others in 'portals'",
-};
+static const struct storaged_traits traits = SAN_STORE_TRAITS("iscsi");
 
 static struct storaged_plugin iscsi_plugin = {
         .name = "iscsi",
@@ -141,11 +108,7 @@ static struct storaged_plugin iscsi_plugin = {
         .form = form,
         .traits = &traits,
         .scan_schema = &scan_schema,
-        .check_config = check_config,
-        .scan = scan,
-        .start = start,
         .health = health,
-        .act = act,
         SAN_STORE_MEMBERS,
 };
 

@@ -147,8 +147,6 @@ int login_begin(const Target *t, const Offer *o, bool has_other_portals, STORAGE
         char iface[IFACE_MAX];
         int r;
 
-        if (t->host->root[0])
-                return error_set(err, -EOPNOTSUPP, "a storaged with --root makes no sessions");
         session_name_iface(t, &o->portal, iface);
         r = make_record(t, o, iface, has_other_portals, &record, err);
         if (r < 0)

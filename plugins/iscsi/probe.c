@@ -83,7 +83,7 @@ static int explain(const Probe *p, int r, STORAGED_ERR)
                 if (strstr(p->error, refusals[i].sign))
                         return error_set_param(err, -EKEYREJECTED, refusals[i].param, "login refused: %s %s",
                                                refusals[i].cause, p->initiator);
-        return error_set(err, -EKEYREJECTED, "login of the initiator %s failed: %s", p->initiator,
+        return error_set(err, -EPROTO, "login of the initiator %s failed: %s", p->initiator,
                          r == -EPROTO && p->error[0] ? p->error : "the target closed the connection");
 }
 
@@ -164,7 +164,7 @@ int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR)
         if (r < 0 || chap.parts[CHAP_USER][0])
                 return r ?: discover_with(t, p, &chap, ret, err);
         r = settings_get_chap(t, CHAP_SESSION, &chap, err) ?: discover_with(t, p, &chap, ret, err);
-        for (int user = CHAP_MUTUAL_USER; r == -EKEYREJECTED && user >= CHAP_USER; user -= 2) {
+        for (int user = CHAP_MUTUAL_USER; (r == -EKEYREJECTED || r == -EPROTO) && user >= CHAP_USER; user -= 2) {
                 if (!chap.parts[user][0])
                         continue;
                 chap.parts[user][0] = chap.parts[user + 1][0] = '\0';

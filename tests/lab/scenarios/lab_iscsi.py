@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The type iscsi against tgt and LIO. The nodes begin without sessions."""
+import json
 import os
 import signal
 import sys
@@ -8,6 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
 from labcase import LabCase
+from labguest import Counter
 from laboracle import Oracle, finds
 from labtarget import SLOW, TargetStory
 from labkit import cluster, net, node, san
@@ -46,7 +48,7 @@ class Tgt(IscsiCase):
     def test_story(self):
         self.prepare(1)
         self.start_tgt()
-        self.steps(self.refusals, self.one_portal_is_enough, self.outages_under_a_writer, self.new_secret, self.copy_and_move,
+        self.steps(self.refusals, self.one_portal_is_enough, self.outages_under_a_writer, self.new_secret, self.whole_luns,
                    self.removal_waits_for_the_user, self.sessions_of_others, self.contract_suite)
 
     def refusals(self):
@@ -107,8 +109,8 @@ class Tgt(IscsiCase):
         self.wait_state("active")
         san.add_account(self.lab, "cluster", "cluster-secret")
 
-    def copy_and_move(self):
-        self.sh(f"pvesm deactivate {VOLUME}; pvesm add dir files --path /share/files --content images")
+    def whole_luns(self):
+        self.sh(f"pvesm deactivate {VOLUME}")
         self.sh(f"pvesm export {VOLUME} raw+size /share/stream; cmp -i 8:0 -n 2M /share/stream {san.device(1)}")
         self.refused("pvesm alloc san 100 '' 1M", "support")
         self.refused(f"pvesm free {VOLUME}", "support")
@@ -197,6 +199,83 @@ class Lio(IscsiCase):
         cluster.start_storaged(self.lab, 1)
         self.wait_state("degraded", f"{self.FIRST}:3260: can't connect")
         self.assertEqual(self.sessions(), [self.SECOND])
+
+
+class Cluster(IscsiCase):
+    """LUN 1 is a guest's disk, LUN 2 has a volume group."""
+    UP = ("--nodes", "3", "--luns", "0", "--lock", "dlm", "--storaged")
+
+    def test_story(self):
+        self.steps(self.every_node_is_checked, self.shared_initiator_name, self.guest_migrates_on_a_lun, self.volume_group, self.move_and_drain,
+                   self.separation, self.fencing)
+
+    def every_node_is_checked(self):
+        cluster.on_all((1, 2, 3), self.prepare)
+        self.start_tgt()
+        san.add_lun(self.lab, 2, megabytes=512)
+        add = f"pvesm add iscsi san --portal {A} --target {san.TARGET} {CHAP}"
+        for n in 1, 2:
+            san.allow(self.lab, f"10.77.2.{n}")
+        self.refused(add, "node 'n3'.*allow the initiator iqn.2026-01.lab:n3")
+        san.allow(self.lab, "10.77.2.3")
+        self.sh(add)
+        cluster.on_all((1, 2, 3), lambda n: san.wait_paths(self.lab, n, 1))
+        self.refused("pvesm set san --password mistyped", "CHAP.*nothing was changed")
+
+    def shared_initiator_name(self):
+        def found():
+            rows = json.loads(self.on(1, "pvesm doctor --all --output-format json", timeout=SLOW)[1])
+            return [(row["node"], row["object"]) for row in rows if row["code"] == "INITIATOR_NAME_SHARED"]
+
+        self.sh("sed -i s/:n3/:N1/ /etc/iscsi/initiatorname.iscsi", 3)
+        self.assertEqual(found(), [("n3", "iqn.2026-01.lab:N1")])
+        self.sh("sed -i s/:N1/:n3/ /etc/iscsi/initiatorname.iscsi", 3)
+
+    def guest_migrates_on_a_lun(self):
+        guest = Counter(self.lab, "counter", self.sh(f"pvesm activate {VOLUME} > /dev/null; pvesm path {VOLUME}"), is_paced=True)
+        guest.start(1)
+        self.refused(f"pvesm activate {VOLUME}", "n1", 2)
+        self.refused(f"pvesm deactivate {VOLUME}", "guest")
+        self.sh(f"pvesm migrate prepare {VOLUME} --target n2")
+        self.sh(f"pvesm activate {VOLUME}", 2)
+        guest.wait_incoming(2)
+        guest.migrate(2)
+        self.sh(f"pvesm migrate commit {VOLUME}")
+        guest.moves(2, "after the migration")
+        guest.end(2)
+        self.assertEqual(guest.damage(2), [])
+        self.sh(f"pvesm deactivate {VOLUME}", 2)
+
+    def volume_group(self):
+        self.sh(f"pvesm lun create-vg {san.wwid(2)} --vgname ibm")
+        self.refused(f"pvesm add lvm ibm --vgname ibm --base {VOLUME}", "not on LUN")
+        # The lab's udev lacks the rule for such links.
+        self.sh("ln -s /dev/$(ls /sys/class/scsi_device/*:2/device/block) /dev/disk/by-id/scsi-SLABARRAY_LUN_2\n"
+                "pvesm add lvm ibm --vgname ibm --base san:0.0.2.scsi-SLABARRAY_LUN_2 --nodes n1 --dry-run")
+        self.sh(f"pvesm add lvm ibm --vgname ibm --base san:0.0.2.scsi-{san.wwid(2)}")
+        self.refused("pvesm remove san", "base of storage 'ibm'")
+
+    def move_and_drain(self):
+        conf, disk = "/etc/pve/nodes/n1/qemu-server/100.conf", VOLUME.replace("san:", "ibm:vm-100-")
+        self.sh(f"mkdir -p {os.path.dirname(conf)}; echo virtio0: {VOLUME} > {conf}; pvesm add dir files --path /share/files --content images --nodes n1")
+        self.sh(f"pvesm move {VOLUME} files --format raw; pvesm drain files --to ibm; grep {disk} {conf}")
+        self.sh(f"pvesm activate {disk}; cmp -n 1M $(pvesm path {disk}) {san.device(1)}; pvesm deactivate {disk}")
+        self.refused(f"pvesm move {disk} san", "can't create")
+
+    def fencing(self):
+        self.refused("pvesm fence n3", "iscsi can't fence")
+        self.sh("pvesm set san --content none; pvesm fence n3")
+        self.refused(f"dd if=/dev/zero of={san.device(2)} bs=1M seek=511 count=1 oflag=direct", "Invalid exchange", 3)
+
+    def separation(self):
+        self.sh("pvesm separate prepare n2 --storage solo --type dir --path /srv/solo; pvesm separate move n2; pvesm separate detach n2")
+        self.assertEqual((self.sessions(2), self.sh("ls /sys/kernel/dlm | grep ibm || true", 2)), ([], ""))
+        self.refused("pvesm separate verify n2", "remove that node's initiator name")
+        san.allow(self.lab, "10.77.2.2", "unbind")
+        self.sh("pvesm separate verify n2")
+        san.allow(self.lab, "10.77.2.2")
+        self.sh("pvesm separate abort n2")
+        self.sh("pvesm alloc ibm 200 '' 4M", 2)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,73 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The type iscsi on a /sys with more LUNs than the lab can have. Its portals refuse connections."""
+import os
+import pathlib
+import socket
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import DaemonTest, main
+
+TARGET = "iqn.2026-01.example:pve"
+
+
+def volume(lun):
+    return f"san:0.0.{lun}.scsi-36{lun:031x}"
+
+
+class Luns(DaemonTest):
+    def put(self, name, data):
+        path = pathlib.Path(self.root, name)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data if isinstance(data, bytes) else f"{data}\n".encode())
+
+    def plant(self, n, target, luns):
+        """A session; returns its portal."""
+        closed = self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        session = f"sys/class/iscsi_session/session{n}"
+        for name, value in zip(("address", "port"), closed.getsockname()):
+            self.put(f"sys/class/iscsi_connection/connection{n}:0/persistent_{name}", value)
+        self.put(f"{session}/targetname", target)
+        self.put(f"{session}/state", "LOGGED_IN")
+        for lun in luns:
+            device, disk = f"{session}/device/target{n}:0:0/{n}:0:0:{lun}", f"sd{n}x{lun}"
+            self.put(f"{device}/vpd_pg83", bytes.fromhex(f"00830014010300106{lun:031x}"))
+            self.put(f"{device}/block/{disk}", "")
+            self.put(f"sys/block/{disk}/size", 2048)
+        self.put("sys/kernel/uevent_seqnum", n)
+        return "%s:%d" % closed.getsockname()
+
+    def add(self, luns):
+        self.put("etc/iscsi/initiatorname.iscsi", "InitiatorName=iqn.2026-01.example:n1")
+        self.d.pvesm("add", "iscsi", "san", "--portal", self.plant(1, TARGET, luns), "--target", TARGET)
+        self.d.settled("san", "active")
+
+    def listed(self):
+        return sorted(row["volid"] for row in self.d.get(self.d.at("san", "/content")))
+
+    def test_a_thousand_luns_are_listed_once_each(self):
+        self.add(range(1000))
+        self.plant(2, TARGET, range(1000))
+        self.assertEqual(self.listed(), sorted(map(volume, range(1000))))
+
+    def test_names_of_targets_are_compared_whole_and_without_case(self):
+        self.add([1])
+        self.assertEqual(self.listed(), [volume(1)])
+        self.plant(2, TARGET + "-backup", [2])
+        self.plant(3, TARGET.upper(), [3])
+        self.assertEqual(self.listed(), [volume(1), volume(3)])
+
+    def test_a_lun_has_one_name_for_its_lease(self):
+        self.add([1])
+        self.cli_refused(self.d.pvesm("activate", "san:0.0.1.scsi-SVENDOR_MODEL_1", check=False), text=volume(1).split(":")[1])
+
+    def test_a_drain_is_refused_before_it_moves_anything(self):
+        self.add([1])
+        self.d.add_dir("st", content="images")
+        self.cli_refused(self.d.pvesm("drain", "san", "--to", "st", check=False), text="can't remove volumes")
+
+
+if __name__ == "__main__":
+    main()
