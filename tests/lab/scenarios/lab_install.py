@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import debs
 from harness import REPO, main, run, wait_until
 from labcase import LabCase, Writer, wrong_blocks
+from labguest import GUEST, Counter
 from labkit import cluster, net, node, san, systemd
 
 DEBS = "/share/build/deb"
@@ -262,13 +263,14 @@ class ThreeNodes(InstallCase):
     UP = ("--systemd", "full", "--nodes", "3", "--luns", "1", "--size", "10240", "--nfs")
 
     def test_cluster_with_nfs_and_san(self):
-        self.steps(self.cluster_with_nfs, self.volume_group, self.reboot, self.upgrade_leaves_the_cluster_alone, self.removal)
+        self.steps(self.new_cluster, self.nfs, self.volume_group, self.guest_migrates, self.power_cut_of_all, self.reboot,
+                   self.upgrade_leaves_the_cluster_alone, self.removal)
 
     def everywhere(self, script):
         cluster.on_all((1, 2, 3), lambda n: self.sh(script, n))
 
-    def cluster_with_nfs(self):
-        install, commands, check, storage = blocks("Three nodes from nothing")
+    def new_cluster(self):
+        install, commands, check, _ = blocks("Three nodes from nothing")
         self.everywhere(install + "systemctl enable --now corosync")
         self.assertEqual(self.unit("clusterfs", "UnitFileState"), "disabled")
         create, second, third = (line.split("#")[0] for line in commands.replace("10.0.0.", "10.77.1.").splitlines())
@@ -280,17 +282,49 @@ class ThreeNodes(InstallCase):
         self.assertRegex(self.sh("pvecm status; cat /etc/pve/storage.cfg", 3), r"(?s)Total votes: +3\n.*dir: early")
         wait_until(lambda: self.on(1, "pvesm doctor --all", timeout=SLOW)[0] == 0, "the nodes reach each other", 600, 1)
         self.sh(check)
-        self.sh(storage.replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
+
+    def nfs(self):
+        self.sh(blocks("Three nodes from nothing")[3].replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
         self.sh(blocks("Beside libvirt")[1])
         self.assertEqual(self.volumes("filer", 3), ["filer:100/vm-100-disk-0.raw"])
 
     def volume_group(self):
-        login, create = blocks("A volume group on a SAN")
+        install, login, create = blocks("A volume group on a SAN")
         self.everywhere("echo InitiatorName=$(iscsi-iname) > /etc/iscsi/initiatorname.iscsi\n"
-                        "systemctl enable --now multipathd iscsid open-iscsi dlm lvmlockd lvmlocks")
-        self.everywhere(re.sub(r"(.*)10\.0\.0\.201.*", lambda m: "\n".join(m[1] + portal for portal in net.PORTALS), login) + "udevadm settle")
+                        "systemctl enable --now multipathd iscsid.socket open-iscsi dlm lvmlockd lvmlocks")
+        self.everywhere(install)
+        san.add_account(self.lab, "cluster", "cluster-secret")
+        login = re.sub(r"iqn\S+", f"{san.TARGET} --portals {net.PORTALS[2]}", login)  # tgt does not announce its other portals
+        self.sh(login.replace("10.0.0.201", net.PORTALS[0]).replace("pvesm", "echo cluster-secret | setsid -w pvesm"))
         self.sh(re.sub(r"\b3[0-9a-f]{32}\b", san.wwid(1), create))
         self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
+
+    def guest_migrates(self, source=1, target=2):
+        volume, guest = "san:vm-100-disk-0", Counter(self.lab, "counter", "/dev/san/vm-100-disk-0", is_paced=True)
+        self.sh(f"pvesm activate {volume}", source)
+        guest.start(source)
+        self.sh(f"pvesm migrate prepare {volume} --target n{target}", source)
+        self.sh(f"pvesm activate {volume}", target)
+        guest.wait_incoming(target)
+        guest.migrate(target)
+        self.sh(f"pvesm migrate commit {volume}", source)
+        guest.moves(target, "after the migration")
+        return guest
+
+    def power_cut_of_all(self):
+        """While the guest writes on node 2."""
+        self.everywhere("sync")  # what the lab has set up by hand
+        cluster.on_all((1, 2, 3), lambda n: node.power_cut(self.lab, n))
+        cluster.on_all((1, 2, 3), lambda n: cluster.boot(self.lab, n))
+        self.guest_resumes()
+
+    def guest_resumes(self):
+        for n in 1, 2, 3:
+            san.wait_paths(self.lab, n, 2)
+            self.wait_active("san", n)
+        self.sh(f"pvesm activate san:vm-100-disk-0; {GUEST} damage /dev/san/vm-100-disk-0", 2)
+        self.guest_migrates(2, 3).end(3)
+        self.sh("pvesm deactivate san:vm-100-disk-0", 3)
 
     def reboot(self):
         """The locks outlast storaged, even if it is slow to stop. They start again only when the node has found the others."""
