@@ -151,6 +151,11 @@ static const Param portal_params[] = {
         P_NODE_END,
 };
 
+static const Param nvme_params[] = {
+        { .name = "portal", .flags = POS, .text = "HOST or HOST:PORT." },
+        P_NODE_END,
+};
+
 static const Param vg_params[] = {
         { .name = "vg", .flags = POS, .text = "Name of the volume group." },
         P_NODE_END,
@@ -277,6 +282,13 @@ const Verb pve_verbs[] = {
           .path = "/storage/{storage}",
           .run = run_withdraw },
         SCAN("cifs", cifs_params, "List shares of an SMB server."),
+        { .name = "scan nvme",
+          .text = "List NVMe subsystems of a portal.",
+          .params = nvme_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = NODE "/scan/nvme",
+          .show = show_scan },
         { .name = "scan iscsi",
           .text = "List targets of an iSCSI portal.",
           .params = portal_params,

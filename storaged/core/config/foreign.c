@@ -23,12 +23,14 @@ bool storage_is_foreign(const Schema *schema, const StorageConfig *s)
 
 bool storage_is_added_type(const StorageConfig *s)
 {
-        return str_eq(s->type_name, "multipath");
+        /* Without our package, another plugin of Proxmox VE may serve a type called nvme. */
+        return str_eq(s->type_name, "multipath") || (str_eq(s->type_name, "nvme") && s->type && s->type->has_plugin);
 }
 
 bool type_has_package(const char *name)
 {
-        static const char *const ours[] = { "cephfs", "dir", "iscsi", "lvm", "lvmthin", "multipath", "nfs", "rbd" };
+        static const char *const ours[] = { "cephfs",    "dir", "iscsi", "lvm", "lvmthin",
+                                            "multipath", "nfs", "nvme",  "rbd" };
 
         for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++)
                 if (str_eq(name, ours[i]))

@@ -360,6 +360,18 @@ def wake(lab, name):
         ! pidof multipathd > /dev/null || pkill -CONT -x multipathd""", timeout=60, connect_timeout=60)
 
 
+def boot_alone(lab, name):
+    """One node without the SAN, for tests that need only its kernel."""
+    image = run([os.path.join(HERE, "fc", "image")]).stdout.strip()
+    os.makedirs(folder(lab), exist_ok=True)
+    uml.prepare(lab)
+    make_initrd(image, folder(lab))
+    start_switch(lab)
+    machine(lab, name).start(devices(name, Places(image, folder(lab), folder(lab), lab.share, lab.build)), None)
+    machine(lab, name).wait_ready(240)
+    wake(lab, name)
+
+
 def is_up(lab):
     """Whether an `up` came to its end."""
     return os.path.exists(os.path.join(folder(lab), "complete"))

@@ -1,0 +1,2 @@
+nvme_LIBS := -ljson-c -ldevmapper
+$(B)/plugins/nvme.so: $(B)/libsancommon.a

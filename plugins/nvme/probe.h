@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* This node's name for NVMe, and short connections under that name. */
+#include "nvme/tcp.h"
+
+#define HOST_NQN_FILE "/etc/nvme/hostnqn"
+#define HOST_ID_FILE "/etc/nvme/hostid"
+
+int probe_get_host_nqn(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
+int probe_get_host_id(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
+int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR);
+int probe_login(const Target *t, const Offer *o, STORAGED_ERR);
