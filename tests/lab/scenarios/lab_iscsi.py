@@ -64,6 +64,12 @@ class Tgt(IscsiCase):
         self.refused(f"{ADD[:-1]} {CHAP}", "no such target")
         self.refused(f"{ADD}/.. {CHAP}", "invalid target")
         self.sh(f"{ADD} {CHAP} --dry-run")
+        self.lab.kill(san.SERVER)
+        san.up(self.lab)  # without accounts
+        self.refused(f"{ADD} {CHAP} {MUTUAL}", "did not prove its identity")
+        self.lab.kill(san.SERVER)
+        self.start_tgt()
+        san.allow(self.lab)
         self.assertEqual(self.sessions(), [])
         self.assertEqual(self.on(1, "grep -rls cluster-secret /etc/iscsi /var/lib/iscsi /etc/pve")[1], "")
 
