@@ -727,6 +727,8 @@ sub locking_callers {
 my %EXTRA_PROPERTIES = (
     lvm => { thin          => 'boolean', 'thin-overcommit' => 'integer', 'thin-step' => 'integer' },
     rbd => { 'auto-repair' => 'boolean' },
+
+    iscsi => { map { $_ => 'string' } qw(portals username mutual-username discovery-username discovery-mutual-username) },
 );
 
 # By type: the class that we have replaced.
@@ -847,7 +849,7 @@ sub api {
 sub register {
     my ($class) = @_;
     my $plugins = $class->private()->{plugins};
-    my @types   = grep { $plugins->{$_} } qw(dir nfs lvm rbd);
+    my @types   = grep { $plugins->{$_} } qw(dir nfs iscsi lvm rbd);
 
     if (!$plugins->{multipath}) { # another plugin's type of that name is left alone
         $class->SUPER::register();

@@ -28,8 +28,8 @@ static const char *find_dependent(const Core *c, const StrList *managed)
 
                 if (strlist_has(managed, s->id) || storage_is_added_type(s))
                         return s->id;
-                for (const char *const *key = pve_added_properties; *key; key++)
-                        if (storage_config_get(s, *key))
+                for (size_t k = 0; k < s->n_pairs; k++)
+                        if (pve_is_added_property(s, s->pairs[k].key))
                                 return s->id;
         }
         return NULL;

@@ -15,6 +15,7 @@
 #include "core/config/traits.h"
 #include "core/guest/inventory.h"
 #include "core/job/thread.h"
+#include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
 
@@ -22,7 +23,12 @@
 #define CHECK_TIMEOUT_S 20
 #define KEEP_USEC (600 * USEC_PER_SEC)
 
-const char *const pve_added_properties[] = { "auto-repair", "thin", "thin-overcommit", "thin-step", NULL };
+bool pve_is_added_property(const StorageConfig *s, const char *key)
+{
+        if (storage_has_sessions(s))
+                return str_eq(key, "portals") || str_ends_with(key, "username");
+        return str_eq(key, "auto-repair") || str_eq(key, "thin") || str_skip(key, "thin-");
+}
 
 static bool exists(const Core *c, const char *name)
 {

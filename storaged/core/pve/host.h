@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Whether a node runs Proxmox VE, and whether that has loaded storaged's plugin (the package storaged-pve). */
+#include "core/config/config.h"
 #include "core/job/job.h"
 
 #define PVE_INSTALL_ADVICE "install the package storaged-pve on every node"
@@ -20,8 +21,8 @@ int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_
 /* The same for a new group with locks, whose error says why. It does nothing on other nodes than Proxmox VE's. */
 int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err);
 
-/* What only the plugin adds to Proxmox VE's schema; NULL ends. */
-extern const char *const pve_added_properties[];
+/* What only the plugin adds to Proxmox VE's schema. */
+bool pve_is_added_property(const StorageConfig *s, const char *key);
 
 /* Pure: fails if that state of a node shows that the plugin doesn't serve the type. `type` NULL: any. */
 int pve_judge(json_object *state, const char *node, const char *type, struct storaged_error *err);

@@ -33,13 +33,12 @@ static int find_need(const Defining *d, struct storaged_error *ret)
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
                                        "Proxmox VE's own code deletes storages of type '%s' from storage.cfg",
                                        d->storage->type_name);
-        for (const char *const *key = pve_added_properties; *key; key++) {
-                const char *value = pairs_get(d->given, *key);
+        for (size_t i = 0; i < d->given->n; i++) {
+                const char *key = d->given->items[i].key;
 
-                if (value && (!str_eq(*key, "thin") || storage_is_thin(d->storage)))
-                        return error_set_param(ret, -EOPNOTSUPP, *key,
-                                               "Proxmox VE's own code deletes the property '%s' from storage.cfg",
-                                               *key);
+                if (pve_is_added_property(d->storage, key) && (!str_eq(key, "thin") || storage_is_thin(d->storage)))
+                        return error_set_param(ret, -EOPNOTSUPP, key,
+                                               "Proxmox VE's own code deletes the property '%s' from storage.cfg", key);
         }
         if (d->is_new && d->sharing->locking[0])
                 return error_set_param(ret, -EOPNOTSUPP, "storage",
@@ -54,6 +53,8 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
         struct storaged_error need = STORAGED_ERROR_INIT, why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
         bool is_needed = find_need(d, &need) < 0;
+        /* Of such a type, the plugin only keeps the properties. */
+        bool stays_unmanaged = storage_has_sessions(d->storage) && !storage_is_added_type(d->storage);
         AUTO_JSON *here = NULL;
         int r;
 
@@ -63,7 +64,8 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
         if (!is_needed && job_pve_probe(j, &here, &why) >= 0 &&
             !json_get(json_get(here, "types"), d->storage->type_name))
                 return 0;
-        r = job_pve_require(j, d->storage->type_name, is_needed && !d->is_forced ? NULL : &offline, &why);
+        r = job_pve_require(j, stays_unmanaged ? NULL : d->storage->type_name,
+                            is_needed && !d->is_forced ? NULL : &offline, &why);
         if (r < 0 && is_needed)
                 return error_set_param(err, r, need.param, "storage '%s': %.200s, and %.600s%s", d->id, need.text,
                                        why.text, r == -EHOSTDOWN ? ", or use --force" : "");
@@ -73,7 +75,7 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < offline.n; i++)
                 warn(d, "node '%s' is offline: run `pvesm doctor` there to check its plugin for Proxmox VE",
                      offline.items[i]);
-        return r >= 0;
+        return r >= 0 && !stays_unmanaged;
 }
 
 int manage_on_defining(Job *j, Defining *d, struct storaged_error *err)

@@ -84,6 +84,15 @@ class Definitions(Pve):
         for words in changes:
             self.d.pvesm(*words)
 
+    def test_chap_needs_the_plugin_but_the_target_stays_unmanaged(self):
+        target = ("--portal", "127.0.0.1", "--target", "iqn.x", "--disable", 1)
+        self.d.pvesm("add", "iscsi", "plain", *target)
+        self.fails_with("deletes the property 'username'", "add", "iscsi", "chap", *target, "--username", "me")
+        install_plugin(self.root)
+        self.d.pvesm("add", "iscsi", "chap", *target, "--username", "me")
+        self.assertFalse(is_managed(self.d, "chap"))
+        self.fails_with("does not serve type 'nvme'", "add", "nvme", "fast", *target)
+
     def test_other_nodes_are_left_alone(self):
         os.unlink(self.root + "/usr/sbin/qm")
         install_plugin(self.root)
