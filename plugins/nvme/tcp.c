@@ -111,6 +111,7 @@ static int receive_answer(Queue *q, uint8_t *page)
 /* `out` and `in` are a PAGE each, or NULL. */
 static int run(Queue *q, Command c, const void *out, void *in)
 {
+        const uint8_t header_size = offsetof(Pdu, command) + sizeof(c);
         Pdu pdu = { .bytes = { PDU_COMMAND } };
 
         c.flags = USES_SGL;
@@ -119,9 +120,9 @@ static int run(Queue *q, Command c, const void *out, void *in)
         for (size_t i = 0; i < ELEMENTSOF(c.words); i++)
                 c.words[i] = htole32(c.words[i]);
         pdu.command = c;
-        pdu.header_size = offsetof(Pdu, command) + sizeof(c);
+        pdu.header_size = header_size;
         if (out) {
-                pdu.data_offset = (uint8_t) roundup(pdu.header_size, q->alignment);
+                pdu.data_offset = (uint8_t) roundup(header_size, q->alignment);
                 memcpy(pdu.bytes + pdu.data_offset, out, PAGE);
         }
         return send_pdu(q, &pdu, out ? pdu.data_offset + PAGE : pdu.header_size) ?: receive_answer(q, in);

@@ -263,7 +263,8 @@ class Cluster(IscsiCase):
 
     def move_and_drain(self):
         conf, disk = "/etc/pve/nodes/n1/qemu-server/100.conf", VOLUME.replace("san:", "ibm:vm-100-")
-        self.sh(f"mkdir -p {os.path.dirname(conf)}; echo virtio0: {VOLUME} > {conf}; pvesm add dir files --path /share/files --content images --nodes n1")
+        self.sh(f"mkdir -p {os.path.dirname(conf)}; echo virtio0: {VOLUME} > {conf}")
+        self.sh("pvesm add dir files --path /share/files --content images --nodes n1")
         self.sh(f"pvesm move {VOLUME} files --format raw; pvesm drain files --to ibm; grep {disk} {conf}")
         self.sh(f"pvesm activate {disk}; cmp -n 1M $(pvesm path {disk}) {san.device(1)}; pvesm deactivate {disk}")
         self.refused(f"pvesm move {disk} san", "can't create")
