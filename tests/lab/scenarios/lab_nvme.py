@@ -93,7 +93,7 @@ class Nvme(TargetStory, FcCase):
         self.remove()
 
     def controllers_of_others(self):
-        self.sh(f"echo transport=tcp,nqn={NQN},traddr=127.0.0.1,hostnqn={HOST},hostid=$(cat /etc/nvme/hostid) > /dev/nvme-fabrics")
+        self.sh(f"echo transport=tcp,nqn={NQN},traddr=127.0.0.1,trsvcid=4420,hostnqn={HOST},hostid=$(cat /etc/nvme/hostid) > /dev/nvme-fabrics")
         theirs = self.controllers()
         self.sh(f"{ADD} --portals 127.0.0.2")
         self.wait_state("active")
