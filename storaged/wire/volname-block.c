@@ -163,8 +163,8 @@ static bool is_wwid(const char *s)
 {
         if (s[0] >= 'A' && s[0] <= 'Z')
                 return strchr(s, '_');
-        return (s[0] >= '0' && s[0] <= '9' && strlen(s) >= 4) || str_skip(s, "eui.") || str_skip(s, "nvme.") ||
-               str_skip(s, "uuid.");
+        return (s[0] >= '0' && s[0] <= '9' && strlen(s) >= 4 && s[1] != '.') || str_skip(s, "eui.") ||
+               str_skip(s, "nvme.") || str_skip(s, "uuid.");
 }
 
 /*
