@@ -39,6 +39,7 @@ const struct storaged_property grow_params[] = {
 typedef struct Listing {
         Lvm *l;
         json_object *disks;
+        bool has_images;
 } Listing;
 
 /* The thin LV that has this name and this device, as of the last report; or NULL. */
@@ -60,10 +61,11 @@ static bool is_behind(const VgLv *lv, const DmDevice *d)
 
 static int add_disk(void *userdata, const char *name, const DmDevice *d)
 {
-        const Listing *list = userdata;
+        Listing *list = userdata;
         const VgLv *lv = str_skip(name, "vm-") ? find_thin(list->l, name, d) : NULL;
         json_object *row = lv ? json_push_object(list->disks) : NULL;
 
+        list->has_images |= str_ends_with(name, ".qcow2");
         if (lv && (json_add_string(row, "volume", name) < 0 || json_add_string(row, "uuid", d->uuid) < 0 ||
                    json_add_uint(row, "device", makedev(d->major, d->minor)) < 0 ||
                    json_add_bool01(row, "behind", is_behind(lv, d)) < 0 || json_add_uint(row, "size", d->bytes) < 0 ||
@@ -82,7 +84,8 @@ int grow_list(Lvm *l, json_object **ret, struct storaged_error *err)
                 r = json_add_uint(answer, "step", l->thin_step)
                             ?: json_add_bool01(answer, "locks", vg_is_shared(&l->state));
         if (r == 0)
-                r = dm_each(l->vg, l->state.uuid, add_disk, &list, err);
+                r = dm_each(l->vg, l->state.uuid, add_disk, &list, err)
+                            ?: json_add_bool01(answer, "images", list.has_images);
         if (r == 0)
                 *ret = TAKE(answer);
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;

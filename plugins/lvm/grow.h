@@ -5,8 +5,10 @@
 
 extern const struct storaged_property grow_params[];
 
-/* {"step", "locks", "disks": [{"volume", "uuid", "device", "size", "limit", "behind"}]}: those that are active on this
- * node. */
+/*
+ * {"step", "locks", "images": any qcow2 volume is active on this node, "disks": the thin ones among them, as
+ * [{"volume", "uuid", "device", "size", "limit", "behind"}]}
+ */
 int grow_list(Lvm *l, json_object **ret, STORAGED_ERR);
 /* {"end"} of the image. */
 int grow_measure(Lvm *l, const char *volume, json_object **ret, STORAGED_ERR);

@@ -74,6 +74,7 @@
 #include "core/storage/group.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
+#include "core/thin/thin.h"
 #include "core/volume/migrate.h"
 #include "core/volume/unleased.h"
 #include "host/worker.h"
@@ -118,6 +119,7 @@ static const Duty *const duties[] = {
         &lun_remove_duty,       /* core/san/lun-remove.c */
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
+        &thin_duty,             /* core/thin/watch.c */
         &ha_agent_duty,         /* core/failover/agent.c */
         &ha_can_fence_duty,     /* core/failover/can-fence.c */
         &ha_tickets_duty,       /* core/failover/disks.c */
@@ -645,6 +647,7 @@ Core *daemon_free(Core *c)
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
         ha_agent_end(c);
+        thin_end_watch(c);
         guest_agents_end(c);
         inventory_end(c);
         login_close(c);

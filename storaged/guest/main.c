@@ -4,6 +4,7 @@
  * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
  */
 #include "base/fs.h"
+#include "guest/fill.h"
 #include "guest/layers.h"
 #include "guest/lookup.h"
 #include "guest/place.h"
@@ -118,6 +119,12 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return run_command(str_skip(op, "stack-"), guest, args, ret, err);
         if (str_eq(op, "scan"))
                 return scan(root, args, ret, err);
+        if (str_eq(op, "device-users"))
+                return fill_find_users(root, ret, err);
+        if (str_eq(op, "fill"))
+                return fill_ask(guest, args, ret, err);
+        if (str_eq(op, "listen"))
+                return fill_listen(args, ret, err);
         if (str_eq(op, "qm-start"))
                 return qm_start(root, args, err);
         if (str_eq(op, "qm-status"))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A monitor serves one client at a time: the next one can connect, but is greeted only when its turn comes. It may then
- * get answers that were meant for a client that died, so each command has a unique id. Events are skipped.
+ * get answers that were meant for a client that died, so each command has a unique id. Calls skip events.
  */
 #include "guest/qmp.h"
 
@@ -24,6 +24,7 @@ struct Qmp {
         json_tokener *tokener;
         char buffer[16384];
         size_t at, len;
+        size_t n_parsed; /* bytes, while waiting for one message */
 };
 
 static int fill(Qmp *q, uint64_t deadline)
@@ -43,28 +44,40 @@ static int fill(Qmp *q, uint64_t deadline)
         return 0;
 }
 
+static int receive_any(Qmp *q, uint64_t deadline, json_object **ret)
+{
+        while (q->n_parsed < MESSAGE_MAX) {
+                int r = q->at < q->len ? 0 : fill(q, deadline);
+
+                if (r < 0)
+                        return r;
+                *ret = json_tokener_parse_ex(q->tokener, q->buffer + q->at, (int) (q->len - q->at));
+                if (!*ret && json_tokener_get_error(q->tokener) != json_tokener_continue)
+                        return -EPROTO;
+                q->at += json_tokener_get_parse_end(q->tokener);
+                q->n_parsed += json_tokener_get_parse_end(q->tokener);
+                if (*ret)
+                        return 0;
+        }
+        return -EMSGSIZE;
+}
+
 /* Skips all but the answer with this id, or the greeting if it is NULL. */
 static int receive(Qmp *q, const char *id, unsigned timeout_s, json_object **ret)
 {
         uint64_t deadline = now_usec() + timeout_s * USEC_PER_SEC;
 
-        for (size_t total = 0; total < MESSAGE_MAX;) {
+        for (q->n_parsed = 0;;) {
                 AUTO_JSON *message = NULL;
-                int r = q->at < q->len ? 0 : fill(q, deadline);
+                int r = receive_any(q, deadline, &message);
 
                 if (r < 0)
                         return r;
-                message = json_tokener_parse_ex(q->tokener, q->buffer + q->at, (int) (q->len - q->at));
-                if (!message && json_tokener_get_error(q->tokener) != json_tokener_continue)
-                        return -EPROTO;
-                q->at += json_tokener_get_parse_end(q->tokener);
-                total += json_tokener_get_parse_end(q->tokener);
                 if (id ? str_eq(json_get_string(message, "id"), id) : json_get(message, "QMP") != NULL) {
                         *ret = TAKE(message);
                         return 0;
                 }
         }
-        return -EMSGSIZE;
 }
 
 static int send_command(const Qmp *q, const char *command, json_object *args, const char *id)
@@ -103,7 +116,7 @@ int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, 
         return 0;
 }
 
-static int connect_to(Qmp *q, const char *path, struct ucred *ret_peer)
+static int connect_to(Qmp *q, const char *path, int flags, struct ucred *ret_peer)
 {
         struct sockaddr_un address = { .sun_family = AF_UNIX };
         struct timeval timeout = { .tv_sec = QUERY_TIMEOUT_S };
@@ -112,7 +125,7 @@ static int connect_to(Qmp *q, const char *path, struct ucred *ret_peer)
         if (strlen(path) > sizeof(address.sun_path))
                 return -ENAMETOOLONG;
         memcpy(address.sun_path, path, strlen(path));
-        q->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        q->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
         if (q->fd < 0 || setsockopt(q->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
             connect(q->fd, (struct sockaddr *) &address, sizeof(address)) < 0 ||
             getsockopt(q->fd, SOL_SOCKET, SO_PEERCRED, ret_peer, &len) < 0)
@@ -120,7 +133,7 @@ static int connect_to(Qmp *q, const char *path, struct ucred *ret_peer)
         return 0;
 }
 
-int qmp_new(Qmp **ret, const char *path, pid_t pid, struct storaged_error *err)
+static int open_monitor(Qmp **ret, const char *path, pid_t pid, bool is_waiting, struct storaged_error *err)
 {
         AUTO(qmp_freep) Qmp *q = calloc(1, sizeof(*q));
         AUTO_JSON *greeting = NULL;
@@ -131,23 +144,48 @@ int qmp_new(Qmp **ret, const char *path, pid_t pid, struct storaged_error *err)
                 return error_set(err, -ENOMEM, "out of memory");
         q->fd = -EBADF;
         q->tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
-        r = q->tokener ? connect_to(q, path, &peer) : -ENOMEM;
+        r = q->tokener ? connect_to(q, path, is_waiting ? 0 : SOCK_NONBLOCK, &peer) : -ENOMEM;
         if (r >= 0 && peer.pid != pid)
                 return error_set(err, -EPERM, "QMP socket %s belongs to process %d, not %d", path, peer.pid, pid);
         /* Its answers decide which volume is deleted. The uid is that from before -runas. */
         if (r >= 0 && peer.uid != 0 && peer.uid != geteuid())
                 return error_set(err, -EPERM, "QEMU was started by user %u, not by root", peer.uid);
-        if (r >= 0)
+        if (r >= 0 && is_waiting)
                 r = receive(q, NULL, QUERY_TIMEOUT_S, &greeting);
         if (r == -ETIMEDOUT)
                 return error_set(err, r, "QMP socket %s does not answer: another client is connected, or QEMU hangs",
                                  path);
         if (r < 0)
                 return error_set(err, r, "can't connect to QMP socket %s: %s", path, strerror(-r));
-        r = qmp_call(q, "qmp_capabilities", NULL, NULL, err);
+        r = is_waiting ? qmp_call(q, "qmp_capabilities", NULL, NULL, err)
+                       : send_command(q, "qmp_capabilities", NULL, NULL);
         if (r >= 0)
                 *ret = TAKE(q);
         return r == -EREMOTEIO ? -EPROTO : r;
+}
+
+int qmp_new(Qmp **ret, const char *path, pid_t pid, struct storaged_error *err)
+{
+        return open_monitor(ret, path, pid, true, err);
+}
+
+int qmp_new_listener(Qmp **ret, const char *path, pid_t pid)
+{
+        return open_monitor(ret, path, pid, false, NULL);
+}
+
+int qmp_get_fd(const Qmp *q)
+{
+        return q->fd;
+}
+
+int qmp_take_message(Qmp *q, json_object **ret)
+{
+        int r = receive_any(q, 0, ret);
+
+        if (r >= 0)
+                q->n_parsed = 0;
+        return r;
 }
 
 Qmp *qmp_free(Qmp *q)

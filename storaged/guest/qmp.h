@@ -16,3 +16,8 @@ DEFINE_CLEANUP(Qmp *, qmp_free)
 
 /* `args` and `ret` may be NULL. -EREMOTEIO: QEMU refused. After other errors the connection is unusable. */
 int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err);
+
+/* For events only. None of these waits: poll the descriptor, and take messages until -ETIMEDOUT. */
+int qmp_new_listener(Qmp **ret, const char *path, pid_t pid);
+int qmp_get_fd(const Qmp *q);
+int qmp_take_message(Qmp *q, json_object **ret);

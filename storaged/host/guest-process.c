@@ -217,6 +217,14 @@ int guest_process_each_file(pid_t pid, int (*fn)(void *userdata, const OpenFile 
         return r == -ENOENT || r == -ESRCH ? 0 : r;
 }
 
+bool guest_process_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE])
+{
+        struct stat st;
+
+        return stat(path, &st) == 0 && S_ISBLK(st.st_mode) &&
+               snprintf(ret, GUEST_DEVICE_SIZE, "%ju", (uintmax_t) st.st_rdev) > 0;
+}
+
 uint64_t guest_process_get_inode(const OpenFile *f)
 {
         const char *number = strrchr(f->link, '/'), *line;

@@ -28,5 +28,8 @@ typedef struct OpenFile {
 int guest_process_each_file(pid_t pid, int (*fn)(void *userdata, const OpenFile *f), void *userdata);
 /* Likewise without touching it; 0 if the kernel does not tell. */
 uint64_t guest_process_get_inode(const OpenFile *f);
+#define GUEST_DEVICE_SIZE 24
+/* The number of the block device at that path, as text; false: it is none. This does touch the file. */
+bool guest_process_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE]);
 /* Whether the process with this "pid" and "started" has certainly ended, now or within `wait_ms`. */
 bool guest_process_has_ended(json_object *process, int wait_ms);

@@ -110,8 +110,11 @@ int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
         for (size_t i = 0; r >= 0 && i < monitors.n; i++) {
                 const char *id = str_skip(monitors.items[i], "chardev:");
 
-                r = push_text(json_get(args, "monitors"),
-                              id ? json_get_string(sockets, id) : str_skip(monitors.items[i], "unix:"));
+                if (str_eq(id, QEMU_EVENTS_CHARDEV))
+                        r = json_add_string(args, "events", json_get_string(sockets, id));
+                else
+                        r = push_text(json_get(args, "monitors"),
+                                      id ? json_get_string(sockets, id) : str_skip(monitors.items[i], "unix:"));
         }
         if (r >= 0)
                 *ret = TAKE(args);

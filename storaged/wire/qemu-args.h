@@ -4,10 +4,11 @@
 #include "wire/json.h"
 
 #define QEMU_JSON_DEPTH_MAX 256
+#define QEMU_EVENTS_CHARDEV "storaged-events" /* the id of a monitor to which storaged may stay connected */
 
 /*
  * Parses /proc/PID/cmdline into {"name"?, "uuid"?, "pidfile"?, "monitors": [Unix sockets on which it serves QMP],
- * "files": [file names of its drives]}. 0 or -ENOMEM.
+ * "events"?: the one that is QEMU_EVENTS_CHARDEV, "files": [file names of its drives]}. 0 or -ENOMEM.
  */
 int qemu_args_parse(const char *cmdline, size_t len, json_object **ret);
 

@@ -9,7 +9,7 @@ from harness import wait_until
 from labcase import LabCase
 from labguest import GUEST
 from lablvm import LvmWords
-from labkit import node, san
+from labkit import cluster, node, san
 
 MIB = 1 << 20
 CLUSTER = 128 << 10
@@ -40,6 +40,68 @@ class ThinCase(LvmWords, LabCase):
     def device_size(self, n, volume):
         return int(self.run_on(n, f"blockdev --getsize64 /dev/ibm/{volume.split(':')[1]}"))
 
+    def restart(self, n, faults=""):
+        """Kills storaged, and starts it with these faults until the test ends."""
+        faulty = self.__dict__.setdefault("faulty", {})
+        if n not in faulty:
+            self.addCleanup(lambda: faulty[n] and self.restart(n))
+        faulty[n] = faults
+        cluster.restart_storaged(self.lab, n, faults=faults, signal="KILL")
+
+    def filler(self, vmid, mib, size="1T", **options):
+        """A guest whose new disk is active on node 1, and is removed when the test ends."""
+        guest = Filler(self, self.alloc(1, vmid, size), mib, **options)
+        self.addCleanup(lambda: self.run_on(guest.n or 1, f"{GUEST} end {guest.name}; pvesm deactivate {guest.volume}; pvesm free {guest.volume}"))
+        self.run_on(1, f"pvesm activate {guest.volume}")
+        return guest
+
+    def extensions(self, n, guest):
+        """What the log says of them."""
+        return self.run_on(n, f"sed -n 's/.*extended thin disk {guest.volume} //p' /run/storaged.log").splitlines()
+
+    def wait_for_problem(self, n, *words):
+        def find():
+            return [row for row in self.on(n, "pvesm health ibm")[1].splitlines() if all(word in row for word in words)]
+        return wait_until(find, f"a problem with {words}", 90, 1)
+
+    def kill_at_each_step(self, vmid):
+        """Each storaged finds the guest paused, or is about to. A worker that is killed is replaced at once."""
+        guest = self.filler(vmid, 400, burst=2)
+        self.restart(1, "lvm.thin.locked=kill")
+        guest.start(1)
+        guest.wait_state("io-error")
+        for point in ("wanted", "resumed", "refreshed", "armed"):
+            self.run_on(1, "f=/run/storaged.pid; ! pkill -KILL -F $f || pidwait -F $f || true;"
+                           f"STORAGED_FAULTS=thin.{point}=kill timeout --foreground 200 /build/storaged --node n1 2>> /run/storaged.log || test $? = 137")
+        before = self.device_size(1, guest.volume)
+        self.restart(1, "lvm.thin.extended=kill")
+        wait_until(lambda: self.device_size(1, guest.volume) > before, "an extension whose answer is lost", PATIENCE, 1)
+        self.restart(1)
+        guest.wait_state("running")
+        reached = guest.highest_offset() // CLUSTER
+        guest.end()
+        self.assertIn(guest.said(), ("", "."))
+        self.assertGreater(guest.numbers(), reached - 16)  # the image's tables take some clusters
+
+    def fill_the_group(self, vmid, frees=1):
+        """`frees`: the node that makes room again."""
+        hungry, modest = self.filler(vmid, 128, burst=8), self.filler(vmid + 1, 4)
+        free = int(self.run_on(1, "vgs --noheadings --nosuffix --units b -o vg_free ibm")) // MIB
+        self.refused(1, f"pvesm alloc ibm 999 '' {free - 28}M --format raw", "32 MiB are reserved for running guests")
+        self.run_on(1, f"pvesm alloc ibm 999 vm-999-ballast {free - 32}M --format raw")
+        try:
+            hungry.start(1)
+            self.wait_for_problem(1, "THIN_DISK_STUCK", hungry.volume, "is full")
+            wait_until(lambda: hungry.highest_offset() > 64 * MIB, "the guest uses the reserve up", PATIENCE, 1)
+            hungry.wait_state("io-error")
+            modest.start(1)
+            modest.finish()
+            self.assertEqual(modest.pauses(), 0)
+        finally:
+            self.free(frees, "ibm:vm-999-ballast")
+        hungry.finish()
+        self.assertNotIn("THIN_DISK", self.on(1, "pvesm health ibm")[1])
+
 
 class Filler:
     """Makes its image grow by `mib`, at up to 2.25 MiB/s times `burst`. The caller activates the volume."""
@@ -66,6 +128,21 @@ class Filler:
                             f" -qmp unix:{run}.qmp,server=on,wait=off -trace runstate_set -D {run}.log -pidfile {run}.pid -daemonize {more}")
         self.n = self.n or n
 
+    def domain(self, driver=""):
+        """The same guest for libvirt: the path of its definition. `driver`: more attributes of its disk."""
+        (self.share / f"{self.name}.xml").write_text(f"""<domain type='qemu'>
+            <name>{self.name}</name><memory unit='MiB'>16</memory><os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/></os>
+            <devices>
+              <disk type='file' device='floppy'><driver type='raw'/><source file='/share/{self.name}.img'/><target dev='fda'/><readonly/></disk>
+              <disk type='block'><driver type='qcow2' cache='none' {driver}/><source dev='{self.disk}'/><target dev='vda'/></disk>
+              <serial type='file'><source path='/share/{self.name}.serial' append='on'/></serial>
+              <controller type='usb' model='none'/><memballoon model='none'/>
+            </devices></domain>""")
+        return f"/share/{self.name}.xml"
+
+    def highest_offset(self):
+        return max(drive["parent"]["stats"]["wr_highest_offset"] for drive in self.qmp("query-blockstats"))
+
     def qmp(self, command, n=0, **arguments):
         return json.loads(self.test.run_on(n or self.n, f"{GUEST} qmp {self.name} {command} {node.quote(json.dumps(arguments))}"))
 
@@ -88,11 +165,11 @@ class Filler:
     def end(self, n=0):
         self.test.run_on(n or self.n, f"{GUEST} end {self.name}")
 
-    def numbers(self):
+    def numbers(self, n=0):
         """How many the volume has, which must be 1 to N without a gap. It is active, and the guest has ended."""
         copy = self.share / f"{self.name}.raw"
-        self.test.run_on(self.n, f"qemu-img check -q -T none {self.disk} || test $? = 3; qemu-img convert -T none --image-opts "
-                                 f"driver=raw,size={(self.last + 1) * CLUSTER},file.driver=qcow2,file.file.filename={self.disk} /share/{copy.name}")
+        self.test.run_on(n or self.n, f"qemu-img check -q -T none {self.disk} || test $? = 3; qemu-img convert -T none --image-opts "
+                                      f"driver=raw,size={(self.last + 1) * CLUSTER},file.driver=qcow2,file.file.filename={self.disk} /share/{copy.name}")
         with copy.open("rb") as f:
             sectors = [os.pread(f.fileno(), 512, n * CLUSTER) for n in range(1, self.last + 1)]
         copy.unlink()

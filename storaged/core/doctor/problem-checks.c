@@ -6,6 +6,7 @@
 #include "core/fencing/fence-status.h"
 #include "core/fencing/power.h"
 #include "core/monitor/problems.h"
+#include "core/thin/thin.h"
 
 const ProblemCheck problem_checks[] = {
         { "fencing", problems_of_fences },
@@ -16,6 +17,7 @@ const ProblemCheck problem_checks[] = {
         { "certificate", problems_of_certificates },
         { "workers", problems_of_workers },
         { "storages", problems_of_storages },
+        { "thin disks", problems_of_thin_disks },
         { "paths", problems_of_luns },
         { 0 },
 };

@@ -88,9 +88,15 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest
 int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, json_object *args, json_object **ret,
                    struct storaged_error *err)
 {
+        return job_agent_held_on(j, hold, agent, op, NULL, args, ret, err);
+}
+
+int job_agent_held_on(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest,
+                      json_object *args, json_object **ret, struct storaged_error *err)
+{
         const HelperCall call = { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = &hold->worker };
 
-        return call_agent(j, agent, NULL, NULL, call, ret, err);
+        return call_agent(j, agent, guest, NULL, call, ret, err);
 }
 
 int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,

@@ -31,6 +31,8 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest
 /* The same, without a guest, in a process that `hold` keeps for the next call. */
 int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, json_object *args, json_object **ret,
                    struct storaged_error *err);
+int job_agent_held_on(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest,
+                      json_object *args, json_object **ret, struct storaged_error *err);
 /* An operation of storaged-libvirt on the guest's disk in that slot, which may be NULL. */
 int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,
                       json_object **ret, struct storaged_error *err);

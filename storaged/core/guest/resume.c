@@ -36,6 +36,7 @@ typedef struct Paused {
 typedef struct Round {
         enum resume_mode mode;
         ResumePolicy policy;
+        const StrList *grown; /* see job_resume_grown(); or NULL */
         Inventory guests;
         VEC(Paused) paused;
         VEC(ResumeStorage) storages;
@@ -119,6 +120,14 @@ int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
         return r;
 }
 
+static bool has_failed_disk(const Guest *g)
+{
+        GUEST_EACH_NEED (disk, g)
+                if (disk->io_status)
+                        return true;
+        return false;
+}
+
 /* While the guest was paused, another node may have taken its disk over and written to it. */
 static int check_owner(Job *j, const Guest *g, const char *storage, const char *volid, struct storaged_error *err)
 {
@@ -132,7 +141,17 @@ static int check_owner(Job *j, const Guest *g, const char *storage, const char *
         r = membership_check_quorum(c->members, err);
         if (r >= 0)
                 r = job_read_records(j, volid, &v, err);
+        /* Until the migration is committed, its manager may still continue the source's copy. */
+        if (r >= 0 && str_eq(v->lease.partner, c->node) && !has_failed_disk(g))
+                return error_set(err, -EBUSY, "its migration to this node is not committed yet");
         return r < 0 ? r : resume_check_lease(v, c->node, g->owner, err);
+}
+
+static int check_grown(const Round *round, const Need *disk, struct storaged_error *err)
+{
+        if (str_eq(disk->io_status, "nospace") && strlist_has(round->grown, volid_get_file_name(disk->volid)))
+                return 0;
+        return error_set(err, -EIO, "its disk %s has failed for another reason", disk->slot);
 }
 
 static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_error *err)
@@ -153,26 +172,38 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                 has_cause |= disk->io_status != NULL;
                 r = volid_split(disk->volid, storage, &volname, err);
                 if (r >= 0 && disk->io_status)
-                        r = check_storage(j, round, storage, disk, err);
+                        r = round->grown ? check_grown(round, disk, err) : check_storage(j, round, storage, disk, err);
                 if (r >= 0 && need_is_unshared(disk))
                         r = check_owner(j, g, storage, disk->volid, err);
                 if (r < 0)
                         return r;
         }
-        return has_cause ? 0 : error_set(err, -ENOENT, "none of its disks reports an error");
+        /* A migration brings the pause along, but not its cause. */
+        return has_cause || round->grown ? 0 : error_set(err, -ENOENT, "none of its disks reports an error");
 }
 
 /* --- resuming */
 
+/* The migration could end just before our `cont`, which would then start the copy that has stayed behind. */
+static bool is_leaving(const char *status)
+{
+        return status && !str_eq(status, "none") && !str_eq(status, "completed") && !str_eq(status, "failed") &&
+               !str_eq(status, "cancelled");
+}
+
 static int resume(Job *j, const Guest *g, struct storaged_error *err)
 {
         AUTO(qmp_hold_deinit) QmpHold hold = { 0 };
-        AUTO_JSON *status = NULL;
+        AUTO_JSON *status = NULL, *migration = NULL;
         int r;
 
         if (g->owner == GUEST_LIBVIRT)
                 return job_agent(j, AGENT_LIBVIRT, "retry-io", g, NULL, NULL, err);
-        r = job_qmp(j, &hold, g, "query-status", NULL, &status, err);
+        r = job_qmp(j, &hold, g, "query-migrate", NULL, &migration, err);
+        if (r >= 0 && is_leaving(json_get_string(migration, "status")))
+                return error_set(err, -EBUSY, "it is being migrated");
+        if (r >= 0)
+                r = job_qmp(j, &hold, g, "query-status", NULL, &status, err);
         if (r >= 0 && !str_eq(json_get_string(status, "status"), "io-error"))
                 return error_set(err, -EALREADY, "its state has changed meanwhile");
         return r < 0 ? r : job_qmp(j, &hold, g, "cont", NULL, NULL, err);
@@ -188,6 +219,18 @@ static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged
                 return OUTCOME_WAITING;
         log_info("guest %s: resumed after an I/O error", g->id);
         return OUTCOME_RESUMED;
+}
+
+int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *names, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round round = { .mode = RESUME_NOW, .grown = names };
+        const InventoryQuery query = { INVENTORY_VISIBLE, .volid = volid };
+        int r = job_read_policy(j, &round.policy, err) ?: job_inventory_here(j, &query, &round.guests, err);
+
+        INVENTORY_EACH (g, &round.guests)
+                if (r >= 0 && g->pid == pid && str_eq(g->state, "io-error"))
+                        return handle(j, &round, g, err) == OUTCOME_RESUMED ? 0 : err->code;
+        return r < 0 ? r : error_set(err, -EALREADY, "its state has changed meanwhile");
 }
 
 static int by_order(const void *a, const void *b, void *policy)

@@ -13,6 +13,12 @@ void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata);
 /* Does the same whenever a guest may be able to continue, unless the policy forbids it. */
 extern const Duty resume_duty;
 
+/*
+ * Resumes one guest at once, if only thin disks have paused it. `names` are those of its thin volumes, which all have
+ * room now; `volid` is one of them.
+ */
+int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *names, struct storaged_error *err);
+
 /* A storage, as one round has found it. */
 typedef struct ResumeStorage {
         char id[STORAGE_ID_MAX];

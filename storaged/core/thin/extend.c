@@ -18,7 +18,7 @@
 #include "core/storage/action.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
-#include "core/thin/thin.h"
+#include "base/clock.h"
 #include "wire/json-rows.h"
 
 #define ACTION_GROW "thin-grow"
@@ -203,17 +203,4 @@ int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret,
         storage_touch(c, call->storage);
         *ret = e.bytes;
         return 0;
-}
-
-int job_thin_grow(Job *j, const char *volid, uint64_t bytes, struct storaged_error *err)
-{
-        AUTO(worker_freep) Worker *worker = NULL;
-        char storage[STORAGE_ID_MAX];
-        ThinCall call = { .worker = &worker, .storage = storage };
-        int r = volid_split(volid, storage, &call.volname, err);
-        const StorageConfig *s = r < 0 ? NULL : core_find_usable(job_get_core(j), storage, err);
-
-        if (!s)
-                return err->code;
-        return type_find_action(s->type, ACTION_GROW) ? job_thin_extend(j, &call, bytes, &bytes, err) : 0;
 }

@@ -8,6 +8,7 @@
 
 #include "base/fault.h"
 #include "guest/libvirt/domain.h"
+#include "guest/libvirt/fill.h"
 #include "guest/libvirt/lifecycle.h"
 #include "guest/libvirt/migrate.h"
 #include "guest/libvirt/stack.h"
@@ -230,7 +231,7 @@ static virConnect *connect_below(const char *root)
                        : virConnectOpen(uri);
 }
 
-static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
+static int run_connected(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
 {
         AUTO(virConnectClosep) virConnect *connection = connect_below(json_get_string(call, "root") ?: "");
         AUTO(virDomainFreep) virDomain *domain = NULL;
@@ -253,11 +254,20 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_skip(op, "stack-"))
                 return stack_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "stack-"), args,
                                            ret, err);
+        if (str_eq(op, "fill"))
+                return fill_ask_domain(domain, args, ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);
         for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
                 if (str_eq(ops[i].name, op))
                         return ops[i].run(&c, err) ?: fault_point(point);
         return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation '%s'", op);
+}
+
+static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
+{
+        if (str_eq(op, "listen"))
+                return fill_listen_to_libvirt(connect_below, json_get_string(call, "root") ?: "", ret, err);
+        return run_connected(op, call, ret, err);
 }
 
 static void ignore_error(void *userdata, virError *error)

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docs/thin.md explains these numbers to administrators. */
+#include "core/thin/rules.h"
+
+#include <sys/param.h>
+
+#define IN_FLIGHT (UINT64_C(32) << 20)   /* what QEMU may have allocated for requests that have not ended */
+#define WRITE_COST (UINT64_C(256) << 10) /* the smallest write may take a cluster and a table */
+#define STEP_SECONDS 10                  /* so that one guest holds the group's lock only now and then */
+#define STEP_FRACTION 16                 /* of the size: each step may add a segment to LVM's metadata */
+#define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
+#define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
+
+static uint64_t get_used(const ThinFill *f)
+{
+        return f->is_blind ? MAX(f->end, MIN(f->end + f->written, f->size)) : f->end;
+}
+
+uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t meanwhile = f->rate * ((p->delay_usec + THIN_POLL_USEC) / USEC_PER_MSEC) / 1000;
+
+        return MAX(p->step / 2, 2 * meanwhile + MIN(IN_FLIGHT, p->step / 4));
+}
+
+uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t margin = thin_get_margin(f, p);
+
+        return f->size >= f->limit ? 0 : f->size > margin ? f->size - margin : 1;
+}
+
+uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t step = MAX(p->step, MAX(STEP_SECONDS * f->rate, f->size / STEP_FRACTION));
+
+        if (f->size >= f->limit || get_used(f) < thin_get_threshold(f, p))
+                return 0;
+        return MIN(f->limit, get_used(f) + thin_get_margin(f, p) + step);
+}
+
+uint64_t thin_get_usec_left(const ThinFill *f)
+{
+        return (f->size - MIN(f->size, get_used(f))) / (f->rate / 1000 + 1) * USEC_PER_MSEC;
+}
+
+bool thin_needs_look(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t threshold = thin_get_threshold(f, p), distance = threshold - MIN(threshold, f->end);
+
+        if (!f->is_exact)
+                distance = MIN(distance, thin_get_margin(f, p) / 4);
+        return threshold > 0 && f->n_writes > 0 && f->written + f->n_writes * WRITE_COST >= distance;
+}
+
+uint64_t thin_fade_rate(uint64_t rate, uint64_t usec)
+{
+        return rate * (RATE_MEMORY_USEC / USEC_PER_MSEC) / ((RATE_MEMORY_USEC + usec) / USEC_PER_MSEC);
+}
+
+uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec)
+{
+        return MAX(rate, bytes * 1000 / (MAX(usec, THIN_POLL_USEC) / USEC_PER_MSEC));
+}
+
+uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec)
+{
+        return MIN(DELAY_MAX_USEC, MAX(measured_usec, (7 * delay_usec + measured_usec) / 8));
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* When a thin disk grows, by how much, and when its guest has to be asked. Pure. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/clock.h"
+
+#define THIN_POLL_USEC (200 * USEC_PER_MSEC)
+#define THIN_POLL_IDLE_USEC (500 * USEC_PER_MSEC)
+
+/* Of a storage, on this node. */
+typedef struct ThinPace {
+        uint64_t step;       /* the property thin-step, in bytes */
+        uint64_t delay_usec; /* from a disk's need to its larger device, including the wait for other disks */
+} ThinPace;
+
+/* All in bytes. */
+typedef struct ThinFill {
+        uint64_t size, limit;       /* of the device: now, and at most */
+        uint64_t end;               /* the image reaches, or wants to reach, at least this far */
+        uint64_t rate;              /* a second; the recent peak */
+        uint64_t written, n_writes; /* since QEMU was last asked */
+        bool is_exact;              /* QEMU has written at `end`, so no earlier guest has got further */
+        bool is_blind;              /* QEMU does not answer, or does not report this device */
+} ThinFill;
+
+/* The room at which the disk has to grow. */
+uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p);
+/* The offset at which that is reached; 0: it has its full size. */
+uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p);
+/* The size to extend it to now; 0: it has room. */
+uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p);
+/* Until the guest would be paused. */
+uint64_t thin_get_usec_left(const ThinFill *f);
+/* Whether the writes since the last answer may have passed the threshold. */
+bool thin_needs_look(const ThinFill *f, const ThinPace *p);
+
+/* A peak counts at once, and is forgotten slowly. */
+uint64_t thin_fade_rate(uint64_t rate, uint64_t usec);
+uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec);
+uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec);

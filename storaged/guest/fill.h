@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* How far guests have filled their block devices, for core/thin. A DEVICE is its number (dev_t), in decimal. */
+#include <storaged/error.h>
+
+#include "wire/json.h"
+
+#define FILL_LISTEN_MS 3000
+
+/* {"guests": [QEMU processes, with "qmp"? and "events"?], "devices": {DEVICE: the index of its guest}} */
+int fill_find_users(const char *root, json_object **ret, struct storaged_error *err);
+/*
+ * `disks` is {DEVICE: {"threshold"}}; those that are not 0 are set. Returns {"state", "disks": {DEVICE: {"end",
+ * "alert"?: its name in events}}} for those of them that are the top layer of a writable drive.
+ */
+int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err);
+/*
+ * Stays connected to `sockets`, {PATH: pid}, and waits for thresholds and I/O errors. Returns {"heard": {PATH: 1},
+ * "events": [{"source": PATH, "alert"?, "end"?}]}.
+ */
+int fill_listen(json_object *sockets, json_object **ret, struct storaged_error *err);

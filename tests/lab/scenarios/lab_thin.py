@@ -1,0 +1,103 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Thin disks grow under real guests on one node: in time, late, after a kill at each step, and in a full group."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labthin import MIB, PATIENCE, Filler, ThinCase
+from labkit import libvirt
+
+NO_POLLING = "thin.poll=error:1"
+NO_GROWTH = "thin.wanted=error:5"
+
+
+class Growth(ThinCase):
+    def test_a_polled_guest_writes_four_times_the_first_size(self):
+        guest = self.filler(100, 128, burst=2)
+        self.assertEqual(self.device_size(1, guest.volume), 32 * MIB)
+        guest.start(1)
+        guest.finish()
+        self.assertLess(self.device_size(1, guest.volume), 400 * MIB)
+        self.tell("after", f"paused {guest.pauses()} times; {self.extensions(1, guest)}")
+
+    def grows_before_it_is_full(self, guest):
+        """The guest passes the threshold and stops short of the end, so no error of its disk can be the cause."""
+        guest.wait_done()
+        wait_until(lambda: self.device_size(1, guest.volume) > 32 * MIB, "the disk grows", 60, 0.5)
+
+    def test_polling_alone_is_enough(self):
+        guest = self.filler(101, 28, burst=4)
+        guest.start(1)
+        self.grows_before_it_is_full(guest)
+
+    def test_qemus_event_alone_is_enough(self):
+        self.restart(1, NO_POLLING)
+        guest = self.filler(102, 28, burst=4, has_events=True)
+        guest.start(1, "-S")
+        wait_until(lambda: any(n["write_threshold"] == 24 * MIB for n in guest.qmp("query-named-block-nodes")), "a threshold", 60, 0.5)
+        guest.qmp("cont")
+        self.grows_before_it_is_full(guest)
+
+    def test_libvirt_sends_events_and_its_guest_is_resumed(self):
+        libvirt.up(self.lab)
+        self.restart(1, NO_POLLING)
+        guest = self.filler(103, 28, burst=4)
+        self.run_on(1, f"virsh -q create --paused {guest.domain()}")
+        wait_until(lambda: f"threshold={24 * MIB}" in self.run_on(1, f"virsh domstats --block {guest.name}"), "a threshold", 60, 1)
+        self.run_on(1, f"virsh resume {guest.name}")
+        self.grows_before_it_is_full(guest)
+        self.run_on(1, f"virsh destroy {guest.name}")
+
+        self.restart(1, NO_GROWTH)
+        guest = self.filler(104, 64, burst=8)
+        self.run_on(1, f"virsh -q create {guest.domain()}")
+        wait_until(lambda: "I/O error" in self.run_on(1, f"virsh domstate --reason {guest.name}"), "a pause", PATIENCE, 1)
+        self.restart(1)
+        guest.wait_done()
+        self.run_on(1, f"virsh destroy {guest.name}; pvesm activate {guest.volume}")
+        self.assertEqual(guest.numbers(1), guest.last)
+
+    def test_a_guest_that_somebody_has_paused_stays_paused(self):
+        self.restart(1, NO_GROWTH)
+        paused, full = self.filler(105, 28, burst=8), self.filler(106, 96, burst=8)
+        paused.start(1)
+        full.start(1)
+        paused.wait_done()
+        paused.qmp("stop")
+        full.wait_state("io-error")
+        self.restart(1)
+        self.grows_before_it_is_full(paused)
+        full.finish()
+        self.assertEqual(paused.state(), "paused")
+
+    def test_a_kill_at_each_step(self):
+        self.kill_at_each_step(107)
+
+    def test_a_device_that_a_killed_lvextend_has_left_suspended_is_resumed(self):
+        guest = self.filler(108, 48, burst=4)
+        guest.start(1, "-S")
+        self.run_on(1, f"dmsetup suspend {guest.disk}")
+        guest.qmp("cont")
+        self.restart(1)
+        guest.finish()
+
+    def test_a_full_group_pauses_only_those_that_need_a_block(self):
+        self.fill_the_group(110)
+
+    def test_a_disk_stops_at_its_full_size_and_grows_again_after_a_resize(self):
+        guest = self.filler(109, 47, burst=8, size="48M")
+        guest.start(1)
+        guest.finish()
+        self.assertEqual(self.device_size(1, guest.volume), 52 * MIB)
+        self.run_on(1, f"pvesm resize {guest.volume} 1G; pvesm set ibm --thin 0")
+        self.addCleanup(self.run_on, 1, "pvesm set ibm --thin 1")
+        self.assertEqual(self.device_size(1, guest.volume), 52 * MIB)
+        again = Filler(self, guest.volume, 80, burst=8)
+        again.start(1)
+        again.finish()
+
+
+if __name__ == "__main__":
+    main()
