@@ -405,7 +405,7 @@ class PveGuest(LiveChain):
     def node(self, name, path, backing):
         """The oldest image finds its template by itself."""
         node = super().node(name, path, backing)
-        if not backing and "parent" not in self.image(name):
+        if not backing and (name != TOP or len(self.nodes) == 1):
             del node["backing"]
         return node
 
