@@ -61,7 +61,7 @@ class ThinCase(LvmWords, LabCase):
 
     def wait_for_problem(self, n, *words):
         def find():
-            return [row for row in self.on(n, "pvesm health ibm")[1].splitlines() if all(word in row for word in words)]
+            return [row for row in map(str, json.loads(self.on(n, "pvesm doctor --output-format json")[1])) if all(word in row for word in words)]
         return wait_until(find, f"a problem with {words}", 90, 1)
 
     def kill_at_each_step(self, vmid):
@@ -72,7 +72,7 @@ class ThinCase(LvmWords, LabCase):
         guest.wait_state("io-error")
         for point in ("wanted", "resumed", "refreshed", "armed"):
             self.run_on(1, "f=/run/storaged.pid; ! pkill -KILL -F $f || pidwait -F $f || true;"
-                           f"STORAGED_FAULTS=thin.{point}=kill timeout --foreground 200 /build/storaged --node n1 2>> /run/storaged.log || test $? = 137")
+                           f"STORAGED_FAULTS=thin.{point}=kill timeout 200 /build/storaged --node n1 2>> /run/storaged.log || test $? = 137")
         before = self.device_size(1, guest.volume)
         self.restart(1, "lvm.thin.extended=kill")
         wait_until(lambda: self.device_size(1, guest.volume) > before, "an extension whose answer is lost", PATIENCE, 1)
@@ -100,7 +100,7 @@ class ThinCase(LvmWords, LabCase):
         finally:
             self.free(frees, "ibm:vm-999-ballast")
         hungry.finish()
-        self.assertNotIn("THIN_DISK", self.on(1, "pvesm health ibm")[1])
+        self.assertNotIn("THIN_DISK", self.on(1, "pvesm doctor")[1])
 
 
 class Filler:
@@ -169,7 +169,8 @@ class Filler:
         """How many the volume has, which must be 1 to N without a gap. It is active, and the guest has ended."""
         copy = self.share / f"{self.name}.raw"
         self.test.run_on(n or self.n, f"qemu-img check -q -T none {self.disk} || test $? = 3; qemu-img convert -T none --image-opts "
-                                      f"driver=raw,size={(self.last + 1) * CLUSTER},file.driver=qcow2,file.file.filename={self.disk} /share/{copy.name}")
+                                      f"driver=raw,size={(self.last + 1) * CLUSTER},file.driver=qcow2,"
+                                      f"file.file.filename={self.disk} /share/{copy.name}")
         with copy.open("rb") as f:
             sectors = [os.pread(f.fileno(), 512, n * CLUSTER) for n in range(1, self.last + 1)]
         copy.unlink()

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* When a thin disk grows, and by how much. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core/thin/rules.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define GIB (UINT64_C(1) << 30)
+
+static const ThinPace pace = { .step = GIB, .delay_usec = 300 * USEC_PER_MSEC };
+
+static void margin_and_step_follow_the_rate_and_the_delay(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB };
+
+        (void) state;
+        assert_int_equal(thin_get_margin(&f, &pace), 512 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &pace), 0);
+        f.rate = 1000 * MIB;
+        assert_int_equal(thin_get_margin(&f, &pace), 1032 * MIB);
+        assert_int_equal(thin_get_margin(&f, &(ThinPace) { GIB, 800 * USEC_PER_MSEC }), 2032 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &pace), GIB + 11032 * MIB);
+}
+
+static void a_terabyte_takes_few_segments(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB };
+        unsigned n = 0;
+
+        (void) state;
+        for (; n < 100 && (f.end = thin_get_threshold(&f, &pace)) > 0; n++)
+                f.size = thin_get_wanted(&f, &pace);
+        assert_int_equal(f.size, f.limit);
+}
+
+static void small_writes_count_as_whole_clusters(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB, .is_exact = true };
+
+        (void) state;
+        f.n_writes = 1000;
+        assert_false(thin_needs_look(&f, &pace));
+        f.n_writes = 4096;
+        assert_true(thin_needs_look(&f, &pace));
+}
+
+static void without_an_answer_all_writes_count_as_new(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB, .written = 512 * MIB };
+
+        (void) state;
+        assert_int_equal(thin_get_wanted(&f, &pace), 0);
+        f.is_blind = true;
+        assert_int_equal(thin_get_wanted(&f, &pace), 3 * GIB);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(margin_and_step_follow_the_rate_and_the_delay),
+                cmocka_unit_test(a_terabyte_takes_few_segments),
+                cmocka_unit_test(small_writes_count_as_whole_clusters),
+                cmocka_unit_test(without_an_answer_all_writes_count_as_new),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
