@@ -193,12 +193,14 @@ static bool is_leaving(const char *status)
 
 static int resume(Job *j, const Guest *g, struct storaged_error *err)
 {
+        AUTO(cluster_lock_releasep) ClusterLock *pivot = NULL;
         AUTO(qmp_hold_deinit) QmpHold hold = { 0 };
         AUTO_JSON *status = NULL, *migration = NULL;
         int r;
 
         if (g->owner == GUEST_LIBVIRT)
-                return job_agent(j, AGENT_LIBVIRT, "retry-io", g, NULL, NULL, err);
+                return job_lock(j, RESUME_PIVOT_LOCK, true, INTERVAL_USEC, &pivot, err)
+                               ?: job_agent(j, AGENT_LIBVIRT, "retry-io", g, NULL, NULL, err);
         r = job_qmp(j, &hold, g, "query-migrate", NULL, &migration, err);
         if (r >= 0 && is_leaving(json_get_string(migration, "status")))
                 return error_set(err, -EBUSY, "it is being migrated");

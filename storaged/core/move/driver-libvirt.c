@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "core/guest/agent.h"
+#include "core/guest/resume.h"
 #include "core/move/driver.h"
 #include "core/move/outcome.h"
 #include "core/move/parts.h"
@@ -259,7 +260,7 @@ static int complete(Job *j, Move *m, struct storaged_error *err)
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(domain_deinit) Domain domain = { 0 };
         /* Or one move could resume the guest in the middle of another one's switch. */
-        int r = job_lock(j, "libvirt-pivot", true, 10 * END_WAIT_USEC, &lock, err);
+        int r = job_lock(j, RESUME_PIVOT_LOCK, true, 10 * END_WAIT_USEC, &lock, err);
 
         if (r >= 0)
                 r = set_speed(j, m, 0, err); /* the guest waits for the rest of the copy */

@@ -158,6 +158,10 @@ static int extend_under_lock(Job *j, Extension *e, const char *storage, struct s
                 return error_set(err, -ENOLCK, "this node has no lease of volume '%s': run `pvesm activate`", volid);
         if (lease_is_held(&v->lease) && !lease_holds(&v->lease, here))
                 return lease_refuse(&v->lease, err);
+        /* The target can't check our lock, and nothing else would protect the group's metadata. */
+        if (!call->has_locks && lease_is_shared(&v->lease) && !str_eq(v->lease.partner, here))
+                return error_set(err, -EBUSY, "volume '%s' is being migrated, and its group has no lock manager",
+                                 volid);
         e->lock = lock;
         e->is_shared = lease_is_held(&v->lease) && (call->has_locks || v->ticket.state != TICKET_NONE);
         if (lease_is_shared(&v->lease) && !str_eq(v->lease.partner, here))

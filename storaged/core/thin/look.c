@@ -63,7 +63,7 @@ static void assign(ThinDisk *d, ThinGuest *g)
                 return;
         d->guest = g;
         d->fill = (ThinFill) { .size = d->fill.size, .limit = d->fill.limit };
-        d->is_measured = d->is_written = false;
+        d->is_measured = d->is_written = d->is_drive = false;
         d->alert[0] = '\0';
         if (g)
                 thin_look_at(g, now_usec());
@@ -180,7 +180,16 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         f->written -= MIN(f->written, json_get_uint(asked, "written", 0));
         f->is_exact |= d->is_measured && end > f->end;
         f->end = MAX(f->end, end);
-        d->is_written = true;
+        d->is_written = d->is_drive = true;
+}
+
+/* The images have grown on the source since they were measured here. */
+static void note_arrival(ThinWatch *w, ThinGuest *g, bool is_arriving)
+{
+        VEC_EACH (d, &w->disks)
+                if (d->guest == g && g->is_arriving && !is_arriving)
+                        d->is_measured = false;
+        g->is_arriving = is_arriving;
 }
 
 /* Only if all its thin disks have room for what it has tried to write. */
@@ -228,6 +237,8 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
                 (void) fault_point("thin.armed");
         thin_plan(c);
         state = json_get_string(answer, "state");
+        if (state)
+                note_arrival(c->thin, g, str_eq(state, "inmigrate"));
         if (str_eq(state, "io-error"))
                 resume(j, g);
         /* A write that failed just before the growth may pause it yet, and a guest may arrive paused. */

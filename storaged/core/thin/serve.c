@@ -108,9 +108,10 @@ static void list_disks(Job *j, ThinStorage *s)
 static ThinCall call_for(const ThinDisk *was)
 {
         ThinStorage *s = was->storage;
+        bool is_copy = was->guest && was->guest->answer_usec > 0 && !was->is_drive;
 
         return (ThinCall) {
-                &s->worker, s->id, was->volname, was->uuid, .is_for_guest = true, .has_locks = s->has_locks
+                &s->worker, s->id, was->volname, was->uuid, .is_for_guest = !is_copy, .has_locks = s->has_locks
         };
 }
 
@@ -146,7 +147,7 @@ static void note_refusal(ThinWatch *w, ThinDisk *d, const struct storaged_error 
 
         if (thin_note_failure(&d->failure, err))
                 log_warning("can't extend thin disk %s:%s: %s", s->id, d->volname, err->text);
-        if (err->code != -ENOSPC) {
+        if (err->code != -ENOSPC || !call_for(d).is_for_guest) {
                 d->retry_usec = now_usec() + RETRY_USEC;
                 s->list_usec = MIN(s->list_usec, d->retry_usec);
                 return;
@@ -199,7 +200,12 @@ static void grow(Job *j, const ThinDisk *was)
 static bool is_more_urgent(const ThinDisk *a, const ThinDisk *b)
 {
         uint64_t left_a = thin_get_usec_left(&a->fill), left_b = thin_get_usec_left(&b->fill);
+        uint64_t failed_a = a->failure ? a->retry_usec : 0, failed_b = b->failure ? b->retry_usec : 0;
 
+        if (failed_a != failed_b) /* or two that fail slowly would take all turns */
+                return failed_a < failed_b;
+        if (a->is_behind != b->is_behind)
+                return a->is_behind;
         return left_a != left_b ? left_a < left_b : a->wanted_usec < b->wanted_usec;
 }
 
@@ -210,8 +216,7 @@ static const ThinDisk *next_to_grow(const ThinWatch *w, const ThinStorage *s)
 
         VEC_EACH (d, &w->disks)
                 if (d->storage == s && d->wanted_usec > 0 && d->retry_usec <= now &&
-                    (s->full_until_usec <= now || d->is_behind) &&
-                    (!best || d->is_behind || (!best->is_behind && is_more_urgent(d, best))))
+                    (s->full_until_usec <= now || d->is_behind) && (!best || is_more_urgent(d, best)))
                         best = d;
         return best;
 }

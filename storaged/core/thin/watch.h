@@ -36,6 +36,7 @@ typedef struct ThinGuest {
         uint64_t asked_usec;  /* when that last began */
         uint64_t answer_usec; /* when it last answered */
         bool has_disks, is_being_asked, is_heard;
+        bool is_arriving;
         bool has_grown; /* one of its disks, since it was asked */
         char *failure;  /* why it did not answer; or NULL */
 } ThinGuest;
@@ -52,6 +53,7 @@ typedef struct ThinDisk {
         uint64_t retry_usec;
         bool is_counted, is_measured, is_listed;
         bool is_written; /* by its guest, or it may be at any time */
+        bool is_drive;   /* its guest has reported it as one, unlike the target of a mirror */
         bool is_behind;  /* the device is suspended, or shorter than its volume */
         char *failure;   /* why it could not grow; or NULL */
 } ThinDisk;
