@@ -67,6 +67,8 @@ class ThinCase(LvmWords, LabCase):
     def kill_at_each_step(self, vmid):
         """Each storaged finds the guest paused, or is about to. A worker that is killed is replaced at once."""
         guest = self.filler(vmid, 400, burst=2)
+        self.run_on(1, "pvesm guest policy set --auto 0")  # only the watcher resumes it
+        self.addCleanup(self.run_on, 1, "pvesm guest policy set --auto 1")
         self.restart(1, "lvm.thin.locked=kill")
         guest.start(1)
         guest.wait_state("io-error")
