@@ -409,7 +409,7 @@ static int park(const Stack *s)
         r = r
                     ?: execute(s, "blockdev-add",
                                with_no_backing(describe_parking(
-                                       TEXTS("driver", "file", "node-name", PARKING "-file", "filename", path))),
+                                       TEXTS("driver", "file", "node-name", (PARKING "-file"), "filename", path))),
                                NULL);
         return r ?: execute(s, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", PARKING), NULL);
 }
