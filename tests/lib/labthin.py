@@ -133,7 +133,8 @@ class Filler:
     def domain(self, driver=""):
         """The same guest for libvirt: the path of its definition. `driver`: more attributes of its disk."""
         (self.share / f"{self.name}.xml").write_text(f"""<domain type='qemu'>
-            <name>{self.name}</name><memory unit='MiB'>16</memory><os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/></os>
+            <name>{self.name}</name><memory unit='MiB'>16</memory>
+            <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/><boot dev='hd'/></os>
             <devices>
               <disk type='file' device='floppy'><driver type='raw'/><source file='/share/{self.name}.img'/><target dev='fda'/><readonly/></disk>
               <disk type='block'><driver type='qcow2' cache='none' {driver}/><source dev='{self.disk}'/><target dev='vda'/></disk>
