@@ -311,13 +311,25 @@ int cli_build(Cli *c, StrBuf *ret_path, StrBuf *ret_params)
         return strbuf_error(ret_params) < 0 ? cli_oom() : 0;
 }
 
+/* A secret must not stand in a URL, so a route that reads with one also takes a POST. */
+static const char *method_of(const Cli *c)
+{
+        for (size_t i = 0; str_eq(c->verb->method, "GET") && i < c->args.list.n; i++) {
+                const Param *p = c->args.list.items[i].param;
+
+                if (p && p->type == PARAM_SECRET)
+                        return "POST";
+        }
+        return c->verb->method;
+}
+
 int cli_call_verb(Cli *c, Answer *ret)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
         AUTO(strbuf_deinit) StrBuf params = STRBUF_INIT;
         int r = cli_build(c, &path, &params);
 
-        return r != 0 ? r : cli_call(c, c->verb->method, path.data, &params, ret);
+        return r != 0 ? r : cli_call(c, method_of(c), path.data, &params, ret);
 }
 
 int cli_show(Cli *c, json_object *data)

@@ -23,7 +23,7 @@ typedef struct Subject {
 /* The overview. Commands and self-explanatory groups stand under a subject, which is only a word for `pvesm help`. */
 static const Subject subjects[] = {
         { "Storages", "status, show, add, set, remove, health, repair, manage, unmanage" },
-        { "Volumes", "list, info, path, alloc, free, resize, rename" },
+        { "Volumes", "list, info, path, alloc, free, resize, reclaim, rename" },
         { "Copies", "snapshot, copy, clone, template" },
         { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },

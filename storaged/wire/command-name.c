@@ -23,8 +23,9 @@ static const char commands[] =
         "health help "
         "ha ha-gate ha-shutdown "
         "holders import info iscsiscan list lun lvmscan lvmthinscan manage migrate monitor move moves nfsscan notes "
-        "notify option passwd path pool protect prune-backups rbd realm remove rename repair resize role rollback scan "
-        "schema separate set share shared-disks shared-volume show snapshot snapshots status task template token "
+        "notify option passwd path pool protect prune-backups rbd realm reclaim remove rename repair resize role "
+        "rollback scan schema separate set share shared-disks shared-volume show snapshot snapshots status task "
+        "template token "
         "transfer undrain unfence unmanage unmark unshare upload uploads user version vg work zfsscan ";
 static const char advising[] = " run see until with ", possessive[] = " VE's its own ";
 
