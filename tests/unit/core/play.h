@@ -265,7 +265,7 @@ static inline void play_storages(Core *c, const char *text)
         static const char san[] = "{\"abi\":1,\"name\":\"san\",\"probed\":true,\"naming\":\"file\",\"sharing\":"
                                   "\"always\",\"contents\":[\"images\"],"
                                   "\"default-contents\":[\"images\"],\"formats\":[\"raw\"],\"default-format\":\"raw\","
-                                  "\"operations\":[\"check_config\",\"identify\"],\"properties\":["
+                                  "\"operations\":[\"check_config\",\"identify\",\"free\"],\"properties\":["
                                   "{\"name\":\"target\",\"type\":\"string\",\"required\":true,\"mount\":true},"
                                   "{\"name\":\"key\",\"type\":\"string\",\"secret\":true}]}";
         AUTO_JSON *o = NULL;

@@ -47,7 +47,8 @@ int __wrap_job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct
 
 static int setup(void **state)
 {
-        AUTO_JSON *own = play_json("{'abi':1,'name':'own','naming':'file','sharing':'flag','contents':['images'],"
+        AUTO_JSON *own = play_json("{'abi':1,'name':'own','operations':['free'],"
+                                   "'naming':'file','sharing':'flag','contents':['images'],"
                                    "'default-contents':['images'],'formats':['raw'],'default-format':'raw'}");
 
         (void) play_setup(state);
