@@ -4,6 +4,7 @@
  * sector of cluster N (of 128 KiB). After each write it reads the numbers N - 1 and N / 2 back, so it notices itself if
  * QEMU returns zeroes. On the serial line: E for an error of the disk, X for wrong data, and a dot after the last
  * number. Patched in: the last number (offset 502), and how many it writes in each tick of the clock (506; 18 a second).
+ * A zero at 508 leaves the reading out.
  */
         .code16
         .intel_syntax noprefix
@@ -39,10 +40,13 @@ next:
         rep     stosd
         mov     bh, 0x43
         call    transfer
+        cmp     byte ptr [checks], 0
+        je      checked
         dec     eax
         call    check
         shr     eax, 1
         call    check
+checked:
         mov     eax, dword ptr [counter]
         cmp     eax, dword ptr [last]
         jae     done
@@ -84,8 +88,10 @@ say:
         ret
         .org    502
 last:
-        .long   0
+        .long   8000
 burst:
         .word   1
+checks:
+        .byte   1
         .org    510
         .word   0xaa55
