@@ -251,11 +251,43 @@ sub volume_size_info {
 # By volume: the process that has allocated it, and the one that has borrowed room for it.
 my (%allocator, %borrower);
 
-sub is_hot_plug {
-    for (my $depth = 1; my $function = (caller $depth)[3]; $depth++) {
-        return 1 if $function =~ /::vmconfig_update_disk\z/;
+# The arguments of the nearest running function of this name; undef if there is none.
+sub arguments_of {
+    my ($function) = @_;
+
+    package DB; ## no critic (ProhibitMultiplePackages)
+    for (my $depth = 1; my @frame = caller $depth; $depth++) {
+        return [@DB::args] if $frame[3] =~ /::\Q$function\E\z/; ## no critic (ProhibitPackageVars)
     }
-    return 0;
+    return undef;
+}
+
+sub is_hot_plug { return defined arguments_of('vmconfig_update_disk') }
+
+# The lines of the configuration that QEMU is about to get. Proxmox VE tells a plugin nothing about the guest.
+sub starting_drives {
+    my ($plug, $start) = map { scalar arguments_of($_) } qw(vmconfig_update_disk vm_start_nolock);
+
+    return $plug->[5] // () if $plug;
+    my $conf = $start && ref $start->[2] eq 'HASH' ? $start->[2] : {};
+    return $conf->@{ grep { /\A(?:ide|sata|scsi|virtio)\d+\z/ } keys %$conf };
+}
+
+# A guest must be able to wait for a thin disk that grows too late.
+sub check_error_policy {
+    my ($storeid, $volname) = @_;
+    my $name = $volname =~ s{.*/}{}r;
+
+    for my $drive (grep { m{(?:\A|,|file=|volume=)\Q$storeid\E:(?:[^,]*/)?\Q$name\E(?:,|\z)} } starting_drives()) {
+        my ($option) = $drive =~ /(?:\A|,)(werror=(?:report|ignore))(?:,|\z)/ or next;
+        my $row = query(list => route($storeid, 'content', $volname))
+            // die "can't tell whether '$storeid:$volname' is a thin disk: storaged does not answer\n";
+
+        next if !$row->{space} || $drive =~ /(?:\A|,)ro=1(?:,|\z)/;
+        die "thin disk '$storeid:$volname' has $option, so writes would fail if it grew too late: "
+            . "remove that option, or move the disk to a raw volume\n";
+    }
+    return;
 }
 
 # Proxmox VE's copies, mirrors and restores fail at the end of a volume, and don't say how much they will write. Each
@@ -297,6 +329,7 @@ sub activate_volume {
     return $builtin->activate_volume($storeid, $scfg, $volname, $snapname, @more) if !is_disk($builtin, $volname);
     die "'$storeid:$volname' is a qcow2 image, which this Proxmox VE would open as raw: upgrade it to version 9\n"
         if $scfg->{vgname} && $volname =~ /\.qcow2\z/ && format_of($builtin, $volname) ne 'qcow2';
+    check_error_policy($storeid, $volname) if $scfg->{vgname} && $volname =~ /\.qcow2\z/;
     must_change(
         POST => 'activate', $storeid, $volname,
         snapname        => $snapname || undef,

@@ -75,6 +75,13 @@ int fill_find_users(const char *root, json_object **ret, struct storaged_error *
 
 /* --- asking */
 
+/* QEMU keeps a status only for a drive whose errors can pause the guest. */
+bool fill_never_pauses(json_object *block)
+{
+        return !json_get(block, "io-status") && !json_get_bool(json_get(block, "inserted"), "ro", false) &&
+               (json_get_string(block, "qdev") ?: "")[0];
+}
+
 /* The statistics of the node that writes to the drive's device: only its offsets are those of the device. */
 static json_object *find_lowest(json_object *all_stats, json_object *block)
 {
@@ -106,6 +113,7 @@ static int add_drive(Qmp *q, json_object *block, json_object *node, json_object 
         threshold = json_get_uint(json_get(disks, device), "threshold", 0);
         row = json_ensure(rows, device, json_object_new_object);
         if (json_add_uint(row, "end", json_get_uint(json_get(node, "stats"), "wr_highest_offset", 0)) < 0 ||
+            json_add_bool01(row, "never-pauses", fill_never_pauses(block)) < 0 ||
             json_add_string(args, "node-name", name) < 0 || json_add_uint(args, "write-threshold", threshold) < 0)
                 return -ENOMEM;
         return threshold == 0 ? 0 : qmp_call(q, "block-set-write-threshold", args, NULL, err) ?: json_add_string(row, "alert", name);

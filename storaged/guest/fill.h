@@ -10,8 +10,8 @@
 /* {"guests": [QEMU processes, with "qmp"? and "events"?], "devices": {DEVICE: the index of its guest}} */
 int fill_find_users(const char *root, json_object **ret, struct storaged_error *err);
 /*
- * `disks` is {DEVICE: {"threshold"}}; those that are not 0 are set. Returns {"state", "disks": {DEVICE: {"end",
- * "alert"?: its name in events}}} for those of them that are the top layer of a writable drive.
+ * `disks` is {DEVICE: {"threshold": set unless it is 0, "policy": "never-pauses" is wanted}}. Returns {"state",
+ * "disks": {DEVICE: {"end", "never-pauses"?, "alert"?: its name in events}}} for the top layers of writable drives.
  */
 int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err);
 /*
@@ -19,3 +19,5 @@ int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct s
  * "events": [{"source": PATH, "alert"?, "end"?}]}.
  */
 int fill_listen(json_object *sockets, json_object **ret, struct storaged_error *err);
+/* Whether a row of query-block is a drive whose write errors reach the guest. */
+bool fill_never_pauses(json_object *block);

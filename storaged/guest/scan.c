@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "guest/fill.h"
 #include "guest/open-files.h"
 #include "guest/place.h"
 #include "guest/qmp.h"
@@ -144,8 +145,7 @@ static int add_disk(const Probe *p, json_object *places, json_object *block, jso
             json_add_bool01(disk, "readonly", is_readonly) < 0 ||
             json_add_bool01(disk, "cdrom", is_readonly && json_get(block, "tray_open")) < 0 ||
             json_add_string(disk, "io-status", str_eq(status, "ok") ? NULL : status) < 0 ||
-            /* QEMU keeps a status only for a drive whose errors can pause the guest. */
-            (!status && !is_readonly && qdev[0] && json_add_bool01(disk, "never-pauses", true) < 0) ||
+            (fill_never_pauses(block) && json_add_bool01(disk, "never-pauses", true) < 0) ||
             (is_encrypted(json_get(medium, "image")) &&
              json_add_string(disk, "pinned",
                              "QEMU decrypts it, so a mirror would write clear text: stop the guest first") < 0) ||

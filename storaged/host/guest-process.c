@@ -44,6 +44,13 @@ int guest_process_get_start(pid_t pid, char **ret)
         return str_printf(ret, "%.36s/%s", boot, fields.items[STAT_START]);
 }
 
+bool guest_process_is_younger(const char *started)
+{
+        AUTO(freep) char *own = NULL;
+
+        return started && guest_process_get_start(getpid(), &own) >= 0 && strverscmp(started, own) > 0;
+}
+
 bool guest_process_has_ended(json_object *process, int wait_ms)
 {
         pid_t pid = (pid_t) json_get_int(process, "pid", 0);

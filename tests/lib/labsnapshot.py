@@ -119,6 +119,7 @@ class Domain(Drive):
 
 class SnapshotCase(ThinCase):
     KIND = "sn"
+    UP = ("--nodes", "1", "--luns", "1", "--size", "8192", "--lock", "none", "--storaged")
     STEP = 256
     vmid = 100
 
@@ -127,11 +128,11 @@ class SnapshotCase(ThinCase):
             self.assertEqual(self.command("libvirt").returncode, 0)
         SnapshotCase.vmid += 1
         guest = kind(self, [self.alloc(1, self.vmid, "1G") for _ in range(disks)])
-        self.addCleanup(self.discard, guest)
+        self.addCleanup(self.remove_guest, guest)
         guest.start(n)
         return guest
 
-    def discard(self, guest):
+    def remove_guest(self, guest):
         guest.kill()
         self.on(guest.n, f"virsh undefine {guest.name}")
         self.wait_settled(guest.n)

@@ -108,13 +108,13 @@ class ThinCase(LvmWords, LabCase):
 class Filler:
     """Makes its image grow by `mib`, at up to 2.25 MiB/s times `burst`. The caller activates the volume."""
 
-    def __init__(self, test, volume, mib, burst=1, options="", has_events=False):
+    def __init__(self, test, volume, mib, burst=1, options="", has_events=False, checks=True):
         self.test, self.volume, self.n = test, volume, 0
         self.name, self.disk = "filler" + volume.split("-")[1], "/dev/" + volume.replace(":", "/")
         self.last, self.options, self.has_events = mib * MIB // CLUSTER, options, has_events
         self.share = pathlib.Path(test.lab.share)
         sector = bytearray((self.share / "filler.img").read_bytes())
-        struct.pack_into("<IH", sector, 502, self.last, burst)
+        struct.pack_into("<IHB", sector, 502, self.last, burst, checks)
         (self.share / f"{self.name}.img").write_bytes(sector)
         (self.share / f"{self.name}.serial").write_bytes(b"")
 
@@ -139,7 +139,7 @@ class Filler:
               <disk type='file' device='floppy'><driver type='raw'/><source file='/share/{self.name}.img'/><target dev='fda'/><readonly/></disk>
               <disk type='block'><driver type='qcow2' cache='none' {driver}/><source dev='{self.disk}'/><target dev='vda'/></disk>
               <serial type='file'><source path='/share/{self.name}.serial' append='on'/></serial>
-              <controller type='usb' model='none'/><memballoon model='none'/>
+              <controller type='scsi' model='virtio-scsi'/><controller type='usb' model='none'/><memballoon model='none'/>
             </devices></domain>""")
         return f"/share/{self.name}.xml"
 

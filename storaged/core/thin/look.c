@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "core/guest/resume.h"
 #include "core/thin/watch.h"
+#include "host/guest-process.h"
 #include "wire/json-rows.h"
 
 #define SEARCH_SPACING_USEC (500 * USEC_PER_MSEC)
@@ -54,6 +55,7 @@ static ThinGuest *note_guest(ThinWatch *w, json_object *row)
         if (!fresh || guest_from_json(row, &fresh->process) < 0 || guest_set_id(&fresh->process) < 0 ||
             (events && !(fresh->events = strdup(events))) || VEC_PUSH(&w->guests, fresh) < 0)
                 return NULL;
+        fresh->is_admitted = !guest_process_is_younger(fresh->process.started);
         return TAKE(fresh);
 }
 
@@ -63,7 +65,7 @@ static void assign(ThinDisk *d, ThinGuest *g)
                 return;
         d->guest = g;
         d->fill = (ThinFill) { .size = d->fill.size, .limit = d->fill.limit };
-        d->is_measured = d->is_written = d->is_drive = false;
+        d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = false;
         d->alert[0] = '\0';
         if (g)
                 thin_look_at(g, now_usec());
@@ -151,6 +153,7 @@ static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
                 row = json_ensure(question, device, json_object_new_object);
                 /* A threshold that is passed already would fire at each write. */
                 if (json_add_uint(row, "threshold", sends_events && threshold > d->fill.end ? threshold : 0) < 0 ||
+                    json_add_bool01(row, "policy", !d->is_policy_known) < 0 ||
                     json_add_uint(row, "written", d->fill.written) < 0 ||
                     json_add_uint(row, "writes", d->fill.n_writes) < 0)
                         return NULL;
@@ -181,6 +184,8 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         f->is_exact |= d->is_measured && end > f->end;
         f->end = MAX(f->end, end);
         d->is_written = d->is_drive = true;
+        d->is_policy_known |= json_get(row, "never-pauses") != NULL;
+        d->never_pauses = json_get_bool(row, "never-pauses", d->never_pauses);
 }
 
 /* The images have grown on the source since they were measured here. */
@@ -190,6 +195,7 @@ static void note_arrival(ThinWatch *w, ThinGuest *g, bool is_arriving)
                 if (d->guest == g && g->is_arriving && !is_arriving)
                         d->is_measured = false;
         g->is_arriving = is_arriving;
+        g->is_admitted |= is_arriving;
 }
 
 /* Only if all its thin disks have room for what it has tried to write. */
@@ -210,6 +216,21 @@ static void resume(Job *j, const ThinGuest *g)
                 log_debug("guest %s stays paused: %s", g->process.id, err.text);
         else
                 (void) fault_point("thin.resumed");
+}
+
+/* Plain QEMU asks nobody before it starts, so a pause is the only refusal. Whoever continues it accepts the risk. */
+static void refuse_if_unsafe(Job *j, ThinGuest *g)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        bool is_unsafe = false;
+
+        VEC_EACH (d, &job_get_core(j)->thin->disks)
+                is_unsafe |= d->guest == g && thin_disk_is_unsafe(d);
+        if (!is_unsafe || job_qmp(j, NULL, &g->process, "stop", NULL, NULL, &err) < 0)
+                return;
+        g->is_admitted = true;
+        log_warning("guest %s is paused, because it would see the write errors of a thin disk: see `pvesm doctor`",
+                    g->process.id);
 }
 
 static void ask(Job *j, QmpHold *lane, ThinGuest *g)
@@ -241,6 +262,8 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
                 note_arrival(c->thin, g, str_eq(state, "inmigrate"));
         if (str_eq(state, "io-error"))
                 resume(j, g);
+        if (str_eq(state, "running") && !g->is_admitted && thin_guest_get_agent(g) == AGENT_QEMU)
+                refuse_if_unsafe(j, g);
         /* A write that failed just before the growth may pause it yet, and a guest may arrive paused. */
         if (has_grown || str_eq(state, "io-error") || str_eq(state, "inmigrate") ||
             (r < 0 && g->answer_usec == 0 && r != -ENOTSOCK))

@@ -14,7 +14,14 @@ static void check_disk(Problems *list, const ThinDisk *d)
         const char *guest = d->guest->process.id;
         Problem p = { .storage = d->storage->id, .alarm = { .name = ALARM, .detail = d->volname } };
 
-        if (d->wanted_usec > 0 && (d->failure || now_usec() - d->wanted_usec > OVERDUE_USEC)) {
+        if (thin_disk_is_unsafe(d)) {
+                p.code = "THIN_DISK_UNSAFE";
+                p.severity = SEVERITY_ERROR;
+                p.remedy = "start the guest without werror or error_policy, or move the disk to a raw volume";
+                problem_add(list, &p,
+                            "guest %s can't wait for thin disk %s:%s, so its writes fail if that grows too late", guest,
+                            p.storage, d->volname);
+        } else if (d->wanted_usec > 0 && (d->failure || now_usec() - d->wanted_usec > OVERDUE_USEC)) {
                 p.code = "THIN_DISK_STUCK";
                 p.severity = SEVERITY_ERROR;
                 p.remedy = "remove that cause; the disk then grows, and its guest continues by itself";

@@ -70,11 +70,12 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
 
 static int count_all(Core *c, uint64_t now, struct storaged_error *err)
 {
+        char line[512], buffer[4096];
         AUTO(fclosep) FILE *f = fopen(DISKSTATS, "re");
-        char line[512];
 
         if (!f)
                 return error_set(err, -errno, "can't read " DISKSTATS ": %s", strerror(errno));
+        (void) setvbuf(f, buffer, _IOFBF, sizeof(buffer)); /* the default would take four times the system calls */
         while (fgets(line, sizeof(line), f)) {
                 char *at = line;
                 unsigned major = (unsigned) strtoul(at, &at, 10), minor = (unsigned) strtoul(at, &at, 10);

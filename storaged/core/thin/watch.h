@@ -37,8 +37,9 @@ typedef struct ThinGuest {
         uint64_t answer_usec; /* when it last answered */
         bool has_disks, is_being_asked, is_heard;
         bool is_arriving;
-        bool has_grown; /* one of its disks, since it was asked */
-        char *failure;  /* why it did not answer; or NULL */
+        bool is_admitted; /* it was running before we could have refused it, or we have refused it once */
+        bool has_grown;   /* one of its disks, since it was asked */
+        char *failure;    /* why it did not answer; or NULL */
 } ThinGuest;
 
 typedef struct ThinDisk {
@@ -52,10 +53,11 @@ typedef struct ThinDisk {
         uint64_t wanted_usec;                  /* since when it has had to grow; or 0 */
         uint64_t retry_usec;
         bool is_counted, is_measured, is_listed;
-        bool is_written; /* by its guest, or it may be at any time */
-        bool is_drive;   /* its guest has reported it as one, unlike the target of a mirror */
-        bool is_behind;  /* the device is suspended, or shorter than its volume */
-        char *failure;   /* why it could not grow; or NULL */
+        bool is_written;                    /* by its guest, or it may be at any time */
+        bool is_drive;                      /* its guest has reported it as one, unlike the target of a mirror */
+        bool is_policy_known, never_pauses; /* see Need */
+        bool is_behind;                     /* the device is suspended, or shorter than its volume */
+        char *failure;                      /* why it could not grow; or NULL */
 } ThinDisk;
 
 /* A job with a process of its own. */
@@ -75,6 +77,11 @@ typedef struct ThinWatch {
 
 /* --- watch.c */
 ThinDisk *thin_find_disk(const ThinWatch *w, uint64_t device);
+/* Its guest would see errors if it grew too late. */
+static inline bool thin_disk_is_unsafe(const ThinDisk *d)
+{
+        return d->never_pauses && d->fill.size < d->fill.limit;
+}
 /* Replaces a `failure`; `err` NULL clears it. True: it is a new one. */
 bool thin_note_failure(char **failure, const struct storaged_error *err);
 /* Something has changed: start whatever is due. */

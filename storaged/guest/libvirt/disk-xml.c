@@ -169,3 +169,10 @@ int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *targ
                 return set_rbd(connection, source, target, err);
         return xml_set(source, is_device ? "dev" : "file", path) ? 0 : -ENOMEM;
 }
+
+bool disk_xml_never_pauses(const xmlNode *disk)
+{
+        const char *policy = xml_get(xml_child(disk, "driver"), "error_policy");
+
+        return !xml_child(disk, "readonly") && (str_eq(policy, "report") || str_eq(policy, "ignore"));
+}

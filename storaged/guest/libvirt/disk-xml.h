@@ -29,3 +29,5 @@ int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *pl
 int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret);
 /* Points the disk to `target`: {"to": volume id, "path", "format", "slice"?: use only this many bytes}. */
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);
+/* Whether its write errors reach the guest, or are ignored. */
+bool disk_xml_never_pauses(const xmlNode *disk);

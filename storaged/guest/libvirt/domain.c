@@ -73,7 +73,7 @@ static bool can_unmap(virDomain *domain, const xmlNode *driver)
 static int describe_disk(virDomain *domain, const xmlNode *node, bool is_live, json_object *places, json_object *disk)
 {
         const xmlNode *mirror = xml_child(node, "mirror"), *driver = xml_child(node, "driver");
-        const char *seen = xml_get(get_slice(node), "size"), *policy = xml_get(driver, "error_policy");
+        const char *seen = xml_get(get_slice(node), "size");
         json_object *copy = mirror ? json_ensure(disk, "mirror", json_object_new_object) : NULL;
 
         if (json_add_string(disk, "key", xml_get(xml_child(node, "target"), "dev") ?: "") < 0 ||
@@ -81,8 +81,7 @@ static int describe_disk(virDomain *domain, const xmlNode *node, bool is_live, j
             json_add_bool01(disk, "unmaps", is_live && can_unmap(domain, driver)) < 0 ||
             json_add_bool01(disk, "detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")) < 0 ||
             (!is_live && xml_child(node, "backingStore") && json_add_bool01(disk, "fixed-chain", true) < 0) ||
-            ((str_eq(policy, "report") || str_eq(policy, "ignore")) &&
-             json_add_bool01(disk, "never-pauses", true) < 0) ||
+            (disk_xml_never_pauses(node) && json_add_bool01(disk, "never-pauses", true) < 0) ||
             (seen && json_add_uint(disk, "size", strtoull(seen, NULL, 10)) < 0) ||
             json_add_bool01(disk, "readonly", xml_child(node, "readonly")) < 0 ||
             json_add_bool01(disk, "shareable", xml_child(node, "shareable")) < 0 ||

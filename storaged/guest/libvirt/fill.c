@@ -24,6 +24,19 @@ static bool is_free(virDomain *domain)
         return virDomainGetJobInfo(domain, &job) == 0 && job.type == VIR_DOMAIN_JOB_NONE;
 }
 
+static int add_policy(virDomain *domain, const char *slot, json_object *row)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+
+        if (domain_read_xml(domain, 0, &doc, &ignored) < 0)
+                return 0; /* we are asked again */
+        DISK_EACH (disk, doc)
+                if (str_eq(xml_get(xml_child(disk, "target"), "dev"), slot))
+                        return json_add_bool01(row, "never-pauses", disk_xml_never_pauses(disk));
+        return 0;
+}
+
 static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object *disks, json_object *rows)
 {
         const virTypedParameter *name = get_field(stats, i, "name"), *path = get_field(stats, i, "path");
@@ -40,6 +53,8 @@ static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object 
         if (threshold > 0 && is_free(stats->dom) &&
             virDomainSetBlockThreshold(stats->dom, name->value.s, threshold, 0) == 0 &&
             json_add_string(row, "alert", name->value.s) < 0)
+                return -ENOMEM;
+        if (json_get_bool(json_get(disks, device), "policy", false) && add_policy(stats->dom, name->value.s, row) < 0)
                 return -ENOMEM;
         return json_add_uint(row, "end", end->value.ul);
 }

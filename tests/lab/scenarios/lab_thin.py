@@ -72,6 +72,25 @@ class Growth(ThinCase):
         full.finish()
         self.assertEqual(paused.state(), "paused")
 
+    def test_a_guest_that_would_see_errors_is_refused(self):
+        guest = self.filler(112, 20, options=",werror=report")
+        guest.start(1)
+        guest.wait_state("paused")
+        guest.qmp("cont")
+        self.restart(1)
+        self.wait_for_problem(1, "THIN_DISK_UNSAFE", guest.volume)
+        guest.finish()
+
+        libvirt.up(self.lab)
+        self.refused(1, "virsh create " + guest.domain("error_policy='report'"), "remove that attribute")
+        self.run_on(1, "virsh create --paused " + guest.domain("error_policy='stop'"))
+        plugged = self.filler(113, 1)
+        self.addCleanup(self.run_on, 1, f"virsh destroy {guest.name}")
+        (guest.share / "disk.xml").write_text(f"<disk type='block'><driver type='qcow2' cache='none' error_policy='ignore'/>"
+                                              f"<source dev='{plugged.disk}'/><target dev='sda' bus='scsi'/></disk>")
+        self.run_on(1, f"virsh attach-device {guest.name} /share/disk.xml")
+        self.wait_for_problem(1, "THIN_DISK_UNSAFE", plugged.volume)
+
     def test_a_kill_at_each_step(self):
         self.kill_at_each_step(107)
 

@@ -284,7 +284,18 @@ class Proxmox(RoomCase):
         self.tell("after", self.sh("grep 'was paused for' /run/storaged.log"))
 
     def test_empty_disks_borrow_nothing(self):
-        self.job(512, ("vmconfig_update_disk", self.thin), ("run_job", f"test $(blockdev --getsize64 {self.device}) = {32 * MIB}"))
+        self.job(512, ("vmconfig_update_disk", {}, 1, self.vmid, "scsi1", self.thin),
+                 ("run_job", f"test $(blockdev --getsize64 {self.device}) = {32 * MIB}"))
+
+    def test_a_guest_that_would_see_errors_does_not_start(self):
+        self.sh(f"pvesm alloc ibm {self.vmid} '' 1G")
+        start, plug, stops, move = self.pve(("vm_start_nolock", self.vmid, {"scsi0": f"{self.thin},size=1G,werror=report"}),
+                                            ("vmconfig_update_disk", {}, 1, self.vmid, "scsi1", f"{self.thin},werror=ignore"),
+                                            ("vm_start_nolock", self.vmid, {"scsi0": f"{self.thin},rerror=report,werror=stop"}),
+                                            ("activate_volumes", [self.thin]))
+        self.assertIn("has werror=report", start.error)
+        self.assertIn("has werror=ignore", plug.error)
+        self.assertEqual((stops.error, move.error), ("", ""))
 
     def test_cloud_init_and_fleecing_images_can_be_filled(self):
         for kind, mib in (("cloudinit", 4), ("fleece-0", 64)):

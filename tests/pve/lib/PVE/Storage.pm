@@ -89,10 +89,15 @@ sub volume_has_feature {
     return $class->volume_has_feature($section, $feature, $id, $volname);
 }
 
-# These two stand for qemu-server: a hot plug, and the program that fills a new disk.
+# These stand for qemu-server: a hot plug, a start, and the program that fills a new disk.
 sub vmconfig_update_disk {
-    my ($config, $volid) = @_;
-    return activate_volumes($config, [$volid]);
+    my ($config, undef, undef, undef, undef, $drive) = @_;
+    return activate_volumes($config, [ $drive =~ s/,.*//r ]);
+}
+
+sub vm_start_nolock {
+    my ($config, undef, $conf) = @_;
+    return activate_volumes($config, [ map { s/,.*//r } values %$conf ]);
 }
 
 sub run_job {
