@@ -184,8 +184,8 @@ static int op_show(Stack *s)
         json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
         int r = paths ? read_disk(s) : -ENOMEM;
 
-        LAYER_EACH(layer, s->top)
-        r = r ?: json_push(paths, json_object_new_string(get_path(s, layer)));
+        LAYER_EACH (layer, s->top)
+                r = r ?: json_push(paths, json_object_new_string(get_path(s, layer)));
         return r;
 }
 
@@ -255,9 +255,9 @@ static int op_push(Stack *s)
 /* "" if there is none, which QEMU refuses. */
 static const char *find_layer(const Stack *s, const char *key)
 {
-        LAYER_EACH(layer, s->top)
-        if (str_eq(get_path(s, layer), json_get_string(s->args, key)))
-                return get_name(layer);
+        LAYER_EACH (layer, s->top)
+                if (str_eq(get_path(s, layer), json_get_string(s->args, key)))
+                        return get_name(layer);
         return "";
 }
 

@@ -41,8 +41,7 @@ Change *change_free(Change *c)
 {
         if (!c)
                 return NULL;
-        CHANGE_EACH_DISK(d, c)
-        {
+        CHANGE_EACH_DISK (d, c) {
                 layers_deinit(&d->layers);
                 (void) volume_use_end(d->hold);
         }
@@ -104,8 +103,8 @@ int change_hold(Core *core, Change *c, struct storaged_error *err)
 {
         int r = 0;
 
-        CHANGE_EACH_DISK(d, c)
-        r = r ?: volume_use_begin_hold(core, d->storage, d->volname, &d->hold, err);
+        CHANGE_EACH_DISK (d, c)
+                r = r ?: volume_use_begin_hold(core, d->storage, d->volname, &d->hold, err);
         return r;
 }
 

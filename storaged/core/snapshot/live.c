@@ -32,8 +32,8 @@ static int begin(Job *j, Change *c, struct storaged_error *err)
         AUTO(cluster_lock_releasep) ClusterLock *turn = NULL;
         int r = change_check_first(j, c, err) ?: change_hold(job_get_core(j), c, err);
 
-        CHANGE_EACH_DISK(d, c)
-        r = r ?: check_disk(j, c, d, err);
+        CHANGE_EACH_DISK (d, c)
+                r = r ?: check_disk(j, c, d, err);
         if (r >= 0)
                 r = job_lock(j, "snapshot-journals", true, TURN_WAIT_USEC, &turn, err);
         return r ?: change_check_first(j, c, err) ?: change_save(j, c, err);
@@ -69,8 +69,8 @@ static int add_snapshot(Job *j, Change *c, struct storaged_error *err)
         AUTO_JSON *args = json_object_new_object();
         int r = 0;
 
-        CHANGE_EACH_DISK(d, c)
-        r = r ?: add_overlay(j, c, d, json_ensure(args, "disks", json_object_new_array), err);
+        CHANGE_EACH_DISK (d, c)
+                r = r ?: add_overlay(j, c, d, json_ensure(args, "disks", json_object_new_array), err);
         r = r ?: change_ask(j, c, c->disks.items, "push", TAKE(args), NULL, err);
         r = r ?: change_fault("snap.switched", err);
         if (r >= 0)
@@ -86,9 +86,9 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err)
 
         if (r < 0)
                 return r;
-        CHANGE_EACH_DISK(d, c)
-        if (r >= 0 && layers_match(&d->layers) != LAYERS_PINNED)
-                r = pin_disk(j, c, d, err);
+        CHANGE_EACH_DISK (d, c)
+                if (r >= 0 && layers_match(&d->layers) != LAYERS_PINNED)
+                        r = pin_disk(j, c, d, err);
         if (r >= 0)
                 r = c->action == SNAPSHOT_ADD ? add_snapshot(j, c, err) : merge_run(j, c, limit, err);
         if (r >= 0 && c->action == SNAPSHOT_ADD && change_forget(j, c, &why) >= 0)

@@ -55,17 +55,17 @@ void settle_space(Job *j, Change *c, const char *image)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        CHANGE_EACH_DISK(d, c)
-        if (change_step(j, c, d, "purge", image, &why) < 0)
-                job_log(j, "WARN: volume '%s:%s' keeps unused space for now: %s", d->storage, d->volname, why.text);
+        CHANGE_EACH_DISK (d, c)
+                if (change_step(j, c, d, "purge", image, &why) < 0)
+                        job_log(j, "WARN: volume '%s:%s' keeps unused space for now: %s", d->storage, d->volname,
+                                why.text);
 }
 
 int settle_change(Job *j, Change *c, struct storaged_error *err)
 {
         int r = 0;
 
-        CHANGE_EACH_DISK(d, c)
-        {
+        CHANGE_EACH_DISK (d, c) {
                 if (r >= 0 && !guest_process_has_ended(c->process, 0))
                         r = settle_disk(j, c, d, c->lock, err);
                 c->lock = cluster_lock_release(c->lock);

@@ -135,8 +135,8 @@ static int op_show(Stack *s)
         json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
         int r = paths ? read_disk(s) : -ENOMEM;
 
-        LAYER_EACH(layer, s->top)
-        r = r ?: json_push(paths, json_object_new_string(place_skip_detour(get_path(layer))));
+        LAYER_EACH (layer, s->top)
+                r = r ?: json_push(paths, json_object_new_string(place_skip_detour(get_path(layer))));
         return r;
 }
 
@@ -303,8 +303,7 @@ static int copy_onto_links(Stack *s)
         if (!describe_overlay(disk, s->parking[1], false) ||
             !xmlAddChild(disk, xmlDocCopyNode(xml_child(s->top, "backingStore"), doc, 1)))
                 return -ENOMEM;
-        LAYER_EACH(layer, disk)
-        {
+        LAYER_EACH (layer, disk) {
                 const char *link = json_get_string(json_get(s->args, "links"), place_skip_detour(get_path(layer)));
 
                 (void) xmlUnsetProp(layer, BAD_CAST "index");
