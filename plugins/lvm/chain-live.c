@@ -64,7 +64,7 @@ static int promote(Lvm *l, STORAGED_VOL, const char *lv, struct storaged_error *
         int r = match_tag(&time, vg_find(&l->state, lv), NULL) ? change_tag(l, "deltag", &time, err) : 0;
 
         if (r == 0 && lvm_qcow2_size(l, lv, &bytes, NULL) == 0)
-                lvm_note_size(l, lv, bytes);
+                r = lvm_note_size(l, lv, bytes, err);
         if (r == 0 && layer_is_thin(l, lv))
                 r = layer_change(l, lv, err, "--deltag " DELETING_TAG " --deltag " LOOSE_TAG);
         return r < 0 ? r : layer_rename(l, lv, vol->name, err);

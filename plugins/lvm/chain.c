@@ -286,7 +286,7 @@ static int rollback_now(Lvm *l, STORAGED_VOL, const Link *to, struct storaged_er
         if (r == 0 && layer_is_thin(l, vol->name))
                 r = layer_allow_size(l, vol->name, to->bytes, err);
         else if (r == 0) /* it is large enough, and must not need space: its guest could not start in a full group */
-                lvm_note_size(l, vol->name, to->bytes);
+                r = lvm_note_size(l, vol->name, to->bytes, err);
         if (r == 0)
                 layer_trim(l, vol->name, l->thin_step - MIN(l->thin_step / 2, l->state.extent)); /* a step in all */
         r = r ?: layer_change(l, vol->name, err, "--deltag " ROLLBACK_TAG " --deltag " ROLLBACK_TO_TAG "%s", to->lv);

@@ -108,18 +108,21 @@ int lvm_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volna
 
 /* --- resize and rename */
 
-/* Needs only one commit. If it fails, listings show the LV's size instead, so errors are ignored. */
-void lvm_note_size(Lvm *l, const char *name, uint64_t bytes)
+/* Needs only one commit. A thin disk stops growing at this size. For any other, only listings would be wrong. */
+int lvm_note_size(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
 {
         const VgLv *lv = vg_find(&l->state, name);
         const char *tag = lv ? strstr(lv->tags, LVM_SIZE_TAG) : NULL;
+        bool is_thin = lv && thin_is(lv);
+        int r;
 
         if (!tag || strtoull(tag + strlen(LVM_SIZE_TAG), NULL, 10) == bytes)
-                return;
-        (void) lvm_cmd(&l->cmd, "record the size of a volume", NULL,
-                       "lvchange -y --deltag %.*s --addtag " LVM_SIZE_TAG "%llu %s/%s", (int) strcspn(tag, ","), tag,
-                       (unsigned long long) bytes, l->vg, name);
+                return 0;
+        r = lvm_cmd(&l->cmd, "record the size of a volume", is_thin ? err : NULL,
+                    "lvchange -y --deltag %.*s --addtag " LVM_SIZE_TAG "%llu %s/%s", (int) strcspn(tag, ","), tag,
+                    (unsigned long long) bytes, l->vg, name);
         vg_forget(&l->state);
+        return is_thin ? r : 0;
 }
 
 /*
@@ -235,7 +238,7 @@ int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *
         if (r == 0 && all)
                 r = resize_qcow2(l, vol->name, all, bytes, err);
         if (r == 0 && is_qcow2) /* last, so that after an interruption the next call starts from the old size */
-                lvm_note_size(l, vol->name, bytes);
+                r = lvm_note_size(l, vol->name, bytes, err);
         return r;
 }
 
