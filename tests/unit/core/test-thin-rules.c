@@ -59,6 +59,25 @@ static void without_an_answer_all_writes_count_as_new(void **state)
         assert_int_equal(thin_get_wanted(&f, &pace), 3 * GIB);
 }
 
+static void a_hundred_slow_guests_rarely_need_the_groups_lock(void **state)
+{
+        const unsigned seconds = 600;
+        uint64_t locked_usec = 0;
+
+        (void) state;
+        for (unsigned guest = 0; guest < 100; guest++) {
+                ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB / 2 + guest * GIB / 100, .rate = MIB };
+
+                for (unsigned i = 0; i < seconds; i++, f.end += f.rate) {
+                        uint64_t wanted = thin_get_wanted(&f, &pace);
+
+                        locked_usec += wanted ? pace.delay_usec : 0;
+                        f.size = wanted ?: f.size;
+                }
+        }
+        assert_in_range(locked_usec, 1, seconds * USEC_PER_SEC / 20);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -66,6 +85,7 @@ int main(void)
                 cmocka_unit_test(a_terabyte_takes_few_segments),
                 cmocka_unit_test(small_writes_count_as_whole_clusters),
                 cmocka_unit_test(without_an_answer_all_writes_count_as_new),
+                cmocka_unit_test(a_hundred_slow_guests_rarely_need_the_groups_lock),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -356,6 +356,31 @@ static void vmdk_descriptor_with_padding(void **state)
         assert_true(info.has_extents);
 }
 
+static void reference_counts_tell_the_end_and_the_data(void **state)
+{
+        Bytes b = sane_qcow2();
+        uint64_t bytes = 0;
+
+        (void) state;
+        b.n = sizeof(b.data);
+        put32(&b, 20, 12); /* a block counts 2048 clusters of 4 KiB */
+        put32(&b, 36, 512);
+        put64(&b, 48, 0x1000);
+        for (size_t i = 0; i < 3; i++) /* the last block stays empty, as after a discard */
+                put64(&b, 0x1000 + 8 * i, 0x2000 + 0x1000 * i);
+        put32(&b, 0x2000, 0x00010001);
+        put32(&b, 0x3000 + 20, 0x00000100);
+        assert_int_equal(image_qcow2_end(read_bytes, &b, &bytes), 0);
+        assert_int_equal(bytes, (2048 + 12) * 4096);
+        assert_int_equal(image_qcow2_used(read_bytes, &b, 1 << 30, &bytes), 0);
+        assert_int_equal(bytes, 3 * 4096);
+
+        b.n = 0x4800;
+        assert_true(image_qcow2_end(read_bytes, &b, &bytes) < 0);
+        memset(b.data + 0x1000, 0, 24);
+        assert_int_equal(image_qcow2_end(read_bytes, &b, &bytes), -EBADMSG);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -365,6 +390,7 @@ int main(void)
                 cmocka_unit_test(data_file_is_seen_in_flag_and_extension),
                 cmocka_unit_test(backing_format_is_seen_wherever_it_is),
                 cmocka_unit_test(snapshot_table_is_read),
+                cmocka_unit_test(reference_counts_tell_the_end_and_the_data),
                 cmocka_unit_test(vmdk_descriptors),
                 cmocka_unit_test(vmdk_descriptor_with_padding),
                 cmocka_unit_test(vmdk_sparse_header),
