@@ -94,14 +94,16 @@ static const char *get_path(const Stack *s, json_object *layer)
         return json_get_string(get_file(s, layer), "file") ?: "";
 }
 
-/* QEMU 7.2 crashes if it is asked for its nodes while a stream job is concluded. */
+/* QEMU 7.2 crashes if it is asked for its nodes while a stream job is concluded. QEMU 10 does not. */
 static int read_graph(Stack *s)
 {
-        AUTO_JSON *jobs = NULL;
+        AUTO_JSON *jobs = NULL, *version = NULL;
         int r = qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err);
 
         stack_deinit(s);
         if (r >= 0 && json_find_row(jobs, "type", "stream"))
+                r = qmp_call(s->qmp, "query-version", NULL, &version, s->err);
+        if (version && json_get_uint(json_get(version, "qemu"), "major", 0) < 10)
                 return error_set(s->err, -EBUSY, "QEMU has a stream job: wait for it, and dismiss it");
         if (r >= 0)
                 r = qmp_call(s->qmp, "query-blockstats", NULL, &s->devices, s->err);
@@ -127,15 +129,16 @@ int stack_mend_names(Qmp *q, json_object *blocks, struct storaged_error *err)
         int r = 0;
 
         JSON_EACH (block, blocks) {
-                json_object *medium = json_get(block, "inserted");
+                json_object *medium = json_get(block, "inserted"), *node;
                 const char *file = json_get_string(medium, "file") ?: "";
 
                 if (r < 0 || !str_skip(file, "json:") || str_ends_with(file, "}"))
                         continue;
                 r = s.nodes ? 0 : read_graph(&s);
-                if (r >= 0)
-                        r = json_add_text(medium, "file",
-                                          get_path(&s, json_find_row(s.devices, "node-name", get_name(medium))));
+                node = json_find_row(s.devices, "node-name", get_name(medium));
+                while (json_get(node, "parent")) /* through filters and the format */
+                        node = json_get(node, "parent");
+                r = r ?: json_add_text(medium, "file", json_get_string(get_node(&s, node), "file"));
         }
         return r;
 }

@@ -3,7 +3,7 @@
 /* QEMU's command line, and the file names that it reports. Pure; fuzzed. */
 #include "wire/json.h"
 
-#define QEMU_JSON_DEPTH_MAX 256
+#define QEMU_JSON_DEPTH_MAX 288               /* a chain of 256 snapshots, with its filters */
 #define QEMU_EVENTS_CHARDEV "storaged-events" /* the id of a monitor to which storaged may stay connected */
 
 /*

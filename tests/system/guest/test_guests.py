@@ -6,7 +6,7 @@ import os
 import socket
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, needs_program
+from harness import DaemonTest, main, needs_program, run
 from qemuguest import QemuGuest, counts, write_conf
 
 
@@ -55,6 +55,18 @@ class Inventory(DaemonTest):
                   file={"driver": "qcow2", "file": {"driver": "file", "filename": self.d.path(second)}})
         guest.qmp("device_add", driver="virtio-blk", drive="n", id="late")
         self.assertEqual(self.disks("web"), {"drive-virtio0": self.volid, "late": second})
+
+    def test_a_chain_whose_name_qemu_cuts_off_is_resolved_below_a_filter(self):
+        top = self.d.alloc("st", 100, format="qcow2")
+        guest = QemuGuest(self, self.d, "web", [self.path], more=["-S", "-object", "throttle-group,id=group"])
+        node, layer = None, self.tmp + "/layer.qcow2"
+        run("qemu-img", "create", "-f", "qcow2", layer, "1M")
+        for path in [layer] * 60 + [self.d.path(top)]:
+            node = {"driver": "qcow2", "backing": node, "file": {"driver": "file", "filename": path}}
+        guest.qmp("blockdev-add", node_name="n", driver="throttle", throttle_group="group", file=node)
+        guest.qmp("device_add", driver="virtio-blk", drive="n", id="deep")
+        self.assertTrue(guest.qmp("query-block")[-1]["inserted"]["file"].endswith("..."))
+        self.assertEqual(self.disks("web"), {"drive-virtio0": self.volid, "deep": top})
 
     def test_a_guest_without_a_monitor_still_shows_its_volumes(self):
         QemuGuest(self, self.d, "mute", [self.path], more=["-S"], monitor=False)
