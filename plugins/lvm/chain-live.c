@@ -301,7 +301,7 @@ static int trim_snapshot(Lvm *l, const char *lv, struct storaged_error *err)
 
 static bool keeps_chain(uint32_t step)
 {
-        return step == STORAGED_CHAIN_SETTLE || step == STORAGED_CHAIN_EXTEND || step == STORAGED_CHAIN_PURGE;
+        return step == STORAGED_CHAIN_SETTLE || step == STORAGED_CHAIN_PURGE;
 }
 
 /* Those steps, after chain_settle(). An overlay whose creation was interrupted is not active yet. */
@@ -318,9 +318,7 @@ static int tend(Lvm *l, STORAGED_VOL, const struct storaged_chain_spec *spec, st
                 return r;
         }
         r = lvm_snapshot_name(vol, spec->image, lv, err);
-        return r
-                       ?: spec->step == STORAGED_CHAIN_EXTEND ? thin_need(l, lv, spec->bytes, err)
-                                                              : trim_snapshot(l, lv, err);
+        return r ?: trim_snapshot(l, lv, err);
 }
 
 static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_chain_spec *spec,

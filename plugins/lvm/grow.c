@@ -12,7 +12,7 @@
 #include <sys/sysmacros.h>
 
 #include "common-lvm/disk.h"
-#include "lvm/thin.h"
+#include "lvm/layer.h"
 #include "wire/json-rows.h"
 
 #define PLENTY 8 /* times the extension: with that much free in the last report, no new one is needed */
@@ -197,6 +197,28 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
                       err);
 }
 
+static int find_commit_target(void *name, const VgLv *lv, const char *snap)
+{
+        char rest[LVM_NAME_MAX];
+
+        (void) snap;
+        if (layer_get_tag(lv, DELETING_TAG, rest) && layer_get_tag(lv, LOOSE_TAG, rest))
+                (void) snprintf(name, LVM_NAME_MAX, "%s", lv->name);
+        return 0;
+}
+
+/* While QEMU commits the top into a snapshot, the guest's new data goes there, too. Without room, only the job fails.
+ */
+static void extend_commit_target(Lvm *l, STORAGED_VOL, uint64_t more)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char name[LVM_NAME_MAX] = "";
+
+        (void) lvm_each_snapshot(l, vol, find_commit_target, name);
+        if (name[0] && vg_reload(&l->state, &l->cmd, l->vg, &ignored) == 0 && layer_has_tag(l, name, DELETING_TAG))
+                (void) thin_need(l, name, vg_find(&l->state, name)->bytes + more, &ignored);
+}
+
 int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
@@ -209,6 +231,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .is_unlocked = storaged_config_get_bool(args, "unlocked") };
         int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err)
                         ?: dm_lookup(l->vg, g.name, &g.device, err);
+        const uint64_t before = g.device.bytes;
 
         if (r < 0)
                 return r;
@@ -220,5 +243,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                 r = extend_by_report(&g, err);
         if (r == 0)
                 r = dm_lookup(l->vg, g.name, &g.device, err);
+        if (r == 0 && g.device.bytes > before)
+                extend_commit_target(l, &vol, g.device.bytes - before);
         return r < 0 ? r : answer_with("size", g.device.bytes, ret, err);
 }

@@ -9,10 +9,7 @@
 #include "core/snapshot/change.h"
 
 #include <sys/param.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 
-#include "base/fs.h"
 #include "core/storage/call-lock.h"
 
 #define POLL_MIN_USEC (20 * USEC_PER_MSEC)
@@ -26,45 +23,13 @@ typedef struct Commit {
         const Layer *base, *child;
         Limit *limit;
         bool is_of_top;
-        uint64_t child_bytes; /* the size of the child's device that the base has room for */
         uint64_t speed, first_pass;
         struct storaged_error *err;
 } Commit;
 
-/* It asks only the kernel, so it does not block. 0: unknown. */
-static uint64_t read_device_size(const Layer *layer)
-{
-        AUTO(freep) char *text = NULL;
-        struct stat st;
-        char path[64];
-
-        if (stat(layer->link, &st) < 0)
-                return 0;
-        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/size", major(st.st_rdev), minor(st.st_rdev));
-        return fs_read_file(path, 32, &text, NULL) < 0 ? 0 : strtoull(text, NULL, 10) * 512;
-}
-
 static json_object *with_number(json_object *o, const char *key, uint64_t value)
 {
         return json_with(o, key, json_object_new_uint64(value));
-}
-
-static int extend_base(const Commit *m, uint64_t bytes)
-{
-        return change_call(m->job, m->change, m->disk, VOLUME_STEP_CHAIN,
-                           with_number(TEXTS("step", "extend", "snapshot", m->base->name), "size", bytes), NULL,
-                           m->err);
-}
-
-/* The top grows ahead of the guest's writes, and the base follows it. */
-static int keep_room(Commit *m)
-{
-        uint64_t before = m->child_bytes, now = read_device_size(m->child);
-
-        if (now <= before)
-                return 0;
-        m->child_bytes = now;
-        return extend_base(m, read_device_size(m->base) + now - before);
 }
 
 /* What is left after the first pass are the guest's own writes: with a limit, the merge might never catch up. */
@@ -107,8 +72,7 @@ static int follow(Commit *m, json_object **job)
                 int r;
 
                 json_object_put(TAKE(*job));
-                r = keep_room(m)
-                            ?: change_ask(m->job, m->change, m->disk, "job", json_object_new_object(), job, m->err);
+                r = change_ask(m->job, m->change, m->disk, "job", json_object_new_object(), job, m->err);
                 if (r < 0 || !str_eq(json_get_string(*job, "state"), "running"))
                         return r;
                 done = json_get_uint(*job, "done", 0);
@@ -161,7 +125,6 @@ int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err)
                 return error_set_param(err, -EINVAL, "snapname", "'%s' is the volume itself, not a snapshot", c->name);
         if (m.base) {
                 m.child = m.base - 1;
-                m.child_bytes = read_device_size(m.child);
                 m.is_of_top = m.child == d->layers.stored.items;
         }
         r = change_call(j, c, d, VOLUME_PREPARE_MERGE,

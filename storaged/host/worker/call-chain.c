@@ -48,9 +48,7 @@ int call_list_chain(Call *c)
 
 static int get_step(Call *c, uint32_t *ret)
 {
-        static const char *const words[] = {
-                "add", "drop", "rename", "resize", "settle", "extend", "replace", "purge"
-        };
+        static const char *const words[] = { "add", "drop", "rename", "resize", "settle", "replace", "purge" };
         const char *step = json_get_string(c->args, "step");
 
         for (uint32_t i = 0; step && i < sizeof(words) / sizeof(words[0]); i++)
@@ -87,7 +85,7 @@ int call_step_chain(Call *c)
                 r = get_step(c, &spec.step);
         if (r >= 0)
                 r = args_snapshot(c->args, true, &spec.image, c->err);
-        if (r >= 0 && (spec.step == STORAGED_CHAIN_RESIZE || spec.step == STORAGED_CHAIN_EXTEND))
+        if (r >= 0 && spec.step == STORAGED_CHAIN_RESIZE)
                 r = args_size(c->args, false, 1024, &spec.bytes, c->err);
         if (r >= 0)
                 r = check_names(c, &spec);

@@ -227,7 +227,6 @@ enum storaged_chain_step {
         STORAGED_CHAIN_RESIZE,  /* make room for QEMU to grow the image to `bytes` */
         /* The following are only for types with the action "link-layers". */
         STORAGED_CHAIN_SETTLE,  /* finish a step that was interrupted */
-        STORAGED_CHAIN_EXTEND,  /* let the snapshot `image` take `bytes` of the storage */
         STORAGED_CHAIN_REPLACE, /* QEMU has committed `target` into `image`, which takes its name */
         STORAGED_CHAIN_PURGE,   /* remove what was replaced, and the room that `image` no longer needs */
 };

@@ -7,10 +7,13 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
 from labthin import MIB, PATIENCE, Filler, ThinCase
-from labkit import libvirt
+from labkit import libvirt, node
 
 NO_POLLING = "thin.poll=error:1"
 NO_GROWTH = "thin.wanted=error:5"
+PREPARE_MERGE = """import socket; s = socket.socket(socket.AF_UNIX); s.connect("/run/storaged/api.sock")
+s.sendall(b"POST /api2/json/nodes/n1/storage/ibm/prepare-merge?volume={}&snapname=first&sync=1 HTTP/1.0\\r\\n\\r\\n")
+answer = s.recv(4096); assert b" 200 " in answer, answer"""  # as the plugin for Proxmox VE does; pvesm has no such command
 
 
 class Growth(ThinCase):
@@ -90,6 +93,19 @@ class Growth(ThinCase):
                                               f"<source dev='{plugged.disk}'/><target dev='sda' bus='scsi'/></disk>")
         self.run_on(1, f"virsh attach-device {guest.name} /share/disk.xml")
         self.wait_for_problem(1, "THIN_DISK_UNSAFE", plugged.volume)
+
+    def test_the_target_of_a_merge_grows_with_the_guests_layer(self):
+        guest = self.filler(114, 100, burst=8)
+        self.run_on(1, f"pvesm snapshot add {guest.volume} first; pvesm activate {guest.volume}")
+        guest.start(1, "-S")
+        self.run_on(1, f"python3 -c {node.quote(PREPARE_MERGE.format(guest.volume))}")
+        guest.qmp("block-commit", device="virtio0")
+        guest.qmp("cont")
+        guest.wait_done()
+        wait_until(lambda: all(job["offset"] == job["len"] for job in guest.qmp("query-block-jobs")), "the merge catches up", PATIENCE, 1)
+        self.assertEqual([job["status"] for job in guest.qmp("query-block-jobs")], ["ready"])
+        self.assertGreater(self.lv_sizes()["snap_vm-114-disk-0_first.qcow2"], 100 * MIB)
+        guest.finish()
 
     def test_a_kill_at_each_step(self):
         self.kill_at_each_step(107)
