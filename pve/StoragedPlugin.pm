@@ -240,6 +240,8 @@ sub list_images {
 sub volume_size_info {
     my ($builtin, $scfg, $storeid, $volname, @more) = @_;
 
+    return_room($storeid, $volname) if is_daemon() && is_end_of_copy(); # its process does not end
+
     # Proxmox VE also asks about files that it does not trust, and has its own checks for those.
     my $row = $scfg->{path} ? undef : query(list => route($storeid, 'content', $volname));
     return $builtin->volume_size_info($scfg, $storeid, $volname, @more) if !$row || !defined $row->{size};
@@ -266,8 +268,10 @@ sub is_hot_plug { return defined arguments_of('vmconfig_update_disk') }
 
 # The lines of the configuration that QEMU is about to get. Proxmox VE tells a plugin nothing about the guest.
 sub starting_drives {
-    my ($plug, $start) = map { scalar arguments_of($_) } qw(vmconfig_update_disk vm_start_nolock);
+    my ($volid) = @_;
+    my ($plug, $start, $copy) = map { scalar arguments_of($_) } qw(vmconfig_update_disk vm_start_nolock clone_disk);
 
+    return "$volid,werror=" . ($copy->[1]{drive}{werror} // '') if $copy && ref $copy->[1] && $allocator{$volid};
     return $plug->[5] // () if $plug;
     my $conf = $start && ref $start->[2] eq 'HASH' ? $start->[2] : {};
     return $conf->@{ grep { /\A(?:ide|sata|scsi|virtio)\d+\z/ } keys %$conf };
@@ -277,8 +281,9 @@ sub starting_drives {
 sub check_error_policy {
     my ($storeid, $volname) = @_;
     my $name = $volname =~ s{.*/}{}r;
+    my @drives = starting_drives("$storeid:$volname");
 
-    for my $drive (grep { m{(?:\A|,|file=|volume=)\Q$storeid\E:(?:[^,]*/)?\Q$name\E(?:,|\z)} } starting_drives()) {
+    for my $drive (grep { m{(?:\A|,|file=|volume=)\Q$storeid\E:(?:[^,]*/)?\Q$name\E(?:,|\z)} } @drives) {
         my ($option) = $drive =~ /(?:\A|,)(werror=(?:report|ignore))(?:,|\z)/ or next;
         my $row = query(list => route($storeid, 'content', $volname))
             // die "can't tell whether '$storeid:$volname' is a thin disk: storaged does not answer\n";
@@ -297,11 +302,18 @@ sub borrow_room {
     my $volid = "$storeid:$volname";
 
     return if (delete $allocator{$volid} // 0) != $$ || is_hot_plug();
+    return if is_daemon() && !arguments_of('clone_disk') && !arguments_of('do_import'); # an earlier request allocated it
     my $loan = data_of(change(change => POST => route($storeid, 'room'), volume => $volid));
 
     $borrower{$volid} = $$;
     warn "$loan->{warning}\n" if $loan->{warning};
     return;
+}
+
+# clone_disk() does not deactivate its target, but asks for its size at last.
+sub is_end_of_copy {
+    my @functions = grep { defined && $_ ne '(eval)' } map { (caller $_)[3] } 1 .. 12;
+    return "@functions " =~ /PVE::Storage::volume_size_info \S+::clone_disk /;
 }
 
 # Otherwise storaged takes it back when this process has ended.

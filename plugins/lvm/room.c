@@ -97,19 +97,31 @@ static int find_volume(Lvm *l, const struct storaged_config *args, struct storag
         return r ?: lvm_find(l, vol->name, ret, err);
 }
 
+/*
+ * The job's further disks and the guests need space, too. So a disk that does not fit well gets half of what it could
+ * have, and again half when it has used half of that.
+ */
+static uint64_t size_loan(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare)
+{
+        uint64_t room = size - MIN(size, end), share = (room + spare) / 2;
+
+        if (limit - size <= spare - spare / 8)
+                return limit;
+        return room < share / 2 ? size - room + share : size;
+}
+
 int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         const VgLv *lv = NULL;
-        uint64_t limit, spare, size;
-        int r = find_volume(l, args, &vol, &lv, err);
+        uint64_t limit, spare, size, end = 0;
+        int r = find_volume(l, args, &vol, &lv, err) ?: thin_end(l, vol.name, &end, err);
 
         if (r < 0)
                 return r;
         limit = thin_limit(l, lv);
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
-        /* The other half is for the job's further disks, and for guests. */
-        size = limit - lv->bytes <= spare ? limit : lv->bytes + spare / 2 / l->state.extent * l->state.extent;
+        size = lvm_round_up(l, size_loan(lv->bytes, end, limit, spare));
         r = lvm_before(l, "room.lend", err) ?: thin_need(l, vol.name, size, err);
         if (r < 0)
                 return r;

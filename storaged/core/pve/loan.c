@@ -25,6 +25,7 @@ typedef struct Loan {
         Job *job;
         const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
+        bool is_short;    /* it has less than the disk's full size */
         bool is_borrower; /* the request comes from the process that has activated the volume */
         ClusterLock *lock;
         VolumeRecords *records;
@@ -55,7 +56,7 @@ static int save(Loan *l, const Guest *paused)
 {
         AUTO_JSON *record = json_object_new_object();
 
-        if (json_add_string(record, "volume", l->volid) < 0 ||
+        if (json_add_string(record, "volume", l->volid) < 0 || json_add_bool01(record, "short", l->is_short) < 0 ||
             json_add_string(record, "paused", paused ? paused->started : NULL) < 0)
                 return error_oom(l->err);
         return job_record_write(l->job, RECORD_LOAN, l->volid, record, NULL, l->err);
@@ -216,6 +217,26 @@ static int conclude(Loan *l, int r)
         return job_record_remove(l->job, RECORD_LOAN, l->volid, NULL, l->err);
 }
 
+static int lend(Loan *l, json_object **ret)
+{
+        bool was_short = l->is_short;
+        int r = act(l, "thin-lend", NULL, ret);
+
+        l->is_short = json_get_uint(*ret, "size", 0) < json_get_uint(*ret, "limit", 0);
+        return r < 0 || l->is_short == was_short || l->records->lease.pid == 0 ? r : save(l, NULL);
+}
+
+/* If it fails, the borrower keeps what it has. */
+static void lend_more(Loan *l)
+{
+        AUTO_JSON *answer = NULL;
+
+        l->is_borrower = l->is_short = true;
+        if (lock(l) < 0 || !claim_is_activator_running(&l->records->lease, job_get_core(l->job)->node) ||
+            lend(l, &answer) < 0)
+                log_debug("%s", l->err->text);
+}
+
 static int collect(Job *j, json_object *record, struct storaged_error *err)
 {
         const char *paused = json_get_string(record, "paused");
@@ -224,6 +245,8 @@ static int collect(Job *j, json_object *record, struct storaged_error *err)
 
         if (r >= 0 && !paused)
                 r = check_lease(&l);
+        if (r == -EAGAIN && json_get_bool(record, "short", false))
+                lend_more(&l);
         if (r >= 0)
                 r = find_guest(&l);
         if (r >= 0 && paused)
@@ -276,8 +299,8 @@ static int describe(const Loan *l, json_object *answer, json_object **ret)
 
         if (size < json_get_uint(answer, "limit", 0) &&
             str_printf(&warning,
-                       "storage '%s' can't hold '%s' at its full size: this task fails if it writes more than %" PRIu64
-                       " MiB to it",
+                       "storage '%s' can't hold '%s' at its full size: it has %" PRIu64
+                       " MiB for now, and this task fails if the storage fills up",
                        l->storage, l->volname, size >> 20) < 0)
                 return error_oom(l->err);
         *ret = json_object_new_object();
@@ -308,7 +331,7 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
         if (r >= 0 && l.records->lease.pid > 0) /* else we can't know when the borrower is done, until it says so */
                 r = save(&l, NULL);
-        r = r ?: act(&l, "thin-lend", NULL, &answer);
+        r = r ?: lend(&l, &answer);
         duty_reset_pause(c, &loan_duty);
         duty_want(c, &loan_duty, loan_duty.retry_first_usec);
         return r < 0 ? r : describe(&l, answer, ret);

@@ -6,9 +6,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
-from labguest import GUEST
 from labsnapshot import ADDING, MERGING, Domain, Drive, SnapshotCase, some
-from labthin import PATIENCE
+from labthin import GUEST, PATIENCE
 
 
 class Cluster(SnapshotCase):

@@ -254,9 +254,17 @@ class Proxmox(RoomCase):
         source = self.sh(f"pvesm path {self.file('1T', 'write -P 4 900G 80M')}")
         warning = self.job(1 << 20, ("activate_volumes", [self.thin]), ("run_job", f"qemu-img convert -n -O qcow2 {source} {self.device}"),
                            ("deactivate_volumes", [self.thin]), ("run_job", "test -z \"$(ls /var/lib/storaged/loans)\""))
-        self.assertIn("this task fails if it writes more than", warning)
+        self.assertIn("this task fails if the storage fills up", warning)
         self.assertLess(self.mib(self.thin), 280)
         self.io(self.thin, "read -P 4 900G 80M")
+
+    def test_a_loan_that_is_too_small_grows_with_its_job(self):
+        self.leave_free(200)
+        size = f"$(blockdev --getsize64 {self.device})"
+        self.job(4096, ("activate_volumes", [self.thin]), ("run_job", f"test {size} -lt {100 * MIB}"),
+                 ("run_job", f"qemu-io -c 'write 0 80M' {self.device} && until test {size} -gt {120 * MIB}; do sleep 1; done"),
+                 ("run_job", f"qemu-io -c 'write 80M 36M' {self.device}"))
+        self.wait_returned()
 
     def test_a_clone_keeps_its_room_until_its_process_ends(self):
         restart = "kill -9 $(cat /run/storaged.pid); PATH=/usr/local/bin:$PATH /share/node/storaged-up"
@@ -296,6 +304,7 @@ class Proxmox(RoomCase):
         self.assertIn("has werror=report", start.error)
         self.assertIn("has werror=ignore", plug.error)
         self.assertEqual((stops.error, move.error), ("", ""))
+        self.assertIn("has werror=report", self.pve(("clone_disk", {"drive": {"werror": "report"}}, {"storage": "ibm", "vmid": self.vmid}))[0].error)
 
     def test_cloud_init_and_fleecing_images_can_be_filled(self):
         for kind, mib in (("cloudinit", 4), ("fleece-0", 64)):

@@ -89,7 +89,7 @@ sub volume_has_feature {
     return $class->volume_has_feature($section, $feature, $id, $volname);
 }
 
-# These stand for qemu-server: a hot plug, a start, and the program that fills a new disk.
+# These stand for qemu-server: a hot plug, a start, a disk move, and the program that fills a new disk.
 sub vmconfig_update_disk {
     my ($config, undef, undef, undef, undef, $drive) = @_;
     return activate_volumes($config, [ $drive =~ s/,.*//r ]);
@@ -98,6 +98,11 @@ sub vmconfig_update_disk {
 sub vm_start_nolock {
     my ($config, undef, $conf) = @_;
     return activate_volumes($config, [ map { s/,.*//r } values %$conf ]);
+}
+
+sub clone_disk {
+    my ($config, undef, $target) = @_;
+    return activate_volumes($config, [ vdisk_alloc($config, $target->@{qw(storage vmid)}, 'qcow2', undef, 1 << 20) ]);
 }
 
 sub run_job {
