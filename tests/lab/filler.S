@@ -3,18 +3,26 @@
  * A guest in one boot sector that makes a qcow2 image grow at little cost: it writes number N, 128 times, to the first
  * sector of cluster N (of 128 KiB). After each write it reads the numbers N - 1 and N / 2 back, so it notices itself if
  * QEMU returns zeroes. On the serial line: E for an error of the disk, X for wrong data, and a dot after the last
- * number. Patched in: the last number (offset 502), and how many it writes in each tick of the clock (506; 18 a second).
- * A zero at 508 leaves the reading out.
+ * number. The values at the end are patched in.
+ *
+ * It drives its first virtio disk itself, by the legacy interface. The BIOS would spin while it waits, which takes the
+ * node's only processor from the request.
  */
         .code16
         .intel_syntax noprefix
         .global _start
         /* Not in the page of the code, which QEMU would translate again after each change. */
-        .set    packet, 0x9000
-        .set    count, packet + 2
-        .set    block, packet + 8
-        .set    counter, packet + 16
-        .set    left, packet + 20
+        .set    queue, 0x8000 /* three descriptors: header, data, status */
+        .set    offered, 0x9002
+        .set    used, 0xa002
+        .set    header, 0xb000
+        .set    status, 0xb010
+        .set    counter, 0xb014
+        .set    left, 0xb018
+        .set    data, 0xc000
+        .set    NEXT, 1
+        .set    FILLED, 2 /* by the device */
+
 _start:
         xor     ax, ax
         mov     ds, ax
@@ -22,31 +30,80 @@ _start:
         mov     ss, ax
         mov     sp, 0x7000
         cld
-        mov     di, packet
-        mov     cx, 12
-        rep     stosw
-        mov     byte ptr [packet], 16
-        mov     word ptr [packet + 4], 0x8000
+        mov     di, queue
+        mov     cx, data - queue
+        rep     stosb
+        mov     ebx, 0x80000000
+slot:
+        add     bh, 8
+        call    config
+        cmp     eax, 0x10011af4
+        jne     slot
+        mov     bl, 0x10
+        call    config
+        dec     ax
+        mov     bp, ax /* its ports */
+        lea     dx, [bp + 18]
+        mov     al, 0 /* reset */
+        out     dx, al
+        lea     dx, [bp + 4]
+        mov     eax, 1 << 9 /* we could flush, so it may cache */
+        out     dx, eax
+        lea     dx, [bp + 8]
+        mov     ax, queue >> 12
+        out     dx, eax
+        lea     dx, [bp + 18]
+        mov     al, 7 /* the driver is ready */
+        out     dx, al
+        mov     si, queue
+        mov     word ptr [si], header
+        mov     byte ptr [si + 8], 16
+        mov     dword ptr [si + 12], 1 << 16 | NEXT
+        mov     word ptr [si + 16], data
+        mov     word ptr [si + 24], 512
+        mov     byte ptr [si + 30], 2
+        mov     word ptr [si + 32], status
+        mov     byte ptr [si + 40], 1
+        mov     byte ptr [si + 44], FILLED
+        mov     ax, offset interrupt /* IRQ 10 or 11 */
+        mov     dword ptr [4 * 0x72], eax
+        mov     dword ptr [4 * 0x73], eax
+        mov     al, 0xf3
+        out     0xa1, al
         sti
 tick:
+        mov     al, byte ptr [0x46c] /* the BIOS counts the ticks */
+rest:
         hlt
+        mov     ah, byte ptr [0x46c]
+        sub     ah, al
+        cmp     ah, byte ptr [ticks]
+        jb      rest
         mov     ax, word ptr [burst]
         mov     word ptr [left], ax
 next:
-        inc     dword ptr [counter]
         mov     eax, dword ptr [counter]
-        mov     di, 0x8000
-        mov     cx, 128
-        rep     stosd
-        mov     bh, 0x43
+        mov     bx, 1 << 8 | NEXT
+        movzx   ecx, byte ptr [clusters]
+        jcxz    number
+        add     dword ptr [counter], ecx
+        shl     ecx, 17
+        mov     dword ptr [si + 16], 1 << 20
+        mov     dword ptr [si + 24], ecx
         call    transfer
-        cmp     byte ptr [checks], 0
-        je      checked
+        jmp     written
+number:
+        inc     eax
+        mov     dword ptr [counter], eax
+        mov     di, data
+        mov     cl, 128
+        rep     stosd
+        call    transfer
         dec     eax
         call    check
         shr     eax, 1
         call    check
-checked:
+written:
         mov     eax, dword ptr [counter]
         cmp     eax, dword ptr [last]
         jae     done
@@ -60,25 +117,34 @@ idle:
         hlt
         jmp     idle
 check:
-        mov     bh, 0x42
+        mov     bx, FILLED | NEXT
         call    transfer
         mov     bl, 'X'
-        cmp     eax, dword ptr [0x8000]
+        cmp     eax, dword ptr [data]
         jne     say
         ret
-transfer: /* the sector of number eax, with the BIOS function in bh */
-        pushad
-        shl     eax, 8
-        mov     dword ptr [block], eax
-        mov     word ptr [count], 1
-        mov     ah, bh
-        mov     al, 0
-        mov     dl, 0x80
-        mov     si, packet
-        int     0x13
-        popad
+transfer: /* at cluster eax; bh: whether to write; bl: the flags of the data */
+        mov     byte ptr [header], bh
+        mov     dword ptr [header + 9], eax
+        mov     byte ptr [si + 28], bl
+        inc     word ptr [offered]
+        push    ax
+        xor     ax, ax
+        lea     dx, [bp + 16]
+        cli
+        out     dx, ax
+waiting:
+        sti
+        hlt
+        cli
+        mov     ax, word ptr [used]
+        cmp     ax, word ptr [offered]
+        jne     waiting
+        sti
+        pop     ax
         mov     bl, 'E'
-        jc      say
+        cmp     byte ptr [status], 0
+        jne     say
         ret
 say:
         xchg    al, bl
@@ -86,12 +152,29 @@ say:
         out     dx, al
         xchg    al, bl
         ret
+config: /* reads PCI's register ebx */
+        mov     eax, ebx
+        mov     dx, 0xcf8
+        out     dx, eax
+        mov     dl, 0xfc
+        in      eax, dx
+        ret
+interrupt:
+        pusha
+        lea     dx, [bp + 19]
+        in      al, dx
+        mov     al, 0x20
+        out     0xa0, al
+        out     0x20, al
+        popa
+        iret
         .org    502
-last:
+last: /* number */
         .long   8000
-burst:
+burst: /* writes after each rest */
         .word   1
-checks:
+clusters: /* not 0: each write fills that many, and nothing is read */
+        .byte   0
+ticks: /* of a rest; 18 are a second */
         .byte   1
-        .org    510
         .word   0xaa55

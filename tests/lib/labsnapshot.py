@@ -22,7 +22,7 @@ class Drive(Filler):
     """Plain QEMU with -drive. It writes to its first disk until it is ended."""
 
     def __init__(self, test, volumes):
-        super().__init__(test, volumes[0], 1000)
+        super().__init__(test, volumes[0], 1000, ticks=5)
         self.volumes, self.disks = volumes, ["/dev/" + v.replace(":", "/") for v in volumes]
 
     def describe(self, i, disk):
@@ -151,7 +151,7 @@ class SnapshotCase(ThinCase):
         return [name for name in self.lv_sizes(guest.n) if f"vm-{guest.name.removeprefix('filler')}-" in name]
 
     def wait_settled(self, n=1):
-        wait_until(lambda: self.on(n, "ls /var/lib/storaged/snapshots/*.json")[0] != 0, "the journal is gone", PATIENCE, 0.3)
+        wait_until(lambda: self.on(n, "ls /var/lib/storaged/snapshots/*.json")[0] != 0, "the journal is gone", PATIENCE, 1)
 
     def stop_and_check(self, guest):
         guest.writes_on()
@@ -169,7 +169,7 @@ class SnapshotCase(ThinCase):
         self.restart_storaged(f"{point}=stop", n)
         self.run_on(n, f"setsid {command} > /run/command.log 2>&1 < /dev/null &")
         return self.run_on(n, "pid=$(cat /run/storaged.pid); until pgrep --session $pid --runstates T || pgrep --parent $pid --runstates T;"
-                              " do sleep 0.5; done")
+                              " do sleep 1.5; done")
 
     def die_at(self, point, command):
         self.run_on(1, f"kill -9 $(cat /run/storaged.pid) {self.stop_at(point, command)} || true")

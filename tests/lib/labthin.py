@@ -14,6 +14,7 @@ from labkit import cluster, node, san
 MIB = 1 << 20
 CLUSTER = 128 << 10
 PATIENCE = 300
+NO_GROWTH = "thin.wanted=error:5"  # a fault: the watcher extends nothing
 
 
 class ThinCase(LvmWords, LabCase):
@@ -63,7 +64,7 @@ class ThinCase(LvmWords, LabCase):
     def wait_for_problem(self, n, *words):
         def find():
             return [row for row in map(str, json.loads(self.on(n, "pvesm doctor --output-format json")[1])) if all(word in row for word in words)]
-        return wait_until(find, f"a problem with {words}", 90, 1)
+        return wait_until(find, f"a problem with {words}", PATIENCE, 2)
 
     def kill_at_each_step(self, vmid):
         """Each storaged finds the guest paused, or is about to. A worker that is killed is replaced at once."""
@@ -109,13 +110,13 @@ class ThinCase(LvmWords, LabCase):
 class Filler:
     """Makes its image grow by `mib`, at up to 2.25 MiB/s times `burst`. The caller activates the volume."""
 
-    def __init__(self, test, volume, mib, burst=1, options="", has_events=False, checks=True):
+    def __init__(self, test, volume, mib, burst=1, options="", has_events=False, clusters=0, ticks=1):
         self.test, self.volume, self.n = test, volume, 0
         self.name, self.disk = "filler" + volume.split("-")[1], "/dev/" + volume.replace(":", "/")
         self.last, self.options, self.has_events = mib * MIB // CLUSTER, options, has_events
         self.share = pathlib.Path(test.lab.share)
         sector = bytearray((self.share / "filler.img").read_bytes())
-        struct.pack_into("<IHB", sector, 502, self.last, burst, checks)
+        struct.pack_into("<IHBB", sector, 502, self.last, burst, clusters, ticks)
         (self.share / f"{self.name}.img").write_bytes(sector)
         (self.share / f"{self.name}.serial").write_bytes(b"")
 
@@ -154,7 +155,7 @@ class Filler:
         return self.qmp("query-status")["status"]
 
     def wait_state(self, state):
-        wait_until(lambda: self.state() == state, f"{self.name} is {state}", PATIENCE, 0.5)
+        wait_until(lambda: self.state() == state, f"{self.name} is {state}", PATIENCE, 1.5)
 
     def pauses(self):
         """How often an error of the disk has paused it on its present node."""

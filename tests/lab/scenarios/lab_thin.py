@@ -6,11 +6,10 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
-from labthin import MIB, PATIENCE, Filler, ThinCase
+from labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
 from labkit import libvirt, node
 
 NO_POLLING = "thin.poll=error:1"
-NO_GROWTH = "thin.wanted=error:5"
 PREPARE_MERGE = """import socket; s = socket.socket(socket.AF_UNIX); s.connect("/run/storaged/api.sock")
 s.sendall(b"POST /api2/json/nodes/n1/storage/ibm/prepare-merge?volume={}&snapname=first&sync=1 HTTP/1.0\\r\\n\\r\\n")
 answer = s.recv(4096); assert b" 200 " in answer, answer"""  # as the plugin for Proxmox VE does; pvesm has no such command

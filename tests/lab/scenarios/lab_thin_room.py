@@ -13,7 +13,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import pveplugin
 from harness import REPO, main, wait_until
-from labthin import MIB, PATIENCE, Filler, ThinCase
+from labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
 from labkit import libvirt
 from release import first_release
 
@@ -41,10 +41,6 @@ class RoomCase(ThinCase):
 
     def sh(self, script):
         return self.run_on(1, script)
-
-    def restart(self, faults=""):
-        self.sh("pid=$(cat /run/storaged.pid); while kill -9 $pid 2> /dev/null; do sleep 0.1; done; "
-                f"STORAGED_FAULTS='{faults}' /share/node/storaged-up")
 
     def io(self, volume, *commands):
         """With qemu-io, which fails if it reads another pattern."""
@@ -146,12 +142,14 @@ class Stopped(RoomCase):
 
 class Running(RoomCase):
     def test_a_target_that_is_full_five_times(self):
+        self.restart(1, NO_GROWTH)  # or the watcher would be in time
         volume = self.raw(120)
         guest = self.guest(volume, 40, options=",format=raw")
         self.assertEqual(self.move(volume), self.thin)
         self.assertGreaterEqual(self.log.count("extended"), 6)
         self.assertEqual(guest.pauses(), 0)
         self.assertLess(self.mib(self.thin), 256)
+        self.restart(1)
         guest.disk += ".qcow2"
         guest.finish()
         self.io(self.thin, "read -P 7 100M 120M")
@@ -171,10 +169,10 @@ class Running(RoomCase):
     def test_a_kill_while_the_mirror_waits_for_room(self):
         volume = self.raw(60)
         guest = self.guest(volume, 10, options=",format=raw")
-        self.restart("move.extending=kill")
+        self.restart(1, f"{NO_GROWTH} move.extending=kill")
         self.refused(1, f"pvesm move {volume} ibm")
         self.assertEqual(([job["io-status"] for job in guest.qmp("query-block-jobs")], guest.state()), (["nospace"], "running"))
-        self.restart()
+        self.restart(1)
         self.assertEqual(self.move(volume), self.thin)
         guest.disk += ".qcow2"
         guest.finish()
@@ -202,6 +200,7 @@ class Libvirt(RoomCase):
         self.io(self.thin, "read -P 7 100M 110M")
 
     def test_room_stays_ahead_of_the_copy(self):
+        self.restart(1, NO_GROWTH)
         volume = self.raw(110)
         self.addCleanup(self.sh, f"pvesm set ibm --thin-step {self.STEP}")
         self.sh(f"pvesm resize {volume} 512M; pvesm set ibm --thin-step 64")
@@ -216,7 +215,7 @@ class Libvirt(RoomCase):
     def test_a_copy_that_was_faster_begins_again(self):
         volume = self.raw(110)
         guest = self.domain(volume)
-        self.restart("guest.libvirt.done.copy=stop@1")
+        self.restart(1, f"{NO_GROWTH} guest.libvirt.done.copy=stop@1")
         self.begin_move(volume)
         failed = f"grep -q stopped /proc/$(cat /run/storaged.pid)/status && ! virsh dumpxml {guest.name} | grep -q '<mirror'"
         wait_until(lambda: self.on(1, failed)[0] == 0, "the copy fails", PATIENCE, 1)
@@ -275,7 +274,7 @@ class Proxmox(RoomCase):
         self.io(self.thin, "read -P 4 0 80M")
 
     def test_a_running_guest_returns_it_too_and_survives_a_kill(self):
-        self.restart("loan.paused=kill")
+        self.restart(1, "loan.paused=kill")
         calls = ("vdisk_alloc", "ibm", self.vmid, "qcow2", None, 512 << 10), ("activate_volumes", [self.thin]), ("run_job", "cat /run/job")
         self.sh(f"mkfifo /run/job; setsid {shlex.join(pveplugin.command(*calls, top='/share/plugin'))} > /run/job.log 2>&1 < /dev/null &")
         wait_until(lambda: self.sh("wc -l < /run/job.log") == "2", "the job has begun", PATIENCE, 0.5)
@@ -285,7 +284,7 @@ class Proxmox(RoomCase):
         self.sh(": > /run/job")
         guest.wait_state("paused")
         self.assertGreater(self.mib(self.thin), 512)
-        self.restart()
+        self.restart(1)
         self.wait_returned()
         self.assertLess(self.mib(self.thin), 256)
         guest.finish()

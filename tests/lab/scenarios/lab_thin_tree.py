@@ -121,7 +121,7 @@ class Dlm(TreeCase):
             self.run_on(n, f"pvesm activate {clones[n]}")
             guests[n] = Filler(self, "ibm:" + os.path.basename(clones[n]), 4)
             guests[n].start(n)
-        self.refused(1, f"lvchange -aey ibm/{base[4:]}", "lock")
+        self.refused(1, f"lvchange -aey -K ibm/{base[4:]}", "lock")
         for n in (1, 2):
             guests[n].finish()
             self.io(n, clones[n], "read -P 7 100M 8M")
