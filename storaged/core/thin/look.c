@@ -198,7 +198,15 @@ static void note_arrival(ThinWatch *w, ThinGuest *g, bool is_arriving)
         g->is_admitted |= is_arriving;
 }
 
-/* Only if all its thin disks have room for what it has tried to write. */
+/* Whether one of its thin disks has no room for what it has tried to write. */
+static bool needs_growth(const ThinWatch *w, const ThinGuest *g)
+{
+        VEC_EACH (d, &w->disks)
+                if (d->guest == g && (d->is_behind || d->fill.end > d->fill.size))
+                        return true;
+        return false;
+}
+
 static void resume(Job *j, const ThinGuest *g)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -208,7 +216,7 @@ static void resume(Job *j, const ThinGuest *g)
         VEC_EACH (d, &job_get_core(j)->thin->disks) {
                 if (d->guest != g)
                         continue;
-                if (d->is_behind || d->fill.end > d->fill.size || strlist_adds(&names, d->volname) < 0)
+                if (strlist_adds(&names, d->volname) < 0)
                         return;
                 (void) snprintf(volid, sizeof(volid), "%s:%s", d->storage->id, d->volname);
         }
@@ -238,7 +246,7 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         struct storaged_error err = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
         AUTO_JSON *question = make_question(c->thin, g), *answer = NULL;
-        bool has_grown = g->has_grown;
+        bool has_grown = g->has_grown, may_resume;
         const char *state;
         int r;
 
@@ -260,15 +268,15 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         state = json_get_string(answer, "state");
         if (state)
                 note_arrival(c->thin, g, str_eq(state, "inmigrate"));
-        if (str_eq(state, "io-error"))
+        may_resume = str_eq(state, "io-error") && !needs_growth(c->thin, g);
+        if (may_resume)
                 resume(j, g);
         if (str_eq(state, "running") && !g->is_admitted && thin_guest_get_agent(g) == AGENT_QEMU)
                 refuse_if_unsafe(j, g);
         /* A write that failed just before the growth may pause it yet, and a guest may arrive paused. */
-        if (has_grown || str_eq(state, "io-error") || str_eq(state, "inmigrate") ||
-            (r < 0 && g->answer_usec == 0 && r != -ENOTSOCK))
+        if (has_grown || may_resume || str_eq(state, "inmigrate") || (r < 0 && g->answer_usec == 0 && r != -ENOTSOCK))
                 thin_look_at(g, now_usec() + AGAIN_USEC);
-        else if (r < 0)
+        else if (r < 0 || str_eq(state, "io-error"))
                 thin_look_at(g, now_usec() + AFTER_FAILURE_USEC);
         if (r == -ESRCH)
                 thin_search_guests(c);
