@@ -175,8 +175,10 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         (void) snprintf(d->alert, sizeof(d->alert), "%s", json_get_string(row, "alert") ?: "");
         f->n_writes -= MIN(f->n_writes, json_get_uint(asked, "writes", 0));
         f->is_blind = !row;
-        if (!row)
+        if (!row) { /* it may be in the middle of a hot plug */
+                thin_look_at(d->guest, now_usec() + AFTER_FAILURE_USEC);
                 return;
+        }
         end = json_get_uint(row, "end", 0);
         if (f->is_exact && end > f->end)
                 f->rate = thin_raise_rate(f->rate, end - f->end, usec);
