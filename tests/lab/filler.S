@@ -12,14 +12,14 @@
         .intel_syntax noprefix
         .global _start
         /* Not in the page of the code, which QEMU would translate again after each change. */
-        .set    queue, 0x8000 /* three descriptors: header, data, status */
-        .set    offered, 0x9002
-        .set    used, 0xa002
-        .set    header, 0xb000
-        .set    status, 0xb010
-        .set    counter, 0xb014
-        .set    left, 0xb018
-        .set    data, 0xc000
+        .set    header, 0x8100 /* over descriptors that we don't use, if the queue is large */
+        .set    status, header + 16
+        .set    counter, header + 20
+        .set    left, header + 24
+        .set    data, 0x8200
+        .set    rings, 0xc000 /* after 256 to 1024 descriptors, of which we use three: header, data, status */
+        .set    offered, rings + 2
+        .set    used, rings + 0x1002
         .set    NEXT, 1
         .set    FILLED, 2 /* by the device */
 
@@ -30,8 +30,8 @@ _start:
         mov     ss, ax
         mov     sp, 0x7000
         cld
-        mov     di, queue
-        mov     cx, data - queue
+        mov     di, 0x8000
+        mov     cx, di
         rep     stosb
         mov     ebx, 0x80000000
 slot:
@@ -49,13 +49,17 @@ slot:
         lea     dx, [bp + 4]
         mov     eax, 1 << 9 /* we could flush, so it may cache */
         out     dx, eax
+        lea     dx, [bp + 12]
+        in      ax, dx
+        imul    si, ax, -16
+        add     si, rings /* the descriptors */
         lea     dx, [bp + 8]
-        mov     ax, queue >> 12
+        mov     ax, si
+        shr     ax, 12
         out     dx, eax
         lea     dx, [bp + 18]
         mov     al, 7 /* the driver is ready */
         out     dx, al
-        mov     si, queue
         mov     word ptr [si], header
         mov     byte ptr [si + 8], 16
         mov     dword ptr [si + 12], 1 << 16 | NEXT
