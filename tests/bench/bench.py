@@ -348,6 +348,10 @@ class Bench:
         import copy_lab_figures  # pylint: disable=import-outside-toplevel
         copy_lab_figures.figures(self, record)
 
+    def thin(self):
+        import thin_figures  # pylint: disable=import-outside-toplevel
+        thin_figures.figures(self, record)
+
     def failover(self, name="defaults", **setup):
         import failover_figures  # pylint: disable=import-outside-toplevel
         failover_figures.figures(record, name, **setup)
@@ -387,7 +391,7 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd", "copy", "copylab", "mirror", "guestmigrate", "failover", "failover20", "failover_tuned"]
+             "login", "lvm", "rbd", "copy", "copylab", "thin", "mirror", "guestmigrate", "failover", "failover20", "failover_tuned"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))

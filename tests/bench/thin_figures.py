@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Thin disks on a node of the lab under DLM: their space, a guest's speed, the delay of an extension, and the cost of watching.
+
+The node has one processor, which guests, LVM and storaged share, and its system calls are many times slower than a real one's.
+What needs exact times runs inside it: thin_node.py.
+"""
+import json
+import os
+import re
+import shutil
+import statistics
+import time
+from typing import Any
+
+from copy_figures import Record
+from harness import wait_until
+from labthin import MIB, NO_GROWTH, PATIENCE, Filler, ThinCase
+from labkit import machine
+
+GIB = 1 << 30
+UNPACED = 0xffff
+FILL_MIB = 6144
+NOTICE_SECONDS = 1  # in the manual's rate, beside the time of lvextend
+
+
+class Node(ThinCase):  # type: ignore[misc]
+    KIND = "bt"
+    UP = ("--nodes", "1", "--luns", "1", "--size", str(256 << 10), "--lock", "dlm", "--memory", "3072M", "--storaged")
+    LOCKING = "dlm"
+    STEP = 1024
+
+    def sh(self, script: str) -> str:
+        return str(self.must(1, "set -e; " + script, timeout=3600))
+
+    def inside(self, words: str) -> Any:
+        return json.loads(self.sh(f"python3 /share/thin_node.py {words}"))
+
+    def set_step(self, mib: int) -> None:
+        self.sh(f"pvesm set ibm --thin 1 --thin-step {mib}")
+
+    def delay(self, record: Record, rounds: int) -> float:
+        """Returns the seconds of lvextend."""
+        self.set_step(16)
+        guest = self.filler(100, 1, has_events=True)
+        guest.start(1, "-S -qmp unix:/run/second.qmp,server=on,wait=off")
+        peer = self.filler(101, 1)
+        ours, lvextend = self.inside(f"delay /run/{guest.name}.qmp {guest.disk} {peer.disk} {rounds}")
+        self.doCleanups()
+        record("lvextend alone", "s", lvextend)
+        record("threshold to larger device, of lvextend", "", [a / b for a, b in zip(ours, lvextend)], 1)
+        return float(statistics.median(lvextend))
+
+    def recovery(self, record: Record, rounds: int) -> None:
+        def at(words: str) -> float:
+            return float(self.sh(f"date +%s.%N -d $(grep '{words}' /run/storaged.log | tail -1 | cut -d' ' -f1)"))
+        self.sh("pvesm guest policy set --auto 0")  # only the watcher resumes it
+        turns = []
+        for _ in range(rounds):
+            self.restart(1, NO_GROWTH)
+            guest = self.filler(103, 32, clusters=8)
+            guest.start(1)
+            guest.wait_state("io-error")
+            self.restart(1)
+            guest.wait_done()
+            turns.append([at("resumed after") - at(words) for words in ("from 32 to", "ready on")])
+            self.doCleanups()
+        record("a paused guest runs again, after the extension", "s", [turn[0] for turn in turns], 1)
+        record("and after the restart of a killed storaged", "s", [turn[1] for turn in turns], 3)
+
+    def fill(self, is_thin: bool, mib: int) -> tuple[float, int]:
+        """MiB/s by which the image of a polled guest grows, and its pauses."""
+        self.sh(f"pvesm set ibm --thin {int(is_thin)} --snapshot-as-volume-chain 1")
+        guest = self.filler(102, mib, size="16G --format qcow2", burst=UNPACED, clusters=32)
+        guest.start(1, "-S")
+        guest.qmp("cont")
+        begun = time.monotonic()
+        guest.wait_done()
+        result = mib / (time.monotonic() - begun), guest.pauses()
+        self.doCleanups()
+        return result
+
+    def speed(self, record: Record, rounds: int, lvextend: float) -> None:
+        self.set_step(self.STEP)
+        turns = [(self.fill(False, FILL_MIB)[0], *self.fill(True, FILL_MIB)) for _ in range(rounds)]
+        record("a guest fills a thin disk", "MiB/s", [thin for _, thin, _ in turns])
+        record("that, of a full-size qcow2 volume", "", [thin / full for full, thin, _ in turns], 0.95, at_least=True)
+        record("its pauses", "", [sum(pauses for _, _, pauses in turns)], 0)
+        # The guest can't go faster, so the step shrinks until the guest has the rate that the manual allows for it.
+        step = round(2 * statistics.median(thin for _, thin, _ in turns) * (lvextend + NOTICE_SECONDS))
+        self.set_step(step)
+        record(f"pauses at the manual's highest rate, step {step} MiB", "", [sum(self.fill(True, 4 * step)[1] for _ in range(rounds))], 0)
+
+    def crowd(self, record: Record, count: int) -> None:
+        self.set_step(16)
+        guests: list[Filler] = [self.filler(200 + i, 96, clusters=8, ticks=6) for i in range(count)]
+        for guest in guests:
+            guest.start(1, "-S")
+        self.inside("release " + " ".join(f"/run/{guest.name}.qmp" for guest in guests))
+        for guest in guests:
+            guest.wait_done()
+        served = re.findall(r"thin disk ibm:vm-(2\d\d)-.* in (\d+) ms", self.sh("cat /run/storaged.log"))
+        order = [vmid for vmid, _ in served]
+        record(f"{count} guests grow at once: the longest wait", "s", [max(int(ms) for _, ms in served) / 1000])
+        record("extensions of others before the last guest's first", "", [max(map(order.index, order))], 2 * count)
+        self.sh("kill $(cat /run/filler2*.pid)")
+        wait_until(lambda: self.on(1, "pvesm list ibm")[0] == 0, "the storage answers", PATIENCE, 1)
+        self.doCleanups()
+
+    def space(self, record: Record) -> None:
+        self.set_step(self.STEP)
+        self.sh("for i in $(seq 0 99); do pvesm alloc ibm 300 '' 1T; done")
+        before = sum(size for name, size in self.lv_sizes().items() if name.startswith("vm-300-"))
+        record("100 empty disks of 1 TiB", "GiB", [before / GIB], 200)
+        volume = "ibm:vm-300-disk-0.qcow2"
+        self.sh(f"pvesm snapshot add {volume} first")
+        sizes = self.lv_sizes()
+        record("a snapshot adds a layer of", "GiB", [sizes[volume[4:]] / GIB], 1)
+        record("and itself keeps", "MiB", [sizes["snap_vm-300-disk-0_first.qcow2"] / MIB])
+
+    def idle(self, record: Record, count: int, seconds: int) -> None:
+        self.set_step(16)
+        without = self.inside(f"load {seconds // 2}")
+        self.inside(f"multiply 100 {count}")
+        self.sh("pvesm activate ibm:vm-300-disk-1.qcow2")
+        self.inside(f"attach {count}")
+        self.inside("load 30")  # each image is measured once
+        record("storaged and its workers, no active thin disk", "%", [without])
+        record(f"{count} idle thin disks in guests add", "%", [self.inside(f"load {seconds}") - without], 1)
+
+
+def figures(b: Any, record: Record) -> None:
+    if machine.missing():
+        print(f"no lab: {machine.missing()}")
+        return
+    Node.setUpClass()
+    try:
+        node = Node()
+        shutil.copy(os.path.join(os.path.dirname(__file__), "thin_node.py"), node.lab.share)
+        node.setUp()
+        lvextend = node.delay(record, 3 if b.quick else 7)
+        node.recovery(record, 1 if b.quick else 3)
+        node.speed(record, 1 if b.quick else 3, lvextend)
+        node.crowd(record, 20)
+        node.space(record)
+        node.idle(record, 100 if b.quick else 500, 120)
+    finally:
+        Node.tearDownClass()
