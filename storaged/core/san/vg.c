@@ -24,6 +24,7 @@
 #include "core/storage/definition.h"
 #include "core/volume/managed.h"
 #include "wire/json.h"
+#include "wire/wwid.h"
 
 struct Vg {
         Core *core;
@@ -35,6 +36,7 @@ struct Vg {
         unsigned *host_ids; /* of each node at sanlock; 0: none */
         Fence fence;        /* for host_ids */
         bool is_open;       /* some process had the LUN open when it was checked */
+        bool has_dlm;       /* the group had DLM locks when it was checked */
 };
 
 /* An action of the LVM plugin. Its errors name the group, but not always the node. */
@@ -158,10 +160,12 @@ static int see_group(Job *j, Vg *v, Answers *ret, struct storaged_error *err)
         int r = act(j, &a, ret, err);
 
         for (size_t i = 0; r >= 0 && i < ret->n; i++)
-                if (ret->items[i].is_local && !v->locking) {
+                if (ret->items[i].is_local) {
                         const char *locking = json_get_string(ret->items[i].data, "locking");
 
-                        v->locking = strdup(locking ? locking : "none");
+                        v->has_dlm = str_eq(locking, "dlm");
+                        if (!v->locking)
+                                v->locking = strdup(locking ? locking : "none");
                         r = v->locking ? 0 : error_set(err, -ENOMEM, "out of memory");
                 }
         return r;
@@ -208,6 +212,23 @@ static int check_storages(const Vg *v, struct storaged_error *err)
                 return error_set(err, -EBUSY, "volume group \"%s\" is used by storage '%s'; remove the storage first",
                                  v->name, storages.items[0]);
         return r;
+}
+
+/* A storage is unusable once its group has left the LUN that it names. */
+static int check_bases(const Vg *v, struct storaged_error *err)
+{
+        const Config *config = v->core->config;
+
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const char *base = storage_config_get(config->storages[i], "base");
+
+                if (base && wwid_is_same(wwid_in_volid(base), v->wwid))
+                        return error_set(err, -EBUSY,
+                                         "LUN %s is the base of storage '%s': remove that storage, which keeps its "
+                                         "volumes, and add it again without a base",
+                                         v->wwid, config->storages[i]->id);
+        }
+        return 0;
 }
 
 static int find_device(Job *j, Vg *v, struct storaged_error *err)
@@ -398,8 +419,10 @@ static int extend(Job *j, Vg *v, struct storaged_error *err)
 static int reduce(Job *j, Vg *v, struct storaged_error *err)
 {
         AUTO(vg_unlock) VgLocks locks = { 0 };
-        int r = find_device(j, v, err);
+        int r = check_bases(v, err);
 
+        if (r >= 0)
+                r = find_device(j, v, err);
         if (r >= 0)
                 r = job_lock_vg(j, v->name, &locks, err);
         return r < 0 ? r : change(j, v, 0, "vg-reduce", NULL, NULL, err);
@@ -416,6 +439,34 @@ static int destroy(Job *j, Vg *v, struct storaged_error *err)
         return r < 0 ? r : change(j, v, 0, "vg-destroy", NULL, NULL, err);
 }
 
+/* LVM drops a group's locks only on the last node that has them, and goes to another lock manager only from none. */
+static int leave_dlm(Job *j, const Vg *v, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = 0;
+
+        for (size_t i = 1; r >= 0 && i < v->nodes.n; i++)
+                r = change(j, v, i, "lock-stop", NULL, NULL, err);
+        if (r >= 0)
+                r = change(j, v, 0, "vg-convert", "none", NULL, err);
+        for (size_t i = 0; r < 0 && i < v->nodes.n; i++)
+                if (change(j, v, i, "lock-start", NULL, NULL, &why) < 0)
+                        job_log(j, "warning: %s", why.text);
+        return r;
+}
+
+static int change_locking(Job *j, const Vg *v, struct storaged_error *err)
+{
+        if (v->has_dlm && !str_eq(v->locking, "dlm")) {
+                int r = leave_dlm(j, v, err);
+
+                if (r < 0 || str_eq(v->locking, "none"))
+                        return r;
+                job_log(j, "volume group %s has no locks until the next step succeeds", v->name);
+        }
+        return change(j, v, 0, "vg-convert", v->locking, NULL, err);
+}
+
 static int convert(Job *j, Vg *v, struct storaged_error *err)
 {
         AUTO(vg_unlock) VgLocks locks = { 0 };
@@ -428,7 +479,7 @@ static int convert(Job *j, Vg *v, struct storaged_error *err)
         if (r >= 0)
                 r = assign_host_ids(j, v, err);
         if (r >= 0)
-                r = change(j, v, 0, "vg-convert", v->locking, NULL, err);
+                r = change_locking(j, v, err);
         if (r >= 0)
                 r = share_storages(j, v, err);
         return r < 0 ? r : start_locks(j, v, 0, err);

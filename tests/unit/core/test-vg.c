@@ -123,6 +123,22 @@ static void other_lock_managers(void **state)
         assert_null(strstr(play->calls.data, "lock-stop"));
 }
 
+static void leaving_dlm(void **state)
+{
+        (void) state;
+        info[0] = ",\"locking\":\"dlm\"";
+        assert_string_equal(run(VG_CONVERT, "vg2"), "OK");
+        assert_contains(play->calls.data, "n2 lock-stop host-id=7 vgname=vg2\n"
+                                          "n1 vg-convert host-id=1 locking=none vgname=vg2\n"
+                                          "n1 vg-convert host-id=1 locking=sanlock vgname=vg2\n");
+        call.locking = "none";
+        assert_string_equal(nodes_run(begin), "OK");
+        assert_null(strstr(play->calls.data, "lock-start"));
+        nodes_refuse = "n1 vg-convert";
+        assert_contains(nodes_run(begin), "played");
+        assert_contains(play->calls.data, "n2 lock-start");
+}
+
 static bool has_changed(void)
 {
         static const char *const changes[] = { "vg-create",  "vg-extend",  "vg-reduce", "vg-destroy",
@@ -259,6 +275,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(steps_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(other_lock_managers, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(leaving_dlm, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(faults_at_each_step, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(open_lun_is_scanned_again, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(refused_by_checks, setup, nodes_teardown),
