@@ -11,8 +11,8 @@ int ioctl(int fd, unsigned long request, ...)
         va_list ap;
         long argument;
 
-        if (request == WDIOC_SETTIMEOUT)
-                return 0;
+        if (request == WDIOC_SETTIMEOUT) /* after each open: a watchdog that is armed again must grow, too */
+                return lseek(fd, 0, SEEK_END) < 0 ? -1 : 0;
         if (request == WDIOC_KEEPALIVE)
                 return (int) write(fd, "k", 1) - 1;
         va_start(ap, request);

@@ -10,7 +10,7 @@ from bmc import ADDRESS, PASSWORD, Bmc
 from browser import needs_browser
 from halibvirt import LibvirtCase
 from harness import MiB, main, needs_program, qemu_reads, qemu_write
-from qemuguest import counts
+from qemuguest import numbers
 from webscene import WEB_ARGS, Scene, fill
 
 
@@ -23,7 +23,8 @@ class Week(Scene, Bmc, LibvirtCase):
 
     def do_wait_writes(self, *names):
         self.wait(lambda: [n.name in names for n in self.running("web")] == [True], f"web runs on one of {names}")
-        counts(self.disk)
+        before = numbers(self.disk)  # after a restart it counts from zero
+        self.wait(lambda: numbers(self.disk) != before, "web writes to its disk")
 
     def do_power_off(self, number):
         self.nodes[number - 1].lose_power()
