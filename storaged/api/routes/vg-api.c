@@ -52,7 +52,9 @@ static const char *get_or(const Request *r, const char *name, const char *dflt)
 
 static json_object *plan_of(const Request *r, const char *wwid)
 {
-        static const char *const keys[] = { "content", "nodes", "saferemove", "snapshot-as-volume-chain", "thin" };
+        static const char *const keys[] = {
+                "base", "content", "nodes", "saferemove", "snapshot-as-volume-chain", "thin",
+        };
         AUTO_JSON *plan = json_object_new_object();
         json_object *properties = json_ensure(plan, "properties", json_object_new_object);
         const char *vg = request_get(r, "vgname");
@@ -152,6 +154,7 @@ static const ParamSpec setup_params[] = {
         P_WIPE,
         P_PATHS,
         { .name = "storage", .max_length = 255, .description = "Id of the new storage; default: the group's name." },
+        { .name = "base", .max_length = 512, .description = "The LUN as a volume of its iSCSI storage." },
         { .name = "content", .flags = PARAM_LIST, .description = "What may be stored there." },
         { .name = "nodes", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Nodes that use it. Default: all." },
         { .name = "saferemove", .type = PARAM_BOOLEAN, .description = "Overwrite volumes that are removed." },

@@ -64,7 +64,11 @@ function useAddForm(type: StorageType) {
   const obstacle = denied ?? whyNotYet(missing, check);
   const set = (name: string, value: string) => setTyped((before) => ({ ...before, [name]: value }));
 
-  const goesOn = isTarget(type) && values.content === 'none';
+  // A shared volume group needs its LUN on every node.
+  const isEverywhere = useCluster().nodes.every(
+    ({ name }) => !values.nodes || splitList(values.nodes).includes(name),
+  );
+  const goesOn = isTarget(type) && values.content === 'none' && isEverywhere;
 
   function submit() {
     if (obstacle || add.isPending) return;

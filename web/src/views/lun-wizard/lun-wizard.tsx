@@ -1,18 +1,18 @@
 // LUN, volume group and storage in one go. The task is in the address, so a reload shows where it stands.
 import { useState } from 'react';
 import { Redirect } from 'wouter';
-import { path } from '../../api';
+import { path, useApi } from '../../api';
 import { word } from '../../i18n/words';
 import { Loaded } from '../../parts/feedback';
 import { Head } from '../../parts/head';
 import { useQueryParam } from '../../parts/query';
 import { Button, PageSection } from '../../pf';
 import { Problems } from '../problems/problems';
-import { useSan } from '../san/queries';
+import { useLun, useSan } from '../san/queries';
 import { isRunning, outcomeOf } from '../tasks/model';
 import { useTask } from '../tasks/queries';
 import { TaskPanel } from '../tasks/task-panel';
-import type { Draft } from './model';
+import { baseOf, type Draft, type Target } from './model';
 import { Questions } from './questions';
 import { CONTENTS } from './steps';
 import { t } from './texts';
@@ -25,6 +25,7 @@ export function LunWizard() {
   const [via] = useQueryParam('via');
   const [upid, setUpid] = useQueryParam('task');
   const [draft, setDraft] = useState<Draft>({ wwid, via, vgname: '', content: CONTENTS });
+  const base = baseOf(useLun(draft.wwid).data, useApi<Target[]>('/storage').data);
   const { data: task, error } = useTask(upid);
   const isOver = task ? !isRunning(task) : !!error;
 
@@ -46,7 +47,7 @@ export function LunWizard() {
               {(san) => (
                 <Questions
                   san={san}
-                  draft={draft}
+                  draft={{ ...draft, base }}
                   change={(changes) => setDraft({ ...draft, ...changes })}
                   onStart={(started) => {
                     setDraft({ ...draft, erase: undefined });

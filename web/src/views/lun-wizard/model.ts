@@ -2,7 +2,7 @@ import { compareNames, list } from '../../i18n/format';
 import { commandOptions, filled } from '../add/values';
 import { cellsOf, lunName, wwidEnd, type Cell } from '../san/model';
 import { t as sanText } from '../san/texts';
-import type { Lun, San } from '../san/types';
+import type { Lun, LunDetail, San } from '../san/types';
 import { t } from './texts';
 
 export const STEPS = ['lun', 'group', 'storage', 'check'] as const;
@@ -20,6 +20,14 @@ export interface Draft {
   thin?: boolean;
   /** The storage of the target that the nodes have just logged in to. */
   via?: string;
+  /** The LUN as a volume of its target's storage, which then can't be removed from under the group. */
+  base?: string;
+}
+
+export interface Target {
+  storage: string;
+  type: string;
+  target?: string;
 }
 
 export interface Candidate {
@@ -85,8 +93,16 @@ export function missingIn(step: Step, draft: Draft, lun: Lun | undefined): strin
   }
 }
 
-const diskOptions = ({ snapshots, thin }: Draft) =>
-  filled({ 'snapshot-as-volume-chain': snapshots && !thin ? '1' : '', thin: thin ? '1' : '' });
+export function baseOf(lun: LunDetail | undefined, definitions: Target[] = []): string | undefined {
+  for (const { target, hctl } of Object.values(lun?.nodes ?? {}).flatMap(({ paths = [] }) => paths)) {
+    const found = target && definitions.find((one) => one.type === 'iscsi' && one.target === target);
+    if (found && hctl) return `${found.storage}:${hctl.split(':').slice(1).join('.')}.scsi-${lun?.wwid}`;
+  }
+  return undefined;
+}
+
+const diskOptions = ({ snapshots, thin, base = '' }: Draft) =>
+  filled({ base, 'snapshot-as-volume-chain': snapshots && !thin ? '1' : '', thin: thin ? '1' : '' });
 
 export function paramsOf(draft: Draft) {
   const signature = signatureToErase(draft);
